@@ -1,5 +1,6 @@
 #include "crypto/credential.h"
 
+#include "api/login.h"
 #include "base/check.h"
 #include "crypto/secret.h"
 
@@ -36,6 +37,13 @@ bool credential_set_name(struct cs_view name,
     out->bytes = (uint8_t)name.bytes;
     memcpy(out->data, name.data, name.bytes);
     return true;
+}
+
+void credential_set_login(struct cs_view text, struct credential *out)
+{
+    _Static_assert(LOGIN_BYTES <= sizeof out->data, "a login token fits");
+    out->kind = CREDENTIAL_LOGIN;
+    out->bytes = login_parse(text, out->data) ? LOGIN_BYTES : 0;
 }
 
 static uint8_t copy(uint8_t *to, size_t capacity_bytes, struct cs_view from)

@@ -29,6 +29,9 @@ bool credential_set_name(struct cs_view name,
                          struct credential *out,
                          struct error *out_error);
 
+/* Any text is accepted. Unless it is a login token, the service takes it for an invalid one. */
+void credential_set_login(struct cs_view text, struct credential *out);
+
 struct credential credential_of(const struct caller *caller);
 /* The result points into `credential`. */
 struct caller credential_caller(const struct credential *credential);

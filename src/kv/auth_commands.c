@@ -246,7 +246,6 @@ void auth_commands_apply(struct kv *kv,
         out_response->result.status = CS_MALFORMED;
         return;
     }
-    kv_raise_level(kv, LEVEL_ACCOUNTS);
     enum auth_verdict verdict = apply(kv, &change);
     kv->accounts.changes += verdict == AUTH_OK;
     out_response->result.status = verdict == AUTH_OK ? CS_OK : CS_CHANGE_REFUSED;

@@ -6,7 +6,8 @@
 static bool is_admin(const struct kv *kv, uint64_t id)
 {
     const struct user *user = users_find_id(&kv->users, id);
-    return id == 0 || (user != NULL && user->is_admin);
+    // While auth is off, the command of a deleted account is like that of anybody.
+    return id == 0 || (user != NULL ? user->is_admin : !kv->accounts.is_enabled);
 }
 
 /* Accounts share all leases but those of tokens. While auth is off, they are like anybody. */

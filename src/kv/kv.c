@@ -218,6 +218,7 @@ static void apply(struct kv *kv,
     } else if (command->op.number == OP_TOKEN_RM) {
         out_response->result.status = remove_user(kv, command->op.key);
     } else if (command->op.number == OP_AUTH_CHANGE) {
+        kv_raise_level(kv, LEVEL_ACCOUNTS);
         auth_commands_apply(kv, &command->op, out_response);
     } else if (op_changes_etcd(command->op.number)) {
         kv_raise_level(kv, LEVEL_ETCD);

@@ -45,6 +45,7 @@ struct engine_input { // the polled sockets, by their indexes in the set
     uint32_t routers[ROUTERS_MAX];
     uint32_t router_monitors[ROUTERS_MAX]; // of those on TCP
     uint32_t zap;
+    uint32_t passwords;
     uint32_t frames; // messages from peers
     uint32_t dialed; // lost connections to peers, and replies
 };
@@ -79,6 +80,7 @@ struct engine {
     uint64_t stop_requested_ms; // only the main thread uses it
     struct operator_log operator_log;
     struct security security;
+    struct passwords *passwords;
     struct realm realm;
     int exit_code; // 0 while the loop runs
 };

@@ -3,8 +3,10 @@
 #include "node/boot.h"
 
 #include "base/clock.h"
+#include "base/entropy.h"
 #include "base/log.h"
 #include "base/socket.h"
+#include "crypto/passwords.h"
 #include "node/routers.h"
 
 static uint32_t level_of(const struct engine *engine)
@@ -195,6 +197,11 @@ static void describe(void *engine, struct security_figures *out)
     }
 }
 
+static bool start_password(void *engine, const struct password_job *job)
+{
+    return passwords_start(((struct engine *)engine)->passwords, job);
+}
+
 struct service_callbacks callbacks_of_service(struct engine *engine)
 {
     return (struct service_callbacks){.context = engine,
@@ -205,5 +212,8 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .revoked = revoked,
                                       .audit = audit,
                                       .is_log_behind = log_is_behind,
-                                      .describe = describe};
+                                      .describe = describe,
+                                      .start_password = start_password,
+                                      .draw = entropy_draw_u64,
+                                      .wall_us = clock_wall_us};
 }

@@ -1,5 +1,6 @@
 #include "node/engine.h"
 #include "base/alloc.h"
+#include "crypto/passwords.h"
 #include "kv/history.h"
 
 #include "base/check.h"
@@ -68,6 +69,7 @@ struct engine *engine_open(const struct settings *settings,
     atomic_store(&progress->is_catching_up, true);
     engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(engine->wake_fd >= 0);
+    engine->passwords = passwords_new();
     enum engine_exit code = open_step_trace(engine, out_error);
     if (code == ENGINE_EXIT_OK) {
         code = boot_open_directory(engine, out_error);
@@ -177,6 +179,7 @@ int engine_close(struct engine **engine_slot)
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
     service_destroy(&engine->service);
+    passwords_destroy(&engine->passwords);
     step_trace_close(&engine->step_trace);
     (void)close(engine->wake_fd);
     bool saves_history = is_graceful && status == WAL_OK && !wants_restart(engine) &&
@@ -388,6 +391,11 @@ static void drain_inputs(struct engine *engine)
         zap_receive(engine->zap, clock_now_ms());
         poll_set_ask(&engine->input.set, input->zap);
     }
+    struct password_job job;
+    if (poll_set_is_ready(&input->set, input->passwords) &&
+        passwords_take(engine->passwords, &job)) {
+        service_on_password(engine->service, &job, clock_now_ms());
+    }
     routers_receive(engine);
 }
 
@@ -540,6 +548,8 @@ static void fill_poll_set(struct engine *engine)
     input->log = poll_set_add_socket(&input->set, wal_thread_socket(engine->wal_thread));
     input->snapshot_thread =
         poll_set_add_socket(&input->set, snapshot_thread_socket(engine->snapshot_thread));
+    input->passwords =
+        poll_set_add_descriptor(&input->set, passwords_descriptor(engine->passwords));
     routers_add_to_poll_set(engine);
     if (engine->zap != NULL) {
         input->zap = poll_set_add_socket(&input->set, zap_socket(engine->zap));

@@ -53,6 +53,11 @@ static bool take_field(struct level *level, struct level *out_inner)
         if (!take_varint(rest, VARINT_32_BYTES, &bytes)) {
             return false;
         }
+        // protobuf-c would cut a name or a password short at a zero byte.
+        if (field != NULL && field->type == PROTOBUF_C_TYPE_STRING && bytes > 0 &&
+            bytes <= rest->bytes && memchr(rest->data, 0, (size_t)bytes) != NULL) {
+            return false;
+        }
         break;
     }
     default:

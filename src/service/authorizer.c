@@ -6,6 +6,23 @@
 #include "service/members/obstacles.h"
 #include "wire/branches.h"
 
+enum { BEHIND_MS = 500 }; // a node that lags this much is catching up
+
+static const char NO_TOKENS[] =
+    "this cluster has no secret, so it has no tokens. security.md explains how to secure "
+    "a running cluster";
+static const char NO_LOGIN[] =
+    "this request needs the name and password of a user, because auth is enabled. An "
+    "administrator creates one with etcdctl user add";
+static const char UNKNOWN_LOGIN[] =
+    "the login is not valid: it has expired, or its user was deleted or has a new "
+    "password. Log in again";
+static const char UNKNOWN_ACCOUNT[] =
+    "the CN of the client certificate is not the name of a user. An administrator "
+    "creates that user with etcdctl user add";
+static const char RIGHTS_UNDECIDED[] =
+    "the user lacks a right on this node, which cannot tell at present whether that is "
+    "still so. Nothing was applied; retry, or use another node";
 static const char NO_SECRET[] =
     "this cluster has no secret, so it has no users or tokens and everybody has all "
     "rights. consens init creates a secure cluster; security.md explains how to secure "
@@ -27,6 +44,25 @@ static const char LOG_BEHIND[] =
 
 /* ---- strangers ---- */
 
+static const char *explain_denial(const struct authorizer *authorizer,
+                                  const struct caller *caller,
+                                  enum denial_kind kind)
+{
+    bool has_tokens = authorizer->settings->security != SERVICE_OPEN;
+    if (kind == DENIAL_UNDECIDED) {
+        return UNDECIDED;
+    }
+    if (caller->kind == CREDENTIAL_NAME && kind != DENIAL_MISSING) {
+        return has_tokens ? UNKNOWN_NAME : UNKNOWN_ACCOUNT;
+    }
+    if (caller_has_login(caller) && kind != DENIAL_MISSING) {
+        return UNKNOWN_LOGIN;
+    }
+    return !has_tokens              ? NO_LOGIN
+           : kind == DENIAL_MISSING ? NO_CREDENTIAL
+                                    : UNKNOWN_TOKEN;
+}
+
 /* The response says nothing about the cluster. */
 static void refuse_stranger(struct authorizer *authorizer,
                             uint64_t client,
@@ -36,13 +72,10 @@ static void refuse_stranger(struct authorizer *authorizer,
     struct responder *responder = authorizer->responder;
     const struct audit_subject subject = {.request = request,
                                           .key = request->command.op.key};
-    const char *unknown =
-        request->caller.kind == CREDENTIAL_NAME ? UNKNOWN_NAME : UNKNOWN_TOKEN;
-    const char *message = kind == DENIAL_MISSING ? NO_CREDENTIAL : unknown;
     struct response response = {
         .id = request->ticket,
         .result.status = kind == DENIAL_UNDECIDED ? CS_TIMED_OUT : CS_UNAUTHORIZED,
-        .detail = view_of_text(kind == DENIAL_UNDECIDED ? UNDECIDED : message),
+        .detail = view_of_text(explain_denial(authorizer, &request->caller, kind)),
     };
     authorizer->callers->denials[kind]++;
     responder->refused_count++;
@@ -71,11 +104,73 @@ postpone(struct authorizer *authorizer, uint64_t client, const struct request *r
     copy->barrier_id = barrier_want(authorizer->barrier);
 }
 
+/* True if the request is postponed, to be checked again. That happens at most once. */
+static bool await_barrier(struct authorizer *authorizer,
+                          const struct requester *from,
+                          const struct request *request,
+                          enum attempt attempt,
+                          enum postponed_reason reason)
+{
+    if (attempt != ATTEMPT_FIRST || !can_decide(authorizer->replica)) {
+        return false;
+    }
+    struct postponed_request *copy =
+        postponed_add(authorizer->postponed, reason, from->client, request,
+                      replica_now_ms(authorizer->replica));
+    if (copy != NULL) {
+        copy->barrier_id = barrier_want(authorizer->barrier);
+    }
+    return copy != NULL;
+}
+
+/* The state machine cannot refuse an order, so its check needs the present accounts. */
+static bool awaits_order(struct authorizer *authorizer,
+                         const struct requester *from,
+                         const struct request *request,
+                         enum attempt attempt)
+{
+    return op_row_of(request->command.op.number)->kind == OP_IS_ORDER &&
+           (kv_account_count(replica_state(authorizer->replica)) > 0 ||
+            (authorizer->settings->etcd_url != NULL &&
+             authorizer->settings->etcd_url[0] != '\0' &&
+             replica_lag_ms(authorizer->replica) > BEHIND_MS)) &&
+           await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS);
+}
+
+/* Such a request accepts this node's state, however old. */
+static bool is_local(const struct request *request)
+{
+    enum op_kind kind = op_row_of(request->command.op.number)->kind;
+    return kind == OP_IS_LOCAL ||
+           (kind == OP_IS_READ && request->consistency == REQUEST_LOCAL);
+}
+
+static bool is_for_accounts(const struct postponed_request *copy)
+{
+    return copy->reason == POSTPONED_FOR_LOGIN || copy->reason == POSTPONED_FOR_RIGHTS;
+}
+
+enum attempt authorizer_attempt_of(const struct authorizer *authorizer,
+                                   const struct postponed_request *copy)
+{
+    if (!is_for_accounts(copy)) {
+        return ATTEMPT_FIRST;
+    }
+    return barrier_has_passed(authorizer->barrier, copy->barrier_id)
+               ? ATTEMPT_CONFIRMED
+               : ATTEMPT_UNCONFIRMED;
+}
+
 bool authorizer_judge(const struct authorizer *authorizer,
                       const struct postponed_request *copy,
                       enum cs_status *out_status)
 {
     uint64_t now_ms = replica_now_ms(authorizer->replica);
+    if (is_for_accounts(copy)) {
+        *out_status = now_ms < copy->deadline_ms ? CS_OK : CS_TIMED_OUT;
+        return *out_status != CS_OK || !can_decide(authorizer->replica) ||
+               barrier_has_passed(authorizer->barrier, copy->barrier_id);
+    }
     struct identity identity;
     bool is_known =
         callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL;
@@ -118,6 +213,25 @@ static void explain_range(const struct missing_right *missing, struct error *out
     buffer_fini(&range);
 }
 
+static void explain_permission(uint32_t operation,
+                               const struct missing_right *missing,
+                               struct error *out)
+{
+    if (missing->role == NULL) {
+        error_add(out, ", which %s needs. Use a user with the role root",
+                  op_row_of(operation)->word);
+        return;
+    }
+    struct cs_buffer key = {0};
+    audit_quote(&key, missing->key);
+    error_add(out,
+              " on the %s %.*s. An administrator grants it with etcdctl role "
+              "grant-permission",
+              missing->end.bytes > 0 ? "range from" : missing->role, (int)key.bytes,
+              (const char *)key.data);
+    buffer_fini(&key);
+}
+
 static void explain_missing(const struct user *user,
                             uint32_t operation,
                             const struct missing_right *missing,
@@ -125,6 +239,10 @@ static void explain_missing(const struct user *user,
 {
     (void)error_set(out, "the user %.*s lacks the right %s", (int)user->name.bytes,
                     (const char *)user->name.data, missing->right);
+    if (user->account != NULL) {
+        explain_permission(operation, missing, out);
+        return;
+    }
     if (missing->role == NULL) {
         error_add(out, ", which %s needs. Use a token that was created with --%s",
                   op_row_of(operation)->word, missing->right);
@@ -162,12 +280,14 @@ static void forbid(struct authorizer *authorizer,
     responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, why.text);
 }
 
-static bool is_audited(const struct service_settings *settings,
-                       const struct request *request)
+static bool is_audited(const struct authorizer *authorizer, const struct request *request)
 {
+    const struct service_settings *settings = authorizer->settings;
     enum op_right right = op_row_of(request->command.op.number)->right;
     if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
-        return settings->security != SERVICE_OPEN || settings->audits_writes;
+        return settings->security != SERVICE_OPEN || settings->audits_writes ||
+               request->command.op.number == OP_AUTH_CHANGE ||
+               kv_auth_is_enabled(replica_state(authorizer->replica));
     }
     return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
                                        op_changes_etcd(request->command.op.number));
@@ -187,15 +307,48 @@ static bool begin_audit(struct authorizer *authorizer,
     return true;
 }
 
+/* A permission for one key allows a watch of that key, but not of it as a prefix. */
+static bool has_rights(const struct user *user,
+                       const struct request *request,
+                       const struct branches *branches,
+                       struct missing_right *out_missing)
+{
+    const struct command *command = &request->command;
+    if (user->account == NULL || command->op.number != OP_WATCH ||
+        !request->watching.is_exact || command->op.key.bytes == 0) {
+        return rights_suffice(user, command, branches, out_missing);
+    }
+    const struct command get = {.op = {.number = OP_GET, .key = command->op.key}};
+    return rights_suffice(user, &get, branches, out_missing);
+}
+
+/* Another node may have granted the right. False: the request is postponed, or has its response. */
+static bool is_refusal_final(struct authorizer *authorizer,
+                             const struct requester *from,
+                             const struct request *request,
+                             enum attempt attempt)
+{
+    if (await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS)) {
+        return false;
+    }
+    if (attempt == ATTEMPT_CONFIRMED || is_local(request)) {
+        return true;
+    }
+    authorizer->callers->denials[DENIAL_UNDECIDED]++;
+    responder_refuse_text(authorizer->responder, from, CS_TIMED_OUT, RIGHTS_UNDECIDED);
+    return false;
+}
+
 /* `user` is NULL for a caller that needs no credential. */
 static bool check_rights(struct authorizer *authorizer,
                          struct requester *from,
                          const struct request *request,
-                         const struct user *user)
+                         const struct user *user,
+                         enum attempt attempt)
 {
     const struct command *command = &request->command;
     bool is_limited = user != NULL && !user->is_admin;
-    bool is_logged = is_audited(authorizer->settings, request);
+    bool is_logged = is_audited(authorizer, request);
     struct branches branches = {0};
     struct audit_subject subject = {user, request, NULL, command->op.key};
     struct missing_right missing = {0};
@@ -209,8 +362,11 @@ static bool check_rights(struct authorizer *authorizer,
         subject.branches = &branches;
         is_logged = is_logged && !txn_only_reads(&branches);
     }
-    if (user != NULL && !rights_suffice(user, command, &branches, &missing)) {
-        forbid(authorizer, from, &subject, &missing);
+    if (user != NULL && !has_rights(user, request, &branches, &missing)) {
+        if (user->account == NULL ||
+            is_refusal_final(authorizer, from, request, attempt)) {
+            forbid(authorizer, from, &subject, &missing);
+        }
         return false;
     }
     return !is_logged || begin_audit(authorizer, from, &subject);
@@ -218,15 +374,19 @@ static bool check_rights(struct authorizer *authorizer,
 
 /* ---- the check ---- */
 
-/* For a caller without a credential, or any caller in SERVICE_OPEN. */
+/* For a caller without a credential, or any caller in SERVICE_OPEN, while auth is off. */
 static bool check_anonymous(struct authorizer *authorizer,
                             struct requester *from,
-                            const struct request *request)
+                            const struct request *request,
+                            enum attempt attempt)
 {
     uint32_t security = authorizer->settings->security;
     uint32_t number = request->command.op.number;
     enum op_right right = op_row_of(number)->right;
-    bool needs_credential = right == NEEDS_TOKENS || number == OP_WHOAMI;
+    // An account with the role root could add tokens.
+    bool is_on_accounts = number == OP_AUTH_CHANGE || number == OP_AUTH_READ;
+    bool needs_credential = right == NEEDS_TOKENS || number == OP_WHOAMI ||
+                            (is_on_accounts && security == SERVICE_MIXED);
     if (security == SERVICE_SECURE) {
         needs_credential = right != NEEDS_NOTHING;
     }
@@ -238,29 +398,135 @@ static bool check_anonymous(struct authorizer *authorizer,
         refuse_stranger(authorizer, from->client, request, DENIAL_MISSING);
         return false;
     }
+    if (awaits_order(authorizer, from, request, attempt)) {
+        return false;
+    }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
-    return !is_audited(authorizer->settings, request) ||
-           check_rights(authorizer, from, request, NULL);
+    return !is_audited(authorizer, request) ||
+           check_rights(authorizer, from, request, NULL, attempt);
+}
+
+/* True if the caller's credential may stem from an `auth enable` that this node has not applied. */
+static bool may_be_ahead(struct authorizer *authorizer, const struct request *request)
+{
+    const struct caller *caller = &request->caller;
+    if (op_row_of(request->command.op.number)->right == NEEDS_NOTHING) {
+        return false;
+    }
+    if (caller->kind == CREDENTIAL_NAME) { // such requests are frequent while auth is off
+        return !is_local(request) && replica_lag_ms(authorizer->replica) > BEHIND_MS;
+    }
+    return caller_has_login(caller) && caller->credential.bytes == LOGIN_BYTES &&
+           !login_tokens_is_signed(&authorizer->callers->logins, caller->credential);
+}
+
+/*
+ * As in etcd, a credential counts for nothing while auth is off. A certificate still names its
+ * account, so that `auth enable` does not end that caller's requests.
+ */
+static bool check_ignored(struct authorizer *authorizer,
+                          struct requester *from,
+                          struct request *request,
+                          enum attempt attempt)
+{
+    if ((may_be_ahead(authorizer, request) &&
+         await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_LOGIN)) ||
+        !check_anonymous(authorizer, from, request, attempt)) {
+        return false;
+    }
+    const struct account *account =
+        request->caller.kind == CREDENTIAL_NAME
+            ? kv_account_by_name(replica_state(authorizer->replica),
+                                 request->caller.credential)
+            : NULL;
+    if (account != NULL) {
+        callers_set_account(authorizer->callers, account, GENERATION_ANY,
+                            &from->identity);
+        request->command.user = account->user->id;
+        request->command.generation = GENERATION_ANY;
+    }
+    return true;
+}
+
+/* For a caller without a valid credential, where accounts may give it one or need none. */
+static bool check_stranger(struct authorizer *authorizer,
+                           struct requester *from,
+                           const struct request *request,
+                           enum attempt attempt)
+{
+    uint32_t number = request->command.op.number;
+    bool is_secure = authorizer->settings->security == SERVICE_SECURE;
+    bool is_missing = request->caller.kind == CREDENTIAL_NONE;
+    if (number == OP_METRICS && request->is_etcd && !is_secure) {
+        from->identity.sight = SEES_ALL; // as in etcd, where monitoring has no password
+        return true;
+    }
+    from->identity.sight = SEES_NOTHING;
+    if (op_row_of(number)->right == NEEDS_NOTHING) {
+        return true;
+    }
+    bool is_certain = attempt == ATTEMPT_CONFIRMED || (is_missing && is_secure);
+    if (is_certain ||
+        !await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_LOGIN)) {
+        bool is_final = is_certain || (is_missing && is_local(request));
+        refuse_stranger(authorizer, from->client, request,
+                        !is_final    ? DENIAL_UNDECIDED
+                        : is_missing ? DENIAL_MISSING
+                                     : DENIAL_UNKNOWN);
+    }
+    return false;
+}
+
+static bool check_user(struct authorizer *authorizer,
+                       struct requester *from,
+                       struct request *request,
+                       const struct user *user,
+                       enum attempt attempt)
+{
+    request->command.user = user->id;
+    request->command.generation = from->identity.generation;
+    if (authorizer->settings->security == SERVICE_OPEN &&
+        op_row_of(request->command.op.number)->right == NEEDS_TOKENS) {
+        responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, NO_TOKENS);
+        return false;
+    }
+    return (user->account == NULL || !awaits_order(authorizer, from, request, attempt)) &&
+           check_rights(authorizer, from, request, user, attempt);
 }
 
 bool authorizer_check(struct authorizer *authorizer,
                       struct requester *from,
-                      struct request *request)
+                      struct request *request,
+                      enum attempt attempt)
 {
+    const uint32_t security = authorizer->settings->security;
+    const uint32_t kind = request->caller.kind;
     request->command.user = 0;
+    request->command.generation = 0;
     if (!command_is_valid(&request->command)) {
         responder_refuse(authorizer->responder, from, CS_MALFORMED);
         return false;
     }
-    if (authorizer->settings->security == SERVICE_OPEN ||
-        request->caller.kind == CREDENTIAL_NONE) {
-        return check_anonymous(authorizer, from, request);
+    bool has_accounts = kv_auth_is_enabled(replica_state(authorizer->replica));
+    if (kind == CREDENTIAL_NONE) {
+        return has_accounts ? check_stranger(authorizer, from, request, attempt)
+                            : check_anonymous(authorizer, from, request, attempt);
+    }
+    bool is_token = kind == CREDENTIAL_HASH || kind == CREDENTIAL_KEY;
+    bool is_login = caller_has_login(&request->caller);
+    if (!has_accounts &&
+        (security == SERVICE_OPEN || (security == SERVICE_MIXED && is_login))) {
+        return check_ignored(authorizer, from, request, attempt);
     }
     const struct user *user =
-        callers_find(authorizer->callers, &request->caller, &from->identity);
+        is_token && security == SERVICE_OPEN
+            ? NULL
+            : callers_find(authorizer->callers, &request->caller, &from->identity);
     if (user != NULL) {
-        request->command.user = user->id;
-        return check_rights(authorizer, from, request, user);
+        return check_user(authorizer, from, request, user, attempt);
+    }
+    if (is_login || security == SERVICE_OPEN) {
+        return check_stranger(authorizer, from, request, attempt);
     }
     if (op_row_of(request->command.op.number)->right == NEEDS_NOTHING) {
         return true; // as a stranger

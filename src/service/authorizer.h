@@ -8,7 +8,8 @@
  *        +--> not in this node's state --> barrier passed: 401; too late or too many: 503
  *
  * A credential that this node's state lacks may be a token that was just created. It is unknown
- * only once a read barrier has passed that began after the request arrived (U2).
+ * only once a read barrier has passed that began after the request arrived (U2). Likewise,
+ * a refusal that depends on accounts is repeated after such a barrier, and only then is final (U9).
  *
  * Thread: engine only.
  */
@@ -29,17 +30,26 @@ struct authorizer {
     struct branches_storage *storage; // scratch
 };
 
+enum attempt {
+    ATTEMPT_FIRST,
+    ATTEMPT_CONFIRMED,   // a barrier has passed that began after the request arrived
+    ATTEMPT_UNCONFIRMED, // the node has given up on that
+};
+
 /*
  * Returns true if the request may be served; command.user is then set, and `from`, which begins as
  * requester_of(), has the identity and audit entry. Otherwise the request is refused or postponed.
  */
 bool authorizer_check(struct authorizer *authorizer,
                       struct requester *from,
-                      struct request *request);
-/* False while a postponed request must wait. CS_OK: its user has appeared; check it again. */
+                      struct request *request,
+                      enum attempt attempt);
+/* False while a postponed request must wait. CS_OK: check it again. */
 bool authorizer_judge(const struct authorizer *authorizer,
                       const struct postponed_request *copy,
                       enum cs_status *out_status);
+enum attempt authorizer_attempt_of(const struct authorizer *authorizer,
+                                   const struct postponed_request *copy);
 /* Ends a postponed request. Any status but CS_UNAUTHORIZED means that the node cannot know. */
 void authorizer_refuse(struct authorizer *authorizer,
                        const struct postponed_request *copy,

@@ -63,6 +63,8 @@ static void dispatch(struct service *service,
     case OP_IS_WRITE:
         if (read_path_takes_txn(&service->reads, request)) {
             read_path_add(&service->reads, from, request);
+        } else if (request->command.op.number == OP_AUTH_CHANGE) {
+            logins_add_change(&service->logins, from, request);
         } else if (request->caller.undo_step == UNDO_NOTE) {
             undo_add_write(&service->undo, from, request);
         } else {
@@ -70,7 +72,11 @@ static void dispatch(struct service *service,
         }
         return;
     case OP_IS_READ:
-        read_path_add(&service->reads, from, request);
+        if (request->command.op.number == OP_LOGIN) {
+            logins_add(&service->logins, from, request);
+        } else {
+            read_path_add(&service->reads, from, request);
+        }
         return;
     case OP_IS_LOCAL:
         if (request->command.op.number == OP_CLUSTER) {
@@ -121,6 +127,7 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
         }
     }
     watches_cancel(&service->watches, client, ticket);
+    logins_cancel(&service->logins, client, ticket);
     struct postponed_request *copy = postponed_first(&service->postponed);
     while (copy != NULL && (copy->client != client || copy->request.ticket != ticket)) {
         copy = postponed_next(&service->postponed, copy);
@@ -131,11 +138,13 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
 }
 
 /* The only way to dispatch(). */
-static void
-check_and_serve(struct service *service, uint64_t client, struct request *request)
+static void check_and_serve(struct service *service,
+                            uint64_t client,
+                            struct request *request,
+                            enum attempt attempt)
 {
     struct requester from = requester_of(&service->settings, client, request);
-    if (!authorizer_check(&service->authorizer, &from, request)) {
+    if (!authorizer_check(&service->authorizer, &from, request, attempt)) {
         return;
     }
     from.identity.is_etcd = request->is_etcd;
@@ -150,8 +159,6 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
             "only etcd's API changes the member table: use etcdctl member");
-    } else if (request->command.op.number >= OP_AUTH_CHANGE) {
-        responder_refuse(&service->responder, &from, CS_MALFORMED); // not offered yet
     } else if (obstacles != 0) {
         responder_refuse(&service->responder, &from, obstacles_status(obstacles));
     } else {
@@ -182,7 +189,7 @@ void service_on_request(struct service *service,
         cancel(service, client, request->ticket);
     } else if (!request->is_etcd ||
                announcer_check(&service->announcer, client, request)) {
-        check_and_serve(service, client, request);
+        check_and_serve(service, client, request, ATTEMPT_FIRST);
     }
 }
 
@@ -212,7 +219,8 @@ void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
             continue;
         }
         copy->request.timeout_ms -= now_ms - copy->arrival_ms;
-        check_and_serve(service, copy->client, &copy->request);
+        check_and_serve(service, copy->client, &copy->request,
+                        authorizer_attempt_of(&service->authorizer, copy));
         postponed_remove(&service->postponed, copy);
     }
 }

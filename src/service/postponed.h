@@ -14,6 +14,10 @@
 enum postponed_reason {       // in the order in which a request may meet them
     POSTPONED_FOR_ETCD,       // the node cannot serve etcd's API yet (announcer.h)
     POSTPONED_FOR_CREDENTIAL, // it can neither accept nor refuse that yet (authorizer.h)
+    // Its verdict depends on accounts, which this node may not have yet (U9): for a caller whom
+    // the node does not know, and for an account.
+    POSTPONED_FOR_LOGIN,
+    POSTPONED_FOR_RIGHTS,
     POSTPONED_REASONS,
 };
 
@@ -21,6 +25,7 @@ enum {
     POSTPONED_ETCD_MAX = 4096, // each turn looks at all of them
     POSTPONED_ETCD_BYTES_MAX = 16 * 1024 * 1024 + LIMIT_COMMAND_BYTES,
     POSTPONED_CREDENTIAL_MAX = 32,
+    POSTPONED_ACCOUNTS_MAX = 1024, // for each of those two reasons
     POSTPONED_CREDENTIAL_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES,
 };
 
@@ -28,7 +33,7 @@ struct postponed_request {
     TAILQ_ENTRY(postponed_request) links;
     enum postponed_reason reason;
     uint64_t client;
-    uint64_t barrier_id; // POSTPONED_FOR_CREDENTIAL
+    uint64_t barrier_id; // of all but POSTPONED_FOR_ETCD
     uint64_t arrival_ms;
     uint64_t deadline_ms;
     struct request request; // its views point into `data`

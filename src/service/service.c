@@ -129,6 +129,15 @@ static void connect_parts(struct service *service)
                                             .barrier = barrier,
                                             .watches = &service->watches};
     service->callers.replica = replica;
+    service->callers.settings = &service->settings;
+    service->callers.storage = &service->storage;
+    login_tokens_init(&service->callers.logins, replica, &responder->callbacks,
+                      service->settings.login_ttl_s);
+    service->logins = (struct logins){.replica = replica,
+                                      .settings = &service->settings,
+                                      .responder = responder,
+                                      .barrier = barrier,
+                                      .writes = &service->writes};
     service->audit.callbacks = &responder->callbacks;
     service->authorizer.replica = replica;
     service->authorizer.settings = &service->settings;
@@ -194,6 +203,8 @@ void service_destroy(struct service **service_slot)
     }
     waiters_fini(waiters);
     postponed_fini(&service->postponed);
+    logins_fini(&service->logins);
+    login_tokens_fini(&service->callers.logins);
     undo_fini(&service->undo);
     holds_fini(&service->holds);
     audit_fini(&service->audit);
@@ -214,6 +225,17 @@ void service_set_roots(struct service *service,
                        uint32_t count)
 {
     callers_set_roots(&service->callers, roots, count);
+    login_tokens_set_secrets(&service->callers.logins, roots, count);
+}
+
+void service_on_password(struct service *service,
+                         const struct password_job *job,
+                         uint64_t now_ms)
+{
+    replica_set_time(service->replica, now_ms);
+    if (replica_halt(service->replica) == PAXOS_HALT_NONE) {
+        logins_take_job(&service->logins, job);
+    }
 }
 
 enum service_verdict
@@ -304,6 +326,7 @@ static void maybe_take_leave(struct service *service)
         member_changes_note_removed(&service->changes);
         responder_finish_all(&service->responder);
         dispatch_refuse_postponed(service);
+        logins_refuse_all(&service->logins);
         watches_stop(&service->watches, UINT32_MAX);
     }
 }
@@ -330,6 +353,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     announcer_flush(&service->announcer);
     dispatch_serve_postponed(service, replica_now_ms(replica));
     serve_passed(service);
+    logins_flush(&service->logins);
     admission_flush(&service->admission);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
     barrier_flush(&service->barrier);
@@ -365,6 +389,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = earlier(next_ms, watches_next_ms(&service->watches));
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
     next_ms = earlier(next_ms, dispatch_next_ms(service, now_ms));
+    next_ms = earlier(next_ms, logins_next_ms(&service->logins));
     next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
     next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
     next_ms = earlier(next_ms, undo_next_ms(&service->undo));
@@ -392,6 +417,7 @@ void service_stop(struct service *service, uint64_t now_ms)
 {
     refuse_held(&service->responder, CS_STOPPING); // clients can retry on another node
     admission_stop(&service->admission);
+    logins_refuse_all(&service->logins);
     replica_stop(service->replica, now_ms);
     if (replica_received(service->replica)->slot != 0) {
         // The node applies nothing more before it restarts.

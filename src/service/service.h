@@ -17,6 +17,7 @@
 #include "base/progress.h"
 #include "replica/replica.h"
 
+struct password_job;
 struct security_figures;
 struct service;
 struct traffic;
@@ -43,12 +44,19 @@ struct service_callbacks {
     bool (*is_log_behind)(void);
     // Fills in the figures (figures.h). May be NULL.
     void (*describe)(void *context, struct security_figures *out);
+    // Runs a job of bcrypt on another thread, until service_on_password(). False: it cannot. NULL:
+    // the node offers no accounts.
+    bool (*start_password)(void *context, const struct password_job *job);
+    // These two go with it.
+    uint64_t (*draw)(void); // random bits, for keys
+    uint64_t (*wall_us)(
+        void); // Unix time, for login tokens: an idle follower has no log time
 };
 
 enum service_log_io { SERVICE_IO_UNKNOWN = 0, SERVICE_IO_DIRECT, SERVICE_IO_BUFFERED };
 
 enum service_security {
-    SERVICE_OPEN = 0, // credentials are ignored
+    SERVICE_OPEN = 0, // credentials are ignored, until accounts are in force (U8)
     SERVICE_MIXED,    // a caller without a credential may do all but manage tokens
     SERVICE_SECURE,
 };
@@ -66,6 +74,8 @@ struct service_settings {
     const struct progress *progress; // NULL: the size of the log is unknown
     uint32_t security;               // enum service_security
     bool audits_writes;
+    uint32_t password_cost; // bcrypt's, for new passwords; 0: the default
+    uint32_t login_ttl_s;   // 0: the default
     const char
         *etcd_url; // at which clients reach etcd's API of this node; NULL or "": off
     // These ports within the nodes' network, if they advertise another address; or NULL or "".
@@ -117,6 +127,11 @@ enum { SERVICE_UNDECIDED_MS = 1000 };
  */
 enum service_verdict
 service_identify(struct service *service, const struct caller *caller, uint64_t *barrier);
+
+/* The result of service_callbacks.start_password. */
+void service_on_password(struct service *service,
+                         const struct password_job *job,
+                         uint64_t now_ms);
 
 /* ---- turns ---- */
 

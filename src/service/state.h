@@ -15,6 +15,7 @@
 #include "service/keys/read_path.h"
 #include "service/keys/undo.h"
 #include "service/keys/write_path.h"
+#include "service/logins.h"
 #include "service/revocation.h"
 #include "service/watch/admission.h"
 #include "service/watch/watches.h"
@@ -38,6 +39,7 @@ struct service {
     struct admission admission;
     struct postponed postponed;
     struct authorizer authorizer;
+    struct logins logins;
     struct announcer announcer;
     struct revocation revocation;
     struct branches_storage storage; // scratch of the parts

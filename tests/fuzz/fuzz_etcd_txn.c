@@ -162,7 +162,7 @@ static void check_plan(const Pb__TxnRequest *txn,
     struct plan plan;
     struct cs_buffer packed = {0};
     const char *reason = NULL;
-    struct failure failure = plan_make(txn, level, scope, arena, &plan, &packed);
+    struct failure failure = plan_make(txn, level, scope, false, arena, &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
         CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));

@@ -39,7 +39,7 @@ is 'put' '{"header":{"revision":"2"}} 200' "$(call /v3/kv/put '{"key":"YQ==","va
 is 'range' '{"header":{"revision":"2"},"kvs":[{"key":"YQ==","create_revision":"2","mod_revision":"2","version":"1","value":"MQ=="}],"count":"1"} 200' \
     "$(call /v3alpha/kv/range '{"key":"YQ=="}')"
 is 'an error' "$(error 'requested lease not found' 5 404)" "$(call /v3/kv/lease/revoke '{"ID":7}')"
-like 'a method that is not offered' 'consens token add.*"code":12} 501$' "$(call /v3/auth/user/add '{}')"
+like 'a method that is not offered' 'consens export.*"code":12} 501$' "$(call /v3/maintenance/downgrade '{}')"
 is 'a lease' '{"header":{"revision":"2"},"ID":"-7","TTL":"60"} 200' "$(call /v3/lease/grant '{"ID":-7,"TTL":60}')"
 renewed='{"result":{"header":{"revision":"2"},"ID":"-7","TTL":"60"}}'
 is 'one renewal' "$renewed"$'\n 200' "$(call /v3/lease/keepalive '{"ID":"-7"}')"

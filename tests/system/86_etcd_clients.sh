@@ -77,8 +77,6 @@ like 'member promote' 'promoted in cluster' "$(all=$(etcd_address 0) ctl member 
 like 'member remove' 'member not found' "$(ctl member remove 1)"
 like 'snapshot save' 'Snapshot saved at saved' "$(all=$(etcd_address 0) ctl snapshot save saved)"
 like 'member add does' 'consens server --join' "$(ctl member add n4 --peer-urls "$(url 0)")"
-like 'user add does' 'consens token add' "$(ctl user add ann:secret)"
-like 'auth enable does' 'consens init' "$(ctl auth enable)"
 
 # ---- Python ----
 is 'etcd3 and etcd3gw' 'etcd3 txn: True 8 1

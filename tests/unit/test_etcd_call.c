@@ -221,10 +221,8 @@ static void a_call_may_end_at_any_time(void **state)
     call = etcd_rig_open("/kv/put");
     etcd_call_end_input(call->call);
     etcd_rig_expect(call, "error 13: *no request*");
-    ASK("/auth/user/add", "",
-        "error 12: consens does not offer UserAdd: *`consens token add`*");
-    ASK("/etcdserverpb.Auth/RoleList", "",
-        "error 12: consens does not offer RoleList: *");
+    ASK("/maintenance/downgrade", "",
+        "error 12: consens does not offer Downgrade: *`consens export`*");
     assert_non_null(etcd_method_of_json(view_of_text("/v3beta/kv/lease/revoke")));
     assert_null(etcd_method_of_json(view_of_text("/v2/kv/put")));
     assert_null(etcd_method_of_json(view_of_text("/v3")));

@@ -4,6 +4,7 @@
  */
 #include "front/etcd/call.h"
 
+#include "api/login.h"
 #include "api/token.h"
 #include "base/alloc.h"
 #include "base/check.h"
@@ -275,6 +276,7 @@ static void set_caller(const struct etcd_call *call, struct request *request)
 {
     struct caller caller = credential_caller(&call->credential);
     caller.undo_step = request->caller.undo_step;
+    caller.source = request->caller.source;
     caller.undo_id = request->caller.undo_id;
     caller.scan = request->caller.scan;
     request->caller = caller;
@@ -345,6 +347,15 @@ static bool proves_credential(uint32_t operation, enum cs_status status)
             status_applied(status) == CS_APPLIED_UNKNOWN);
 }
 
+/* A call may last longer than its login token, as a watch or a lock does. */
+static void trust(struct etcd_call *call)
+{
+    call->is_trusted = true;
+    if (call->credential.kind == CREDENTIAL_LOGIN) {
+        call->credential.kind = CREDENTIAL_KEPT_LOGIN;
+    }
+}
+
 static void note_header(Pb__Header *header, const struct response *response)
 {
     uint64_t revision =
@@ -382,8 +393,10 @@ bool etcd_link_receive(struct etcd_link *link)
         if (call->sink->notice != NULL) {
             call->sink->notice(call->sink);
         }
-        call->is_trusted = call->is_trusted ||
-                           proves_credential(pending.operation, response.result.status);
+        if ((!call->is_trusted || call->credential.kind == CREDENTIAL_LOGIN) &&
+            proves_credential(pending.operation, response.result.status)) {
+            trust(call);
+        }
         note_header(&call->header, &response);
         ((call_callback *)pending.callback)(call, pending.context, &response);
         maybe_release(call);
@@ -401,27 +414,45 @@ static struct cs_view without_scheme(struct cs_view field)
     return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
 }
 
-/* A mixed node ignores a token that is none of ours, as an open node ignores all. */
+static struct failure
+read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
+{
+    struct error ignored = {0};
+    if (!is_tls) {
+        return FAILURE_PLAIN_TOKEN;
+    }
+    return credential_set_token(token, &call->credential, &ignored) ? FAILURE_NONE
+                                                                    : FAILURE_BAD_TOKEN;
+}
+
+/*
+ * Only the service knows whether auth is enabled, so it also gets a token that is none of ours. A
+ * mixed node ignores such a token in favor of a certificate.
+ */
 static struct failure read_credential(struct etcd_call *call,
                                       const struct etcd_caller *caller)
 {
-    bool is_secure = call->etcd->security == SETTINGS_SECURE;
-    struct cs_view token = without_scheme(caller->token);
+    const enum settings_security security = call->etcd->security;
+    const struct cs_view token = without_scheme(caller->token);
+    bool has_name = caller->client_name.data != NULL;
+    bool is_login = view_begins_with(token, view_of_text(LOGIN_PREFIX));
     struct error ignored = {0};
-    if (is_secure ? token.bytes > 0 : token_has_prefix(token)) {
-        if (!caller->is_tls) {
-            return FAILURE_PLAIN_TOKEN;
-        }
-        return credential_set_token(token, &call->credential, &ignored)
-                   ? FAILURE_NONE
-                   : FAILURE_BAD_TOKEN;
+    if (security == SETTINGS_SECURE
+            ? token.bytes > 0 && !is_login
+            : security == SETTINGS_MIXED && token_has_prefix(token)) {
+        return read_token(call, token, caller->is_tls);
     }
-    if (caller->client_name.data != NULL) {
-        return credential_set_name(caller->client_name, &call->credential, &ignored)
-                   ? FAILURE_NONE
-                   : FAILURE_NO_USER;
+    if (is_login || (token.bytes > 0 && !(security == SETTINGS_MIXED && has_name))) {
+        credential_set_login(token, &call->credential);
+        return FAILURE_NONE;
     }
-    return is_secure ? FAILURE_NO_USER : FAILURE_NONE;
+    if (has_name &&
+        credential_set_name(caller->client_name, &call->credential, &ignored)) {
+        return FAILURE_NONE;
+    }
+    return security == SETTINGS_SECURE || (security == SETTINGS_MIXED && has_name)
+               ? FAILURE_NO_USER
+               : FAILURE_NONE;
 }
 
 static void admit(struct etcd_call *call, const struct etcd_caller *caller)
@@ -432,9 +463,7 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
                   strrchr(method->grpc_path, '/') + 1, method->advice);
         return;
     }
-    struct failure failure = call->etcd->security == SETTINGS_OPEN
-                                 ? FAILURE_NONE
-                                 : read_credential(call, caller);
+    struct failure failure = read_credential(call, caller);
     if (failure.code != ETCD_OK && !method->is_public) {
         call_end(call, failure);
     } else if (etcd_is_loading(call->etcd) && !method->serves_early) {

@@ -7,7 +7,8 @@
 #include "front/etcd/handlers.h"
 #include "front/etcd/member_urls.h"
 
-struct query { // the state of a call that needs the node's report
+struct query {       // the state of a call that needs the node's report
+    bool needs_root; // although its method does not
     const ProtobufCMessage *request;
     void (*finish)(struct etcd_call *call, const struct cluster_report *report);
     // Of MemberRemove and MemberPromote
@@ -53,15 +54,17 @@ take_caller(struct etcd_call *call, void *context, const struct response *respon
     }
 }
 
-/* The report itself needs no credential, so `whoami` checks that first. */
+/* The report itself needs no credential, so `permit` checks that first. */
 static void begin(struct etcd_call *call, struct query query)
 {
     *(struct query *)call->state = query;
-    if (call->method->is_public || call->credential.kind == CREDENTIAL_NONE) {
-        ask_report(call); // without a credential, a secure node has ended any other call
+    if (call->method->is_public) {
+        ask_report(call);
         return;
     }
-    struct request request = {.command.op.number = OP_WHOAMI};
+    struct request request = {
+        .command.op = {.number = OP_PERMIT,
+                       .amount = call->method->needs_root || query.needs_root}};
     (void)call_ask(call, &request, take_caller, NULL);
 }
 
@@ -307,7 +310,11 @@ static void receive_alarm(struct etcd_call *call, const ProtobufCMessage *messag
                              "of the node, which `consens status` shows"));
         return;
     }
-    begin(call, (struct query){.request = message, .finish = finish_alarm});
+    bool changes =
+        ((const Pb__AlarmRequest *)message)->action != PB__ALARM_REQUEST__ACTION__GET;
+    begin(call, (struct query){.needs_root = changes,
+                               .request = message,
+                               .finish = finish_alarm});
 }
 
 const struct etcd_handler etcd_alarm_handler = {.state_bytes = sizeof(struct query),

@@ -69,6 +69,7 @@ struct etcd_method {
     // only as fast as the client reads, which holds the engine back.
     bool is_lasting;
     bool is_public;                     // it needs no credential, and ignores a bad one
+    bool needs_root;                    // of an account; tokens need only be valid
     bool serves_early;                  // also while the node loads its data
     const struct etcd_handler *handler; // NULL: the method is not offered
     const char *advice;                 // then: what to do instead

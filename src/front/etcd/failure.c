@@ -6,6 +6,24 @@ bool failure_is_timeout(struct failure failure)
            strcmp(failure.text, FAILURE_TIMED_OUT.text) == 0;
 }
 
+struct failure failure_of_verdict(enum auth_verdict verdict)
+{
+#define X(NAME, text) [AUTH_##NAME] = "etcdserver: " text,
+    static const char *const TEXTS[AUTH_VERDICT_COUNT] = {AUTH_VERDICTS(X)};
+#undef X
+    if (verdict == AUTH_PASSWORD_UNUSED) { // etcd gives this one no code
+        return (struct failure){
+            ETCD_UNKNOWN,
+            "auth: authentication failed, password was given for no password user"};
+    }
+    if (verdict == AUTH_OK || verdict > AUTH_ETCD_LAST) {
+        return FAILURE_NONE;
+    }
+    return (struct failure){verdict >= AUTH_USER_EMPTY ? ETCD_INVALID_ARGUMENT
+                                                       : ETCD_FAILED_PRECONDITION,
+                            TEXTS[verdict]};
+}
+
 static struct failure find_known(enum cs_status status, enum credential_kind credential)
 {
     switch ((int)status) {
@@ -39,7 +57,7 @@ static struct failure find_known(enum cs_status status, enum credential_kind cre
         return FAILURE_DENIED;
     case CS_UNAUTHORIZED: // clients authenticate again after the first two
         return credential == CREDENTIAL_NONE   ? FAILURE_NO_USER
-               : credential == CREDENTIAL_HASH ? FAILURE_BAD_TOKEN
+               : credential != CREDENTIAL_NAME ? FAILURE_BAD_TOKEN
                                                : FAILURE_DENIED;
     default:
         return FAILURE_NONE;
@@ -63,7 +81,9 @@ struct failure failure_of(const struct response *response,
                           struct error *storage)
 {
     enum cs_status status = response->result.status;
-    struct failure known = find_known(status, credential);
+    struct failure known = status == CS_CHANGE_REFUSED
+                               ? failure_of_verdict(auth_verdict_of(response->detail))
+                               : find_known(status, credential);
     if (known.code != ETCD_OK) {
         return known;
     }

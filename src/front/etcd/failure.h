@@ -7,6 +7,7 @@
 #define CONSENS_FRONT_ETCD_FAILURE_H
 
 #include "api/access.h"
+#include "api/accounts.h"
 #include "api/response.h"
 #include "front/etcd/etcd.h"
 
@@ -36,6 +37,9 @@ struct failure {
 #define FAILURE_NO_USER        FAILURE(INVALID_ARGUMENT, "user name is empty")
 #define FAILURE_BAD_PASSWORD                                                             \
     FAILURE(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
+#define FAILURE_NO_PERMISSION  FAILURE(INVALID_ARGUMENT, "permission not given")
+#define FAILURE_LONG_PASSWORD                                                            \
+    ((struct failure){ETCD_UNKNOWN, "bcrypt: password length exceeds 72 bytes"})
 #define FAILURE_NO_LEASE       FAILURE(NOT_FOUND, "requested lease not found")
 #define FAILURE_NO_MEMBER      FAILURE(NOT_FOUND, "member not found")
 #define FAILURE_DENIED         FAILURE(PERMISSION_DENIED, "permission denied")
@@ -72,6 +76,9 @@ struct failure {
     OWN_FAILURE(UNAUTHENTICATED,                                                         \
                 "the token was sent without TLS, where others may have "                 \
                 "read it: replace it, and use an https:// endpoint")
+
+/* FAILURE_NONE if etcd has no such error. */
+struct failure failure_of_verdict(enum auth_verdict verdict);
 
 /* True for the errors after which a write may have been applied. */
 bool failure_is_timeout(struct failure failure);

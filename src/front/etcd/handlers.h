@@ -45,6 +45,22 @@ extern const struct etcd_handler etcd_snapshot_handler;
 // auth.c
 extern const struct etcd_handler etcd_authenticate_handler;
 extern const struct etcd_handler etcd_auth_status_handler;
+// accounts.c
+extern const struct etcd_handler etcd_enable_handler;
+extern const struct etcd_handler etcd_disable_handler;
+extern const struct etcd_handler etcd_user_add_handler;
+extern const struct etcd_handler etcd_user_get_handler;
+extern const struct etcd_handler etcd_user_list_handler;
+extern const struct etcd_handler etcd_user_delete_handler;
+extern const struct etcd_handler etcd_user_password_handler;
+extern const struct etcd_handler etcd_user_grant_handler;
+extern const struct etcd_handler etcd_user_revoke_handler;
+extern const struct etcd_handler etcd_role_add_handler;
+extern const struct etcd_handler etcd_role_get_handler;
+extern const struct etcd_handler etcd_role_list_handler;
+extern const struct etcd_handler etcd_role_delete_handler;
+extern const struct etcd_handler etcd_role_grant_handler;
+extern const struct etcd_handler etcd_role_revoke_handler;
 // watch.c
 extern const struct etcd_handler etcd_watch_handler;
 // lock.c

@@ -140,14 +140,36 @@ take_report(struct etcd_call *call, void *context, const struct response *respon
     }
 }
 
+static void
+take_permit(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    const struct hashing *hashing = call->state;
+    struct request request = {.command.op.number = OP_CLUSTER};
+    if (!call_check(call, response)) {
+        return;
+    }
+    if (hashing->finish == finish_hash_kv) {
+        (void)call_ask(call, &request, take_report, NULL);
+    } else {
+        start_over(call);
+    }
+}
+
+/* As in etcd, an account needs the role root. */
+static void ask_permit(struct etcd_call *call)
+{
+    struct request request = {.command.op = {.number = OP_PERMIT, .amount = 1}};
+    (void)call_ask(call, &request, take_permit, NULL);
+}
+
 static void receive_hash_kv(struct etcd_call *call, const ProtobufCMessage *message)
 {
     struct hashing *hashing = call->state;
     int64_t revision = ((const Pb__HashKvRequest *)message)->revision;
-    struct request request = {.command.op.number = OP_CLUSTER};
     hashing->named_revision = revision > 0 ? (uint64_t)revision : 0;
     hashing->finish = finish_hash_kv;
-    (void)call_ask(call, &request, take_report, NULL);
+    ask_permit(call);
 }
 
 const struct etcd_handler etcd_hash_kv_handler = {.state_bytes = sizeof(struct hashing),
@@ -169,7 +191,7 @@ static void receive_hash(struct etcd_call *call, const ProtobufCMessage *message
     (void)message;
     struct hashing *hashing = call->state;
     hashing->finish = finish_hash;
-    start_over(call);
+    ask_permit(call);
 }
 
 const struct etcd_handler etcd_hash_handler = {.state_bytes = sizeof(struct hashing),

@@ -24,12 +24,6 @@ static const char JOINING[] =
     "HTTP address of any member";
 static const char MOVING[] =
     "a node tells the others its addresses. Restart it with the new ones";
-static const char USERS[] =
-    "a user is a token with its own rights, and there are no roles. Use `consens token "
-    "add`, `consens token ls` and `consens token rm`";
-static const char SECURITY[] =
-    "a cluster with a secret always authenticates. `consens init` creates one; "
-    "security.md explains how to secure a running cluster";
 
 // A method with two JSON paths has two rows. The frequent methods come first.
 // clang-format off
@@ -54,14 +48,15 @@ const struct etcd_method ETCD_METHODS[] = {
     {METHOD(CLUSTER "MemberList", "/cluster/member/list", member_list_request, members),
      .is_public = true},
     {METHOD(CLUSTER "MemberRemove", "/cluster/member/remove", member_request,
-            member_remove)},
+            member_remove), .needs_root = true},
     {METHOD(CLUSTER "MemberPromote", "/cluster/member/promote", member_request,
-            member_promote)},
+            member_promote), .needs_root = true},
     {METHOD(MAINTENANCE "Status", "/maintenance/status", empty, status)},
     {METHOD(MAINTENANCE "Alarm", "/maintenance/alarm", alarm_request, alarm)},
-    {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment)},
+    {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment),
+     .needs_root = true},
     {METHOD(MAINTENANCE "MoveLeader", "/maintenance/transfer-leadership",
-            move_leader_request, move_leader)},
+            move_leader_request, move_leader), .needs_root = true},
     {METHOD(MAINTENANCE "Hash", "/maintenance/hash", empty, hash)},
     {METHOD(MAINTENANCE "HashKV", "/maintenance/hashkv", hash_kv_request, hash_kv)},
     {METHOD(HEALTH "Check", NULL, health_request, health), .is_public = true},
@@ -71,6 +66,25 @@ const struct etcd_method ETCD_METHODS[] = {
     {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request,
             authenticate), .is_public = true},
     {METHOD(AUTH "AuthStatus", "/auth/status", empty, auth_status), .is_public = true},
+    {METHOD(AUTH "AuthEnable", "/auth/enable", empty, enable)},
+    {METHOD(AUTH "AuthDisable", "/auth/disable", empty, disable)},
+    {METHOD(AUTH "UserAdd", "/auth/user/add", user_add_request, user_add)},
+    {METHOD(AUTH "UserGet", "/auth/user/get", name_request, user_get)},
+    {METHOD(AUTH "UserList", "/auth/user/list", empty, user_list)},
+    {METHOD(AUTH "UserDelete", "/auth/user/delete", name_request, user_delete)},
+    {METHOD(AUTH "UserChangePassword", "/auth/user/changepw",
+            password_request, user_password)},
+    {METHOD(AUTH "UserGrantRole", "/auth/user/grant", grant_role_request, user_grant)},
+    {METHOD(AUTH "UserRevokeRole", "/auth/user/revoke",
+            revoke_role_request, user_revoke)},
+    {METHOD(AUTH "RoleAdd", "/auth/role/add", name_request, role_add)},
+    {METHOD(AUTH "RoleGet", "/auth/role/get", role_request, role_get)},
+    {METHOD(AUTH "RoleList", "/auth/role/list", empty, role_list)},
+    {METHOD(AUTH "RoleDelete", "/auth/role/delete", role_request, role_delete)},
+    {METHOD(AUTH "RoleGrantPermission", "/auth/role/grant",
+            grant_permission_request, role_grant)},
+    {METHOD(AUTH "RoleRevokePermission", "/auth/role/revoke",
+            revoke_permission_request, role_revoke)},
 
     {METHOD("/etcdserverpb.Watch/Watch", "/watch", watch_request, watch),
      .takes_stream = true, .gives_stream = true, .is_lasting = true},
@@ -90,21 +104,6 @@ const struct etcd_method ETCD_METHODS[] = {
     {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MOVING)},
     {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade",
              "it concerns releases of etcd; `consens export` saves the keys")},
-    {REFUSED(AUTH "AuthEnable", "/auth/enable", SECURITY)},
-    {REFUSED(AUTH "AuthDisable", "/auth/disable", SECURITY)},
-    {REFUSED(AUTH "UserAdd", "/auth/user/add", USERS)},
-    {REFUSED(AUTH "UserGet", "/auth/user/get", USERS)},
-    {REFUSED(AUTH "UserList", "/auth/user/list", USERS)},
-    {REFUSED(AUTH "UserDelete", "/auth/user/delete", USERS)},
-    {REFUSED(AUTH "UserChangePassword", "/auth/user/changepw", USERS)},
-    {REFUSED(AUTH "UserGrantRole", "/auth/user/grant", USERS)},
-    {REFUSED(AUTH "UserRevokeRole", "/auth/user/revoke", USERS)},
-    {REFUSED(AUTH "RoleAdd", "/auth/role/add", USERS)},
-    {REFUSED(AUTH "RoleGet", "/auth/role/get", USERS)},
-    {REFUSED(AUTH "RoleList", "/auth/role/list", USERS)},
-    {REFUSED(AUTH "RoleDelete", "/auth/role/delete", USERS)},
-    {REFUSED(AUTH "RoleGrantPermission", "/auth/role/grant", USERS)},
-    {REFUSED(AUTH "RoleRevokePermission", "/auth/role/revoke", USERS)},
 };
 // clang-format on
 

@@ -137,6 +137,7 @@ static struct operation operation_of(const Pb__Step *step, struct arena *arena)
 struct packing {
     struct arena *arena;
     bool has_operations;
+    bool has_closed_branch;
     struct late_reads late;
     size_t late_cursor;
     uint32_t branch_count;
@@ -290,7 +291,47 @@ add_txn(struct packing *packing, const Pb__TxnRequest *txn, struct guard guard)
     add_steps(packing, txn->failure, txn->n_failure, (struct guard){branch, false});
 }
 
+/* Opens the branch for add_omitted(), behind a guard that never opens. */
+static void maybe_add_closed_branch(struct packing *packing)
+{
+    if (!packing->has_closed_branch) {
+        packing->has_closed_branch = true;
+        add_guarded_branch(packing, (struct guard){0});
+        add_guarded_branch(packing,
+                           (struct guard){(uint16_t)packing->branch_count, false});
+    }
+}
+
+/*
+ * Adds the parts that add_txn() has left out, only for the check of rights: the ranges of a txn
+ * without writes, late previous keys, and the failure of a txn without compares.
+ */
+static void
+add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
+{
+    if (!is_reached && txn->n_compare > 0) {
+        maybe_add_closed_branch(packing);
+        add_compares(packing, txn);
+    }
+    for (size_t i = 0; i < txn->n_success + txn->n_failure; i++) {
+        bool is_success = i < txn->n_success;
+        bool may_run = is_reached && (is_success || txn->n_compare > 0);
+        const Pb__Step *step =
+            is_success ? txn->success[i] : txn->failure[i - txn->n_success];
+        if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
+            add_omitted(packing, step->request_txn, may_run);
+        } else if (!may_run || !packing->has_operations ||
+                   (step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE &&
+                    late_source_of(&packing->late, step, &packing->late_cursor) !=
+                        LATE_NEVER)) {
+            maybe_add_closed_branch(packing);
+            add_operation(packing, operation_of(step, packing->arena));
+        }
+    }
+}
+
 static struct failure pack_guarded(const Pb__TxnRequest *txn,
+                                   bool has_account,
                                    struct arena *arena,
                                    struct plan *plan,
                                    struct cs_buffer *out_packed)
@@ -302,6 +343,10 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
         add_guarded_branch(&packing, (struct guard){0});
     }
     add_txn(&packing, txn, (struct guard){0});
+    if (has_account) {
+        packing.late_cursor = 0;
+        add_omitted(&packing, txn, true);
+    }
     if (packing.branch_count == 0) {
         add_guarded_branch(&packing, (struct guard){0});
     }
@@ -311,6 +356,7 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
 struct failure plan_make(const Pb__TxnRequest *txn,
                          uint32_t level,
                          enum late_scope scope,
+                         bool has_account,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed)
@@ -329,10 +375,13 @@ struct failure plan_make(const Pb__TxnRequest *txn,
         out_plan->late =
             late_find(txn, survey.write_count + survey.range_count, scope, arena);
     }
+    // Further ranges fit no native transaction. The scan of each is still checked.
+    has_account = has_account && level >= LEVEL_ACCOUNTS &&
+                  survey.range_count <= LIMIT_GUARDED_PARTS;
     return level < LEVEL_GUARDS && out_plan->late.count == 0 &&
                    pack_paths(txn, arena, out_plan, out_packed)
                ? FAILURE_NONE
-               : pack_guarded(txn, arena, out_plan, out_packed);
+               : pack_guarded(txn, has_account, arena, out_plan, out_packed);
 }
 
 /* ---- the response ---- */

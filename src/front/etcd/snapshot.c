@@ -51,14 +51,13 @@ take_check(struct etcd_call *call, void *context, const struct response *respons
 /* True if the call waits for the engine. It keeps a snapshot until its last part is read. */
 static bool maybe_ask(struct etcd_call *call, struct transfer *transfer)
 {
-    struct request request = {.command.op.number = OP_WHOAMI};
+    struct request request = {.command.op = {.number = OP_PERMIT, .amount = 1}};
     if (transfer->held_bytes > 0) {
-        request.command.op.number = OP_SNAPSHOT;
+        request.command.op = (struct operation){.number = OP_SNAPSHOT};
         request.snapshot_slot = transfer->slot;
         request.offset = transfer->held_bytes - LAST_PART_BYTES;
         transfer->held_bytes = 0;
-    } else if (call->etcd->security == SETTINGS_OPEN ||
-               clock_now_ms() < transfer->check_ms) {
+    } else if (clock_now_ms() < transfer->check_ms) {
         return false;
     }
     (void)call_ask(call, &request, take_check, transfer);

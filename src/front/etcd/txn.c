@@ -297,11 +297,14 @@ static void begin(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     enum late_scope scope = state->is_large ? LATE_ALL_POSSIBLE : LATE_NAMED_REVISIONS;
+    bool has_account = call->credential.kind != CREDENTIAL_NONE &&
+                       call->credential.kind != CREDENTIAL_HASH;
     state->leaf_index = 0;
     if (call->has_written) { // a scan has lost its revision, or its memory
         call_end(call, FAILURE_RESULTS_DROPPED);
-    } else if (call_pass(call, plan_make(state->request, level_of(call), scope,
-                                         &call->arena, &state->plan, &state->packed))) {
+    } else if (call_pass(call,
+                         plan_make(state->request, level_of(call), scope, has_account,
+                                   &call->arena, &state->plan, &state->packed))) {
         (state->plan.late.count > 0 ? ask_revision : ask_txn)(call, state);
     }
 }

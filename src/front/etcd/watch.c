@@ -262,6 +262,19 @@ static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t r
     }
 }
 
+static const char DENIED[] =
+    "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+
+static const char *reason_of_stranger(enum credential_kind kind)
+{
+    if (kind == CREDENTIAL_NONE) {
+        return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
+    }
+    return kind == CREDENTIAL_NAME ? DENIED
+                                   : "rpc error: code = Unauthenticated desc = "
+                                     "etcdserver: invalid auth token";
+}
+
 static void
 take_end(struct etcd_call *call, struct watch *watch, const struct response *response)
 {
@@ -277,9 +290,15 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
         }
         reply.compact_revision = (int64_t)response->oldest_revision;
         respond(call, watch->id, 0, reply); // etcd sends no revision with it
-    } else if (status == CS_FORBIDDEN && !watch->is_created) {
-        send_refusal(call, "rpc error: code = PermissionDenied desc = etcdserver: "
-                           "permission denied");
+    } else if (status == CS_FORBIDDEN &&
+               watch->is_created) { // its account has lost the right
+        reply.cancel_reason = (char *)message_bytes(view_of_text(DENIED)).data;
+        respond(call, watch->id, (uint64_t)call->header.revision, reply);
+    } else if (status == CS_FORBIDDEN) {
+        send_refusal(call, DENIED);
+    } else if (status == CS_UNAUTHORIZED && stream->count == 0 &&
+               call->etcd->security == SETTINGS_OPEN) {
+        send_refusal(call, reason_of_stranger(call->credential.kind));
     } else if (status == CS_OVERLOADED && !watch->is_created) {
         struct error reason = {0};
         (void)error_set(&reason,

@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "base/escape.h"
 #include "base/log.h"
+#include "wire/auth_change.h"
 
 #include <stdio.h>
 
@@ -50,7 +51,8 @@ static bool has_key(const struct audit_subject *subject)
     if (op_changes_users(number)) {
         return subject->key.bytes > 0 && subject->key.bytes <= LIMIT_USER_NAME_BYTES;
     }
-    return subject->key.bytes > 0 || op_takes(number, TAKES_PREFIX);
+    return subject->key.bytes > 0 ||
+           (op_takes(number, TAKES_PREFIX) && number != OP_AUTH_READ);
 }
 
 static void add_arguments(struct cs_buffer *out, const struct operation *operation)
@@ -61,6 +63,34 @@ static void add_arguments(struct cs_buffer *out, const struct operation *operati
     }
     if (operation->lease != 0) {
         add_number(out, "lease", operation->lease);
+    }
+}
+
+static void add_text(struct cs_buffer *out, const char *name, struct cs_view text)
+{
+    if (text.bytes > 0) {
+        add(out, name);
+        audit_quote(out, text);
+    }
+}
+
+/* Everything but the password or its hash. */
+static void add_auth_change(struct cs_buffer *out, struct cs_view value)
+{
+    static const char *const TYPES[PERMISSION_TYPES] = {"read", "write", "readwrite"};
+    struct auth_change change;
+    (void)auth_change_unpack(value, &change);
+    add(out, auth_action_word(change.action));
+    add_text(out,
+             " name=", change.action < AUTH_ROLE_ADD ? change.user : view_of(NULL, 0));
+    add_text(out, " role=", change.role);
+    if (change.action >= AUTH_ROLE_GRANT) {
+        add_text(out, " key=", change.permission.key);
+        add_text(out, " end=", change.permission.end);
+    }
+    if (change.action == AUTH_ROLE_GRANT && change.permission.type < PERMISSION_TYPES) {
+        add(out, " right=");
+        add(out, TYPES[change.permission.type]);
     }
 }
 
@@ -79,6 +109,10 @@ describe(struct cs_buffer *out, const char *event, const struct audit_subject *s
     add(out, " address=");
     escape_append(out, caller->address.bytes > 0 ? caller->address : view_of_text("-"));
     add(out, " operation=");
+    if (subject->request->command.op.number == OP_AUTH_CHANGE) {
+        add_auth_change(out, subject->request->command.op.value);
+        return;
+    }
     add(out, op_row_of(subject->request->command.op.number)->word);
     if (subject->branches == NULL && has_key(subject)) {
         add(out, " key=");

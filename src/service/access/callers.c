@@ -1,6 +1,8 @@
 #include "service/access/callers.h"
 
 #include "base/check.h"
+#include "kv/account_rights.h"
+#include "wire/branches.h"
 
 static const struct user ROOT = {
     .name = {(const uint8_t *)USER_ROOT_NAME, sizeof USER_ROOT_NAME - 1},
@@ -39,7 +41,45 @@ void callers_set_roots(struct callers *callers,
     callers->root_count = count;
 }
 
-const struct user *callers_find(const struct callers *callers,
+void callers_set_account(const struct callers *callers,
+                         const struct account *account,
+                         uint32_t generation,
+                         struct identity *identity)
+{
+    identity->user = account->user->id;
+    identity->generation = generation;
+    identity->checked = (uint32_t)kv_auth_changes(replica_state(callers->replica));
+}
+
+static const struct user *find_account(struct callers *callers,
+                                       const struct caller *caller,
+                                       struct identity *out_identity)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    const struct account *account = NULL;
+    uint32_t generation = GENERATION_ANY;
+    if (!kv_auth_is_enabled(kv)) {
+        return NULL;
+    }
+    if (caller->kind == CREDENTIAL_NAME) {
+        account = kv_account_by_name(kv, caller->credential);
+    } else if (login_tokens_is_signed(&callers->logins, caller->credential)) {
+        const struct login_claim claim = login_claim_of(caller->credential);
+        account = kv_account_by_id(kv, claim.account);
+        generation = claim.generation;
+        if (account == NULL || account->generation != generation ||
+            !login_tokens_use(&callers->logins, caller)) {
+            return NULL;
+        }
+    }
+    if (account == NULL) {
+        return NULL;
+    }
+    callers_set_account(callers, account, generation, out_identity);
+    return account->user;
+}
+
+const struct user *callers_find(struct callers *callers,
                                 const struct caller *caller,
                                 struct identity *out_identity)
 {
@@ -47,8 +87,13 @@ const struct user *callers_find(const struct callers *callers,
     const uint8_t *bytes = caller->credential.data;
     const struct user *user = NULL;
     *out_identity = (struct identity){0};
-    if (caller->kind == CREDENTIAL_NAME) { // the state has no user named root
-        user = kv_user_by_name(kv, caller->credential);
+    if (caller->kind == CREDENTIAL_NAME) { // no token's user is named root
+        user = callers->settings->security == SERVICE_OPEN
+                   ? NULL
+                   : kv_user_by_name(kv, caller->credential);
+        user = user != NULL ? user : find_account(callers, caller, out_identity);
+    } else if (caller_has_login(caller)) {
+        user = find_account(callers, caller, out_identity);
     } else if (caller->credential.bytes != CREDENTIAL_BYTES) {
         return NULL;
     } else if (caller->kind == CREDENTIAL_HASH) {
@@ -69,6 +114,11 @@ const struct user *callers_find(const struct callers *callers,
 const struct user *callers_user_of(const struct callers *callers,
                                    const struct identity *identity)
 {
+    if (identity->generation != 0) {
+        const struct account *account =
+            kv_account_by_id(replica_state(callers->replica), identity->user);
+        return account != NULL ? account->user : NULL;
+    }
     if (identity->user != 0) {
         return kv_user_by_id(replica_state(callers->replica), identity->user);
     }
@@ -80,15 +130,62 @@ const struct user *callers_user_of(const struct callers *callers,
     return NULL;
 }
 
+static bool is_account_revoked(const struct callers *callers,
+                               const struct identity *identity)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    if (!kv_auth_is_enabled(kv)) {
+        return callers->settings->security != SERVICE_OPEN;
+    }
+    const struct account *account = kv_account_by_id(kv, identity->user);
+    return account == NULL || (identity->generation != GENERATION_ANY &&
+                               identity->generation != account->generation);
+}
+
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity)
 {
+    if (identity_is_anonymous(identity)) {
+        return kv_auth_is_enabled(replica_state(callers->replica));
+    }
+    if (identity->generation != 0) {
+        return callers_must_check_again(callers, identity) &&
+               is_account_revoked(callers, identity);
+    }
     return (identity->user != 0 || identity->root != 0) &&
            callers_user_of(callers, identity) == NULL;
 }
 
+bool callers_must_check_again(const struct callers *callers,
+                              const struct identity *identity)
+{
+    return identity->generation != 0 &&
+           identity->checked !=
+               (uint32_t)kv_auth_changes(replica_state(callers->replica));
+}
+
+bool callers_may_still_run(const struct callers *callers,
+                           struct identity *identity,
+                           const struct command *command)
+{
+    const struct kv *kv = replica_state(callers->replica);
+    struct branches branches = {0};
+    struct missing_right missing;
+    const char *reason = NULL;
+    if (kv_auth_is_enabled(kv) &&
+        ((command->op.number == OP_TXN &&
+          !branches_unpack(command->branches, callers->storage, &branches, &reason)) ||
+         !account_may_run(kv_account_by_id(kv, identity->user), command, &branches,
+                          &missing))) {
+        return false;
+    }
+    identity->checked = (uint32_t)kv_auth_changes(kv);
+    return true;
+}
+
 uint64_t callers_generation(const struct callers *callers)
 {
-    return kv_user_removals(replica_state(callers->replica)) + callers->last_serial;
+    const struct kv *kv = replica_state(callers->replica);
+    return kv_user_removals(kv) + kv_auth_changes(kv) + callers->last_serial;
 }
 
 /* ---- responses ---- */

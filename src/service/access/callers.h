@@ -6,7 +6,8 @@
 #ifndef CONSENS_SERVICE_CALLERS_H
 #define CONSENS_SERVICE_CALLERS_H
 
-#include "service/service.h"
+#include "api/txn.h"
+#include "service/access/login_tokens.h"
 
 enum sight {          // the details of the cluster that a caller may see
     SEES_NOTHING = 0, // a stranger
@@ -14,11 +15,14 @@ enum sight {          // the details of the cluster that a caller may see
     SEES_ALL,         // the right monitor: also sizes, and the state of each node
 };
 
-struct identity {       // stays with a request or a watch until it ends
-    uint64_t user;      // 0: root, or a caller without a credential
-    uint32_t root;      // the serial number of root's token; 0: not root
-    uint32_t sight;     // enum sight
-    bool is_etcd;       // the request has that option
+struct identity {        // stays with a request or a watch until it ends
+    uint64_t user;       // 0: root, or a caller without a credential
+    uint32_t root;       // the serial number of root's token; 0: not root
+    uint32_t generation; // of an account, as in struct command; otherwise 0
+    uint32_t
+        checked;   // kv_auth_changes() when that account's rights were found to suffice
+    uint8_t sight; // enum sight
+    bool is_etcd;  // the request has that option
     bool awaits_leader; // without a quorum the request waits, up to its deadline
     bool is_node;       // the service has made the request, so nobody gets the response
 };
@@ -47,6 +51,9 @@ struct callers {
     struct root_token roots[SERVICE_ROOTS_MAX];
     uint32_t root_count;
     uint32_t last_serial;
+    const struct service_settings *settings;
+    struct branches_storage *storage; // scratch
+    struct login_tokens logins;
     uint64_t denials[DENIAL_KINDS];
     uint64_t anonymous_count; // requests without a credential in SERVICE_MIXED
 };
@@ -55,20 +62,39 @@ void callers_set_roots(struct callers *callers,
                        const struct token_digests *roots,
                        uint32_t count);
 
+static inline bool caller_has_login(const struct caller *caller)
+{
+    return caller->kind == CREDENTIAL_LOGIN || caller->kind == CREDENTIAL_KEPT_LOGIN;
+}
+
+/* Makes the identity that of the account, whose rights suffice in the present state. */
+void callers_set_account(const struct callers *callers,
+                         const struct account *account,
+                         uint32_t generation,
+                         struct identity *identity);
 /* NULL if this node's state has no such user. The user is valid until the next apply. */
-const struct user *callers_find(const struct callers *callers,
+const struct user *callers_find(struct callers *callers,
                                 const struct caller *caller,
                                 struct identity *out_identity);
 /* The user of a valid identity; NULL for a caller without a credential. */
 const struct user *callers_user_of(const struct callers *callers,
                                    const struct identity *identity);
+/* Also true for a caller without a credential, once accounts are in force. */
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity);
-/* Changes with each revocation. */
+/* True if the identity is that of an account whose rights may have changed since their check. */
+bool callers_must_check_again(const struct callers *callers,
+                              const struct identity *identity);
+/* Checks them again, for an identity that is not revoked. */
+bool callers_may_still_run(const struct callers *callers,
+                           struct identity *identity,
+                           const struct command *command);
+/* Changes with each revocation, and with each change of accounts. */
 uint64_t callers_generation(const struct callers *callers);
 
 /* Removes from a response what this caller may not see. */
 void identity_redact(const struct identity *identity, struct response *response);
 
-#define CALLER_REVOKED "the token or the user has been revoked. Ask for a new token"
+#define CALLER_REVOKED    "the token or the user has been revoked. Ask for a new token"
+#define CALLER_RESTRICTED "the user has lost the right that this request needs"
 
 #endif

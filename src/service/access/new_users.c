@@ -18,7 +18,7 @@ static struct cs_view hash_of(const struct user *user)
     return view_of(user->digests.hash, CREDENTIAL_BYTES);
 }
 
-enum cs_status new_users_check(const struct callers *callers,
+enum cs_status new_users_check(struct callers *callers,
                                const struct command *command,
                                const char **out_text)
 {

@@ -9,7 +9,7 @@
 #include "service/access/callers.h"
 
 /* Returns why the token_add must not be submitted, with a constant text, or CS_OK. */
-enum cs_status new_users_check(const struct callers *callers,
+enum cs_status new_users_check(struct callers *callers,
                                const struct command *command,
                                const char **out_text);
 

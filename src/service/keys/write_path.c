@@ -183,6 +183,20 @@ static bool may_add_user(struct responder *responder,
     return refusal == CS_OK;
 }
 
+/* Root and the node have no id. A mark tells their writes from those of strangers (U9). */
+static struct write_item *new_write(struct write_path *writes,
+                                    const struct waiter *waiter,
+                                    const struct command *command)
+{
+    if ((waiter->identity.root == 0 && !waiter->identity.is_node) ||
+        kv_level(replica_state(writes->replica)) < LEVEL_ACCOUNTS) {
+        return replica_new_write(writes->replica, command, waiter->id);
+    }
+    struct command marked = *command;
+    marked.generation = GENERATION_ANY;
+    return replica_new_write(writes->replica, &marked, waiter->id);
+}
+
 uint64_t write_path_add(struct write_path *writes,
                         const struct requester *from,
                         const struct request *request)
@@ -211,7 +225,7 @@ uint64_t write_path_add(struct write_path *writes,
         return 0;
     }
     waiter->state = WAITER_SUBMITTED;
-    waiter->item = replica_new_write(writes->replica, &request->command, waiter->id);
+    waiter->item = new_write(writes, waiter, &request->command);
     if (request->wait_ms == 0 || !join_queue(writes, waiter)) {
         replica_submit(writes->replica, waiter->item);
     }

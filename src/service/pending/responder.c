@@ -87,12 +87,35 @@ finish(struct responder *responder, struct waiter *waiter, struct response *resp
     responder_forget(responder, waiter);
 }
 
+static struct command command_of(const struct waiter *waiter)
+{
+    if (waiter->item != NULL) {
+        return write_item_command(waiter->item);
+    }
+    if (waiter->operation == OP_TXN || op_row_of(waiter->operation)->kind == OP_IS_READ) {
+        return (struct command){.op = waiter->read.op, .branches = waiter->read.branches};
+    }
+    return (struct command){.op.number = waiter->operation};
+}
+
+static bool maybe_end_restricted(struct responder *responder, struct waiter *waiter)
+{
+    const struct command command = command_of(waiter);
+    if (callers_may_still_run(responder->callers, &waiter->identity, &command)) {
+        return false;
+    }
+    struct response response = response_of(CS_FORBIDDEN, view_of_text(CALLER_RESTRICTED));
+    finish(responder, waiter, &response);
+    return true;
+}
+
 bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter)
 {
     static const char OF_WRITE[] =
         CALLER_REVOKED ". This attempt was not applied; an earlier one may have been";
     if (!callers_is_revoked(responder->callers, &waiter->identity)) {
-        return false;
+        return callers_must_check_again(responder->callers, &waiter->identity) &&
+               maybe_end_restricted(responder, waiter);
     }
     struct response response = response_of(
         CS_UNAUTHORIZED, view_of_text(waiter->item != NULL ? OF_WRITE : CALLER_REVOKED));

@@ -38,7 +38,7 @@ static inline struct requester requester_of(const struct service_settings *setti
                                             uint64_t client,
                                             const struct request *request)
 {
-    uint32_t sight = settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
+    uint8_t sight = settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
     return (struct requester){client, request->ticket, {.sight = sight}, NULL};
 }
 

@@ -501,6 +501,15 @@ static enum cs_status respond_whoami(const struct status_facts *facts,
     return CS_OK;
 }
 
+/* The check of the caller is all that it does. */
+static enum cs_status respond_permit(const struct status_facts *facts,
+                                     struct cs_buffer *text)
+{
+    (void)facts;
+    (void)text;
+    return CS_OK;
+}
+
 static enum cs_status respond_ready(const struct status_facts *facts,
                                     struct cs_buffer *text)
 {
@@ -528,6 +537,7 @@ status_write(const struct status_facts *facts, uint32_t operation, struct cs_buf
         LOCAL_OPS(X)
 #undef X
             [OP_WHOAMI] = respond_whoami,
+        [OP_PERMIT] = respond_permit,
         [OP_ENDPOINTS] = respond_endpoints,
     };
     return HANDLERS[operation](facts, out);

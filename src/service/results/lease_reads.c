@@ -1,6 +1,7 @@
 #include "service/results/lease_reads.h"
 
 #include "base/work.h"
+#include "kv/accounts.h"
 #include "kv/etcd.h"
 #include "kv/pace.h"
 #include "kv/page.h"
@@ -26,6 +27,19 @@ static bool add_key(void *context, const struct kv_item *item)
     return !response->has_more;
 }
 
+static bool look_at(const struct kv *kv,
+                    uint64_t user,
+                    uint64_t id,
+                    bool shows_keys,
+                    struct kv_lease *out_lease,
+                    struct response *response)
+{
+    enum kv_cause cause = kv_look_at_lease(kv, user, id, shows_keys, out_lease);
+    response->result.status = cause_status(cause);
+    response->detail = view_of_text(cause_text(cause));
+    return cause == CAUSE_NONE;
+}
+
 static uint64_t read_lease(const struct replica *replica,
                            uint64_t user,
                            const struct operation *operation,
@@ -34,10 +48,9 @@ static uint64_t read_lease(const struct replica *replica,
 {
     const struct kv *kv = replica_state(replica);
     struct kv_lease lease;
-    enum kv_cause cause = kv_find_lease(kv, user, operation->lease, &lease);
-    if (cause != CAUSE_NONE) {
-        response->result.status = cause_status(cause);
-        response->detail = view_of_text(cause_text(cause));
+    // An account may ask for the TTL alone, with a limit of 1. It then gets no key.
+    bool shows_keys = operation->listing.limit > 1 || kv_account_by_id(kv, user) == NULL;
+    if (!look_at(kv, user, operation->lease, shows_keys, &lease, response)) {
         return 0;
     }
     const struct kv_item attached = {.lease = lease.id};
@@ -46,7 +59,9 @@ static uint64_t read_lease(const struct replica *replica,
         kv_ttl_left_ms(kv, &attached, replica_log_time_ms(replica));
     response->is_list = true;
     struct key_page keys = {page, operation->listing.limit, response};
-    kv_walk_lease(kv, lease.id, operation->listing.after, add_key, &keys);
+    if (shows_keys) {
+        kv_walk_lease(kv, lease.id, operation->listing.after, add_key, &keys);
+    }
     return (response->list_count + kv_marked_count(kv)) * WORK_OF_VISIT;
 }
 
@@ -57,8 +72,15 @@ static uint64_t list_leases(const struct kv *kv,
                             struct response *response)
 {
     uint64_t count = 0;
+    bool is_account = kv_account_by_id(kv, user) != NULL;
     uint64_t id = kv_lease_after(kv, user, after);
     for (; id != 0 && count < CLIENT_LIST_DEFAULT_KEYS; count++) {
+        struct kv_lease lease;
+        // As in etcd, an account gets the list only if it may read the keys of all leases.
+        if (is_account && !look_at(kv, user, id, true, &lease, response)) {
+            page->bytes = 0;
+            return count * WORK_OF_STEP;
+        }
         store_u64(buffer_extend(page, sizeof id), id);
         id = kv_lease_after(kv, user, id);
     }

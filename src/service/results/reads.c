@@ -4,6 +4,7 @@
 #include "base/work.h"
 #include "kv/history.h"
 #include "kv/pace.h"
+#include "service/results/auth_reads.h"
 #include "service/results/lease_reads.h"
 #include "wire/client_response.h"
 #include "wire/user.h"
@@ -240,6 +241,10 @@ bool read_try(const struct replica *replica,
         list_users(replica_state(replica), &memory->page);
         out_response->result.value = view_of_buffer(&memory->page);
         *work += memory->page.bytes * WORK_OF_VISIT / JSON_VISIT_BYTES;
+        return true;
+    case OP_AUTH_READ:
+        *work += auth_reads_serve(replica_state(replica), &read->op, &memory->page,
+                                  out_response);
         return true;
     case OP_LEASE:
     case OP_LEASES:

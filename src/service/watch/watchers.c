@@ -275,11 +275,29 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher)
     finish(watches, watcher, &response);
 }
 
+static bool maybe_end_restricted(struct watches *watches, struct watcher *watcher)
+{
+    struct callers *callers = watches->responder->callers;
+    const struct command command = {
+        .op = {.number = watcher->is_progress         ? OP_PROGRESS
+                         : watcher->watching.is_exact ? OP_GET
+                                                      : OP_WATCH,
+               .key = view_of(watcher->key, watcher->key_bytes),
+               .end = view_of(watcher->key + watcher->key_bytes, watcher->end_bytes)}};
+    if (callers_may_still_run(callers, &watcher->identity, &command)) {
+        return false;
+    }
+    callers->denials[DENIAL_FORBIDDEN]++;
+    watches_end(watches, watcher, CS_FORBIDDEN, CALLER_RESTRICTED);
+    return true;
+}
+
 bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher)
 {
     struct callers *callers = watches->responder->callers;
     if (!callers_is_revoked(callers, &watcher->identity)) {
-        return false;
+        return callers_must_check_again(callers, &watcher->identity) &&
+               maybe_end_restricted(watches, watcher);
     }
     callers->denials[DENIAL_REVOKED]++;
     watches_end(watches, watcher, CS_UNAUTHORIZED, CALLER_REVOKED);

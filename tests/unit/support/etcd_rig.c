@@ -5,6 +5,7 @@
 #include "front/zmq/router.h"
 #include "proto/json.h"
 #include "service/state.h"
+#include "unit/support/fake_bcrypt.h"
 #include "wire/client_request.h"
 
 #include <fnmatch.h>
@@ -92,7 +93,7 @@ void etcd_rig_run(uint64_t ms)
 {
     for (uint64_t i = 0; i < ms; i++) {
         receive_requests();
-        nodes_run(etcd_rig.nodes, 1);
+        fake_bcrypt_run(etcd_rig.nodes, 1);
         for (trunk.may_have_input = trunk.socket != NULL; trunk.may_have_input;) {
             trunk_receive(&trunk);
         }
@@ -154,6 +155,7 @@ int etcd_rig_setup(void **state)
         etcd_rig.nodes->node[seat].service->settings.etcd_url = URLS[seat];
     }
     etcd_rig.seat = (nodes_run_until_led(etcd_rig.nodes) + 1) % NODE_COUNT;
+    fake_bcrypt_attach(etcd_rig.nodes, 1);
     nodes_run(etcd_rig.nodes, 300);
     for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
         struct service_callbacks *callbacks =

@@ -1,0 +1,28 @@
+/*
+ * passwords.h - the thread that runs bcrypt, one job at a time. The service chooses the jobs and
+ * bounds their rate (service/logins.h). The thread starts with the first job.
+ *
+ * Thread: one owner.
+ */
+#ifndef CONSENS_CRYPTO_PASSWORDS_H
+#define CONSENS_CRYPTO_PASSWORDS_H
+
+#include "api/login.h"
+
+struct passwords;
+
+/* Does the job on the calling thread, and erases its password. */
+void passwords_run(struct password_job *job);
+
+struct passwords *passwords_new(void);
+/* Waits for a running job. Accepts NULL. */
+void passwords_destroy(struct passwords **passwords);
+/* It is readable from the end of a job until passwords_take(). */
+int passwords_descriptor(const struct passwords *passwords);
+
+/* The last job must have been taken. False: there is no thread, and no result will follow. */
+bool passwords_start(struct passwords *passwords, const struct password_job *job);
+/* Returns true once for each job, after its end. */
+bool passwords_take(struct passwords *passwords, struct password_job *out_job);
+
+#endif

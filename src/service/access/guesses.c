@@ -1,0 +1,108 @@
+#include "service/access/guesses.h"
+
+#include "api/login.h"
+#include "base/check.h"
+#include "base/digest.h"
+
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+
+static uint16_t counter_of(struct cs_view text, uint64_t seed)
+{
+    return (uint16_t)(digest_64(text.data, text.bytes, seed) % GUESS_COUNTERS);
+}
+
+struct guesser guesser_of(const struct guesses *guesses,
+                          const struct caller *caller,
+                          struct cs_view name)
+{
+    uint64_t seed = guesses->salt[0];
+    return (struct guesser){{counter_of(caller->address, seed),
+                             counter_of(caller->address, seed + 2 + caller->source),
+                             counter_of(name, seed + 1)}};
+}
+
+uint64_t guesses_count(const struct guesses *guesses, struct guesser guesser)
+{
+    return (uint64_t)guesses->counters[guesser.counters[0]] +
+           guesses->counters[guesser.counters[1]] +
+           guesses->counters[guesser.counters[2]];
+}
+
+struct guess guess_of(const struct guesses *guesses,
+                      struct cs_view name,
+                      const char *password,
+                      struct cs_view hash)
+{
+    const struct cs_view parts[] = {name, view_of_text(password), hash};
+    uint8_t input[LIMIT_ACCOUNT_NAME_BYTES + PASSWORD_BYTES_MAX + ACCOUNT_HASH_BYTES_MAX +
+                  3 * sizeof(uint32_t)];
+    size_t bytes = 0;
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        CHECK(bytes + sizeof(uint32_t) + parts[i].bytes <= sizeof input);
+        store_u32(input + bytes, (uint32_t)parts[i].bytes);
+        if (parts[i].bytes > 0) {
+            memcpy(input + bytes + sizeof(uint32_t), parts[i].data, parts[i].bytes);
+        }
+        bytes += sizeof(uint32_t) + parts[i].bytes;
+    }
+    struct guess guess;
+    CHECK(HMAC(EVP_sha256(), guesses->salt, sizeof guesses->salt, input, bytes,
+               guess.digest, NULL) != NULL);
+    OPENSSL_cleanse(input, bytes);
+    return guess;
+}
+
+uint64_t guesses_next_ms(const struct guesses *guesses)
+{
+    const uint64_t burst_ms = (uint64_t)(GUESSES_BURST - 1) * GUESS_INTERVAL_MS;
+    return guesses->spent_until_ms > burst_ms ? guesses->spent_until_ms - burst_ms : 0;
+}
+
+static size_t place_of(const struct guess *guess)
+{
+    return load_u64(guess->digest) % GUESSES_KEPT;
+}
+
+static void charge(struct guesses *guesses, struct guesser guesser, uint64_t now_ms)
+{
+    uint64_t halvings = (now_ms - guesses->halved_ms) / GUESS_HALF_LIFE_MS;
+    for (size_t i = 0; halvings > 0 && i < GUESS_COUNTERS; i++) {
+        guesses->counters[i] = halvings < 32 ? guesses->counters[i] >> halvings : 0;
+    }
+    guesses->halved_ms += halvings * GUESS_HALF_LIFE_MS;
+    for (size_t i = 0; i < sizeof guesser.counters / sizeof *guesser.counters; i++) {
+        guesses->counters[guesser.counters[i]]++;
+    }
+    guesses->spent_until_ms =
+        (guesses->spent_until_ms > now_ms ? guesses->spent_until_ms : now_ms) +
+        GUESS_INTERVAL_MS;
+}
+
+enum guess_result guesses_try(struct guesses *guesses,
+                              const struct guess *guess,
+                              struct guesser guesser,
+                              uint64_t now_ms)
+{
+    size_t place = place_of(guess);
+    if (memcmp(&guesses->right[place], guess, sizeof *guess) == 0) {
+        return GUESS_RIGHT;
+    }
+    if (memcmp(&guesses->others[place], guess, sizeof *guess) != 0) {
+        charge(guesses, guesser, now_ms);
+        guesses->others[place] = *guess;
+        guesses->is_wrong[place] = false;
+    }
+    return guesses->is_wrong[place] ? GUESS_WRONG : GUESS_OPEN;
+}
+
+void guesses_store(struct guesses *guesses, const struct guess *guess, bool is_right)
+{
+    size_t place = place_of(guess);
+    if (is_right) {
+        guesses->right[place] = *guess;
+    } else {
+        guesses->others[place] = *guess;
+        guesses->is_wrong[place] = true;
+    }
+}

@@ -1,0 +1,521 @@
+#include "service/logins.h"
+
+#include "base/alloc.h"
+#include "kv/accounts.h"
+#include "service/pending/login_queue.h"
+#include "wire/auth_change.h"
+
+#include <openssl/crypto.h>
+#include <stdlib.h>
+
+enum {
+    TURN_STEPS = 64,     // each compares all logins of a stage
+    DEADLINES_MS = 20,   // between checks of the deadlines
+    KEY_RETRY_MS = 1000, // between proposals of a login key
+    PAUSE_MAX_MS = 1000,
+};
+
+struct login_room {
+    struct login_queue queue;
+    uint64_t last_number;
+    uint64_t deadlines_ms;
+    uint64_t key_retry_ms;
+    // The job
+    bool is_running;
+    bool is_change;       // it, or the last one, makes a hash for a change
+    struct login *change; // NULL: that request has ended
+    bool is_decoy;        // it stands for the check of an account that does not exist
+    struct guess guess;
+    uint64_t started_ms;
+    uint64_t pause_until_ms;
+};
+
+static const char TOO_MANY[] =
+    "this node has too many passwords to check. Nothing was applied; retry later";
+static const char STAYS_ON[] =
+    "a cluster with a secret always authenticates. To shut out its users of etcd's API, "
+    "delete them";
+static const char LONG_PASSWORD[] =
+    "a password has at most 72 bytes, and no zero byte: choose another";
+static const char COSTLY_HASH[] =
+    "the hash of the password has a bcrypt cost above 14 and above this node's "
+    "bcrypt-cost, so each login would hold up the others: use a lower cost";
+
+/* ---- the table ---- */
+
+static uint64_t now_of(const struct logins *logins)
+{
+    return replica_now_ms(logins->replica);
+}
+
+static struct cs_view name_of(const struct login *login)
+{
+    return view_of(login->name, login->name_bytes);
+}
+
+static void forget(struct logins *logins, struct login *login)
+{
+    struct login_room *room = logins->room;
+    login_queue_leave(&room->queue, login);
+    logins->count--;
+    room->change = room->change == login ? NULL : room->change;
+    OPENSSL_cleanse(login->password, sizeof login->password);
+    free(login);
+}
+
+static struct login_room *open_room(struct logins *logins)
+{
+    if (logins->room == NULL) {
+        logins->room = alloc_zeroed(1, sizeof *logins->room);
+        uint64_t *salt = logins->room->queue.guesses.salt;
+        for (size_t i = 0; i < sizeof logins->room->queue.guesses.salt / sizeof *salt;
+             i++) {
+            salt[i] = logins->responder->callbacks.draw();
+        }
+    }
+    return logins->room;
+}
+
+static struct login *add(struct logins *logins,
+                         const struct requester *from,
+                         const struct request *request,
+                         const struct auth_change *given,
+                         enum login_stage stage)
+{
+    const struct cs_view address = request->caller.address;
+    struct login *login = alloc_zeroed(1, sizeof *login + given->user.bytes);
+    login->from = *from;
+    login->guesser =
+        guesser_of(&logins->room->queue.guesses, &request->caller, given->user);
+    login->number = ++logins->room->last_number;
+    login->deadline_ms = now_of(logins) + request->timeout_ms;
+    login->action = given->action;
+    login->user = request->command.user;
+    login->generation = request->command.generation;
+    login->name_bytes = given->user.bytes;
+    login->address_bytes = (uint8_t)address.bytes;
+    if (given->user.bytes > 0) {
+        memcpy(login->name, given->user.data, given->user.bytes);
+    }
+    if (given->secret.bytes > 0) {
+        memcpy(login->password, given->secret.data, given->secret.bytes);
+    }
+    if (login->address_bytes > 0) {
+        memcpy(login->address, address.data, login->address_bytes);
+    }
+    login_queue_enter(&logins->room->queue, login, stage);
+    logins->count++;
+    return login;
+}
+
+void logins_fini(struct logins *logins)
+{
+    for (uint32_t stage = 0; logins->count > 0; stage++) {
+        while (logins->room->queue.counts[stage] > 0) {
+            free(logins->room->queue.stages[stage][0]->from.audit_entry);
+            forget(logins, logins->room->queue.stages[stage][0]);
+        }
+    }
+    free(logins->room);
+}
+
+/* ---- responses ---- */
+
+/* The response says nothing about the cluster. */
+static void refuse_stranger(struct logins *logins,
+                            const struct requester *from,
+                            enum cs_status status,
+                            const char *text)
+{
+    struct responder *responder = logins->responder;
+    struct response response = response_of(status, view_of_text(text));
+    response.id = from->ticket;
+    responder->refused_count++;
+    responder->callbacks.respond(responder->callbacks.context, from->client, &response);
+}
+
+static void refuse(struct logins *logins, struct login *login, enum cs_status status)
+{
+    const char *text = status == CS_OVERLOADED ? TOO_MANY : "";
+    if (login->stage == LOGIN_HASHING) {
+        responder_refuse_text(logins->responder, &login->from, status, text);
+    } else {
+        refuse_stranger(logins, &login->from, status, text);
+    }
+    forget(logins, login);
+}
+
+/* The line names only an account that exists: any other name may be a misplaced password. */
+static void deny(struct logins *logins, struct login *login, enum auth_verdict verdict)
+{
+    const struct account *account =
+        kv_account_by_name(replica_state(logins->replica), name_of(login));
+    const struct request request = {.command.op.number = OP_LOGIN,
+                                    .caller.address =
+                                        view_of(login->address, login->address_bytes)};
+    const struct audit_subject subject = {.request = &request,
+                                          .key = account != NULL ? account->name
+                                                                 : view_of(NULL, 0)};
+    if (verdict != AUTH_NOT_ENABLED) {
+        logins->responder->callers->denials[DENIAL_UNKNOWN]++;
+        audit_refusal(logins->responder->audit, &subject, CS_UNAUTHORIZED,
+                      now_of(logins));
+    }
+    refuse_stranger(logins, &login->from, CS_CHANGE_REFUSED, auth_verdict_text(verdict));
+    forget(logins, login);
+}
+
+static void
+admit(struct logins *logins, struct login *login, const struct account *account)
+{
+    uint8_t token[LOGIN_BYTES];
+    char text[LOGIN_TEXT_BYTES];
+    login_tokens_sign(&logins->responder->callers->logins,
+                      (struct login_claim){account->user->id, account->generation},
+                      token);
+    login_format(token, text);
+    struct response response = response_of(CS_OK, view_of_text(text));
+    login->from.identity.sight = SEES_REVISION;
+    responder_send(logins->responder, &login->from, &response);
+    forget(logins, login);
+}
+
+/* ---- logins ---- */
+
+static uint32_t own_cost(const struct logins *logins)
+{
+    uint32_t cost = logins->settings->password_cost;
+    return cost >= PASSWORD_COST_MIN && cost <= PASSWORD_COST_LAST
+               ? cost
+               : PASSWORD_COST_DEFAULT;
+}
+
+static bool is_too_costly(const struct logins *logins, struct cs_view hash)
+{
+    uint32_t cost = password_cost_of(hash);
+    return cost > PASSWORD_COST_MAX && cost > own_cost(logins);
+}
+
+/* Empty: no password is right. Finding that out takes as long as any other check. */
+static struct cs_view hash_of(const struct logins *logins, const struct account *account)
+{
+    bool is_usable = account != NULL && password_cost_of(account->hash) != 0 &&
+                     !is_too_costly(logins, account->hash);
+    return is_usable ? account->hash : view_of(NULL, 0);
+}
+
+/* Responds, or queues the login for the account's present hash. */
+static void judge(struct logins *logins, struct login *login)
+{
+    struct login_room *room = logins->room;
+    const struct kv *kv = replica_state(logins->replica);
+    const struct account *account = kv_account_by_name(kv, name_of(login));
+    if (!kv_auth_is_enabled(kv) || kv_login_key(kv) == NULL) {
+        // After AUTH_NOT_ENABLED a client goes on without a credential.
+        bool is_secure = logins->settings->security == SERVICE_SECURE;
+        deny(logins, login, is_secure ? AUTH_BAD_PASSWORD : AUTH_NOT_ENABLED);
+        return;
+    }
+    if (account != NULL && account->has_no_password) {
+        deny(logins, login, AUTH_PASSWORD_UNUSED);
+        return;
+    }
+    login->guess = guess_of(&room->queue.guesses, name_of(login), login->password,
+                            hash_of(logins, account));
+    enum guess_result result =
+        guesses_try(&room->queue.guesses, &login->guess, login->guesser, now_of(logins));
+    if (result == GUESS_OPEN) {
+        login_queue_move(&room->queue, login, LOGIN_QUEUED);
+    } else if (result == GUESS_RIGHT && account != NULL) {
+        admit(logins, login, account);
+    } else {
+        deny(logins, login, AUTH_BAD_PASSWORD);
+    }
+}
+
+static bool has_zero(struct cs_view text)
+{
+    return text.bytes > 0 && memchr(text.data, 0, text.bytes) != NULL;
+}
+
+void logins_add(struct logins *logins,
+                const struct requester *from,
+                const struct request *request)
+{
+    struct auth_change given = {.user = request->command.op.key,
+                                .secret = request->command.op.value};
+    if (responder_is_closed(logins->responder, from) ||
+        logins->responder->callbacks.start_password == NULL) {
+        refuse_stranger(logins, from, CS_STOPPING, "");
+        return;
+    }
+    if (given.secret.bytes > PASSWORD_BYTES_MAX) {
+        given.secret.bytes =
+            PASSWORD_BYTES_MAX; // as in etcd, where such a hash may come from
+    }
+    if (given.user.bytes > LIMIT_ACCOUNT_NAME_BYTES || has_zero(given.secret)) {
+        given.user.bytes = 0; // no account has this name
+    }
+    if (logins->count - open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_MAX) {
+        refuse(logins, login_queue_choose_worst(&logins->room->queue), CS_OVERLOADED);
+    }
+    add(logins, from, request, &given, LOGIN_BARRIER)->barrier_id =
+        barrier_want(logins->barrier);
+}
+
+/* ---- changes ---- */
+
+static void propose(struct logins *logins,
+                    const struct requester *from,
+                    struct request request,
+                    struct auth_change change)
+{
+    uint64_t key[LOGIN_KEY_BYTES / sizeof(uint64_t)];
+    if (change.action == AUTH_ENABLE || change.action == AUTH_SET_KEY) {
+        for (size_t i = 0; i < sizeof key / sizeof *key; i++) {
+            key[i] = logins->responder->callbacks.draw();
+        }
+        change.secret = view_of(key, sizeof key);
+    }
+    struct cs_buffer value = {0};
+    auth_change_pack(&value, &change);
+    request.command.op =
+        (struct operation){.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)};
+    (void)write_path_add(logins->writes, from, &request);
+    buffer_fini(&value);
+}
+
+/* NULL: the change may go on. */
+static const char *find_refusal(const struct logins *logins,
+                                const struct auth_change *change)
+{
+    if (change->action == AUTH_DISABLE && logins->settings->security != SERVICE_OPEN) {
+        return STAYS_ON;
+    }
+    if (change->secret_kind != SECRET_PASSWORD) {
+        return is_too_costly(logins, change->secret) ? COSTLY_HASH : NULL;
+    }
+    if (change->user.bytes > LIMIT_ACCOUNT_NAME_BYTES) {
+        return auth_verdict_text(AUTH_BAD_NAME);
+    }
+    return change->secret.bytes > PASSWORD_BYTES_MAX || has_zero(change->secret)
+               ? LONG_PASSWORD
+               : NULL;
+}
+
+void logins_add_change(struct logins *logins,
+                       const struct requester *from,
+                       const struct request *request)
+{
+    struct responder *responder = logins->responder;
+    struct auth_change change;
+    bool is_valid = auth_change_unpack(request->command.op.value, &change);
+    bool has_password =
+        change.action == AUTH_USER_ADD || change.action == AUTH_USER_PASSWORD;
+    const char *refusal = find_refusal(logins, &change);
+    if (!is_valid || (!has_password && change.secret_kind != SECRET_STORED) ||
+        responder->callbacks.start_password == NULL) {
+        responder_refuse(responder, from, CS_MALFORMED);
+    } else if (refusal != NULL) {
+        responder_refuse_text(responder, from, CS_CHANGE_REFUSED, refusal);
+    } else if (change.secret_kind != SECRET_PASSWORD) {
+        propose(logins, from, *request, change);
+    } else if (responder_is_closed(responder, from)) {
+        responder_refuse(responder, from, CS_STOPPING);
+    } else if (open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_HASHING_MAX) {
+        responder_refuse_text(responder, from, CS_OVERLOADED, TOO_MANY);
+    } else {
+        (void)add(logins, from, request, &change, LOGIN_HASHING);
+    }
+}
+
+/* The caller's rights may have changed meanwhile. The state machine tests them again (U9). */
+static void
+finish_change(struct logins *logins, struct login *login, const struct password_job *job)
+{
+    if (!job->has_succeeded || now_of(logins) >= login->deadline_ms) {
+        refuse(logins, login, CS_TIMED_OUT);
+        return;
+    }
+    const struct request request = {
+        .ticket = login->from.ticket,
+        .command = {.user = login->user, .generation = login->generation},
+        .timeout_ms = login->deadline_ms - now_of(logins)};
+    propose(logins, &login->from, request,
+            (struct auth_change){login->action, .user = name_of(login),
+                                 .secret = view_of_text(job->hash)});
+    forget(logins, login);
+}
+
+/* ---- jobs ---- */
+
+/* Changes and logins take turns. */
+static void maybe_start_job(struct logins *logins)
+{
+    struct login_room *room = logins->room;
+    bool has_login =
+        room->queue.counts[LOGIN_QUEUED] > 0 && now_of(logins) >= room->pause_until_ms;
+    bool has_change = room->queue.counts[LOGIN_HASHING] > 0;
+    if (room->is_running || (!has_login && !has_change)) {
+        return;
+    }
+    room->is_change = has_change && !(has_login && room->is_change);
+    struct login *login =
+        login_queue_choose(&room->queue, room->is_change ? LOGIN_HASHING : LOGIN_QUEUED);
+    struct password_job job = {.cost = own_cost(logins)};
+    memcpy(job.password, login->password, sizeof job.password);
+    if (room->is_change) {
+        room->change = login;
+    } else {
+        const struct cs_view hash = hash_of(
+            logins, kv_account_by_name(replica_state(logins->replica), name_of(login)));
+        room->is_decoy = hash.bytes == 0;
+        room->guess = login->guess =
+            guess_of(&room->queue.guesses, name_of(login), login->password, hash);
+        if (!room->is_decoy) {
+            memcpy(job.hash, hash.data, hash.bytes);
+        }
+    }
+    const struct service_callbacks *callbacks = &logins->responder->callbacks;
+    room->started_ms = now_of(logins);
+    room->is_running = callbacks->start_password(callbacks->context, &job);
+    OPENSSL_cleanse(job.password, sizeof job.password);
+    if (!room->is_running) {
+        refuse(logins, login, CS_OVERLOADED);
+    }
+}
+
+void logins_take_job(struct logins *logins, const struct password_job *job)
+{
+    struct login_room *room = logins->room;
+    room->is_running = false;
+    if (room->is_change) {
+        if (room->change != NULL) {
+            finish_change(logins, room->change, job);
+        }
+        return;
+    }
+    bool is_right = job->has_succeeded && !room->is_decoy;
+    uint64_t took_ms = now_of(logins) - room->started_ms;
+    guesses_store(&room->queue.guesses, &room->guess, is_right);
+    if (!is_right) {
+        room->pause_until_ms =
+            now_of(logins) + (took_ms < PAUSE_MAX_MS ? took_ms : PAUSE_MAX_MS);
+    }
+    for (uint32_t i = room->queue.counts[LOGIN_QUEUED]; i-- > 0;) {
+        struct login *login = room->queue.stages[LOGIN_QUEUED][i];
+        if (memcmp(&login->guess, &room->guess, sizeof room->guess) == 0) {
+            judge(logins, login);
+        }
+    }
+}
+
+/* ---- a turn ---- */
+
+/* Visits from the end, because an end or a move puts the last login in its place. */
+static void refuse_some(struct logins *logins,
+                        enum cs_status (*find_status)(const struct logins *,
+                                                      const struct login *,
+                                                      const void *),
+                        const void *context)
+{
+    for (uint32_t stage = 0; stage < LOGIN_STAGES && logins->count > 0; stage++) {
+        for (uint32_t i = logins->room->queue.counts[stage]; i-- > 0;) {
+            struct login *login = logins->room->queue.stages[stage][i];
+            enum cs_status status = find_status(logins, login, context);
+            if (status != CS_OK) {
+                refuse(logins, login, status);
+            }
+        }
+    }
+}
+
+static enum cs_status status_if_named(const struct logins *logins,
+                                      const struct login *login,
+                                      const void *context)
+{
+    (void)logins;
+    const struct request_name *name = context;
+    if (name == NULL) {
+        return CS_STOPPING;
+    }
+    return login->from.client == name->client && login->from.ticket == name->ticket
+               ? CS_TIMED_OUT
+               : CS_OK;
+}
+
+void logins_cancel(struct logins *logins, uint64_t client, uint64_t ticket)
+{
+    refuse_some(logins, status_if_named, &(struct request_name){client, ticket});
+}
+
+void logins_refuse_all(struct logins *logins)
+{
+    refuse_some(logins, status_if_named, NULL);
+}
+
+static enum cs_status status_if_late(const struct logins *logins,
+                                     const struct login *login,
+                                     const void *context)
+{
+    (void)context;
+    if (login->stage == LOGIN_BARRIER && replica_lacks_quorum(logins->replica) &&
+        !responder_awaits_leader(logins->responder, &login->from.identity)) {
+        return CS_NO_QUORUM;
+    }
+    return now_of(logins) >= login->deadline_ms ? CS_TIMED_OUT : CS_OK;
+}
+
+/* After a restore or an import, the first login makes a node propose a key. */
+static void pass_barriers(struct logins *logins)
+{
+    struct login_room *room = logins->room;
+    const struct kv *kv = replica_state(logins->replica);
+    if (kv_auth_is_enabled(kv) && kv_login_key(kv) == NULL) {
+        if (now_of(logins) >= room->key_retry_ms) {
+            room->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
+            propose(logins, REQUESTER_NODE,
+                    (struct request){.timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS},
+                    (struct auth_change){.action = AUTH_SET_KEY});
+        }
+        return;
+    }
+    for (uint32_t i = room->queue.counts[LOGIN_BARRIER]; i-- > 0;) {
+        struct login *login = room->queue.stages[LOGIN_BARRIER][i];
+        if (barrier_has_passed(logins->barrier, login->barrier_id)) {
+            login_queue_move(&room->queue, login, LOGIN_READY);
+        }
+    }
+}
+
+void logins_flush(struct logins *logins)
+{
+    struct login_room *room = logins->room;
+    if (logins->count == 0) {
+        return;
+    }
+    if (now_of(logins) >= room->deadlines_ms) {
+        room->deadlines_ms = now_of(logins) + DEADLINES_MS;
+        refuse_some(logins, status_if_late, NULL);
+    }
+    pass_barriers(logins);
+    for (uint32_t i = 0; i < TURN_STEPS && room->queue.counts[LOGIN_READY] > 0 &&
+                         now_of(logins) >= guesses_next_ms(&room->queue.guesses);
+         i++) {
+        judge(logins, login_queue_choose(&room->queue, LOGIN_READY));
+    }
+    maybe_start_job(logins);
+}
+
+uint64_t logins_next_ms(const struct logins *logins)
+{
+    const struct login_room *room = logins->room;
+    if (logins->count == 0) {
+        return UINT64_MAX;
+    }
+    uint64_t next_ms = room->deadlines_ms; // which also ends a pause
+    uint64_t budget_ms = guesses_next_ms(&room->queue.guesses);
+    next_ms =
+        room->queue.counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms : next_ms;
+    return next_ms > now_of(logins) ? next_ms : now_of(logins);
+}

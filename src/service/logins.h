@@ -1,0 +1,50 @@
+/*
+ * logins.h - the requests that need bcrypt or random bytes: `login`, and `auth_change` (U11).
+ *
+ *   login        BARRIER --> READY: for the budget of guesses --> QUEUED: for bcrypt --> response
+ *                              +--> the result is known: response
+ *   auth_change  with a password: HASHING, and then a write like any other
+ *
+ * Another thread runs one job at a time, and pauses after a wrong password for as long as the job
+ * took. Strangers wait here, so they occupy no place of other requests.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_LOGINS_H
+#define CONSENS_SERVICE_LOGINS_H
+
+#include "service/keys/write_path.h"
+
+struct login_room; // allocated by the first request
+
+struct logins {
+    struct replica *replica;
+    const struct service_settings *settings;
+    struct responder *responder;
+    struct barrier *barrier;
+    struct write_path *writes;
+    struct login_room *room;
+    uint32_t count; // of all stages
+};
+
+void logins_fini(struct logins *logins);
+
+/* These take a request that has passed the check of rights. */
+void logins_add(struct logins *logins,
+                const struct requester *from,
+                const struct request *request);
+void logins_add_change(struct logins *logins,
+                       const struct requester *from,
+                       const struct request *request);
+void logins_cancel(struct logins *logins, uint64_t client, uint64_t ticket);
+/* Ends them all, because this node will apply nothing more. */
+void logins_refuse_all(struct logins *logins);
+
+/* The result of service_callbacks.start_password. */
+void logins_take_job(struct logins *logins, const struct password_job *job);
+/* End of a turn. */
+void logins_flush(struct logins *logins);
+/* The time of the next scheduled work; UINT64_MAX: none. */
+uint64_t logins_next_ms(const struct logins *logins);
+
+#endif

@@ -1,0 +1,76 @@
+#include "service/pending/login_queue.h"
+
+enum {
+    RANDOM_EVERY = 4,   // of the choices
+    EVICTION_DRAWS = 8, // the candidates for a refusal
+};
+
+static uint32_t draw_below(struct login_queue *queue, uint32_t count)
+{
+    queue->draws++;
+    return (
+        uint32_t)(digest_64(&queue->draws, sizeof queue->draws, queue->guesses.salt[0]) %
+                  count);
+}
+
+void login_queue_enter(struct login_queue *queue,
+                       struct login *login,
+                       enum login_stage stage)
+{
+    login->stage = stage;
+    login->index = queue->counts[stage]++;
+    queue->stages[stage][login->index] = login;
+}
+
+void login_queue_leave(struct login_queue *queue, const struct login *login)
+{
+    struct login *last = queue->stages[login->stage][--queue->counts[login->stage]];
+    queue->stages[login->stage][login->index] = last;
+    last->index = login->index;
+}
+
+void login_queue_move(struct login_queue *queue,
+                      struct login *login,
+                      enum login_stage stage)
+{
+    login_queue_leave(queue, login);
+    login_queue_enter(queue, login, stage);
+}
+
+struct login *login_queue_choose(struct login_queue *queue, enum login_stage stage)
+{
+    if (stage != LOGIN_HASHING && ++queue->choices[stage] % RANDOM_EVERY == 0) {
+        return queue->stages[stage][draw_below(queue, queue->counts[stage])];
+    }
+    struct login *best = queue->stages[stage][0];
+    uint64_t least = UINT64_MAX;
+    for (uint32_t i = 0; i < queue->counts[stage]; i++) {
+        struct login *login = queue->stages[stage][i];
+        uint64_t count =
+            stage == LOGIN_HASHING ? 0 : guesses_count(&queue->guesses, login->guesser);
+        if (count < least || (count == least && login->number < best->number)) {
+            best = login;
+            least = count;
+        }
+    }
+    return best;
+}
+
+struct login *login_queue_choose_worst(struct login_queue *queue)
+{
+    uint32_t fullest = LOGIN_BARRIER;
+    for (uint32_t stage = LOGIN_READY; stage < LOGIN_HASHING; stage++) {
+        fullest = queue->counts[stage] > queue->counts[fullest] ? stage : fullest;
+    }
+    struct login *worst =
+        queue->stages[fullest][draw_below(queue, queue->counts[fullest])];
+    for (uint32_t i = 1; i < EVICTION_DRAWS; i++) {
+        struct login *login =
+            queue->stages[fullest][draw_below(queue, queue->counts[fullest])];
+        if (guesses_count(&queue->guesses, login->guesser) >
+            guesses_count(&queue->guesses, worst->guesser)) {
+            worst = login;
+        }
+    }
+    return worst;
+}

@@ -1,0 +1,69 @@
+/*
+ * login_queue.h - the requests that wait in logins.c, and the order in which they are served (U11).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_LOGIN_QUEUE_H
+#define CONSENS_SERVICE_LOGIN_QUEUE_H
+
+#include "service/access/guesses.h"
+#include "service/pending/responder.h"
+
+enum {
+    LOGINS_MAX = 4096,        // beyond it, one that has guessed much is refused
+    LOGINS_HASHING_MAX = 256, // changes with a password
+};
+
+enum login_stage {
+    LOGIN_BARRIER,
+    LOGIN_READY,
+    LOGIN_QUEUED,
+    LOGIN_HASHING,
+    LOGIN_STAGES
+};
+
+struct login {
+    struct requester from;
+    enum login_stage stage;
+    uint32_t index; // in that stage
+    struct guesser guesser;
+    uint64_t number; // rises with each arrival
+    uint64_t deadline_ms;
+    uint64_t barrier_id;
+    struct guess guess; // QUEUED
+    uint32_t action;    // HASHING; so are the next two
+    uint32_t generation;
+    uint64_t user;
+    char password[PASSWORD_BYTES_MAX + 1];
+    uint8_t address_bytes;
+    uint8_t address[UINT8_MAX];
+    size_t name_bytes;
+    uint8_t name[];
+};
+
+struct login_queue {
+    struct guesses guesses;
+    struct login *stages[LOGIN_STAGES][LOGINS_MAX];
+    uint32_t counts[LOGIN_STAGES];
+    uint32_t choices[LOGIN_STAGES];
+    uint64_t draws;
+};
+
+void login_queue_enter(struct login_queue *queue,
+                       struct login *login,
+                       enum login_stage stage);
+/* The last login of the stage takes its place. */
+void login_queue_leave(struct login_queue *queue, const struct login *login);
+void login_queue_move(struct login_queue *queue,
+                      struct login *login,
+                      enum login_stage stage);
+
+/*
+ * The next of a stage that is not empty: that whose address, connection and name have guessed
+ * least. Now and then it is a random one, which lets every login through in the end.
+ */
+struct login *login_queue_choose(struct login_queue *queue, enum login_stage stage);
+/* A login that has guessed much. There must be one; changes do not count. */
+struct login *login_queue_choose_worst(struct login_queue *queue);
+
+#endif

@@ -1,0 +1,196 @@
+/* etcd's Auth API: its messages and exact errors, and the rights that its other calls need. */
+#include "api/login.h"
+#include "unit/support/etcd_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#define ASK(path, request, pattern) etcd_rig_ask(path, "{" request "}", pattern)
+#define TIMES_8(text)               text text text text text text text text
+#define DENIED                      "error 7: etcdserver: permission denied"
+#define NO_NAME                     "error 3: etcdserver: user name is empty"
+#define BAD_TOKEN                   "error 16: etcdserver: invalid auth token"
+#define INVALID                     "error 3: etcdserver: invalid auth management"
+#define BAD_PASSWORD                "error 3: etcdserver: authentication failed, invalid*"
+#define REFUSED(text)               "error 9: etcdserver: " text
+
+static void be(const char *name)
+{
+    etcd_rig.caller = (struct etcd_caller){
+        .client_name = name != NULL ? view_of_text(name) : (struct cs_view){0}};
+}
+
+/* pg may read and write [a, c) through two roles, only read r, and only write w. */
+static void enable(void)
+{
+    ASK("/auth/user/add", "'name':'root','options':{'no_password':true}", "r1");
+    ASK("/auth/user/grant", "'user':'root','role':'root'", "r1");
+    ASK("/auth/user/add", "'name':'pg','password':'first'", "r1");
+    ASK("/auth/role/add", "'name':'one'", "r1");
+    ASK("/auth/role/add", "'name':'two'", "r1");
+    ASK("/auth/role/grant",
+        "'name':'one','perm':{'permType':2,'key':<a>,'range_end':<b>}", "r1");
+    ASK("/auth/role/grant", "'name':'two','perm':{'permType':'WRITE','key':<w>}", "r1");
+    ASK("/auth/role/grant", "'name':'two','perm':{'key':<r>}", "r1");
+    ASK("/auth/role/grant",
+        "'name':'two','perm':{'permType':2,'key':<b>,'range_end':<c>}", "r1");
+    ASK("/auth/user/grant", "'user':'pg','role':'two'", "r1");
+    ASK("/auth/user/grant", "'user':'pg','role':'one'", "r1");
+    ASK("/auth/enable", "", "r1");
+    be("root");
+}
+
+static void changes_are_refused_with_the_errors_of_etcd(void **state)
+{
+    (void)state;
+    ASK("/auth/enable", "", REFUSED("root user does not exist"));
+    ASK("/auth/user/add", "'name':'root'", "r1");
+    ASK("/auth/enable", "", REFUSED("root user does not have root role"));
+    ASK("/auth/user/delete", "'name':'root'", "r1");
+    enable();
+    ASK("/auth/user/add", "", NO_NAME);
+    ASK("/auth/user/add", "'name':'pg'", REFUSED("user name already exists"));
+    ASK("/auth/user/add", "'name':'n','password':'" TIMES_8("0123456789") "'",
+        "error 2: bcrypt: password length exceeds 72 bytes");
+    ASK("/auth/user/add", "'name':'" TIMES_8(TIMES_8("01234")) "'",
+        "error 9: consens: a name*");
+    ASK("/auth/user/changepw", "'name':'n','password':'p'",
+        REFUSED("user name not found"));
+    ASK("/auth/user/changepw", "'name':'pg','hashedPassword':'?'", "error 2: auth: *");
+    ASK("/auth/user/grant", "'user':'pg','role':'n'", REFUSED("role name not found"));
+    ASK("/auth/user/revoke", "'name':'pg','role':'n'", REFUSED("role is not granted*"));
+    ASK("/auth/user/revoke", "'name':'root','role':'root'", INVALID);
+    ASK("/auth/user/delete", "'name':'root'", INVALID);
+    ASK("/auth/role/add", "", "error 3: etcdserver: role name is empty");
+    ASK("/auth/role/add", "'name':'one'", REFUSED("role name already exists"));
+    ASK("/auth/role/delete", "'role':'root'", INVALID);
+    ASK("/auth/role/grant", "'name':'one'", "error 3: etcdserver: permission not given");
+    ASK("/auth/role/grant", "'name':'one','perm':{'key':<b>,'range_end':<a>}", INVALID);
+    ASK("/auth/role/revoke", "'role':'one','key':<a>",
+        REFUSED("permission is not granted*"));
+    ASK("/auth/status", "", "r1 enabled authRevision:14");
+}
+
+static void users_and_roles_are_listed_in_order(void **state)
+{
+    (void)state;
+    enable();
+    ASK("/auth/user/list", "", "r1 users:pg users:root");
+    ASK("/auth/role/list", "", "r1 roles:one roles:two");
+    ASK("/auth/user/get", "'name':'pg'", "r1 roles:one roles:two");
+    ASK("/auth/role/get", "'role':'two'",
+        "r1 perm{permType:2 key:b range_end:c} perm{key:r} perm{permType:1 key:w}");
+    ASK("/auth/role/delete", "'role':'one'", "r1");
+    ASK("/auth/user/get", "'name':'pg'", "r1 roles:two");
+}
+
+static void logins_and_tokens_get_the_errors_that_clients_know(void **state)
+{
+    (void)state;
+    etcd_rig.caller.token = view_of_text("OfEtcd.12");
+    ASK("/kv/range", "'key':<a>", "r1");
+    enable();
+    etcd_rig.caller.token = view_of_text("OfEtcd.12"); // it outranks the certificate
+    ASK("/kv/range", "'key':<a>", BAD_TOKEN);
+    ASK("/auth/authenticate", "'name':'pg','password':'first'",
+        "r1 token:" LOGIN_PREFIX "*");
+    ASK("/auth/authenticate", "'name':'pg'", BAD_PASSWORD);
+    ASK("/auth/authenticate", "'password':'first'", BAD_PASSWORD);
+    ASK("/auth/authenticate", "'name':'root'", "error 2: auth: *no password user");
+    be(NULL);
+    ASK("/kv/range", "'key':<a>", NO_NAME);
+    ASK("/maintenance/status", "", NO_NAME);
+    ASK("/auth/status", "", NO_NAME);
+    ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
+    be("unknown");
+    ASK("/kv/range", "'key':<a>", DENIED);
+}
+
+static void keys_need_the_rights_that_they_need_in_etcd(void **state)
+{
+    (void)state;
+    enable();
+    be("pg");
+    ASK("/kv/range", "'key':<a>,'range_end':<c>", "r1");
+    ASK("/kv/range", "'key':<a>,'range_end':<ca>", DENIED);
+    ASK("/kv/range", "'key':<r>", "r1");
+    ASK("/kv/range", "'key':<r>,'range_end':<s>", DENIED);
+    ASK("/kv/put", "'key':<r>", DENIED);
+    ASK("/kv/put", "'key':<w>", "r2");
+    ASK("/kv/put", "'key':<w>,'prev_kv':true", DENIED);
+    ASK("/kv/deleterange", "'key':<w>,'prev_kv':true", DENIED);
+    ASK("/kv/txn", "'compare':[{'key':<w>}]", DENIED);
+    ASK("/kv/txn", "'failure':[{'request_put':{'key':<z>}}]", DENIED);
+    ASK("/kv/txn", "'failure':[{'request_range':{'key':<z>}}]", DENIED);
+    ASK("/kv/txn",
+        "'success':[{'request_put':{'key':<a>}}],"
+        "'failure':[{'request_range':{'key':<z>}}]",
+        DENIED);
+    ASK("/kv/txn",
+        "'success':[{'request_put':{'key':<a>}},"
+        "{'request_range':{'key':<y>,'range_end':<z>}}]",
+        DENIED);
+    ASK("/kv/txn",
+        "'success':[{'request_put':{'key':<a>}},"
+        "{'request_range':{'key':<y>,'revision':1}}]",
+        DENIED);
+    ASK("/kv/txn", "'success':[{'request_delete_range':{'key':<w>,'prev_kv':true}}]",
+        DENIED);
+    ASK("/kv/txn",
+        "'failure':[{'request_txn':{'failure':[{'request_put':{'key':<z>}}]}}]", DENIED);
+    ASK("/kv/txn", "'compare':[{'key':<a>}],'failure':[{'request_range':{'key':<z>}}]",
+        DENIED);
+    ASK("/kv/txn", "'success':[{'request_range':{'key':<a>}}]", "r2 succeeded*");
+    ASK("/kv/deleterange", "'key':<w>", "r3 deleted:1");
+}
+
+static void maintenance_needs_the_role_root(void **state)
+{
+    (void)state;
+    enable();
+    be("pg");
+    ASK("/kv/compaction", "'revision':1", DENIED);
+    ASK("/maintenance/defragment", "", DENIED);
+    ASK("/maintenance/hashkv", "", DENIED);
+    ASK("/maintenance/alarm", "'action':'DEACTIVATE'", DENIED);
+    ASK("/maintenance/transfer-leadership", "", DENIED);
+    ASK("/cluster/member/remove", "", DENIED);
+    ASK("/auth/disable", "", DENIED);
+    ASK("/maintenance/alarm", "", "r1");
+    ASK("/maintenance/status", "", "r1 version*");
+}
+
+static void a_lease_is_shared_by_the_rights_to_its_keys(void **state)
+{
+    (void)state;
+    ASK("/lease/grant", "'ID':5,'TTL':60", "r1 *");
+    enable();
+    ASK("/lease/grant", "'ID':7,'TTL':60", "r1 *");
+    ASK("/kv/put", "'key':<r>,'lease':7", "r2");
+    be("pg");
+    ASK("/kv/put", "'key':<a>,'lease':5", "r3");
+    ASK("/kv/put", "'key':<w>,'lease':5", "r4");
+    ASK("/kv/put", "'key':<a>,'lease':7", DENIED);
+    ASK("/lease/revoke", "'ID':7", DENIED);
+    ASK("/lease/timetolive", "'ID':7,'keys':true", "r4 *keys:r");
+    ASK("/lease/timetolive", "'ID':5,'keys':true", DENIED);
+    ASK("/lease/timetolive", "'ID':5", "r4 *grantedTTL:60");
+    ASK("/lease/leases", "", DENIED);
+    ASK("/lease/revoke", "'ID':5", "r5");
+    ASK("/lease/leases", "", "r5 leases{ID:7}");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ETCD_TEST(changes_are_refused_with_the_errors_of_etcd),
+        ETCD_TEST(users_and_roles_are_listed_in_order),
+        ETCD_TEST(logins_and_tokens_get_the_errors_that_clients_know),
+        ETCD_TEST(keys_need_the_rights_that_they_need_in_etcd),
+        ETCD_TEST(maintenance_needs_the_role_root),
+        ETCD_TEST(a_lease_is_shared_by_the_rights_to_its_keys),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
