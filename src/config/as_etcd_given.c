@@ -422,5 +422,8 @@ bool as_etcd_gather(char *const *arguments,
         return read_variables(variables, out_given, out_error);
     }
     drop_others(variables, out_given);
-    return read_file(path, out_given, out_error);
+    uint32_t used_bytes = out_given->used_bytes;
+    bool is_read = read_file(path, out_given, out_error);
+    out_given->is_file_empty = out_given->used_bytes == used_bytes;
+    return is_read;
 }

@@ -23,6 +23,7 @@ enum as_etcd_origin { AS_ETCD_UNSET, AS_ETCD_FLAG, AS_ETCD_VARIABLE, AS_ETCD_FIL
 struct as_etcd_given {
     bool wants_help;
     bool wants_version;
+    bool is_file_empty; // there is a file, but it has no setting
     struct {
         enum as_etcd_origin origin;
         uint32_t offset; // in `texts`

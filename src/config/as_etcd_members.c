@@ -193,10 +193,9 @@ bool as_etcd_check_secret(struct settings *settings,
     if (!is_alone) {
         return error_set(
             out_error,
-            "the peers need a shared secret in place of their certificates, "
-            "and %.500s does not exist. Copy it from another member. If none "
-            "has it, make it once, as the user that runs the node, and copy "
-            "it to all members:\n  %.1200s",
+            "the peers need a shared secret in place of their certificates, and "
+            "%.500s does not exist. Copy it from another member. If none has it, make "
+            "it once and copy it to all members. As the node's user, run: %.1200s",
             etcd->peer_secret, command.text);
     }
     etcd->is_peer_closed = true;
@@ -204,6 +203,6 @@ bool as_etcd_check_secret(struct settings *settings,
         LOG_LEVEL_WARN,
         "event=peer_port_closed meaning=\"no member can be added, because the peers' "
         "secret does not exist; make it with the next line's command, and restart\"");
-    log_message("  %s", command.text);
+    log_message("As the node's user, run: %s", command.text);
     return true;
 }

@@ -67,7 +67,7 @@ static void add_recovery(const struct as_etcd *etcd, struct error *out)
             "once, and stop it");
         return;
     }
-    error_add(out, ". To make this stopped member a cluster of one, run:\n  ");
+    error_add(out, ". To make this stopped member a cluster of one, run: ");
     program_add_command(out);
     error_add(out, " recover --force --data-dir ");
     program_add_path(out, etcd->directory);
@@ -185,6 +185,12 @@ void as_etcd_report(const struct as_etcd_given *given, const struct settings *se
 
 void as_etcd_report_sources(const struct as_etcd_given *given)
 {
+    if (given->is_file_empty) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=settings_empty meaning=\"config-file sets nothing, so all settings "
+            "have their defaults\"");
+    }
     report(LOG_LEVEL_INFO, "settings_unknown", &given->unknown,
            "etcd has no such settings, so they are ignored");
     report(LOG_LEVEL_WARN, "settings_misspelt", &given->misspelt,

@@ -6,6 +6,7 @@
 #include "config/names.h"
 #include "fs/owner.h"
 #include "node/book_store.h"
+#include "node/boot.h"
 #include "node/neighbors.h"
 #include "node/takeover_files.h"
 #include "replica/origin.h"
@@ -224,12 +225,8 @@ static enum engine_exit begin_takeover(struct settings *settings, struct error *
 
 static enum engine_exit list_initial(struct settings *settings, struct error *out_error)
 {
-    struct error why;
-    if (!as_etcd_set_members(settings, settings->as_etcd.initial_cluster, &why)) {
-        (void)error_set(out_error, "initial-cluster: %.1000s", why.text);
-        return ENGINE_EXIT_SETTINGS;
-    }
-    return ENGINE_EXIT_OK;
+    return as_etcd_set_initial_members(settings, out_error) ? ENGINE_EXIT_OK
+                                                            : ENGINE_EXIT_SETTINGS;
 }
 
 static enum engine_exit
@@ -309,25 +306,6 @@ static void set_paths(const struct as_etcd *given, struct takeover *takeover)
     }
 }
 
-// Like etcd, creates all missing parents. The node creates its own directory.
-static bool make_parents(const struct settings *settings, struct error *out_error)
-{
-    char path[sizeof settings->data_directory];
-    memcpy(path, settings->data_directory, sizeof path);
-    for (char *at = strchr(path + 1, '/'); at != NULL; at = strchr(at + 1, '/')) {
-        *at = '\0';
-        int error = mkdir(path, S_IRWXU) == 0 ? files_sync_parent(path) : errno;
-        if (error != 0 && error != EEXIST) {
-            return error_set(
-                out_error,
-                "cannot create the directory %.1100s: %s; check data-dir and its owner",
-                path, files_strerror(error).text);
-        }
-        *at = '/';
-    }
-    return true;
-}
-
 int takeover_prepare(struct settings *settings, struct error *out_error)
 {
     static struct takeover takeover;
@@ -352,8 +330,8 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
     if (takeover_is_pending(settings)) {
         owner_make_directory(takeover.member,
                              settings->data_directory); // for etcd's user
-    } else if (!make_parents(settings, out_error)) {
-        return ENGINE_EXIT_DIRECTORY;
+    } else if (boot_make_parent(settings, out_error) != ENGINE_EXIT_OK) {
+        return ENGINE_EXIT_DIRECTORY; // now, because the secret may have to be made there
     }
     bool is_alone = settings->node_count == 1 && !settings->is_join;
     return as_etcd_check_secret(settings, is_alone, out_error) ? 0 : ENGINE_EXIT_SETTINGS;

@@ -16,7 +16,10 @@
 
 enum { WORDS_MAX = 32, TEXT_BYTES = 16384 };
 
-int getaddrinfo(const char *restrict name, const char *restrict service, const struct addrinfo *restrict hints, struct addrinfo **restrict out_found)
+int getaddrinfo(const char *restrict name,
+                const char *restrict service,
+                const struct addrinfo *restrict hints,
+                struct addrinfo **restrict out_found)
 {
     (void)name;
     (void)service;
@@ -25,7 +28,8 @@ int getaddrinfo(const char *restrict name, const char *restrict service, const s
     return EAI_NONAME;
 }
 
-static bool read_words(struct cs_view input, struct as_etcd_given *given, struct error *out_error)
+static bool
+read_words(struct cs_view input, struct as_etcd_given *given, struct error *out_error)
 {
     static char text[TEXT_BYTES];
     char *lists[2][WORDS_MAX + 1] = {0};
@@ -35,7 +39,8 @@ static bool read_words(struct cs_view input, struct as_etcd_given *given, struct
     if (strstr(text, "config-file") != NULL || strstr(text, "CONFIG_FILE") != NULL) {
         return error_set(out_error, "no real file is read");
     }
-    for (char *word = strtok_r(text, "\n", &rest); word != NULL; word = strtok_r(NULL, "\n", &rest)) {
+    for (char *word = strtok_r(text, "\n", &rest); word != NULL;
+         word = strtok_r(NULL, "\n", &rest)) {
         bool is_variable = word[0] >= 'A' && word[0] <= 'Z';
         if (counts[is_variable] < WORDS_MAX) {
             lists[is_variable][counts[is_variable]++] = word;
@@ -55,7 +60,8 @@ static void check_settings(const struct settings *settings)
         CHECK(!etcd->listeners[i].is_tls || settings->tls_key[0] != '\0');
     }
     CHECK(!etcd->tls.names_accounts || settings->tls_client_ca[0] != '\0');
-    bool has_https = strstr(etcd->peer_urls, "https://") != NULL || strstr(etcd->initial_cluster, "https://") != NULL;
+    bool has_https = strstr(etcd->peer_urls, "https://") != NULL ||
+                     strstr(etcd->initial_cluster, "https://") != NULL;
     CHECK(!has_https || etcd->peer_secret[0] != '\0');
 }
 
@@ -67,9 +73,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct error error = {0};
     log_set_level(LOG_LEVEL_ERROR);
     memset(&given, 0, sizeof given);
-    bool is_read = bytes > 0 && data[0] == '-' ? read_words(view_of(data, bytes), &given, &error)
-                                               : as_etcd_read_yaml(view_of(data, bytes), &given, &error);
-    if (is_read && settings_load(&source, &settings, error.text, sizeof error.text) == 0 &&
+    bool is_read = bytes > 0 && data[0] == '-'
+                       ? read_words(view_of(data, bytes), &given, &error)
+                       : as_etcd_read_yaml(view_of(data, bytes), &given, &error);
+    if (is_read &&
+        settings_load(&source, &settings, error.text, sizeof error.text) == 0 &&
         as_etcd_set_initial_members(&settings, &error)) {
         as_etcd_report_sources(&given);
         as_etcd_report(&given, &settings);

@@ -10,14 +10,14 @@ etcd="$work/my bin/etcd"
 free_ports 4
 at() { echo "$1://127.0.0.1:${ports[$2]}"; }
 ctl() { etcdctl --command-timeout 2s --endpoints "$(at http "$1")" "${@:2}"; }
-quiet() { "$@" &>/dev/null; }
-pasted() { bash -c "$(grep '^  ' "$1")" &>>pasted.log; }
+answers() { curl -sf -m 2 "$(at http "$1")/health" >/dev/null && ctl "$@" &>/dev/null; }
+pasted() { bash -c "$(sed -n 's/.*, run: //p; s/^  //p' "$1")" &>>pasted.log; }
 run() { # node, further flags
     PORT=1 JOIN=true CLUSTER=x "$etcd" --config-file "m$1.yml" "${@:2}" &>"node-$1.log" &
     pids[$1]=$!
 }
 stop() { kill "${pids[$1]}" && wait "${pids[$1]}"; }
-fails() { "$etcd" "$@" &>refusal; echo "$? $(cat refusal)"; }
+fails() { "$etcd" "$@" &>refusal; echo "$? $(tail -n 1 refusal)"; }
 
 like '--version is that of etcd, and names consens' '^etcd Version: 3\.[0-9]+\.[0-9]+ .*consens' "$("$etcd" --version | xargs)"
 is "--help lists each flag of etcd" '' "$(grep -vxFf <("$etcd" -h | tr ' ' '\n') <<<"${flags//--experimental-/--}")"
@@ -25,11 +25,11 @@ is "--help lists each flag of etcd" '' "$(grep -vxFf <("$etcd" -h | tr ' ' '\n')
 mkdir pki
 for i in 0 1; do
     cat >"m$i.yml" <<END
-name: M$i.test
+name: Db$i.test
 data-dir: data/m$i
 listen-client-urls: $(at http $i)
 listen-peer-urls: $(at https $((i + 2)))
-initial-cluster: M0.test=$(at https 2),M1.test=$(at https 3)
+initial-cluster: Db0.test=$(at https 2),Db1.test=$(at https 3)
 quota-backend-bytes: 200000
 snapshot-count: "10000"
 peer-transport-security:
@@ -40,8 +40,9 @@ like 'peers with https:// URLs need the secret' '^2 .*pki/consens.secret does no
 pasted refusal
 run 0
 run 1
-until_true 20 quiet ctl 0 put a 1
+until_true 20 answers 0 put a 1
 is 'the printed command makes it, and the cluster forms' 0 $?
+[ "$failed" = 0 ] || exit
 like 'one line names the ignored settings' 'settings_ignored names="snapshot-count"' "$(cat node-0.log)"
 
 put_large() { head -c 60000 /dev/zero | tr '\0' x | ctl 0 put "large$1" 2>&1; }
@@ -53,7 +54,7 @@ stop 1
 like 'force-new-cluster is refused' '^2 .*--force-new-cluster is not supported' "$(fails --data-dir data/m1 --force-new-cluster)"
 pasted refusal
 run 1
-until_true 20 quiet ctl 1 put b 2
+until_true 20 answers 1 put b 2
 is 'after the printed command, the member goes on alone' 'a 1 b 2' "$(ctl 1 get a c | xargs)"
 stop 1
 
@@ -63,6 +64,8 @@ pasted report
 "$etcd" consens snapshot restore backup --data-dir data/m0 >>pasted.log
 run 0
 run 1
-until_true 20 quiet ctl 0 get a
+until_true 20 answers 0 get a
 is 'recover prints a restore that works' 'a 1 b 2' "$(ctl 0 get a c | xargs)"
 is 'with the listed members' 2 "$(ctl 0 member list | wc -l)"
+kill_nine 0
+kill_nine 1

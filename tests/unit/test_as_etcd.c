@@ -421,6 +421,7 @@ static void a_file_replaces_flags_and_variables_and_says_so(void **state)
     assert_refused("--config-file none", "No such file");
     assert_refused("--config-file .", "cannot be read");
     load_yaml("# nothing\n");
+    assert_has(run.err, "warn event=settings_empty");
 }
 
 static void a_file_may_have_any_form_of_yaml(void **state)
