@@ -457,10 +457,6 @@ static bool check_stranger(struct authorizer *authorizer,
     uint32_t number = request->command.op.number;
     bool is_secure = authorizer->settings->security == SERVICE_SECURE;
     bool is_missing = request->caller.kind == CREDENTIAL_NONE;
-    if (number == OP_METRICS && request->is_etcd && !is_secure) {
-        from->identity.sight = SEES_ALL; // as in etcd, where monitoring has no password
-        return true;
-    }
     from->identity.sight = SEES_NOTHING;
     if (op_row_of(number)->right == NEEDS_NOTHING) {
         return true;
@@ -494,6 +490,14 @@ static bool check_user(struct authorizer *authorizer,
            check_rights(authorizer, from, request, user, attempt);
 }
 
+/* As in etcd, monitoring has no password, and the list of members is whole for everybody. */
+static bool is_public_in_etcd(const struct request *request, uint32_t security)
+{
+    uint32_t number = request->command.op.number;
+    return request->is_etcd && ((number == OP_METRICS && security != SERVICE_SECURE) ||
+                                (number == OP_CLUSTER && security == SERVICE_OPEN));
+}
+
 bool authorizer_check(struct authorizer *authorizer,
                       struct requester *from,
                       struct request *request,
@@ -508,6 +512,9 @@ bool authorizer_check(struct authorizer *authorizer,
         return false;
     }
     bool has_accounts = kv_auth_is_enabled(replica_state(authorizer->replica));
+    if (has_accounts && is_public_in_etcd(request, security)) {
+        return true;
+    }
     if (kind == CREDENTIAL_NONE) {
         return has_accounts ? check_stranger(authorizer, from, request, attempt)
                             : check_anonymous(authorizer, from, request, attempt);

@@ -466,12 +466,17 @@ static enum cs_status status_if_late(const struct logins *logins,
     return now_of(logins) >= login->deadline_ms ? CS_TIMED_OUT : CS_OK;
 }
 
+static bool lacks_key(const struct logins *logins)
+{
+    const struct kv *kv = replica_state(logins->replica);
+    return kv_auth_is_enabled(kv) && kv_login_key(kv) == NULL;
+}
+
 /* After a restore or an import, the first login makes a node propose a key. */
 static void pass_barriers(struct logins *logins)
 {
     struct login_room *room = logins->room;
-    const struct kv *kv = replica_state(logins->replica);
-    if (kv_auth_is_enabled(kv) && kv_login_key(kv) == NULL) {
+    if (lacks_key(logins)) {
         if (now_of(logins) >= room->key_retry_ms) {
             room->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
             propose(logins, REQUESTER_NODE,
@@ -512,6 +517,11 @@ uint64_t logins_next_ms(const struct logins *logins)
     const struct login_room *room = logins->room;
     if (logins->count == 0) {
         return UINT64_MAX;
+    }
+    if (room->queue.counts[LOGIN_BARRIER] > 0 && !lacks_key(logins) &&
+        barrier_has_passed(logins->barrier,
+                           room->queue.stages[LOGIN_BARRIER][0]->barrier_id)) {
+        return now_of(logins);
     }
     uint64_t next_ms = room->deadlines_ms; // which also ends a pause
     uint64_t budget_ms = guesses_next_ms(&room->queue.guesses);

@@ -49,7 +49,7 @@ static void check_command(const struct command *command, bool is_strict)
     CHECK(again.condition_revision == command->condition_revision);
     CHECK(same_view(again.op.key, command->op.key));
     CHECK(same_view(again.op.value, command->op.value));
-    CHECK(again.user == command->user);
+    CHECK(again.user == command->user && again.generation == command->generation);
     CHECK(again.session == command->session);
     CHECK(again.sequence == command->sequence);
     CHECK(again.acknowledged == command->acknowledged);

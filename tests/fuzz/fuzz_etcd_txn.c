@@ -170,6 +170,11 @@ static void check_plan(const Pb__TxnRequest *txn,
         if (bytes <= LIMIT_KEY_BYTES) { // otherwise a key may have been shortened
             check_branches(txn, &plan, &branches, truths);
         }
+        packed.bytes = 0; // the form for an account has further parts, which never run
+        CHECK(
+            bytes > LIMIT_KEY_BYTES ||
+            (plan_make(txn, level, scope, true, arena, &plan, &packed).code == ETCD_OK &&
+             branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason)));
     }
     buffer_fini(&packed);
 }

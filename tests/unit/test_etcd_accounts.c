@@ -103,7 +103,7 @@ static void logins_and_tokens_get_the_errors_that_clients_know(void **state)
     ASK("/kv/range", "'key':<a>", NO_NAME);
     ASK("/maintenance/status", "", NO_NAME);
     ASK("/auth/status", "", NO_NAME);
-    ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
+    ASK("/cluster/member/list", "'linearizable':true", "r0 members{*peerURLs*");
     be("unknown");
     ASK("/kv/range", "'key':<a>", DENIED);
 }

@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# The commands of config/etcd-auth.md on three nodes: passwords, rights on all ports, and login tokens.
+# needs: tools
+. "$(dirname "$0")/lib.sh"
+export ETCDCTL_API=3 no_proxy='*'
+cd "$work" || exit 1
+
+etcd_cluster 3
+is 'three nodes are ready' 0 $?
+ctl() { timeout 20 etcdctl --command-timeout 15s --dial-timeout 15s --endpoints "$(etcd_address "$1")" "${@:2}" 2>&1 | paste -sd ' '; }
+root() { ctl "$1" --user 'root:first password' "${@:2}"; }
+call() { curl -sS -m 20 "http://$(etcd_address "$1")/v3/$2" -d "$3" -H "Authorization: ${token:-}"; }
+has_text() { grep -qs "$2" "$1"; }
+
+curl -sN -m 60 "$(url 1)/service/?watch" >anonymous &
+helpers+=($!)
+until_true 10 has_text anonymous .
+example=$(awk '/^```/ { inside = !inside; next } inside' "$here/../../config/etcd-auth.md")
+like 'the example of the manual runs' 'Authentication Enabled.OK$' \
+    "$(ETCDCTL_ENDPOINTS=$(etcd_address 0) ETCDCTL_COMMAND_TIMEOUT=15s timeout 60 bash -ec "$example" 2>&1 | xargs)"
+until_true 10 has_text anonymous unauthorized
+is 'it ends a watch without a credential' 0 $?
+like 'a stranger is refused' 'user name is empty' "$(ctl 1 get /service/leader)"
+like 'also on the native port' 'name and password' "$(get 2 /service/leader)"
+like 'but sees the members' '(started, [^,]+, [a-z]+://.*){3}' "$(ctl 2 member list)"
+like 'and the metrics' 'etcd_server_has_leader 1' "$(curl -sS -m 20 "http://$(etcd_address 1)/metrics")"
+like 'a wrong password is refused' 'authentication failed' "$(ctl 1 --user patroni:guess get /service/leader)"
+
+token=$(call 0 auth/authenticate '{"name":"patroni","password":"second password"}' | jq -r .token)
+key=$(printf /service/leader | base64)
+kill_nine 2 && start 2 && until_true 30 all_ready
+like 'a login token is valid on another node, after its restart' '"count":"1"' "$(call 2 kv/range "{\"key\":\"$key\"}")"
+like 'for its own keys only' 'permission denied' "$(call 2 kv/range '{"key":"YQ=="}')"
+
+curl -sN -m 60 "http://$(etcd_address 2)/v3/watch" -H "Authorization: $token" -d "{\"create_request\":{\"key\":\"$key\"}}" >watched &
+helpers+=($!)
+until_true 10 has_text watched created
+root 0 user revoke-role patroni patroni >/dev/null
+root 0 put /service/leader n2 >/dev/null
+until_true 10 has_text watched 'canceled.*permission denied'
+is 'a revoked role ends a watch before the next change' '0 0' "$? $(grep -c events watched)"
+root 0 user passwd patroni --interactive=false <<<third >/dev/null
+like 'a new password voids the token' 'invalid auth token' "$(call 1 kv/range "{\"key\":\"$key\"}")"
+root 0 auth disable >/dev/null
+like 'while auth is off, it is ignored' '"count":"1"' "$(call 1 kv/range "{\"key\":\"$key\"}")"
+is 'no log has a password or a hash' 0 "$(cat node-*.log | grep -c 'first password\|second password\|third\|guess\|[$]2a')"
