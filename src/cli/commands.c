@@ -41,13 +41,7 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_server},
     {.name = "etcd",
      .about = "run a node from etcd's flags, variables or file",
-     .usage =
-      "usage: consens etcd [FLAGS]\n"
-      "\n"
-      "Takes the flags of etcd 3.4 to 3.7, their ETCD_* variables, or the YAML file of\n"
-      "config-file. The program does the same if it is installed under the name etcd;\n"
-      "\"etcd consens COMMAND\" then runs its other commands. See as-etcd.md.\n"
-      "\n",
+     .usage = cli_etcd_usage,
      .run = cli_run_etcd},
     {.name = "init",
      .about = "write the files of a new secure cluster",

@@ -27,10 +27,8 @@ static struct scratch_run run;
 static char manual[MANUAL_BYTES];
 static const struct as_etcd *const etcd = &settings.as_etcd;
 
-// Words in capitals are variables,"
-" and the others flags. '~' stands for a space within a word.
-    static int
-    load_words(int argc, char **argv)
+// Words in capitals are variables, and the others flags. '~' stands for a space within a word.
+static int load_words(int argc, char **argv)
 {
     (void)argc;
     char *lists[2][WORDS_MAX] = {0};
@@ -313,8 +311,8 @@ static void urls_are_taken_as_people_write_them(void **state)
     assert_refused("--listen-client-urls localhost:1", "expected http://HOST:PORT");
     assert_refused("--listen-client-urls http://localhost", "no port");
     assert_refused("--listen-client-urls http://a:1~http://b:1", "a comma is missing");
-    assert_refused("--listen-client-urls http://localhost:1,https://localhost:1",
-                   "with and without TLS");
+    load(TLS "--listen-client-urls http://localhost:1,https://localhost:1");
+    assert_int_equal(etcd->listener_count, 2);
     assert_refused("--listen-peer-urls unix://s", "peers cannot use");
 }
 
@@ -506,6 +504,27 @@ static void a_bad_file_is_refused_with_its_line(void **state)
     assert_yaml_refused(large, "has more than");
 }
 
+/* ---- messages ---- */
+
+static int log_with_glossary(int argc, char **argv)
+{
+    (void)argc;
+    log_set_glossary("as_etcd", AS_ETCD_GLOSSARY);
+    log_line(LOG_LEVEL_WARN, "%s", argv[0]);
+    log_set_glossary(NULL, NULL);
+    return 0;
+}
+
+static void a_message_with_our_flags_says_what_to_use(void **state)
+{
+    (void)state;
+    scratch_run(log_with_glossary,
+                (const char *const[]){"--data-dir, --adopt or --node.", NULL}, &run);
+    assert_has(
+        run.err,
+        "--node. as_etcd=\"for --adopt, use CONSENS_ADOPT=1; for --node, use --name\"\n");
+}
+
 int main(void)
 {
     FILE *file = fopen("config/as-etcd.md", "r");
@@ -533,6 +552,7 @@ int main(void)
         cmocka_unit_test(a_file_may_have_any_form_of_yaml),
         cmocka_unit_test(keys_that_protect_nothing_are_named_or_refused),
         cmocka_unit_test(a_bad_file_is_refused_with_its_line),
+        cmocka_unit_test(a_message_with_our_flags_says_what_to_use),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

@@ -17,10 +17,18 @@ enum { HELP_COLUMNS = 80, LOG_MODE = 0640 };
 
 /* ---- --help and --version ---- */
 
+const char cli_etcd_usage[] =
+    "usage: consens etcd [FLAGS]\n"
+    "\n"
+    "Takes the flags of etcd 3.4 to 3.7, their ETCD_* variables, or the YAML file of\n"
+    "config-file. The program does the same if it is installed under the name etcd;\n"
+    "\"etcd consens COMMAND\" then runs its other commands. See as-etcd.md.\n"
+    "\n";
+
 static void print_flags(const char *title, uint32_t treatments)
 {
     size_t column = HELP_COLUMNS;
-    (void)printf("\n%s:", title);
+    (void)printf("%s:", title);
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
         size_t bytes = strlen(" --") + strlen(row->name);
@@ -31,12 +39,12 @@ static void print_flags(const char *title, uint32_t treatments)
         column = (is_full ? 1 : column) + bytes;
         (void)printf("%s --%s", is_full ? "\n " : "", row->name);
     }
-    (void)putchar('\n');
+    (void)puts("\n");
 }
 
 static int print_help(void)
 {
-    cli_print_help(cli_find_command("etcd"));
+    (void)fputs(cli_etcd_usage, stdout);
     print_flags("Honored", 1u << AS_ETCD_HONORED | 1u << AS_ETCD_PROTECTS);
     print_flags("Replaced by the file consens.secret beside peer-key-file",
                 1u << AS_ETCD_PEER_TLS);
