@@ -249,6 +249,7 @@ void tls_flags_apply(SSL_CTX *context,
     for (int i = 0; i < sk_X509_CRL_num(crls); i++) {
         CHECK(X509_STORE_add_crl(store, sk_X509_CRL_value(crls, i)) == 1);
     }
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): OpenSSL takes no pointer to const
     CHECK(X509_STORE_set_ex_data(store, FLAGS_INDEX, (void *)(uintptr_t)flags) == 1);
     SSL_CTX_set_cert_verify_callback(context, verify_in_handshake, NULL);
     ERR_clear_error();

@@ -46,10 +46,8 @@ static const struct {
 // Where the advice differs for a node that was started as etcd.
 static const char *const MEANINGS_AS_ETCD[TLS_CAUSES] = {
     [TLS_CAUSE_CA] = "the client does not trust the CA of --cert-file",
-    [TLS_CAUSE_NAME] = "the client left, probably because the certificate in --cert-file "
-                       "lacks the name that it used",
-    [TLS_CAUSE_PROTOCOL] = "the client and this node share no version of TLS or cipher "
-                           "suite: check --tls-min-version and --cipher-suites",
+    [TLS_CAUSE_NAME] = "the client left, probably because --cert-file lacks this name",
+    [TLS_CAUSE_PROTOCOL] = "the client must offer another version of TLS or cipher suite",
     [TLS_CAUSE_NO_TLS] = "the client uses HTTPS, but this port has an http:// URL",
 };
 

@@ -454,16 +454,21 @@ static void bind_again(struct peer_port *port)
     }
 }
 
+static void unbind_all(struct peer_port *port)
+{
+    for (uint32_t i = 0; i < port->bound_count; i++) {
+        CHECK(zmq_unbind(port->router, port->bindings[i].bound) == 0);
+    }
+    port->bound_count = 0;
+}
+
 /* Returns true if it has changed the mechanism or the key. */
 static bool follow_keys(struct peer_port *port, bool has_secure_peer)
 {
     bool needs_curve = !port->settings.is_mixed || has_secure_peer;
     bool must_change = is_outdated(port, needs_curve);
     if (must_change) {
-        while (port->bound_count > 0) {
-            CHECK(zmq_unbind(port->router, port->bindings[--port->bound_count].bound) ==
-                  0);
-        }
+        unbind_all(port);
         port->log_bind_at_ms = port->now_ms + BIND_QUIET_MS;
         set_mechanism(port, needs_curve);
     }
