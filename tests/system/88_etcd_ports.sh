@@ -66,13 +66,21 @@ lone=("${tls[@]}" --listen-client-urls "$secure,$plain,unix://socket:0,http://$(
     --listen-peer-urls "https://$(at 5)" --initial-advertise-peer-urls "https://$(at 5)" --peer-key-file none/peer.key)
 NOTIFY_SOCKET=$work/notify as_etcd 0 "${lone[@]}" --client-crl-file crl --cors https://ui.example.org
 soon 'kubeadm'\''s readiness probe passes' 200 code "$metrics/readyz"
-is 'and its other probes' '200 200 200 200' "$(for path in livez 'health?exclude=NOSPACE&serializable=true' \
-    readyz/linearizable_read metrics; do code "$metrics/$path"; echo; done | paste -sd ' ')"
+probe() {
+    local path
+    for path in livez 'health?exclude=NOSPACE&serializable=true' readyz metrics; do
+        code "$metrics/$path"
+        echo
+    done | paste -sd ' '
+}
+is 'and its other probes' '200 200 200 200 200' "$(probe) $(code "$metrics/readyz/linearizable_read")"
 until_true 20 grep -q READY=1 told
 is 'systemd is told' 0 $?
 is 'only the named ports are open, and without the secret no peer port' 5 "$(listening 0)"
 is 'a metrics port has no API' '404 404 000' "$(code "$metrics/v3/kv/range" "${range[@]}") $(code "$metrics/version") $(
     code --http2-prior-knowledge "$metrics/v3/kv/range" "${range[@]}")"
+like 'its clients are strangers, who keep no connection' '404 .*Connection: close' \
+    "$(curl -si -m 15 "$metrics/v3/kv/put" -H 'Content-Length: 9' -d 1 | tr -d '\r\n')"
 is 'with https it demands a certificate' '000 200' "$(https '' "https://$(at 4)/metrics") $(https node "https://$(at 4)/metrics")"
 is 'gRPC over TLS, with any CN' OK "$(ctl "$secure" --cacert ca.crt --cert node.crt --key node.key put a 1)"
 is 'gRPC on the plain listener' 1 "$(ctl "$plain" get a --print-value-only)"
@@ -111,6 +119,12 @@ is 'and its watch ends' 0 $?
 is 'others stay' 200 "$(https member "$secure/health")"
 served() { curl -sv -m 5 --cacert ca.crt --cert server.pem "$secure/health" 2>&1 | sed -n 's/.*subject: CN *= *//p'; }
 soon 'a renewed certificate is served' renewed served
+ctl "$plain" user add root --no-password >/dev/null && ctl "$plain" user add member --no-password >/dev/null &&
+    ctl "$plain" user grant-role root root >/dev/null && ctl "$plain" user grant-role member root >/dev/null &&
+    ctl "$plain" auth enable >/dev/null
+like 'auth can be enabled' 'user name is empty' "$(ctl "$plain" get a)"
+is 'the CN then names an account' 1 "$(ctl "$secure" --cacert ca.crt --cert member.crt --key member.key get a --print-value-only)"
+is 'the probes still need no credential' '200 200 200 200' "$(probe)"
 stop 0
 is 'SIGTERM ends the node with 0, and removes the socket' '0 ' "$? $(ls socket:0 2>/dev/null)"
 

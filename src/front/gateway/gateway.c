@@ -497,6 +497,12 @@ static const struct http_reply *respond(void *state)
     leave_unpooled(exchange);
     add_cors(exchange);
     exchange->reply.is_stranger = !exchange->is_trusted;
+    // Its clients may lack the certificate that the API demands, so they keep no place.
+    if (exchange->request->is_metrics_port) {
+        exchange->reply.must_close = true;
+        exchange->reply.is_stranger =
+            exchange->reply.body.bytes <= HTTP_STRANGER_BODY_BYTES_MAX;
+    }
     return &exchange->reply;
 }
 
