@@ -126,6 +126,7 @@ bool as_etcd_give(struct as_etcd_given *given,
                   const char *text,
                   struct error *out_error)
 {
+    // cppcheck-suppress variableScope ; `text` may point to it
     char canonical[NUMBER_BYTES];
     if (row->type != AS_ETCD_TEXT && row->type != AS_ETCD_ANY) {
         int64_t value = 0;
@@ -252,14 +253,24 @@ static bool refuse_flag(const char *name, struct error *out_error)
     return false;
 }
 
+// False: the flag is neither --help nor --version.
+static bool take_request(const char *name, const char *value, struct as_etcd_given *given)
+{
+    int64_t is_on = 0;
+    if (strcmp(name, "version") == 0 && parse_bool(value, &is_on)) {
+        given->wants_version = is_on != 0;
+        return true;
+    }
+    given->wants_help = strcmp(name, "help") == 0 || strcmp(name, "h") == 0;
+    return given->wants_help;
+}
+
 static bool
 read_flags(char *const *at, struct as_etcd_given *given, struct error *out_error)
 {
     bool follows_bool = false;
-    for (; *at != NULL && !given->wants_help; at++) {
-        if (strcmp(*at, "--") == 0) {
-            return at[1] == NULL || refuse_argument(at[1], false, out_error);
-        }
+    for (; *at != NULL && strcmp(*at, "--") != 0 && !given->wants_help; at++) {
+
         if ((*at)[0] != '-' || (*at)[1] == '\0') {
             return refuse_argument(*at, follows_bool, out_error);
         }
@@ -268,13 +279,7 @@ read_flags(char *const *at, struct as_etcd_given *given, struct error *out_error
         const char *value = equals != NULL ? equals + 1 : "true";
         char name[NAMES_BYTES_MAX];
         (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(start, "="), start);
-        int64_t is_on = 0;
-        if (strcmp(name, "version") == 0 && parse_bool(value, &is_on)) {
-            given->wants_version = is_on != 0;
-            continue;
-        }
-        if (strcmp(name, "help") == 0 || strcmp(name, "h") == 0) {
-            given->wants_help = true;
+        if (take_request(name, value, given)) {
             continue;
         }
         const struct as_etcd_row *row = as_etcd_find_row(name);
@@ -290,7 +295,9 @@ read_flags(char *const *at, struct as_etcd_given *given, struct error *out_error
             return error_set(out_error, "--%s: %.200s", name, why.text);
         }
     }
-    return true;
+    // Nothing may follow "--".
+    return given->wants_help || *at == NULL || at[1] == NULL ||
+           refuse_argument(at[1], false, out_error);
 }
 
 /* ---- variables ---- */

@@ -115,8 +115,13 @@ bool as_etcd_set_members(struct settings *settings,
     memcpy(settings->nodes, list.nodes, sizeof settings->nodes);
     settings->node_count = list.count;
     settings->node_index = (uint32_t)(listed - list.nodes);
-    if (list.has_tls) {
-        as_etcd_require_secret(settings);
+    // A later start does not read the list, so the node's own settings must demand the secret.
+    if (list.has_tls && settings->as_etcd.peer_secret[0] == '\0') {
+        return error_set(
+            out_error,
+            "some peer URLs have https://, but not this node's, which would send "
+            "plain text. Give all members https:// URLs and the file consens.secret, "
+            "or set CONSENS_SECRET to that file");
     }
     return true;
 }

@@ -14,7 +14,7 @@
 
 /*
  * Fills `nodes` from NAME=URL,NAME=URL, which must have the own name. A member with several URLs is
- * dialed at the first. Any https:// URL makes the secret necessary.
+ * dialed at the first. If any URL has https://, the node must have a peer_secret.
  */
 bool as_etcd_set_members(struct settings *settings,
                          const char *list,

@@ -193,6 +193,7 @@ static bool advertise_peers(struct loading *loading)
     struct cs_view item;
     while (as_etcd_take_item(&rest, &item)) {
         struct as_etcd_url url;
+        // cppcheck-suppress variableScope ; `item` may point to it
         char derived[SETTINGS_TEXT_BYTES];
         if (!as_etcd_parse_peer_url(item, &url, &loading->why)) {
             return false;

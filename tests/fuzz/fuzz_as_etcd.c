@@ -16,6 +16,7 @@
 
 enum { WORDS_MAX = 32, TEXT_BYTES = 16384 };
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): those of libc are reserved
 int getaddrinfo(const char *restrict name,
                 const char *restrict service,
                 const struct addrinfo *restrict hints,

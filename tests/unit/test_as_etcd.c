@@ -390,8 +390,7 @@ static void any_https_peer_url_makes_the_secret_necessary(void **state)
     static const char *const LINES[] = {
         "--listen-peer-urls https://localhost:2380 --initial-advertise-peer-urls "
         "http://localhost:2380",
-        "--initial-advertise-peer-urls https://localhost:2380",
-        "--initial-cluster default=http://localhost:2380,b=https://b:1"};
+        "--initial-advertise-peer-urls https://localhost:2380"};
     for (size_t i = 0; i < sizeof LINES / sizeof LINES[0]; i++) {
         char line[256];
         (void)snprintf(line, sizeof line, "%s --peer-key-file it's/k", LINES[i]);
@@ -403,6 +402,11 @@ static void any_https_peer_url_makes_the_secret_necessary(void **state)
     }
     assert_true(as_etcd_check_secret(&settings, true, &error));
     assert_true(etcd->is_peer_closed);
+    load("");
+    assert_list_refused("default=http://a:1,b=https://b:1", "would send plain text");
+    load("CONSENS_SECRET=s");
+    assert_true(
+        as_etcd_set_members(&settings, "default=http://a:1,b=https://b:1", &error));
     assert_logged("--peer-client-cert-auth", "warn event=peer_certificates_unused");
 }
 
