@@ -42,7 +42,7 @@ enum { // the fields of an entry's data
     REQUEST_DOWNGRADE = 1302,
 };
 
-enum { DEPTH_MAX = 128, MS_PER_S = 1000, NAME_BYTES = 1024 };
+enum { DEPTH_MAX = 128, MS_PER_S = 1000, NAME_BYTES = 1024, ALARM_DISARM = 2 };
 
 #define LEASE_S_MAX 9000000000 // etcd refuses a longer TTL
 
@@ -57,6 +57,7 @@ struct replay {
     const struct replay_source *source;
     struct lease_fate *fates; // a hash table
     size_t capacity;
+    bool is_full; // the alarm NOSPACE refuses puts and grants
 };
 
 /* ---- leases ---- */
@@ -86,7 +87,7 @@ static void grant(struct replay *replay, struct cs_view request, uint64_t index)
 {
     int64_t ttl_s = (int64_t)message_get(request, 1).value;
     uint64_t id = message_get(request, 2).value;
-    if (id != 0 && ttl_s <= LEASE_S_MAX && !has_lease(replay, id)) {
+    if (id != 0 && ttl_s <= LEASE_S_MAX && !replay->is_full && !has_lease(replay, id)) {
         *find_fate(replay, id) =
             (struct lease_fate){id, index, ttl_s > 0 ? (uint64_t)ttl_s : 0, true};
     }
@@ -201,7 +202,7 @@ static bool put_fails(const struct replay *replay, struct cs_view request)
     bool needs_key = message_get(request, IGNORE_VALUE).value != 0 ||
                      message_get(request, IGNORE_LEASE).value != 0;
     struct kv_item item;
-    return (lease != 0 && !has_lease(replay, lease)) ||
+    return replay->is_full || (lease != 0 && !has_lease(replay, lease)) ||
            (needs_key &&
             kv_get(replay->source->kv, message_get(request, KEY).bytes, &item) != CS_OK);
 }
@@ -344,11 +345,13 @@ changes_nothing(struct replay *replay, struct message_field request, uint64_t in
     case REQUEST_ROLE_LIST:
     // An import needs none of these:
     case REQUEST_COMPACT:
-    case REQUEST_ALARM:
     case REQUEST_CHECKPOINT:
     case REQUEST_CLUSTER_VERSION:
     case REQUEST_MEMBER_ATTRIBUTES:
     case REQUEST_DOWNGRADE:
+        return true;
+    case REQUEST_ALARM:
+        replay->is_full &= message_get(request.bytes, 1).value != ALARM_DISARM;
         return true;
     case REQUEST_PUT:
         return put_fails(replay, request.bytes);
@@ -403,7 +406,9 @@ static bool is_harmless(struct replay *replay, const struct raft_entry *entry)
 uint64_t replay_find_lacking(const struct raft_log *log,
                              const struct replay_source *source)
 {
-    struct replay replay = {.source = source, .capacity = 2 * raft_log_count(log) + 1};
+    struct replay replay = {.source = source,
+                            .capacity = 2 * raft_log_count(log) + 1,
+                            .is_full = source->survey->space_alarms > 0};
     replay.fates = alloc_zeroed(replay.capacity, sizeof *replay.fates);
     uint64_t lacking = log->missing_index;
     for (size_t i = 0; lacking == 0 && i < raft_log_count(log); i++) {

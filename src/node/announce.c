@@ -124,5 +124,6 @@ void announce_ready(const struct settings *settings,
     } else if (own->etcd[0] != '\0') {
         log_message("etcd's API on %s%s", scheme, own->etcd);
     }
-    (void)notify_send(takeover_is_pending(settings) ? NOTIFY_WAITING : NOTIFY_READY);
+    bool waits = takeover_is_pending(settings) || takeover_is_listening(settings);
+    (void)notify_send(waits ? NOTIFY_WAITING : NOTIFY_READY);
 }

@@ -1,6 +1,7 @@
 #include "node/declared.h"
 
 #include "node/boot.h"
+#include "node/takeover.h"
 #include "node/takeover_import.h"
 
 enum { WATCH_EVERY_MS = 100 };
@@ -22,8 +23,9 @@ enum engine_exit declared_prepare(struct engine *engine, struct error *out_error
     declared->step = DECLARED_NONE;
     declared->restore.timer = declared->recover.timer = (struct declared_timer){0};
     enum engine_exit code = declared_recover_prepare(engine, step, out_error);
-    declared->holds_forming =
-        engine->settings->restore[0] != '\0' || declared_recover_is_outside(engine);
+    declared->holds_forming = engine->settings->restore[0] != '\0' ||
+                              declared_recover_is_outside(engine) ||
+                              takeover_is_listening(engine->settings);
     code =
         code == ENGINE_EXIT_OK ? takeover_import_prepare(engine, step, out_error) : code;
     return code == ENGINE_EXIT_OK ? declared_restore_prepare(engine, step, out_error)

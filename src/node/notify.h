@@ -17,7 +17,7 @@
 /* Ready needs no quorum: the first node of a cluster would wait for the others. */
 #define NOTIFY_READY "READY=1\nSTATUS=Running"
 /* During a takeover it needs all members, so that a rolling swap stops at its first node. */
-#define NOTIFY_WAITING  "STATUS=Waiting for all members to take over from etcd"
+#define NOTIFY_WAITING  "STATUS=Waiting for the other members"
 #define NOTIFY_STOPPING "STOPPING=1\nSTATUS=Stopping"
 
 /* Blocks for at most 5 s. Returns false, and logs a warning, if the message was not delivered. */

@@ -13,7 +13,10 @@
 #include "wal/wal.h"
 
 #include <errno.h>
+#include <poll.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define IN_ETCD "Start etcd again on all members, "
 
@@ -29,6 +32,11 @@ struct own_files {
 bool takeover_is_pending(const struct settings *settings)
 {
     return settings->takeover != NULL && settings->takeover->stage == TAKEOVER_PENDING;
+}
+
+bool takeover_is_listening(const struct settings *settings)
+{
+    return settings->takeover != NULL && settings->takeover->is_listening;
 }
 
 /* ---- the own node ---- */
@@ -229,6 +237,32 @@ static enum engine_exit list_initial(struct settings *settings, struct error *ou
                                                             : ENGINE_EXIT_SETTINGS;
 }
 
+/* Members dial a silent peer at least every 220 ms. A port that is busy is reported later. */
+static bool is_dialed(const struct settings *settings)
+{
+    enum { LISTEN_MS = 300 };
+    struct address address;
+    struct sockaddr_storage bound;
+    struct error unused;
+    if (!address_read("tcp://", settings->nodes[settings->node_index].peer, &address,
+                      &unused)) {
+        return false;
+    }
+    socklen_t bytes = address_to_socket(&address, &bound);
+    const int yes = 1;
+    struct pollfd port = {socket(bound.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN,
+                          0};
+    if (port.fd < 0) {
+        return false;
+    }
+    bool has_caller =
+        setsockopt(port.fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        bind(port.fd, (const struct sockaddr *)&bound, bytes) == 0 &&
+        listen(port.fd, 1) == 0 && poll(&port, 1, LISTEN_MS) > 0;
+    (void)close(port.fd);
+    return has_caller;
+}
+
 static enum engine_exit
 resume(struct settings *settings, const struct own_files *own, struct error *out_error)
 {
@@ -311,6 +345,7 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
     static struct takeover takeover;
     struct member_files files;
     struct own_files own;
+    takeover = (struct takeover){0};
     settings->takeover = &takeover;
     set_paths(&settings->as_etcd, &takeover);
     int error = takeover_files_look(takeover.member, &files);
@@ -334,5 +369,12 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
         return ENGINE_EXIT_DIRECTORY; // now, because the secret may have to be made there
     }
     bool is_alone = settings->node_count == 1 && !settings->is_join;
-    return as_etcd_check_secret(settings, is_alone, out_error) ? 0 : ENGINE_EXIT_SETTINGS;
+    if (!as_etcd_check_secret(settings, is_alone, out_error)) {
+        return ENGINE_EXIT_SETTINGS;
+    }
+    // The first member's settings often name no other, also after the loss of its disk (Z8).
+    takeover.is_listening = is_alone && takeover.stage == TAKEOVER_OPEN &&
+                            !own.has_config && !settings->as_etcd.is_peer_closed &&
+                            is_dialed(settings);
+    return 0;
 }

@@ -16,6 +16,8 @@
 
 #define INCOMPLETE "incomplete\n"
 
+enum { SPARE_BYTES = 1024 * 1024 }; // for small files, beside the log's first segment
+
 /* ---- the state ---- */
 
 static void
@@ -147,7 +149,11 @@ static enum engine_exit write_state(struct engine *engine,
     bool is_noted = error == 0;
     error = error != 0 ? error : declared_clear(engine, NULL);
     if (error == 0 && restore_write_cleared(&engine->files, backup, &why)) {
-        error = declared_write_note(engine, TAKEOVER_URL_NAME, takeover->outdated_url);
+        bool has_room = engine->files.free_bytes(engine->files.context) >
+                        engine->settings->log_segment_bytes + SPARE_BYTES;
+        error = has_room ? declared_write_note(engine, TAKEOVER_URL_NAME,
+                                               takeover->outdated_url)
+                         : ENOSPC;
         error =
             error != 0 ? error : declared_write_note(engine, TAKEOVER_NOTE_NAME, note);
     }
@@ -244,6 +250,12 @@ enum declared_step takeover_import_watch(struct engine *engine, uint64_t now_ms)
 {
     struct takeover *takeover = engine->settings->takeover;
     const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
+    if (takeover_is_listening(engine->settings)) { // the core halts if a member calls
+        const struct declared_verdict restart = {DECLARED_RESTART, DECLARED_LISTEN_MS};
+        takeover->is_listening =
+            declared_await(&takeover->timer, restart, now_ms) == DECLARED_NONE;
+        return takeover->is_listening ? DECLARED_NONE : DECLARED_RESTART;
+    }
     if (!takeover_is_pending(engine->settings) || config->started != 0) {
         return DECLARED_NONE;
     }
