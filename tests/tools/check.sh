@@ -97,6 +97,10 @@ tier_check_release() {
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
     # shellcheck disable=SC2016 # the step fetches that etcd
     step restore-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && bash tests/system/78_restore_etcd.sh'
+    step takeover counts env FAULTS=all bash tests/system/87_takeover.sh
+    # shellcheck disable=SC2016 # the step fetches that etcd
+    step takeover-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) FAULTS=all bash tests/system/87_takeover.sh'
+    step takeover-crashes counts env FAULTS=all bash tests/system/87_takeover_crashes.sh
     step move-at-work counts tests/kubernetes/move.sh
     step chart counts tests/containers/helm.sh files life
     step chart-rescue counts tests/containers/helm.sh rescue

@@ -1,0 +1,93 @@
+/*
+ * etcd_wal: a segment of etcd's WAL, as a takeover reads it beside the sample database.
+ *
+ *   - A refusal has a cause.
+ *   - The kept entries ascend, and the members are distinct and have URLs.
+ *   - Before the edits, a put at its end is refused or found.
+ *
+ *   input  a count of edits, each an offset (2 bytes) and a byte; then records, each a type, a size
+ *          (1 byte) and data
+ */
+#include "fuzz/input.h"
+
+#include "etcdfile/import.h"
+#include "etcdfile/members.h"
+#include "etcdfile/replay.h"
+#include "unit/support/bolt_file.h"
+#include "unit/support/raft_file.h"
+
+enum { APPLIED = 10, EDITS_MAX = 4 };
+
+static struct bolt bolt;
+static struct survey survey;
+static struct kv *kv;
+
+static void import_sample(void)
+{
+    static FILE *database;
+    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX, true};
+    struct cs_digest digest;
+    database = tmpfile();
+    CHECK(database != NULL);
+    struct bolt_file file = bolt_file_begin(fileno(database), 512);
+    CHECK(bolt_open(&bolt, file.descriptor, bolt_file_write_sample(&file, false)));
+    kv = etcd_import(&bolt, &limits, NULL, &survey, &digest);
+    CHECK(kv != NULL);
+    survey.space_alarms = 0;
+}
+
+static uint64_t check_log(const struct raft_log *log)
+{
+    static struct etcd_members members;
+    struct error why = {0};
+    for (size_t i = 1; i < raft_log_count(log); i++) {
+        CHECK(raft_log_entry(log, i - 1).index < raft_log_entry(log, i).index);
+    }
+    bool has_members = etcd_members_read(&bolt, log, &members, &why);
+    CHECK(has_members || why.text[0] != '\0');
+    for (uint32_t i = 0; has_members && i < members.count; i++) {
+        CHECK(members.items[i].peer_urls[0] != '\0');
+        CHECK(i == 0 || members.items[i - 1].id < members.items[i].id);
+    }
+    return replay_find_lacking(log, &(struct replay_source){&bolt, kv, &survey});
+}
+
+static uint64_t scan(const struct raft_file *file, uint64_t *out_last_index)
+{
+    struct raft_log log = {.applied_index = APPLIED};
+    bool is_valid = raft_file_scan(file, &log, true);
+    CHECK(is_valid || log.why.text[0] != '\0');
+    uint64_t lacking = is_valid ? check_log(&log) : UINT64_MAX;
+    *out_last_index = log.last_index;
+    raft_log_fini(&log);
+    return lacking;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    struct input input = input_over(data, bytes);
+    struct cs_view taken =
+        input_take(&input, (size_t)3 * input_take_below(&input, EDITS_MAX));
+    struct input edits = input_over(taken.data, taken.bytes);
+    struct raft_file file = {0};
+    uint64_t last = 0;
+    if (kv == NULL) {
+        import_sample();
+    }
+    raft_file_begin(&file);
+    while (input.left_bytes > 0) {
+        uint32_t type = input_take_below(&input, RAFT_FILE_SNAPSHOT + 2);
+        raft_file_add(&file, type, input_take(&input, input_take_byte(&input)));
+    }
+    (void)scan(&file, &last);
+    raft_file_print(&file, RAFT_FILE_ENTRY, "3=%llu 4{4{1='key' 2='%040d'}}",
+                    (unsigned long long)(last > APPLIED ? last : APPLIED) + 1, 1);
+    CHECK(scan(&file, &last) != 0);
+    while (edits.left_bytes > 0) {
+        size_t at = input_take_number(&edits, 2) % file.bytes.bytes;
+        file.bytes.data[at] = input_take_byte(&edits);
+    }
+    (void)scan(&file, &last);
+    buffer_fini(&file.bytes);
+    return 0;
+}

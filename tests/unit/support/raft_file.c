@@ -1,0 +1,102 @@
+#include "unit/support/raft_file.h"
+
+#include "base/check.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+
+static void put_varint(struct cs_buffer *out, uint64_t number)
+{
+    do {
+        *buffer_extend(out, 1) = (uint8_t)((number & 0x7f) | (number > 0x7f ? 0x80 : 0));
+        number >>= 7;
+    } while (number != 0);
+}
+
+static void put_number(struct cs_buffer *out, uint64_t field, uint64_t number)
+{
+    put_varint(out, field << 3);
+    put_varint(out, number);
+}
+
+static void put_bytes(struct cs_buffer *out, uint64_t field, struct cs_view bytes)
+{
+    put_varint(out, field << 3 | 2);
+    put_varint(out, bytes.bytes);
+    buffer_append(out, bytes.data, bytes.bytes);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the test's text
+static const char *encode(struct cs_buffer *out, const char *text)
+{
+    while (*text != '\0' && *text != '}') {
+        char *after = NULL;
+        uint64_t field = strtoull(text, &after, 10);
+        if (after[0] == '{') {
+            struct cs_buffer inner = {0};
+            text = encode(&inner, after + 1) + 1;
+            put_bytes(out, field, view_of_buffer(&inner));
+            buffer_fini(&inner);
+        } else if (after[1] == '\'') {
+            size_t bytes = strcspn(after + 2, "'");
+            put_bytes(out, field, view_of(after + 2, bytes));
+            text = after + 3 + bytes;
+        } else {
+            put_number(out, field, strtoull(after + 1, &after, 10));
+            text = after;
+        }
+        text += strspn(text, " ");
+    }
+    return text;
+}
+
+void raft_file_encode(struct cs_buffer *out, const char *text)
+{
+    CHECK(*encode(out, text) == '\0');
+}
+
+void raft_file_add(struct raft_file *file, uint64_t type, struct cs_view data)
+{
+    struct cs_buffer record = {0};
+    file->crc = raft_log_crc(file->crc, data);
+    put_number(&record, 1, type);
+    put_number(&record, 2, file->crc);
+    if (data.bytes > 0) {
+        put_bytes(&record, 3, data);
+    }
+    uint64_t padding = (8 - record.bytes % 8) % 8;
+    store_u64(buffer_extend(&file->bytes, 8),
+              record.bytes | (padding > 0 ? (0x80 | padding) << 56 : 0));
+    buffer_append(&file->bytes, record.data, record.bytes);
+    memset(buffer_extend(&file->bytes, padding), 0, padding);
+    buffer_fini(&record);
+}
+
+void raft_file_print(struct raft_file *file, uint64_t type, const char *format, ...)
+{
+    char text[4096];
+    struct cs_buffer data = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    CHECK(vsnprintf(text, sizeof text, format, arguments) < (int)sizeof text);
+    va_end(arguments);
+    raft_file_encode(&data, text);
+    raft_file_add(file, type, view_of_buffer(&data));
+    buffer_fini(&data);
+}
+
+void raft_file_begin(struct raft_file *file)
+{
+    file->bytes.bytes = 0;
+    raft_file_add(file, RAFT_FILE_CRC, (struct cs_view){0});
+    raft_file_print(file, RAFT_FILE_IDS, "1=1 2=77");
+}
+
+bool raft_file_scan(const struct raft_file *file, struct raft_log *log, bool is_last)
+{
+    FILE *stream = fmemopen(file->bytes.data, file->bytes.bytes, "r");
+    CHECK(stream != NULL);
+    bool is_valid = raft_log_scan(log, stream, file->bytes.bytes, is_last);
+    (void)fclose(stream);
+    return is_valid;
+}

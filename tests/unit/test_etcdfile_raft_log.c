@@ -1,0 +1,310 @@
+/*
+ * etcd's WAL: which damage is refused, which entries a database may lack, and the members (C12).
+ */
+#include "etcdfile/import.h"
+#include "etcdfile/members.h"
+#include "etcdfile/replay.h"
+#include "kv/import.h"
+#include "replica/origin.h"
+#include "unit/support/bolt_file.h"
+#include "unit/support/raft_file.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#define HELD "18446744073709551611" // the sample's lease -5, which has a key
+#define PUT  "4{1='a' 2='new'}"
+
+enum { APPLIED = 10 };
+
+static struct raft_file file;
+static struct raft_log wal;
+static FILE *database;
+static struct bolt bolt;
+static struct survey survey;
+static struct kv *kv;
+
+static void import(uint64_t bytes)
+{
+    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX, true};
+    struct cs_digest digest;
+    kv_destroy(&kv);
+    memset(&survey, 0, sizeof survey);
+    assert_true(bolt_open(&bolt, fileno(database), bytes));
+    kv = etcd_import(&bolt, &limits, NULL, &survey, &digest);
+    assert_non_null(kv);
+}
+
+static struct bolt_file begin_database(void)
+{
+    if (database != NULL) {
+        (void)fclose(database);
+    }
+    database = tmpfile();
+    assert_non_null(database);
+    return bolt_file_begin(fileno(database), 512);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    struct bolt_file sample = begin_database();
+    import(bolt_file_write_sample(&sample, false));
+    survey.space_alarms = 0;
+    raft_file_begin(&file);
+    return 0;
+}
+
+static void add(unsigned index, const char *request)
+{
+    raft_file_print(&file, RAFT_FILE_ENTRY, "1=0 2=1 3=%u 4{%s}", index, request);
+}
+
+static void begin_scan(void)
+{
+    raft_log_fini(&wal);
+    wal = (struct raft_log){.applied_index = APPLIED};
+}
+
+static bool scan(void)
+{
+    begin_scan();
+    return raft_file_scan(&file, &wal, true);
+}
+
+static uint64_t find_lacking(void)
+{
+    assert_true(scan());
+    return replay_find_lacking(&wal, &(struct replay_source){&bolt, kv, &survey});
+}
+
+/* ---- frames ---- */
+
+static void the_checksum_is_crc_32c(void **state)
+{
+    (void)state;
+    assert_int_equal(raft_log_crc(0, view_of_text("123456789")), 0xE3069283);
+}
+
+static void no_changed_bit_hides_an_entry(void **state)
+{
+    (void)state;
+    add(APPLIED, PUT);
+    add(APPLIED + 1, PUT);
+    size_t used = file.bytes.bytes;
+    memset(buffer_extend(&file.bytes, 2048), 0, 2048);
+    for (size_t bit = 0; bit < 8 * used; bit++) {
+        file.bytes.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+        assert_true(!scan() || find_lacking() == APPLIED + 1);
+        file.bytes.data[bit / 8] ^= (uint8_t)(1 << bit % 8);
+    }
+}
+
+static void only_the_last_segment_may_end_with_a_torn_write(void **state)
+{
+    (void)state;
+    add(APPLIED, PUT);
+    size_t whole = file.bytes.bytes;
+    raft_file_print(&file, RAFT_FILE_ENTRY, "3=%d 4{4{1='a' 2='%01500d'}}", APPLIED + 1,
+                    1);
+    size_t end = file.bytes.bytes;
+    for (file.bytes.bytes = whole + 1; file.bytes.bytes < end; file.bytes.bytes++) {
+        assert_int_equal(find_lacking(), 0);
+    }
+    memset(file.bytes.data + 512, 0, 512);
+    assert_false(scan()); // a later sector was written
+    memset(file.bytes.data + 512, 0, end - 512);
+    assert_int_equal(find_lacking(), 0);
+    begin_scan();
+    assert_false(raft_file_scan(&file, &wal, false));
+}
+
+static void a_segment_continues_the_checksum_of_the_one_before(void **state)
+{
+    (void)state;
+    for (uint32_t error = 0; error < 2; error++) {
+        begin_scan();
+        assert_true(raft_file_scan(&file, &wal, false));
+        file.crc += error;
+        raft_file_begin(&file);
+        assert_int_equal(raft_file_scan(&file, &wal, true), error == 0);
+    }
+}
+
+/* ---- entries ---- */
+
+static void an_entry_counts_beyond_the_commit_index_until_it_is_replaced(void **state)
+{
+    (void)state;
+    add(APPLIED, PUT);
+    assert_int_equal(find_lacking(), 0);
+    add(APPLIED + 1, "");
+    add(APPLIED + 2, PUT);
+    raft_file_print(&file, RAFT_FILE_STATE, "3=%d", APPLIED);
+    assert_int_equal(find_lacking(), APPLIED + 2);
+    add(APPLIED + 1, "");
+    assert_int_equal(find_lacking(), 0);
+    add(APPLIED + 3, "");
+    assert_int_equal(find_lacking(), APPLIED + 2);
+}
+
+static void only_requests_without_effect_may_follow_the_database(void **state)
+{
+    (void)state;
+    static const struct {
+        bool is_harmless;
+        const char *requests[2];
+    } CASES[] = {
+        {true, {"1=5 2='PUT' 3='/0/version'", "100{1=5} 1012{1='root'}"}},
+        {true, {"7{1=5}", "10{1=1 3=1}"}},
+        {true, {"11{1{1=7 2=5}}", "1301{1=1}"}},
+        {false, {"9999{}"}},
+        {true, {"4{1='a' 3=77}", "4{1='gone' 5=1}"}},
+        {false, {"4{1='a' 3=" HELD "}"}},
+        {false, {"4{1='a' 5=1}"}},
+        {true, {"5{1='gone'}", "5{1='b' 2='held'}"}},
+        {false, {"5{1='a'}"}},
+        {false, {"5{1='b' 2='i'}"}},
+        // Txns: `a` is "3".
+        {true, {"6{1{2=3 3='a' 7='4'} 2{2{1='a'}} 3{1{1='a'}}}"}},
+        {false, {"6{1{2=3 3='a' 7='3'} 2{2{1='a'}}}"}},
+        {false, {"6{1{2=3 3='a' 7='4'} 3{2{1='a'}}}"}},
+        {true, {"6{1{1=3 2=3 3='gone' 7='4'} 2{2{1='a'}}}"}},
+        {true, {"6{1{2=1 3='a' 5=0} 2{2{1='a'}}}"}},
+        {false, {"6{1{2=1 3='gone' 5=0} 2{2{1='a'}}}"}},
+        {true, {"6{1{1=2 2=2 3='a' 6=1 64='z'} 2{3{1='a'}}}"}},
+        {false, {"6{1{1=1 2=2 3='a' 6=1 64='z'} 2{3{1='a'}}}"}},
+        {true, {"6{2{4{2{3{1='gone'}}}}}", "6{2{2{1='a'}} 2{2{1='b' 3=77}}}"}},
+        {false, {"6{2{4{2{3{1='a'}}}}}"}},
+        // Leases.
+        {false, {"8{1=60 2=77}"}},
+        {true, {"8{1=60 2=77}", "9{1=77}"}},
+        {true, {"8{1=90 2=" HELD "}", "9{1=77}"}},
+        {false, {"9{1=" HELD "}"}},
+        {false, {"9{1=" HELD "}", "8{1=60 2=" HELD "}"}},
+        // Users.
+        {true, {"1100{1='root'}", "1101{1='nobody'}"}},
+        {false, {"1100{1='nobody'}"}},
+        {false, {"1103{1='root'}"}},
+        {true, {"1011{}"}},
+    };
+    for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
+        raft_file_begin(&file);
+        for (unsigned j = 0; j < 2 && CASES[i].requests[j] != NULL; j++) {
+            add(APPLIED + 1 + j, CASES[i].requests[j]);
+        }
+        if ((find_lacking() == 0) != CASES[i].is_harmless) {
+            fail_msg("%s", CASES[i].requests[0]);
+        }
+    }
+}
+
+static void a_put_fails_until_the_alarm_is_disarmed(void **state)
+{
+    (void)state;
+    survey.space_alarms = 1;
+    add(APPLIED + 1, PUT);
+    add(APPLIED + 2, "10{1=2 3=1}");
+    add(APPLIED + 3, PUT);
+    assert_int_equal(find_lacking(), APPLIED + 3);
+}
+
+/* ---- members ---- */
+
+static void change(unsigned index, unsigned kind, unsigned id, const char *json)
+{
+    raft_file_print(&file, RAFT_FILE_ENTRY, "1=1 3=%u 4{2=%u 3=%u 4='{%s}'}", index, kind,
+                    id, json);
+}
+
+static void the_wal_says_who_is_a_member_and_the_database_gives_names(void **state)
+{
+    (void)state;
+    static struct etcd_members members;
+    struct error error;
+    struct bolt_file rows = begin_database();
+    bolt_file_open_bucket(&rows, "key");
+    bolt_file_open_bucket(&rows, "members");
+    bolt_file_add(&rows, view_of_text("1"),
+                  view_of_text("{\"name\":\"a\",\"peerURLs\":[\"u\",\"v\"]}"));
+    bolt_file_add(&rows, view_of_text("9"),
+                  view_of_text("{\"name\":\"stale\",\"peerURLs\":[\"z\"]}"));
+    import(bolt_file_end(&rows));
+    change(1, 0, 2, "\"name\":\"b\",\"peerURLs\":[\"w\"]");
+    raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=5 3{1=1 1=3 2=2}");
+    add(6, "");
+    change(7, 1, 3, "");
+    change(8, 0, 2, "\"isPromote\":true");
+    change(9, 0, 4, "\"peerURLs\":[\"v\"]"); // refused by etcd
+    change(10, 3, 5, "\"peerURLs\":[\"x\"]");
+    raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=50 3{1=9}"); // never committed
+    assert_true(scan());
+    assert_true(etcd_members_read(&bolt, &wal, &members, &error));
+    error.text[0] = '\0';
+    for (const struct etcd_member *at = members.items; at < members.items + members.count;
+         at++) {
+        error_add(&error, "%d %s=%s %d;", (int)at->id, at->name, at->peer_urls,
+                  at->is_learner);
+    }
+    assert_string_equal(error.text, "1 a=u,v 0;2 b=w 0;5 =x 1;");
+}
+
+/* ---- equal members ---- */
+
+static struct paxos_id
+origin_with(int64_t ttl_s, int64_t left_s, uint64_t mark, bool is_bare)
+{
+    struct bolt_file rows = begin_database();
+    bolt_file_open_bucket(&rows, "key");
+    rows.revision = 5;
+    bolt_file_delete(&rows, "gone");
+    rows.revision = 9;
+    bolt_file_put(&rows, (struct bolt_put){.key = "a"});
+    bolt_file_open_bucket(&rows, "lease");
+    bolt_file_lease(&rows, 7, ttl_s, left_s);
+    bolt_file_open_bucket(&rows, "meta");
+    bolt_file_mark(&rows, "scheduledCompactRev", mark);
+    import(bolt_file_end(&rows));
+    kv_import_align(kv, ETCD_IMPORT_TIME_MS);
+    struct cs_digest data = kv_import_digest_data(kv);
+    if (is_bare) {
+        kv_import_drop_past(kv);
+    }
+    return origin_of_takeover(kv_revision(kv), data, kv_import_digest(kv));
+}
+
+static void origins_show_how_members_differ(void **state)
+{
+    (void)state;
+    const struct paxos_id own = origin_with(60, 0, 3, false);
+    assert_true(origin_is_one(own) && origin_has_chosen_jump(own));
+    assert_int_equal(origin_revision_near(own, 2), 9);
+    assert_int_equal(origin_revision_near(own, 2000), 9);
+    assert_int_equal(origin_with(60, 30, 3, false).low, own.low);
+    assert_int_not_equal(origin_with(61, 0, 3, false).high, own.high);
+    assert_int_equal(origin_with(60, 0, 7, false).high, own.high);
+    assert_int_not_equal(origin_with(60, 0, 7, false).low, own.low);
+    assert_int_equal(origin_with(60, 0, 7, true).low, origin_with(60, 0, 3, true).low);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_checksum_is_crc_32c),
+        cmocka_unit_test_setup(no_changed_bit_hides_an_entry, set_up),
+        cmocka_unit_test_setup(only_the_last_segment_may_end_with_a_torn_write, set_up),
+        cmocka_unit_test_setup(a_segment_continues_the_checksum_of_the_one_before,
+                               set_up),
+        cmocka_unit_test_setup(
+            an_entry_counts_beyond_the_commit_index_until_it_is_replaced, set_up),
+        cmocka_unit_test_setup(only_requests_without_effect_may_follow_the_database,
+                               set_up),
+        cmocka_unit_test_setup(the_wal_says_who_is_a_member_and_the_database_gives_names,
+                               set_up),
+        cmocka_unit_test_setup(a_put_fails_until_the_alarm_is_disarmed, set_up),
+        cmocka_unit_test(origins_show_how_members_differ),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

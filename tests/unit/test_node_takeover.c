@@ -1,0 +1,188 @@
+/*
+ * etcd's directory: which files a takeover refuses (C12), and how it closes them to etcd (C13).
+ */
+#include "etcdfile/layout.h"
+#include "node/takeover.h"
+#include "node/takeover_files.h"
+#include "unit/support/bolt_file.h"
+#include "unit/support/raft_file.h"
+#include "unit/support/scratch.h"
+
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define DATABASE   "member/snap/db"
+#define SEGMENT(n) "member/wal/000000000000000" #n "-0000000000000000.wal"
+
+static struct raft_file file;
+static struct etcd_directory etcd;
+static struct settings settings;
+static struct error error;
+
+static void write_file(const char *path, struct cs_view content)
+{
+    FILE *stream = fopen(path, "w");
+    assert_non_null(stream);
+    assert_int_equal(fwrite(content.data, 1, content.bytes, stream), content.bytes);
+    assert_int_equal(fclose(stream), 0);
+}
+
+static void write_database(uint64_t index)
+{
+    uint8_t bytes[8];
+    store_big_u64(bytes, index);
+    struct bolt_file rows =
+        bolt_file_begin(open(DATABASE, O_RDWR | O_CREAT | O_TRUNC, 0600), 512);
+    bolt_file_open_bucket(&rows, "meta");
+    bolt_file_add(&rows, view_of_text("consistent_index"), view_of(bytes, sizeof bytes));
+    (void)bolt_file_end(&rows);
+    assert_int_equal(close(rows.descriptor), 0);
+}
+
+/* The member 1, and others without a name, up to this id. */
+static void write_etcd(unsigned last_id)
+{
+    (void)mkdir("member", 0700);
+    assert_int_equal(mkdir("member/snap", 0700), 0);
+    assert_int_equal(mkdir("member/wal", 0700), 0);
+    raft_file_begin(&file);
+    for (unsigned id = 1; id <= last_id; id++) {
+        raft_file_print(&file, RAFT_FILE_ENTRY,
+                        "1=1 3=%u 4{3=%u 4='{\"name\":\"%s\","
+                        "\"peerURLs\":[\"http://127.0.0.1:%u\"]}'}",
+                        id, id, id == 1 ? "stored" : "", id);
+    }
+    write_file(SEGMENT(0), view_of_buffer(&file.bytes));
+    write_database(1);
+}
+
+static int set_up(void **state)
+{
+    static unsigned count;
+    char name[16];
+    (void)state;
+    (void)snprintf(name, sizeof name, "%u", count++);
+    return mkdir(name, 0700) != 0 || chdir(name) != 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    return chdir("..");
+}
+
+static enum etcd_opening try_to_open(void)
+{
+    etcd = (struct etcd_directory){.snap_path = "member/snap", .wal_path = "member/wal"};
+    enum etcd_opening result = etcd_directory_open(&etcd, &error);
+    etcd_directory_close(&etcd);
+    return result;
+}
+
+static int prepare(void)
+{
+    settings = (struct settings){.node_count = 1,
+                                 .nodes[0].name = "given",
+                                 .is_join = true,
+                                 .data_directory = "member/consens",
+                                 .as_etcd.directory = "."};
+    int code = takeover_prepare(&settings, &error);
+    if (code == 0) {
+        etcd_directory_close(&settings.takeover->etcd);
+    }
+    return code;
+}
+
+static void a_directory_that_may_lack_writes_is_refused(void **state)
+{
+    (void)state;
+    write_etcd(1);
+    assert_int_equal(try_to_open(), ETCD_OPENED);
+    write_database(2);
+    assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
+    write_database(1);
+    raft_file_begin(&file);
+    write_file(SEGMENT(2), view_of_buffer(&file.bytes));
+    assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
+    assert_int_equal(rename(SEGMENT(2), SEGMENT(1)), 0);
+    assert_int_equal(try_to_open(), ETCD_OPENED);
+    write_file("member/snap/0000000000000002.snap.db", view_of_text("newer"));
+    assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
+    assert_non_null(strstr(error.text, "WAL"));
+}
+
+static void etcd_does_not_use_the_files_unnoticed(void **state)
+{
+    (void)state;
+    write_etcd(1);
+    int running = open(DATABASE, O_RDWR);
+    assert_int_equal(flock(running, LOCK_EX), 0);
+    assert_int_equal(try_to_open(), ETCD_UNAVAILABLE);
+    assert_int_equal(flock(running, LOCK_UN), 0);
+    assert_int_equal(etcd_directory_open(&etcd, &error), ETCD_OPENED);
+    assert_int_equal(flock(running, LOCK_EX | LOCK_NB), -1);
+    assert_true(etcd_directory_is_unchanged(&etcd));
+    write_file(SEGMENT(1), view_of_text("more"));
+    assert_false(etcd_directory_is_unchanged(&etcd));
+    etcd_directory_close(&etcd);
+    assert_int_equal(close(running), 0);
+}
+
+static void the_founders_meet_each_quorum_of_etcd(void **state)
+{
+    (void)state;
+    write_etcd(2);
+    assert_int_equal(prepare(), 0);
+    assert_int_equal(settings.node_count, 1);
+    assert_string_equal(settings.nodes[0].name, "stored");
+    assert_false(settings.is_join);
+    assert_int_equal(rename("member", "first"), 0);
+    write_etcd(3);
+    assert_int_equal(prepare(), 0);
+    assert_int_equal(settings.node_count, 3);
+}
+
+static void closing_keeps_the_files_of_each_takeover(void **state)
+{
+    (void)state;
+    struct member_files files;
+    for (int round = 0; round < 3; round++) {
+        (void)unlink("member/snap");
+        write_etcd(1);
+        assert_int_equal(takeover_files_close("member"), 0);
+        assert_int_equal(takeover_files_close("member"), 0);
+        assert_int_equal(takeover_files_look("member", &files), 0);
+        assert_true(files.is_closed && files.has_kept && !files.has_wal);
+    }
+    assert_int_equal(access("member/before-consens.2/snap/db", F_OK), 0);
+}
+
+static void a_used_directory_beside_files_of_etcd_is_refused(void **state)
+{
+    (void)state;
+    write_etcd(1);
+    assert_int_equal(mkdir("member/consens", 0700), 0);
+    write_file("member/consens/superblock", view_of_text("unreadable, so perhaps used"));
+    assert_int_equal(prepare(), ENGINE_EXIT_DAMAGED);
+    write_file("member/consens/" TAKEOVER_NOTE_NAME, view_of_text("incomplete"));
+    assert_int_equal(prepare(), 0);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_directory_that_may_lack_writes_is_refused),
+        TEST(etcd_does_not_use_the_files_unnoticed),
+        TEST(the_founders_meet_each_quorum_of_etcd),
+        TEST(closing_keeps_the_files_of_each_takeover),
+        TEST(a_used_directory_beside_files_of_etcd_is_refused),
+    };
+    return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
+}
