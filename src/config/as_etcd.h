@@ -58,6 +58,7 @@ struct as_etcd { // all zero: the node was started by `consens server`
     char wal_directory[AS_ETCD_TEXT_BYTES]; // wal-dir, or ""
     char cors[AS_ETCD_TEXT_BYTES];          // origins, separated by commas; "": not set
     uint64_t quota_bytes;                   // quota-backend-bytes; 0: not set
+    uint32_t learners_max;                  // max-learners; 0: not set
     uint32_t bcrypt_cost;                   // 0: not set
     uint32_t login_ttl_s;                   // auth-token-ttl; 0: not set
 };

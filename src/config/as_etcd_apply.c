@@ -318,6 +318,8 @@ static void take_numbers(const struct as_etcd_given *given, struct settings *set
                         "CONSENS_WATCH_PROGRESS_NOTIFY_INTERVAL", (uint32_t)ms, 0,
                         &settings->progress_interval_ms);
     }
+    settings->as_etcd.learners_max =
+        (uint32_t)clamp(as_etcd_number(given, "max-learners"), 0, SETTINGS_NODES_MAX);
     int64_t cost = as_etcd_number(given, "bcrypt-cost");
     if (cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX) {
         settings->as_etcd.bcrypt_cost = (uint32_t)cost;

@@ -461,6 +461,8 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .expects_returning = engine->settings->is_rejoin,
         .is_unlisted = engine->settings->is_unlisted,
+        .needs_entry = engine->settings->as_etcd.is_on,
+        .never_founds = engine->settings->as_etcd.is_on && engine->settings->is_join,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
@@ -488,6 +490,7 @@ static void create_service(struct engine *engine, const char *version)
     bool has_port_warning =
         outgoing_warn(OUTGOING_DIRECTORY, engine->settings, &engine->port_warning);
     engine->urls = own_urls_of(engine->settings);
+    const struct as_etcd *etcd = &engine->settings->as_etcd;
     const struct service_settings settings = {
         .cluster_name = engine->settings->cluster_name,
         .realm = engine->settings->realm,
@@ -505,6 +508,9 @@ static void create_service(struct engine *engine, const char *version)
         .etcd_url = engine->urls.etcd,
         .inner_etcd_url = engine->urls.inner_etcd,
         .inner_client = engine->urls.inner_client,
+        .peer_urls = etcd->is_on ? etcd->peer_urls : NULL,
+        .client_urls = etcd->client_urls,
+        .initial_cluster = etcd->initial_cluster,
         .progress_interval_ms = engine->settings->progress_interval_ms,
         .shown_slot = shown_read(&engine->files, &engine->recovery.core),
     };

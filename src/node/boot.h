@@ -16,6 +16,7 @@
 #include "node/book_store.h"
 #include "node/declared.h"
 #include "node/engine.h"
+#include "node/entering.h"
 #include "node/finder.h"
 #include "node/founding.h"
 #include "node/membership.h"
@@ -55,6 +56,7 @@ struct engine {
     struct own_urls urls;      // borrowed by the service
     struct error port_warning; // borrowed by the service
     struct membership membership;
+    struct entering entering;
     struct finder finder;
     struct founding founding;
     struct declared declared;

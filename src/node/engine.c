@@ -435,6 +435,7 @@ static void turn(struct engine *engine)
     founding_watch(engine);
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
+    entering_watch(engine, now_ms);
     declared_watch(engine, now_ms);
     rejoining_watch(engine, now_ms);
 }
@@ -487,7 +488,10 @@ static void halt(struct engine *engine)
     bool is_clone =
         reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
     bool rejoins = is_removed && rejoining_begin(engine->settings);
-    explain_halt(engine, &why);
+    bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
+    if (!entering_explain_halt(engine, &why)) {
+        explain_halt(engine, &why);
+    }
     log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
              "event=halt reason=%s", paxos_halt_name(reason));
     if (!rejoins) {
@@ -500,6 +504,7 @@ static void halt(struct engine *engine)
     bool goes_on = rejoins || is_reseated || (paxos_halt_is_stale(reason) && !is_clone);
     engine->exit_code = goes_on      ? ENGINE_EXIT_AGAIN
                         : is_removed ? ENGINE_EXIT_REMOVED
+                        : is_refused ? ENGINE_EXIT_REFUSED
                                      : ENGINE_EXIT_DAMAGED;
     int error =
         must_stay_halted(reason) || is_clone ? halted_write(&engine->files, why.text) : 0;
@@ -562,6 +567,7 @@ int engine_run(struct engine *engine)
 {
     struct stop stop = {0};
     fill_poll_set(engine);
+    entering_watch(engine, clock_now_ms());
     service_on_tick(engine->service, clock_now_ms());
     while (engine->exit_code == ENGINE_EXIT_OK) {
         bool is_stopping = atomic_load(&engine->is_stop_requested);

@@ -17,6 +17,7 @@
 
 enum engine_exit { // exit codes of the process, as in sysexits.h
     ENGINE_EXIT_OK = 0,
+    ENGINE_EXIT_REFUSED = 1,      // a node that started as etcd may not join (Z15)
     ENGINE_EXIT_SETTINGS = 2,     // they must be corrected
     ENGINE_EXIT_DAMAGED = 65,     // EX_DATAERR: a restart does not help
     ENGINE_EXIT_PORT_BUSY = 69,   // EX_UNAVAILABLE

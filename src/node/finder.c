@@ -26,6 +26,9 @@ void finder_take_call(struct engine *engine,
                       struct shared *owner,
                       uint64_t now_ms)
 {
+    if (!realm_admit_token(&engine->realm, &frame, now_ms)) {
+        return;
+    }
     const size_t labeled_bytes = frame.bytes;
     if (!realm_admit(&engine->realm, &frame, now_ms)) {
         peers_reply(engine->peers, realm_refusal(&engine->realm));
@@ -43,7 +46,8 @@ void finder_take_call(struct engine *engine,
 
 void finder_take_reply(struct engine *engine, struct cs_view frame, uint64_t now_ms)
 {
-    if (realm_is_refusal(frame) || !realm_admit(&engine->realm, &frame, now_ms)) {
+    if (realm_is_refusal(frame) || !realm_admit_token(&engine->realm, &frame, now_ms) ||
+        !realm_admit(&engine->realm, &frame, now_ms)) {
         peers_note_responder(engine->peers, "of another realm");
         return;
     }

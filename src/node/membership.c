@@ -254,10 +254,10 @@ enum engine_exit membership_find_seat(struct engine *engine, struct error *out_e
                         "settings, or start the node with --join=URL");
         return ENGINE_EXIT_SETTINGS;
     }
-    if (!is_empty && !settings->is_restart) {
+    if (!is_empty && !settings->is_restart && !settings->as_etcd.is_on) {
         warn_of_other_list(settings, &engine->membership.seating);
     }
-    return ENGINE_EXIT_OK;
+    return entering_check(engine, out_error);
 }
 
 /* ---- while it waits to be admitted ---- */
@@ -282,6 +282,11 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
         error_add(out,
                   "a running member has this name. Choose another name, or stop that "
                   "member to replace it");
+    } else if (obstacle == PAXOS_OBSTACLE_UNREACHED && engine->settings->as_etcd.is_on) {
+        error_add(
+            out,
+            "the leader cannot reach it at %s. Check listen-peer-urls and the firewall",
+            own->peer);
     } else if (obstacle == PAXOS_OBSTACLE_UNREACHED &&
                !engine->membership.seating.joins) {
         error_add(out,
@@ -301,8 +306,9 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
                 error_add(out, "%s%s", count++ > 0 ? ", " : "", book->dialed[seat]);
             }
         }
-        error_add(out,
-                  "). Check the firewall, the members' peer-advertise and the secret");
+        error_add(out, "). Check the firewall, %s and the secret",
+                  engine->settings->as_etcd.is_on ? "initial-cluster"
+                                                  : "the members' peer-advertise");
     }
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define REALM_MARK UINT64_C(0x216d6c6165722d63) // "c-realm!"
+#define TOKEN_MARK UINT64_C(0x216e656b6f742d63) // "c-token!"
 
 enum { LABEL_LEVEL = 6 }; // the first cluster level at which all members read labels
 
@@ -19,6 +20,30 @@ void realm_fini(struct realm *realm)
     buffer_fini(&realm->frame);
 }
 
+void realm_set_token(struct realm *realm, const char *token)
+{
+    const char *text = token != NULL && token[0] != '\0' ? token : "etcd-cluster";
+    realm->token = token != NULL ? digest_64(text, strlen(text), 0) | 1 : 0;
+}
+
+static void add_label(struct cs_buffer *frame, uint64_t digest, uint64_t mark)
+{
+    uint8_t *label = buffer_extend(frame, REALM_LABEL_BYTES);
+    store_u64(label, digest);
+    store_u64(label + sizeof digest, mark);
+}
+
+/* False: the frame does not end with this mark. Otherwise the digest follows its new end. */
+static bool take_label(struct cs_view *frame, uint64_t mark)
+{
+    if (frame->bytes < REALM_LABEL_BYTES ||
+        load_u64(frame->data + frame->bytes - sizeof mark) != mark) {
+        return false;
+    }
+    frame->bytes -= REALM_LABEL_BYTES;
+    return true;
+}
+
 static bool has_label(const struct realm *realm, uint32_t level)
 {
     return realm->name[0] != '\0' && level >= LABEL_LEVEL;
@@ -27,15 +52,15 @@ static bool has_label(const struct realm *realm, uint32_t level)
 void realm_label(const struct realm *realm, uint32_t level, struct cs_buffer *frame)
 {
     if (has_label(realm, level)) {
-        uint8_t *label = buffer_extend(frame, REALM_LABEL_BYTES);
-        store_u64(label, realm->digest);
-        store_u64(label + sizeof realm->digest, REALM_MARK);
+        add_label(frame, realm->digest, REALM_MARK);
+    } else if (realm->token != 0) {
+        add_label(frame, realm->token, TOKEN_MARK);
     }
 }
 
 struct cs_view realm_label_copy(struct realm *realm, uint32_t level, struct cs_view frame)
 {
-    if (!has_label(realm, level)) {
+    if (!has_label(realm, level) && realm->token == 0) {
         return frame;
     }
     realm->frame.bytes = 0;
@@ -44,14 +69,27 @@ struct cs_view realm_label_copy(struct realm *realm, uint32_t level, struct cs_v
     return view_of_buffer(&realm->frame);
 }
 
-bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
+bool realm_admit_token(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
 {
-    if (frame->bytes < REALM_LABEL_BYTES ||
-        load_u64(frame->data + frame->bytes - sizeof(uint64_t)) != REALM_MARK) {
+    if (!take_label(frame, TOKEN_MARK) || realm->token == 0 ||
+        load_u64(frame->data + frame->bytes) == realm->token) {
         return true;
     }
-    frame->bytes -= REALM_LABEL_BYTES;
-    if (realm->name[0] == '\0' || load_u64(frame->data + frame->bytes) == realm->digest) {
+    if (now_ms >= realm->token_warn_ms) {
+        realm->token_warn_ms = now_ms + REALM_WARNING_MS;
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=token_differs meaning=\"a founder with another "
+            "initial-cluster-token has called, and is ignored. If it belongs to this "
+            "cluster, give all founders the same token\"");
+    }
+    return false;
+}
+
+bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
+{
+    if (!take_label(frame, REALM_MARK) || realm->name[0] == '\0' ||
+        load_u64(frame->data + frame->bytes) == realm->digest) {
         return true;
     }
     bool is_new = now_ms >= realm->warn_until_ms;

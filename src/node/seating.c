@@ -99,6 +99,12 @@ static bool has_joined(const struct seating_sources *sources)
            stored->cards[stored->own_seat].has_joined;
 }
 
+/* Its list is that of `etcdctl member add`, which stands in for a URL (Z15). */
+static bool joins_as_etcd(const struct settings *settings)
+{
+    return settings->as_etcd.is_on && settings->is_join;
+}
+
 /* ---- seats ---- */
 
 static uint32_t count_cards(const struct address_book *book)
@@ -168,7 +174,7 @@ static void name_without_config(const struct seating_sources *sources,
 {
     if (is_own(sources->settings, &sources->told)) {
         name_from_book(&sources->told, PAXOS_MEMBERS_MAX, out);
-    } else if (has_joined(sources)) {
+    } else if (has_joined(sources) && !joins_as_etcd(sources->settings)) {
         // The leader may have admitted it, so it must not form a cluster of its own.
         name_from_book(&sources->stored, PAXOS_MEMBERS_MAX, out);
         out->joins = true;
@@ -237,7 +243,8 @@ static void fill_own(const struct seating_sources *sources, struct seating *out)
     bool is_new = sources->config.member_count == 0;
     *card = seating_own_card(sources->settings);
     card->has_joined =
-        has_joined(sources) || (is_new && sources->settings->join_url[0] != '\0');
+        has_joined(sources) || (is_new && (sources->settings->join_url[0] != '\0' ||
+                                           joins_as_etcd(sources->settings)));
     set_address(book->dialed[book->own_seat], card->peer);
     set_address(book->listed[book->own_seat], card->peer);
     out->names[book->own_seat] = card_name_digest(card->name);

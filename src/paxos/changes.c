@@ -12,6 +12,11 @@ bool changes_is_settled(const struct paxos_core *core)
            ballot_equal(core->roster.settled, core->proposer.ballot);
 }
 
+bool paxos_is_settled(const struct paxos_core *core)
+{
+    return changes_is_settled(core);
+}
+
 void changes_maybe_settle(struct paxos_core *core)
 {
     if (changes_is_settled(core) || core->durable_token < core->accepted_token) {
@@ -154,6 +159,9 @@ void changes_note_applicant(struct paxos_core *core, const struct paxos_message 
     if (core->role != PAXOS_LEADER || !is_available(core, seat, roster->name, may_join) ||
         config_lists(&core->config, seat, who)) {
         return;
+    }
+    if (roster->ticket != PAXOS_TICKET_NONE) {
+        return; // it lacks an entry in the member table (Z15)
     }
     // Of two applicants for one index, each gets some time to be reached.
     struct applicant *applicant = &core->peers[seat].applicant;

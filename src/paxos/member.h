@@ -84,6 +84,9 @@ struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t se
 bool paxos_trusts_roster(const struct paxos_core *core,
                          const struct paxos_message *message);
 
+/* True if this node leads, and a quorum has acknowledged under its ballot (Z4). */
+bool paxos_is_settled(const struct paxos_core *core);
+
 struct paxos_move {   // the conditions for trying another address of a member (Z9)
     bool is_silent;   // no node has heard it for 3 seconds
     bool is_minority; // it has no vote, or the voters that do not answer are no quorum

@@ -58,6 +58,8 @@ struct replica_settings {
     struct returning returning; // the replica updates its copy
     bool expects_returning;     // server/rejoin: former members may start on old volumes
     bool is_unlisted;           // the list of founders omits this node; for messages only
+    bool needs_entry;           // it was started as etcd (Z15)
+    bool never_founds;          // ... with the state `existing`
     uint32_t level_max;         // the highest level that it proposes; 0: LEVEL_OWN
 };
 

@@ -17,6 +17,7 @@
 #include "replica/replica.h"
 #include "replica/settle.h"
 #include "replica/slot.h"
+#include "replica/tickets.h"
 #include "replica/whereabouts.h"
 #include "wire/peer_message.h"
 
@@ -577,6 +578,7 @@ struct replica {
     struct freshness freshness;
     struct output output;
     struct members members;
+    struct tickets tickets;
 
     struct wire_frame frame; // the one being received; too large for the stack
 };

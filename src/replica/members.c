@@ -359,6 +359,14 @@ static void take_cards(struct replica *replica, const struct paxos_message *mess
          (i == 0 || may_forward) && !reader.has_failed && !reader_end(&reader); i++) {
         struct card card;
         card_take(&reader, &card);
+        // A member that was down during its MemberUpdate still states its old address (Z15).
+        if (i == 0 &&
+            (members_is_on_trial(replica, message->from) ||
+             !paxos_member_of(replica->core, message->from).is_answering) &&
+            field_same_id(card.incarnation,
+                          replica->members.contacts[message->from].directory)) {
+            (void)tickets_find_update(replica, &card, card.peer);
+        }
         if (i == 0 && !screen_own_card(replica, message, &card, &reader)) {
             return;
         }

@@ -88,7 +88,9 @@ void output_send(struct replica *replica, const struct paxos_message *message)
         return;
     }
     if (message->type == PAXOS_ROSTER) {
-        wire_pack_roster(frame, message, members_pack_cards(replica, message->to));
+        struct paxos_message roster = *message;
+        roster.roster.ticket = tickets_choose(replica, message);
+        wire_pack_roster(frame, &roster, members_pack_cards(replica, message->to));
     } else {
         pack(replica, message, frame);
     }

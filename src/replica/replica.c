@@ -212,6 +212,7 @@ static void receive_core(struct replica *replica, struct shared *owner)
         .message = message,
     };
     if (!whereabouts_admit(replica, message) || !stranded_admit(replica, message) ||
+        !tickets_admit(replica, message) ||
         !returning_admits(&replica->settings.returning, replica->core, message,
                           replica->now_ms)) {
         return;

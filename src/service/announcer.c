@@ -22,7 +22,8 @@ static struct cs_view find_stored(const struct announcer *announcer)
 static bool is_announced(const struct announcer *announcer)
 {
     return view_compare(announcement_unpack(find_stored(announcer)).etcd,
-                        view_of_text(announcer->settings->etcd_url)) == 0;
+                        view_of_text(announcer->settings->etcd_url)) == 0 &&
+           !registrar_is_awaited(announcer->registrar);
 }
 
 static struct cs_view pack(const struct announcer *announcer, uint8_t out[URL_BYTES_MAX])

@@ -9,6 +9,7 @@
 #define CONSENS_SERVICE_ANNOUNCER_H
 
 #include "service/keys/write_path.h"
+#include "service/members/registrar.h"
 #include "service/postponed.h"
 
 enum {
@@ -24,6 +25,7 @@ struct announcer {
     struct barrier *barrier;
     struct postponed *postponed;
     struct write_path *writes;
+    const struct registrar *registrar;
     uint64_t barrier_id; // the first read barrier of this run; 0: not requested yet
     uint64_t led_ms;     // when a leader was last known, or the first turn
     uint64_t retry_ms;   // no announcement is submitted before

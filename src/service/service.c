@@ -152,6 +152,10 @@ static void connect_parts(struct service *service)
                                             .responder = responder,
                                             .barrier = barrier,
                                             .postponed = &service->postponed,
+                                            .writes = &service->writes,
+                                            .registrar = &service->registrar};
+    service->registrar = (struct registrar){.replica = replica,
+                                            .settings = &service->settings,
                                             .writes = &service->writes};
     postponed_init(&service->postponed);
     service->revocation =
@@ -351,6 +355,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);
+    registrar_flush(&service->registrar, announcer_is_current(&service->announcer));
     dispatch_serve_postponed(service, replica_now_ms(replica));
     serve_passed(service);
     logins_flush(&service->logins);
@@ -391,6 +396,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = earlier(next_ms, dispatch_next_ms(service, now_ms));
     next_ms = earlier(next_ms, logins_next_ms(&service->logins));
     next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
+    next_ms = earlier(next_ms, registrar_next_ms(&service->registrar));
     next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
     next_ms = earlier(next_ms, undo_next_ms(&service->undo));
     next_ms = earlier(next_ms, long_polls_next_ms(&service->polls));

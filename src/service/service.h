@@ -81,6 +81,10 @@ struct service_settings {
     // These ports within the nodes' network, if they advertise another address; or NULL or "".
     const char *inner_etcd_url;
     const char *inner_client;
+    // Of a node that was started as etcd (config/as_etcd.h); otherwise NULL.
+    const char *peer_urls;
+    const char *client_urls;
+    const char *initial_cluster;
     // Between the syncs of etcd's watches; 0: as the revision rises.
     uint32_t progress_interval_ms;
     // The last slot that earlier runs can have shown to etcd's clients (N4); 0: unknown.

@@ -41,6 +41,7 @@ struct service {
     struct authorizer authorizer;
     struct logins logins;
     struct announcer announcer;
+    struct registrar registrar;
     struct revocation revocation;
     struct branches_storage storage; // scratch of the parts
 };

@@ -3,7 +3,7 @@
  *
  *   report  99 leader decided applied state_bytes state_bytes_max is_full troubles
  *              compaction_mark [member...]
- *   member  94 name peer url is_learner
+ *   member  99 id name peer url is_learner is_reserved is_unstarted peer_urls client_urls
  */
 #include "wire/cluster.h"
 
@@ -12,7 +12,7 @@
 #include "wire/reader.h"
 #include "wire/writer.h"
 
-enum { REPORT_FIELDS = 9, MEMBER_FIELDS = 4 };
+enum { REPORT_FIELDS = 9, MEMBER_FIELDS = 9 };
 
 uint64_t cluster_member_id(struct cs_view name)
 {
@@ -21,7 +21,7 @@ uint64_t cluster_member_id(struct cs_view name)
 
 void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report)
 {
-    CHECK(report->member_count <= PAXOS_MEMBERS_MAX);
+    CHECK(report->member_count <= CLUSTER_MEMBERS_MAX);
     msgpack_packer packer = writer_over(out);
     writer_put_array(&packer, REPORT_FIELDS);
     writer_put_bytes(&packer, report->leader);
@@ -36,10 +36,15 @@ void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *rep
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct cluster_member *member = &report->members[i];
         writer_put_array(&packer, MEMBER_FIELDS);
+        writer_put_u64(&packer, member->id);
         writer_put_bytes(&packer, member->name);
         writer_put_bytes(&packer, member->peer);
         writer_put_bytes(&packer, member->url);
         writer_put_u64(&packer, member->is_learner);
+        writer_put_u64(&packer, member->is_reserved);
+        writer_put_u64(&packer, member->is_unstarted);
+        writer_put_bytes(&packer, member->peer_urls);
+        writer_put_bytes(&packer, member->client_urls);
     }
 }
 
@@ -56,14 +61,19 @@ bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_repo
     out_report->is_full = reader_take_u64(&reader, 1) == 1;
     out_report->troubles = (uint32_t)reader_take_u64(&reader, TROUBLES_ALL);
     out_report->compaction_mark = reader_take_u64(&reader, UINT64_MAX);
-    out_report->member_count = reader_take_array(&reader, 0, PAXOS_MEMBERS_MAX);
+    out_report->member_count = reader_take_array(&reader, 0, CLUSTER_MEMBERS_MAX);
     for (uint32_t i = 0; i < out_report->member_count; i++) {
         struct cluster_member *member = &out_report->members[i];
         (void)reader_take_array(&reader, MEMBER_FIELDS, MEMBER_FIELDS);
+        member->id = reader_take_u64(&reader, UINT64_MAX);
         member->name = reader_take_bytes(&reader, SIZE_MAX);
         member->peer = reader_take_bytes(&reader, SIZE_MAX);
         member->url = reader_take_bytes(&reader, SIZE_MAX);
         member->is_learner = reader_take_u64(&reader, 1) == 1;
+        member->is_reserved = reader_take_u64(&reader, 1) == 1;
+        member->is_unstarted = reader_take_u64(&reader, 1) == 1;
+        member->peer_urls = reader_take_bytes(&reader, SIZE_MAX);
+        member->client_urls = reader_take_bytes(&reader, SIZE_MAX);
     }
     return reader_end(&reader);
 }

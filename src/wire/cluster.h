@@ -11,11 +11,19 @@
 #include <consens/paxos.h>
 
 struct cluster_member {
-    struct cs_view name;
-    struct cs_view peer; // tcp://host:port
-    struct cs_view url;  // its announcement (announcement.h)
-    bool is_learner;     // or a replica, as far as this node knows
+    uint64_t id;
+    struct cs_view name;      // empty: no node has claimed its reservation
+    struct cs_view peer;      // tcp://host:port
+    struct cs_view url;       // its announcement (announcement.h)
+    bool is_learner;          // or a replica, as far as this node knows
+    bool is_reserved;         // it is no member yet
+    bool is_unstarted;        // it has not announced itself yet
+    struct cs_view peer_urls; // these two from its entry (member_entry.h); or empty
+    struct cs_view client_urls;
 };
+
+// Members without an entry, and reservations.
+enum { CLUSTER_MEMBERS_MAX = 2 * PAXOS_MEMBERS_MAX };
 
 enum cluster_trouble { // of this node; health checks tell them to anybody
     TROUBLE_FULL = 1 << 0,
@@ -36,10 +44,10 @@ struct cluster_report {    // views are borrowed
     uint32_t troubles;
     uint64_t compaction_mark;
     uint32_t member_count;
-    struct cluster_member members[PAXOS_MEMBERS_MAX];
+    struct cluster_member members[CLUSTER_MEMBERS_MAX];
 };
 
-/* The id of the member with that name: positive, and the same on every node. */
+/* The id of a founder, or of a member without an entry: positive, and the same on every node. */
 uint64_t cluster_member_id(struct cs_view name);
 
 void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report);

@@ -1,5 +1,6 @@
 /* Calls of etcd's API: their credentials, errors and ends; leases, members and status. */
 #include "front/etcd/call.h"
+#include "wire/cluster.h"
 
 #include "crypto/secret.h"
 #include "replica/internal.h"
@@ -397,7 +398,7 @@ static void members_have_the_ids_that_status_and_move_leader_use(void **state)
     (void)state;
     char text[256];
     const char *name = etcd_rig.settings.nodes[0].name;
-    long long id = (long long)call_member_id(view_of_text(name));
+    long long id = (long long)cluster_member_id(view_of_text(name));
     (void)snprintf(text, sizeof text,
                    "r0 *members{ID:%lld name:%s peerURLs:n? clientURLs:http://?:1}*", id,
                    name);
@@ -421,7 +422,7 @@ static void ask_about(const char *path, uint32_t seat, const char *expected)
     char text[64];
     const char *name = replica_own_name(etcd_rig.nodes->node[seat].replica);
     (void)snprintf(text, sizeof text, "{'ID':%lld}",
-                   (long long)call_member_id(view_of_text(name)));
+                   (long long)cluster_member_id(view_of_text(name)));
     etcd_rig_ask(path, text, expected);
 }
 

@@ -63,9 +63,33 @@ static void short_frame_has_no_label(void **state)
     realm_fini(&realm);
 }
 
+static void founders_with_different_tokens_ignore_each_other(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *token;
+        bool is_admitted;
+    } RECEIVERS[] = {{"etcd-cluster", true}, {"other", false}, {NULL, true}};
+    struct realm sender;
+    struct realm receiver;
+    realm_init(&sender, "");
+    realm_init(&receiver, "");
+    realm_set_token(&sender, "");
+    for (size_t i = 0; i < sizeof RECEIVERS / sizeof *RECEIVERS; i++) {
+        struct cs_view frame = realm_label_copy(&sender, 0, view_of_text("hello"));
+        realm_set_token(&receiver, RECEIVERS[i].token);
+        assert_int_equal(realm_admit_token(&receiver, &frame, 1),
+                         RECEIVERS[i].is_admitted);
+        assert_true(view_is_text(frame, "hello"));
+    }
+    realm_fini(&sender);
+    realm_fini(&receiver);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(founders_with_different_tokens_ignore_each_other),
         cmocka_unit_test(only_different_realms_are_kept_apart),
         cmocka_unit_test(frames_stay_readable_for_earlier_releases_below_the_level),
         cmocka_unit_test(short_frame_has_no_label),

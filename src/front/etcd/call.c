@@ -13,7 +13,6 @@
 #include "base/recycler.h"
 #include "base/text.h"
 #include "front/inproc/inproc.h"
-#include "wire/cluster.h"
 
 #include <stdalign.h>
 #include <stdarg.h>
@@ -38,11 +37,6 @@ struct call_block {
     struct etcd_call call;
     alignas(max_align_t) uint8_t state[];
 };
-
-uint64_t call_member_id(struct cs_view name)
-{
-    return cluster_member_id(name);
-}
 
 bool etcd_is_loading(const struct etcd *etcd)
 {
@@ -398,6 +392,9 @@ bool etcd_link_receive(struct etcd_link *link)
             trust(call);
         }
         note_header(&call->header, &response);
+        if (response.member_id != 0 && response.member_id != call->header.member_id) {
+            call->etcd->member_id = call->header.member_id = response.member_id;
+        }
         ((call_callback *)pending.callback)(call, pending.context, &response);
         maybe_release(call);
     }
@@ -458,7 +455,8 @@ static struct failure read_credential(struct etcd_call *call,
 static void admit(struct etcd_call *call, const struct etcd_caller *caller)
 {
     const struct etcd_method *method = call->method;
-    if (method->handler == NULL) {
+    if (method->handler == NULL ||
+        (method->advice != NULL && !call->etcd->settings->as_etcd.is_on)) {
         call_fail(call, ETCD_UNIMPLEMENTED, "consens does not offer %s: %s",
                   strrchr(method->grpc_path, '/') + 1, method->advice);
         return;

@@ -21,8 +21,8 @@ struct etcd {
     const struct settings *settings;
     const struct progress *progress;
     enum settings_security security;
-    uint64_t member_id;
-    int64_t started_s; // Unix time
+    _Atomic uint64_t member_id; // follows the engine's responses
+    int64_t started_s;          // Unix time
     struct counters *counters;
     _Atomic uint32_t scan_count; // of calls that read large ranges
     _Atomic uint64_t last_scan_id;
@@ -142,8 +142,5 @@ bool call_pass(struct etcd_call *call, struct failure failure);
 void call_reply_header(struct etcd_call *call,
                        void *context,
                        const struct response *response);
-
-/* The id of the member with that name: positive, and the same on every node. */
-uint64_t call_member_id(struct cs_view name);
 
 #endif

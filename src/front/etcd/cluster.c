@@ -4,8 +4,10 @@
 #include "wire/cluster.h"
 
 #include "base/check.h"
+#include "base/entropy.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/member_urls.h"
+#include "wire/member_entry.h"
 
 struct query {       // the state of a call that needs the node's report
     bool needs_root; // although its method does not
@@ -14,6 +16,7 @@ struct query {       // the state of a call that needs the node's report
     // Of MemberRemove and MemberPromote
     uint32_t operation;
     struct cluster_report *after; // the members that the change leads to
+    struct member_entry entry;    // of MemberAdd
 };
 
 struct member_query {   // the state of a call that returns the members
@@ -73,20 +76,12 @@ static char *copy_text(struct etcd_call *call, struct cs_view text)
     return (char *)arena_copy(&call->arena, text);
 }
 
-/* Returns the number of texts in the list: 0 for an empty text, otherwise 1. */
-static size_t make_list(struct etcd_call *call, struct cs_view text, char ***out_list)
-{
-    *out_list = (char **)arena_reserve(&call->arena, sizeof(char *));
-    **out_list = copy_text(call, text);
-    return text.bytes > 0 ? 1 : 0;
-}
-
 /* NULL: no member has this id. */
 static const struct cluster_member *find_member(const struct cluster_report *report,
                                                 uint64_t id)
 {
     for (uint32_t i = 0; i < report->member_count; i++) {
-        if (call_member_id(report->members[i].name) == id) {
+        if (report->members[i].id == id) {
             return &report->members[i];
         }
     }
@@ -98,22 +93,9 @@ static const struct cluster_member *find_member(const struct cluster_report *rep
 static void finish_members(struct etcd_call *call, const struct cluster_report *report)
 {
     const struct member_query *query = call->state;
-    const struct settings_node *own = &call->etcd->settings->own_written;
-    Pb__Member *members[PAXOS_MEMBERS_MAX];
+    Pb__Member *members[CLUSTER_MEMBERS_MAX];
     Pb__MembersResponse reply = PB__MEMBERS_RESPONSE__INIT;
-    for (uint32_t i = 0; i < report->member_count; i++) {
-        const struct cluster_member *known = &report->members[i];
-        const struct member_urls urls =
-            member_urls_choose(own, &query->arrival, report, i);
-        Pb__Member *member = message_new(&pb__member__descriptor, &call->arena);
-        member->id = call_member_id(known->name);
-        member->name = copy_text(call, known->name);
-        member->n_peerurls = make_list(call, view_of_text(urls.peer), &member->peerurls);
-        member->n_clienturls =
-            make_list(call, view_of_text(urls.client), &member->clienturls);
-        member->islearner = known->is_learner;
-        members[i] = member;
-    }
+    member_urls_list(call, &query->arrival, report, members);
     call->header.revision = 0; // as in etcd
     reply.header = &call->header;
     reply.members = members;
@@ -152,6 +134,138 @@ const struct etcd_handler etcd_members_handler = {.state_bytes =
                                                   .open = note_arrival,
                                                   .receive = receive_members};
 
+/* ---- changes of members ---- */
+
+/* The member may just have been added through another node, so a barrier comes first. */
+static void begin_change(struct etcd_call *call, struct query query)
+{
+    if (!call->etcd->settings->as_etcd.is_on) {
+        begin(call, query);
+        return;
+    }
+    struct request read = {.command.op = {.number = OP_LEASES, .lease = UINT64_MAX}};
+    *(struct query *)call->state = query;
+    (void)call_ask(call, &read, take_caller, NULL);
+}
+
+static void ask_change(struct etcd_call *call,
+                       const struct entry_change *change,
+                       call_callback *callback)
+{
+    struct cs_buffer value = {0};
+    entry_change_pack(&value, change);
+    struct request request = {
+        .command.op = {.number = OP_MEMBER_ENTRY, .value = view_of_buffer(&value)}};
+    (void)call_ask(call, &request, callback, call->state);
+    buffer_fini(&value);
+}
+
+/* ---- MemberAdd and MemberUpdate ---- */
+
+static void
+take_entry(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    enum cs_status status = response->result.status;
+    if (status == CS_NOT_FOUND) {
+        call_end(call, FAILURE_NO_MEMBER);
+    } else if (status == CS_PRECONDITION) {
+        call_end(call, FAILURE_URL_EXISTS);
+    } else if (status == CS_CHANGE_REFUSED) {
+        call_end(call, FAILURE_MANY_LEARNERS);
+    } else if (call_check(call, response)) {
+        call->has_written = true;
+        ask_report(call);
+    }
+}
+
+static void finish_add(struct etcd_call *call, const struct cluster_report *report)
+{
+    const struct member_query *query = call->state;
+    const struct cluster_member *added = find_member(report, query->query.entry.id);
+    Pb__Member *members[CLUSTER_MEMBERS_MAX];
+    Pb__MemberAddResponse reply = PB__MEMBER_ADD_RESPONSE__INIT;
+    if (added == NULL) { // another client has removed it already
+        call_end(call, FAILURE_NO_MEMBER);
+        return;
+    }
+    member_urls_list(call, &query->arrival, report, members);
+    call->header.revision = 0;
+    reply.header = &call->header;
+    reply.member = members[added - report->members];
+    reply.members = members;
+    reply.n_members = report->member_count;
+    call_reply(call, &reply.base);
+}
+
+static void add_member(struct etcd_call *call, const struct cluster_report *report)
+{
+    struct query *query = call->state;
+    uint32_t setting = call->etcd->settings->as_etcd.learners_max;
+    struct entry_change change = {.kind = ENTRY_RESERVE,
+                                  .learners_max = setting > 0 ? setting : 1,
+                                  .count = 1,
+                                  .entries = {query->entry}};
+    bool is_known = false;
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        const struct cluster_member *member = &report->members[i];
+        is_known =
+            is_known || entry_urls_overlap(member->peer_urls.bytes > 0 ? member->peer_urls
+                                                                       : member->peer,
+                                           query->entry.peer_urls);
+        // The state machine counts the reservations itself.
+        if (member->is_learner && !member->is_reserved && change.learners_max > 0) {
+            change.learners_max--;
+        }
+    }
+    if (is_known) {
+        call_end(call, FAILURE_URL_EXISTS);
+    } else if (report->member_count >= PAXOS_MEMBERS_MAX) {
+        call_fail(
+            call, ETCD_FAILED_PRECONDITION,
+            "consens: the cluster has %d members, which is the maximum: remove one first",
+            PAXOS_MEMBERS_MAX);
+    } else if (member_urls_check_security(call, query->entry.peer_urls)) {
+        query->finish = finish_add;
+        ask_change(call, &change, take_entry);
+    }
+}
+
+static void receive_add(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const Pb__MemberAddRequest *request = (const Pb__MemberAddRequest *)message;
+    // Positive for clients with signed numbers, and always of 16 hexadecimal digits.
+    struct member_entry entry = {.id = entropy_draw_u64() >> 2 | UINT64_C(1) << 62,
+                                 .is_learner = request->islearner};
+    if (member_urls_join(call, request->peerurls, request->n_peerurls,
+                         &entry.peer_urls)) {
+        begin_change(call, (struct query){.finish = add_member, .entry = entry});
+    }
+}
+
+static void receive_update(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const Pb__MemberUpdateRequest *request = (const Pb__MemberUpdateRequest *)message;
+    struct entry_change change = {.kind = ENTRY_UPDATE,
+                                  .count = 1,
+                                  .entries = {{.id = request->id}}};
+    if (member_urls_join(call, request->peerurls, request->n_peerurls,
+                         &change.entries[0].peer_urls) &&
+        call_pass(call, request->id == 0 ? FAILURE_NO_MEMBER : FAILURE_NONE)) {
+        *(struct query *)call->state = (struct query){.finish = finish_members};
+        ask_change(call, &change, take_entry);
+    }
+}
+
+const struct etcd_handler etcd_member_add_handler = {.state_bytes =
+                                                         sizeof(struct member_query),
+                                                     .open = note_arrival,
+                                                     .receive = receive_add};
+const struct etcd_handler etcd_member_update_handler = {.state_bytes =
+                                                            sizeof(struct member_query),
+                                                        .open = note_arrival,
+                                                        .receive = receive_update};
+
 /* ---- MemberRemove and MemberPromote ---- */
 
 static struct cs_view keep(struct etcd_call *call, struct cs_view text)
@@ -171,6 +285,10 @@ static struct cluster_report *predict(struct etcd_call *call,
         const struct cluster_member *member = &report->members[i];
         if (member != changed || query->operation == OP_MEMBER_PROMOTE) {
             after->members[after->member_count++] = (struct cluster_member){
+                .id = member->id,
+                .is_unstarted = member->is_unstarted,
+                .peer_urls = keep(call, member->peer_urls),
+                .client_urls = keep(call, member->client_urls),
                 .name = keep(call, member->name),
                 .peer = keep(call, member->peer),
                 .url = keep(call, member->url),
@@ -188,6 +306,8 @@ take_change(struct etcd_call *call, void *context, const struct response *respon
     enum cs_status status = response->result.status;
     if (status == CS_NOT_FOUND) {
         call_end(call, FAILURE_NO_MEMBER);
+    } else if (status == CS_PRECONDITION) {
+        ask_report(call); // the reservation has become a member meanwhile
     } else if (status == CS_CHANGE_REFUSED && query->operation == OP_MEMBER_PROMOTE) {
         call_end(call, FAILURE_LEARNER_BEHIND); // clients retry after this one
     } else if (call_check(call, response)) {
@@ -204,6 +324,15 @@ static void change_member(struct etcd_call *call, const struct cluster_report *r
         call_end(call, FAILURE_NO_MEMBER);
     } else if (query->operation == OP_MEMBER_PROMOTE && !member->is_learner) {
         call_end(call, FAILURE_NO_LEARNER);
+    } else if (query->operation == OP_MEMBER_PROMOTE && member->is_unstarted) {
+        call_end(call, FAILURE_LEARNER_BEHIND);
+    } else if (member->is_reserved) {
+        query->after = predict(call, report, member);
+        ask_change(call,
+                   &(struct entry_change){.kind = ENTRY_CANCEL,
+                                          .count = 1,
+                                          .entries = {{.id = member->id}}},
+                   take_change);
     } else {
         struct request request = {
             .command.op = {.number = query->operation, .key = member->name}};
@@ -214,16 +343,16 @@ static void change_member(struct etcd_call *call, const struct cluster_report *r
 
 static void receive_remove(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){.request = message,
-                               .finish = change_member,
-                               .operation = OP_MEMBER_REMOVE});
+    begin_change(call, (struct query){.request = message,
+                                      .finish = change_member,
+                                      .operation = OP_MEMBER_REMOVE});
 }
 
 static void receive_promote(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){.request = message,
-                               .finish = change_member,
-                               .operation = OP_MEMBER_PROMOTE});
+    begin_change(call, (struct query){.request = message,
+                                      .finish = change_member,
+                                      .operation = OP_MEMBER_PROMOTE});
 }
 
 const struct etcd_handler etcd_member_remove_handler = {.state_bytes =
@@ -236,6 +365,17 @@ const struct etcd_handler etcd_member_promote_handler = {.state_bytes =
                                                          .receive = receive_promote};
 
 /* ---- Status ---- */
+
+/* 0: there is none. */
+static uint64_t find_leader(const struct cluster_report *report)
+{
+    for (uint32_t i = 0; i < report->member_count && report->leader.bytes > 0; i++) {
+        if (view_compare(report->members[i].name, report->leader) == 0) {
+            return report->members[i].id;
+        }
+    }
+    return 0;
+}
 
 static void finish_status(struct etcd_call *call, const struct cluster_report *report)
 {
@@ -253,7 +393,7 @@ static void finish_status(struct etcd_call *call, const struct cluster_report *r
     reply.dbsizequota = report->state_bytes_max < INT64_MAX
                             ? (int64_t)report->state_bytes_max
                             : INT64_MAX;
-    reply.leader = report->leader.bytes > 0 ? call_member_id(report->leader) : 0;
+    reply.leader = find_leader(report);
     reply.raftindex = report->decided;
     reply.raftappliedindex = report->applied;
     reply.raftterm = call->header.raft_term;
@@ -345,7 +485,7 @@ static void move_leader(struct etcd_call *call, const struct cluster_report *rep
     const struct query *query = call->state;
     uint64_t target = ((const Pb__MoveLeaderRequest *)query->request)->targetid;
     const struct cluster_member *member = find_member(report, target);
-    if (member == NULL || member->is_learner) {
+    if (member == NULL || member->is_learner || member->is_reserved) {
         call_end(call, FAILURE_BAD_TRANSFEREE);
         return;
     }

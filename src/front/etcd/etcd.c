@@ -4,6 +4,7 @@
 #include "etcdfile/feed.h"
 #include "front/etcd/call.h"
 #include "front/etcd/counters.h"
+#include "wire/cluster.h"
 
 #include <stdlib.h>
 
@@ -20,7 +21,7 @@ struct etcd *etcd_new(void *zmq_context,
         .counters = counters_new(),
         .started_s = clock_wall_s(),
         .member_id =
-            call_member_id(view_of_text(settings->nodes[settings->node_index].name)),
+            cluster_member_id(view_of_text(settings->nodes[settings->node_index].name)),
     };
     return etcd;
 }

@@ -72,7 +72,7 @@ struct etcd_method {
     bool needs_root;                    // of an account; tokens need only be valid
     bool serves_early;                  // also while the node loads its data
     const struct etcd_handler *handler; // NULL: the method is not offered
-    const char *advice;                 // then: what to do instead
+    const char *advice; // why it is refused; with a handler: unless started as etcd
 };
 
 /* These return NULL for an unknown path. A method that is not offered ends its calls at once. */

@@ -50,6 +50,10 @@ struct failure {
 #define FAILURE_BAD_TRANSFEREE FAILURE(FAILED_PRECONDITION, "bad leader transferee")
 #define FAILURE_NO_LEARNER                                                               \
     FAILURE(FAILED_PRECONDITION, "can only promote a learner member")
+#define FAILURE_BAD_URLS       FAILURE(INVALID_ARGUMENT, "given member URLs are invalid")
+#define FAILURE_URL_EXISTS     FAILURE(FAILED_PRECONDITION, "Peer URLs already exists")
+#define FAILURE_MANY_LEARNERS                                                            \
+    FAILURE(FAILED_PRECONDITION, "too many learner members in cluster")
 #define FAILURE_LEARNER_BEHIND                                                           \
     FAILURE(FAILED_PRECONDITION,                                                         \
             "can only promote a learner member which is in sync with leader")

@@ -27,6 +27,8 @@ extern const struct etcd_handler etcd_time_to_live_handler;
 extern const struct etcd_handler etcd_leases_handler;
 // cluster.c
 extern const struct etcd_handler etcd_members_handler;
+extern const struct etcd_handler etcd_member_add_handler;
+extern const struct etcd_handler etcd_member_update_handler;
 extern const struct etcd_handler etcd_member_remove_handler;
 extern const struct etcd_handler etcd_member_promote_handler;
 extern const struct etcd_handler etcd_status_handler;

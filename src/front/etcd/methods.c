@@ -47,6 +47,10 @@ const struct etcd_method ETCD_METHODS[] = {
     {METHOD(LEASE "LeaseLeases", "/kv/lease/leases", empty, leases)},
     {METHOD(CLUSTER "MemberList", "/cluster/member/list", member_list_request, members),
      .is_public = true},
+    {METHOD(CLUSTER "MemberAdd", "/cluster/member/add", member_add_request, member_add),
+     .advice = JOINING},
+    {METHOD(CLUSTER "MemberUpdate", "/cluster/member/update", member_update_request,
+            member_update), .advice = MOVING},
     {METHOD(CLUSTER "MemberRemove", "/cluster/member/remove", member_request,
             member_remove), .needs_root = true},
     {METHOD(CLUSTER "MemberPromote", "/cluster/member/promote", member_request,
@@ -100,8 +104,6 @@ const struct etcd_method ETCD_METHODS[] = {
     {METHOD(MAINTENANCE "Snapshot", "/maintenance/snapshot", empty, snapshot),
      .gives_stream = true, .is_lasting = true},
 
-    {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", JOINING)},
-    {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MOVING)},
     {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade",
              "it concerns releases of etcd; `consens export` saves the keys")},
 };

@@ -24,11 +24,11 @@ static void write_info(struct cs_buffer *out,
     metric_add(&info, labels, 1);
 }
 
-static void write_identity(const struct etcd *etcd, struct cs_buffer *out)
+static void write_identity(uint64_t member_id, struct cs_buffer *out)
 {
     char id[17];
     char minor[] = ETCD_CLUSTER_VERSION;
-    (void)snprintf(id, sizeof id, "%" PRIx64, etcd->member_id);
+    (void)snprintf(id, sizeof id, "%" PRIx64, member_id);
     *strrchr(minor, '.') = '\0';
     write_info(out, "etcd_server_id", "1, with this member's ID.",
                (struct metric_label){"server_id", id});
@@ -48,7 +48,7 @@ static void send_metrics(struct etcd_call *call, struct cs_view of_engine)
             metric_write_gauge(out, "etcd_server_has_leader",
                                "0 while this node loads its data.", 0);
         }
-        write_identity(call->etcd, out);
+        write_identity(call->header.member_id, out);
         counters_write(call->etcd->counters, out);
         process_metrics_write(out, call->etcd->started_s);
     }

@@ -1,9 +1,12 @@
 #include "service/pending/cluster.h"
 
 #include "kv/etcd.h"
+#include "kv/member_table.h"
 #include "service/members/obstacles.h"
 #include "service/members/seats.h"
 #include "wire/cluster.h"
+
+#include <stdlib.h>
 
 enum { NODE_BITS = 20 }; // of a term; the round has the 32 above them
 
@@ -20,17 +23,33 @@ uint64_t cluster_term_of(struct paxos_ballot ballot)
     return term > 0 ? term : 1;
 }
 
+static const struct member_table *table_of(const struct replica *replica)
+{
+    return kv_member_table(replica_state(replica));
+}
+
+uint64_t cluster_id_of_member(const struct replica *replica, const char *name)
+{
+    const struct member_entry *entry =
+        member_table_find_name(table_of(replica), view_of_text(name));
+    return entry != NULL ? entry->id : cluster_member_id(view_of_text(name));
+}
+
 /* The accepted ballot is that of the last leader that this node followed. */
 void cluster_stamp(const struct replica *replica,
                    const struct identity *identity,
                    struct response *response)
 {
+    const struct member_table *table = table_of(replica);
+    if (identity->is_etcd && table->count > 0) {
+        response->member_id = cluster_id_of_member(replica, replica_own_name(replica));
+    }
     if (!identity->is_etcd || identity->sight == SEES_NOTHING ||
         response->result.status == CS_UNAUTHORIZED) {
         return;
     }
     uint64_t id = paxos_config_of(replica_core(replica))->cluster_id.high;
-    response->cluster_id = id != 0 ? id : 1;
+    response->cluster_id = table->cluster_id != 0 ? table->cluster_id : id != 0 ? id : 1;
     response->term = cluster_term_of(replica_view(replica)->accepted);
 }
 
@@ -57,6 +76,73 @@ static uint32_t find_troubles(const struct replica *replica, bool serves_etcd)
            (serves_etcd && replica_has_state(replica) ? 0u : TROUBLE_UNREADABLE);
 }
 
+static void take_entry(const struct member_entry *entry, struct cluster_member *member)
+{
+    member->id = entry->id;
+    member->is_unstarted = entry->stage != ENTRY_STARTED;
+    member->peer_urls = entry->peer_urls;
+    member->client_urls = entry->client_urls;
+}
+
+/* Config may be ahead of this node's state, in which the reservation has no name yet. */
+static const struct member_entry *find_entry(const struct replica *replica, uint32_t seat)
+{
+    const struct card *card = replica_card(replica, seat);
+    const struct member_entry *named =
+        member_table_find_name(table_of(replica), view_of_text(card->name));
+    const struct member_entry *placed =
+        member_table_find_urls(table_of(replica), view_of_text(card->peer));
+    return named == NULL && placed != NULL && placed->stage == ENTRY_RESERVED ? placed
+                                                                              : named;
+}
+
+static int compare_ids(const void *left, const void *right)
+{
+    uint64_t left_id = ((const struct cluster_member *)left)->id;
+    uint64_t right_id = ((const struct cluster_member *)right)->id;
+    return (left_id > right_id) - (left_id < right_id);
+}
+
+/* A started entry whose name Config lacks is about to be dropped (Z15). */
+static void list_members(const struct replica *replica,
+                         enum sight sight,
+                         struct cluster_report *report)
+{
+    const struct member_table *table = table_of(replica);
+    uint32_t shown = 0; // mask of entries
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        struct cluster_member *member = &report->members[report->member_count++];
+        const struct member_entry *entry = find_entry(replica, seat);
+        enum membership membership = seats_membership(replica, seat);
+        member->name = view_of_text(replica_name(replica, seat));
+        member->id = cluster_member_id(member->name);
+        member->url = kv_url_of(replica_state(replica), member->name);
+        member->is_learner = sight != SEES_NOTHING && membership != MEMBERSHIP_VOTER;
+        if (sight == SEES_ALL) {
+            member->peer = view_of_text(replica_card(replica, seat)->peer);
+        }
+        if (entry != NULL) {
+            take_entry(entry, member);
+            member->is_learner = entry->is_learner || membership == MEMBERSHIP_REPLICA;
+            shown |= 1u << (entry - table->entries);
+        }
+    }
+    for (uint32_t i = 0; i < table->count; i++) {
+        const struct member_entry *entry = &table->entries[i];
+        if (!mask_has(shown, i) && entry->stage < ENTRY_ADMITTED) {
+            struct cluster_member *member = &report->members[report->member_count++];
+            take_entry(entry, member);
+            member->is_learner = entry->is_learner;
+            member->is_reserved = true;
+        }
+    }
+    if (table->count > 0) {
+        qsort(report->members, report->member_count, sizeof *report->members,
+              compare_ids);
+    }
+}
+
 void cluster_write_report(const struct replica *replica,
                           enum sight sight,
                           bool serves_etcd,
@@ -64,17 +150,7 @@ void cluster_write_report(const struct replica *replica,
 {
     const struct kv *kv = replica_state(replica);
     struct cluster_report report = {.troubles = find_troubles(replica, serves_etcd)};
-    SEATS_FOREACH(seat, seats_of_members(replica))
-    {
-        struct cluster_member *member = &report.members[report.member_count++];
-        member->name = view_of_text(replica_name(replica, seat));
-        member->url = kv_url_of(kv, member->name);
-        member->is_learner =
-            sight != SEES_NOTHING && seats_membership(replica, seat) != MEMBERSHIP_VOTER;
-        if (sight == SEES_ALL) {
-            member->peer = view_of_text(replica_card(replica, seat)->peer);
-        }
-    }
+    list_members(replica, sight, &report);
     if (sight != SEES_NOTHING) {
         const char *leader = replica_leader_name(replica);
         report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);

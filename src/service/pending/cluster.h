@@ -8,7 +8,10 @@
 
 #include "service/access/callers.h"
 
-/* Sets cluster_id and term, if the request came from etcd's API. */
+/* The id that etcd's API shows for the member. */
+uint64_t cluster_id_of_member(const struct replica *replica, const char *name);
+
+/* Sets cluster_id, member_id and term, if the request came from etcd's API. */
 void cluster_stamp(const struct replica *replica,
                    const struct identity *identity,
                    struct response *response);

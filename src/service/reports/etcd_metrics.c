@@ -4,7 +4,6 @@
 #include "service/members/obstacles.h"
 #include "service/members/seats.h"
 #include "service/pending/cluster.h"
-#include "wire/cluster.h"
 #include "wire/traffic.h"
 
 #include <inttypes.h>
@@ -16,11 +15,11 @@ struct id_text {
     char digits[17];
 };
 
-static struct id_text id_of(const char *name)
+static struct id_text id_of(const struct replica *replica, const char *name)
 {
     struct id_text id;
     (void)snprintf(id.digits, sizeof id.digits, "%" PRIx64,
-                   cluster_member_id(view_of_text(name)));
+                   cluster_id_of_member(replica, name));
     return id;
 }
 
@@ -134,7 +133,7 @@ static void write_by_peer(const struct replica *replica,
 {
     SEATS_FOREACH(seat, seats_of_peers(replica))
     {
-        const struct id_text id = id_of(replica_name(replica, seat));
+        const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{label, id.digits}, {0}};
         metric_add(&metric, labels, values[seat]);
     }
@@ -163,12 +162,12 @@ static void write_frames(const struct status_facts *facts, struct cs_buffer *out
 
 static void write_contacts(const struct replica *replica, struct cs_buffer *out)
 {
-    const struct id_text own = id_of(replica_own_name(replica));
+    const struct id_text own = id_of(replica, replica_own_name(replica));
     struct metric active = metric_of(out, "gauge", "etcd_network_active_peers",
                                      "1 if this node is in contact with the peer.");
     SEATS_FOREACH(seat, seats_of_peers(replica))
     {
-        const struct id_text id = id_of(replica_name(replica, seat));
+        const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{"Local", own.digits},
                                               {"Remote", id.digits},
                                               {0}};
@@ -184,7 +183,7 @@ static void write_round_trips(const struct replica *replica, struct cs_buffer *o
     trips.has_alert_bound = true;
     SEATS_FOREACH(seat, seats_of_peers(replica))
     {
-        const struct id_text id = id_of(replica_name(replica, seat));
+        const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{"To", id.digits}, {0}};
         metric_add_timings(&trips, labels,
                            &replica_stats_of(replica)->peers[seat].round_trips);

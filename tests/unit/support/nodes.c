@@ -320,11 +320,18 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
 
 static void make_service(struct nodes_node *node)
 {
+    static const char *const URLS[NODES_MAX] = {"http://n1", "http://n2", "http://n3",
+                                                "http://n4", "http://n5"};
+    const char *url = node->nodes->is_as_etcd ? URLS[node->seat] : NULL;
     const struct service_settings settings = {
         .cluster_name = "t\xc3\xabst \"1\" \xeb", // UTF-8, and a byte that is not
         .durability = node->nodes->durability,
         .log_io = node->nodes->log_io,
         .version = "0.0-test",
+        .etcd_url = url,
+        .peer_urls = url,
+        .client_urls = url,
+        .initial_cluster = "n1=http://n1,n2=http://n2,n3=http://n3",
     };
     const struct service_callbacks callbacks = {.context = node,
                                                 .respond = answer,
@@ -366,6 +373,8 @@ void nodes_start(struct nodes *nodes,
         .snapshot_log_bytes = nodes->snapshot_log_bytes,
         .checkpoint_slots = nodes->checkpoint_slots,
         .state_bytes_max = nodes->state_bytes_max,
+        .needs_entry = nodes->is_as_etcd,
+        .never_founds = nodes->is_as_etcd && nodes->joins,
     };
     assert_null(node->replica);
     memset(node->routes, 0, sizeof node->routes);

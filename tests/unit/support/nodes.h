@@ -103,6 +103,7 @@ struct nodes {
     uint64_t state_bytes_max;
     bool joins;
     bool is_replica;
+    bool is_as_etcd; // the URL of n1 is http://n1
 };
 
 /* `count` nodes without a past, up, at time 1,000 ms. */

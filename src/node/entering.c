@@ -1,0 +1,178 @@
+#include "node/entering.h"
+
+#include "base/log.h"
+#include "config/address.h"
+#include "kv/member_table.h"
+#include "node/boot.h"
+#include "paxos/member.h"
+#include "replica/tickets.h"
+#include "replica/whereabouts.h"
+#include "wal/halted.h"
+
+enum { LOOK_MS = 200 };
+
+static const struct settings_node *own_node(const struct engine *engine)
+{
+    return &engine->settings->nodes[engine->settings->node_index];
+}
+
+/* ---- messages ---- */
+
+static void add_way_in(const struct engine *engine, struct error *out)
+{
+    error_add(
+        out,
+        "start this node with an empty data-dir and the variables that this command "
+        "prints on a member: etcdctl member add %s --peer-urls=%s",
+        own_node(engine)->name, engine->settings->as_etcd.peer_urls);
+}
+
+enum engine_exit entering_check(const struct engine *engine, struct error *out_error)
+{
+    const struct settings *settings = engine->settings;
+    if (!settings->as_etcd.is_on || !settings->is_join ||
+        engine->recovery.core.config.member_count > 0 ||
+        engine_count_members(engine) > 1) {
+        return ENGINE_EXIT_OK;
+    }
+    (void)error_set(out_error,
+                    "initial-cluster-state is existing, but the data directory is empty "
+                    "and initial-cluster names no other member. To found a cluster, set "
+                    "the state to new. To join one, ");
+    add_way_in(engine, out_error);
+    return ENGINE_EXIT_REFUSED;
+}
+
+static void
+explain_refusal(const struct engine *engine, uint32_t ticket, struct error *out)
+{
+    const char *name = own_node(engine)->name;
+    if (ticket == PAXOS_TICKET_NAME_TAKEN) {
+        (void)error_set(out,
+                        "%s cannot join: a member with another peer URL has this name. "
+                        "Choose another name. To replace that member, first run etcdctl "
+                        "member remove ID and member add; to move it here, run: "
+                        "etcdctl member update ID --peer-urls=%s",
+                        name, engine->settings->as_etcd.peer_urls);
+        return;
+    }
+    (void)error_set(
+        out,
+        "%s cannot join: it was never added to the cluster, or was removed. If "
+        "etcdctl member list shows its peer URL under another name, use that "
+        "name or remove that member. Otherwise ",
+        name);
+    add_way_in(engine, out);
+}
+
+bool entering_explain_halt(const struct engine *engine, struct error *out)
+{
+    const char *name = own_node(engine)->name;
+    const char *directory = engine->settings->as_etcd.directory;
+    uint32_t halt = replica_halt(engine->replica);
+    if (!engine->settings->as_etcd.is_on) {
+        return false;
+    }
+    if (halt == PAXOS_HALT_REMOVED) {
+        (void)error_set(out,
+                        HALTED_REMOVED
+                        "%s was removed from its cluster, and stops. To join "
+                        "again, ",
+                        name);
+    } else if (halt == PAXOS_HALT_WIPED || halt == PAXOS_HALT_CALLED) {
+        (void)error_set(
+            out,
+            halt == PAXOS_HALT_WIPED
+                ? "the data-dir of %s (%.500s) is empty, but its cluster exists "
+                  "already. Check the path and the disk. "
+                : "%s has founded a cluster of one in %.500s, but is a member of "
+                  "another cluster. Writes since then exist only there. ",
+            name, directory);
+        error_add(out,
+                  "If etcdctl member list on the other members shows it, start it on "
+                  "an empty data-dir with initial-cluster-state=existing and all "
+                  "members in initial-cluster. If it was removed or never added, ");
+    } else {
+        return false;
+    }
+    add_way_in(engine, out);
+    return true;
+}
+
+/* ---- addresses from MemberUpdate ---- */
+
+/* A host name is not looked up: its port must suffice. */
+static bool serves(const char *listener, const char *endpoint)
+{
+    struct address bound;
+    struct address wanted;
+    struct error unused;
+    return address_read("tcp://", listener, &bound, &unused) &&
+           address_read("tcp://", endpoint, &wanted, &unused) &&
+           bound.port == wanted.port &&
+           (address_is_any(&bound) || wanted.name[0] != '\0' ||
+            memcmp(&bound.ip, &wanted.ip, sizeof bound.ip) == 0);
+}
+
+/* As in etcd, initial-advertise-peer-urls may stay as it was. */
+static void follow_own_entry(struct engine *engine, const struct member_entry *entry)
+{
+    const struct as_etcd *etcd = &engine->settings->as_etcd;
+    struct cs_view rest = entry->peer_urls;
+    struct cs_view url = {0};
+    while (entry_urls_take(&rest, &url)) {
+        char endpoint[CARD_ADDRESS_BYTES];
+        tickets_write_address(url, endpoint);
+        bool is_served = serves(own_node(engine)->peer, endpoint);
+        for (uint32_t i = 0; i < etcd->peer_listener_count; i++) {
+            is_served = is_served || serves(etcd->peer_listeners[i], endpoint);
+        }
+        if (is_served) {
+            tickets_set_address(engine->replica, endpoint);
+            return;
+        }
+    }
+}
+
+static void follow_updates(struct engine *engine)
+{
+    struct replica *replica = engine->replica;
+    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
+        const struct card *card = replica_card(replica, seat);
+        char endpoint[CARD_ADDRESS_BYTES];
+        if (!tickets_find_update(replica, card, endpoint)) {
+            continue;
+        }
+        if (seat == replica_book(replica)->own_seat) {
+            follow_own_entry(
+                engine, member_table_find_name(kv_member_table(replica_state(replica)),
+                                               view_of_text(card->name)));
+        } else { // it is tried only while the member is silent (Z9)
+            (void)replica_tell_address(replica, card->name, endpoint, false);
+        }
+    }
+}
+
+/* ---- a turn ---- */
+
+void entering_watch(struct engine *engine, uint64_t now_ms)
+{
+    if (!engine->settings->as_etcd.is_on || now_ms < engine->entering.look_ms) {
+        return;
+    }
+    engine->entering.look_ms = now_ms + LOOK_MS;
+    const struct settings *settings = engine->settings;
+    bool is_founding =
+        paxos_config_of(replica_core(engine->replica))->member_count == 0 &&
+        id_is_none(engine->recovery.base.origin) && !settings->is_join;
+    realm_set_token(&engine->realm, is_founding ? settings->as_etcd.cluster_token : NULL);
+    follow_updates(engine);
+    uint32_t refusal = tickets_refusal(engine->replica);
+    if (refusal != PAXOS_TICKET_NONE) {
+        struct error why = {0};
+        explain_refusal(engine, refusal, &why);
+        log_line(LOG_LEVEL_ERROR, "event=join_failed");
+        log_message("%s", why.text);
+        engine->exit_code = ENGINE_EXIT_REFUSED;
+    }
+}
