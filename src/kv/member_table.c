@@ -193,21 +193,26 @@ uint64_t member_table_digest(const struct member_table *table)
     return digest;
 }
 
+/* It cannot use kv_raise_level(), because kv.c calls this file. */
+static void note_import(struct kv *kv)
+{
+    kv->members.is_imported = true;
+    kv->level = kv->level > LEVEL_MEMBER_TABLE ? kv->level : LEVEL_MEMBER_TABLE;
+}
+
 bool kv_import_member(struct kv *kv, const struct member_entry *member)
 {
     struct member_entry entry = *member;
     entry.stage = member->name.bytes > 0 ? ENTRY_STARTED : ENTRY_RESERVED;
     entry.is_updated = true;
-    kv->members.is_imported = true;
-    kv_raise_level(kv, LEVEL_MEMBER_TABLE);
+    note_import(kv);
     return add(&kv->members, &entry) == CAUSE_NONE;
 }
 
 void kv_import_cluster_id(struct kv *kv, uint64_t cluster_id)
 {
     kv->members.cluster_id = cluster_id;
-    kv->members.is_imported = true;
-    kv_raise_level(kv, LEVEL_MEMBER_TABLE);
+    note_import(kv);
 }
 
 void kv_forget_members(struct kv *kv)

@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154,SC2034 # lib.sh sets variables, and the tests read `ended`
 # lib_members.sh: nodes that start as etcd, for the tests of `etcdctl member`. Source it after lib.sh.
 # Node i has the name mi, the client port ports[i], and the peer port 10000 above it.
 export ETCDCTL_API=3 no_proxy='*'
