@@ -220,7 +220,7 @@ enum cs_status kv_check_caller(const struct kv *kv, const struct command *comman
         return CS_UNAUTHORIZED;
     }
     struct branches branches;
-    struct missing_right missing;
+    struct missing_right missing = {0};
     if (account->user->is_admin || !state_decode(kv, command, &branches)) {
         return CS_OK; // a malformed transaction has its own refusal
     }

@@ -290,23 +290,13 @@ static size_t measure_account(const struct account *account)
     return bytes;
 }
 
-static struct stored_account *
-copy_account(const struct accounts *accounts, const struct account *account, uint64_t id)
+static void copy_roles(const struct accounts *accounts,
+                       const struct account *account,
+                       struct stored_account *copy)
 {
-    const uint64_t words[ACCOUNT_WORDS] = {KV_LATER_ACCOUNT, id, account->generation,
-                                           account->has_no_password, account->role_count};
-    struct stored_account *copy = alloc_zeroed(1, sizeof *copy);
-    copy->fields = begin_fields(words, ACCOUNT_WORDS, measure_account(account));
     copy->roles = alloc_zeroed(account->role_count + 1, sizeof(struct stored_role *));
     copy->role_names = alloc_zeroed(account->role_count + 1, sizeof *copy->role_names);
-    copy->account = *account;
-    copy->account.name = put_text(&copy->fields, account->name);
-    copy->account.hash = put_text(&copy->fields, account->hash);
     copy->account.roles = copy->role_names;
-    copy->account.user = &copy->user;
-    copy->user.id = id;
-    copy->user.name = copy->account.name;
-    copy->user.account = &copy->account;
     for (uint32_t i = 0; i < account->role_count; i++) {
         copy->role_names[i] = put_text(&copy->fields, account->roles[i]);
         if (view_is_text(account->roles[i], ROLE_ROOT_NAME)) {
@@ -316,6 +306,23 @@ copy_account(const struct accounts *accounts, const struct account *account, uin
             CHECK(copy->roles[i] != NULL);
         }
     }
+}
+
+static struct stored_account *
+copy_account(const struct accounts *accounts, const struct account *account, uint64_t id)
+{
+    const uint64_t words[ACCOUNT_WORDS] = {KV_LATER_ACCOUNT, id, account->generation,
+                                           account->has_no_password, account->role_count};
+    struct stored_account *copy = alloc_zeroed(1, sizeof *copy);
+    copy->fields = begin_fields(words, ACCOUNT_WORDS, measure_account(account));
+    copy->account = *account;
+    copy->account.name = put_text(&copy->fields, account->name);
+    copy->account.hash = put_text(&copy->fields, account->hash);
+    copy->account.user = &copy->user;
+    copy->user.id = id;
+    copy->user.name = copy->account.name;
+    copy->user.account = &copy->account;
+    copy_roles(accounts, account, copy);
     CHECK(copy->fields.capacity_bytes == copy->fields.bytes);
     return copy;
 }

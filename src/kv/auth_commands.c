@@ -10,7 +10,8 @@
 
 enum { RECORD_BYTES_MAX = 64 }; // of a new record, beyond the fields of its change
 
-static enum auth_verdict count(struct kv *kv, enum auth_verdict verdict)
+/* Raises the auth revision after a success. */
+static enum auth_verdict revise(struct kv *kv, enum auth_verdict verdict)
 {
     kv->accounts.revisions += verdict == AUTH_OK;
     return verdict;
@@ -58,7 +59,7 @@ static enum auth_verdict add_account(struct kv *kv, const struct auth_change *ch
     const struct account account = {.name = change->user,
                                     .hash = has_none ? view_of(NULL, 0) : change->secret,
                                     .has_no_password = has_none};
-    return count(kv, accounts_add(kv, &account));
+    return revise(kv, accounts_add(kv, &account));
 }
 
 static enum auth_verdict replace(struct kv *kv, const struct account *account)
@@ -73,7 +74,7 @@ set_password(struct kv *kv, const struct account *account, struct cs_view hash)
     struct account changed = *account;
     changed.hash = account->has_no_password ? view_of(NULL, 0) : hash;
     changed.generation = account->generation % (GENERATION_ANY - 1) + 1;
-    return count(kv, replace(kv, &changed));
+    return revise(kv, replace(kv, &changed));
 }
 
 static enum auth_verdict
@@ -90,7 +91,7 @@ grant_role(struct kv *kv, const struct account *account, struct cs_view role)
     memcpy(roles, account->roles, account->role_count * sizeof *roles);
     role_names_insert(roles, changed.role_count++, role);
     changed.roles = roles;
-    return count(kv, replace(kv, &changed));
+    return revise(kv, replace(kv, &changed));
 }
 
 static enum auth_verdict
@@ -128,11 +129,11 @@ static enum auth_verdict change_account(struct kv *kv, const struct auth_change 
     case AUTH_USER_GRANT:
         return grant_role(kv, account, change->role);
     case AUTH_USER_REVOKE:
-        return count(kv, revoke_role(kv, account, change->role));
+        return revise(kv, revoke_role(kv, account, change->role));
     default:
         sessions_end_user(&kv->sessions, account->user->id);
         accounts_remove(&kv->accounts, change->user);
-        return count(kv, AUTH_OK);
+        return revise(kv, AUTH_OK);
     }
 }
 
@@ -143,7 +144,7 @@ static enum auth_verdict add_role(struct kv *kv, struct cs_view name)
     const struct role role = {.name = name};
     return kv_role_by_name(kv, name) != NULL
                ? AUTH_ROLE_EXISTS
-               : count(kv, accounts_put_role(&kv->accounts, &role));
+               : revise(kv, accounts_put_role(&kv->accounts, &role));
 }
 
 static enum auth_verdict delete_role(struct kv *kv, struct cs_view name)
@@ -162,7 +163,7 @@ static enum auth_verdict delete_role(struct kv *kv, struct cs_view name)
         (void)revoke_role(kv, account, name);
     }
     accounts_remove_role(&kv->accounts, name);
-    return count(kv, AUTH_OK);
+    return revise(kv, AUTH_OK);
 }
 
 static bool is_valid_permission(const struct permission *permission)
@@ -206,7 +207,7 @@ static enum auth_verdict change_permissions(struct kv *kv,
                                     ? accounts_put_role(&kv->accounts, &changed)
                                     : AUTH_PERMISSION_NOT_GRANTED;
     free(list);
-    return count(kv, verdict);
+    return revise(kv, verdict);
 }
 
 /* ---- the command ---- */

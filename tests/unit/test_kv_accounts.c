@@ -122,7 +122,7 @@ static uint32_t mask_of(uint32_t first, uint32_t end)
 
 static bool may_list(struct cs_view key, struct cs_view end)
 {
-    struct missing_right missing;
+    struct missing_right missing = {0};
     const struct command list = {.op = {.number = OP_LIST, .key = key, .end = end}};
     return account_may_run(pg(), &list, NULL, &missing);
 }
@@ -178,7 +178,7 @@ static void writing_does_not_include_reading(void **state)
 {
     (void)state;
     const struct operation put = {.number = OP_PUT, .key = TEXT("w")};
-    struct missing_right missing;
+    struct missing_right missing = {0};
     permit(TEXT("x"), PERMISSION_WRITE, TEXT("w"), TEXT(""));
     const struct command reading[] = {
         {.op = {.number = OP_GET, .key = put.key}},

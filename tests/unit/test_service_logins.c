@@ -1,5 +1,6 @@
 /* Login tokens (U10), and the bounded and fair checks of passwords (U11). */
 #include "kv/state.h"
+#include "replica/internal.h"
 #include "service/pending/login_queue.h"
 #include "service/state.h"
 #include "unit/support/accounts_rig.h"
@@ -34,12 +35,13 @@ static void every_byte_of_a_token_counts(void **state)
     struct caller pg = accounts_log_in("pg", "pg");
     uint8_t token[LOGIN_BYTES];
     get_at(secure.follower, pg, CS_NOT_FOUND);
-    memcpy(token, pg.credential.data, LOGIN_BYTES);
-    pg.credential.data = token;
     for (size_t i = 0; i < LOGIN_BYTES; i++) {
+        memcpy(token, pg.credential.data, LOGIN_BYTES);
         token[i] ^= 1;
-        get_at(secure.follower, pg, CS_UNAUTHORIZED);
-        token[i] ^= 1;
+        get_at(
+            secure.follower,
+            (struct caller){CREDENTIAL_LOGIN, .credential = view_of(token, sizeof token)},
+            CS_UNAUTHORIZED);
     }
     pg.credential.bytes = 0;
     get_at(secure.follower, pg, CS_UNAUTHORIZED);
@@ -87,11 +89,7 @@ static void the_first_login_after_a_restore_draws_a_new_key(void **state)
     (void)state;
     const struct caller old = accounts_log_in("pg", "pg");
     for (uint32_t seat = 0; seat < secure.nodes->count; seat++) {
-        union {
-            const struct kv *shown;
-            struct kv *own;
-        } kv = {replica_state(secure.nodes->node[seat].replica)};
-        accounts_forget_key(&kv.own->accounts);
+        accounts_forget_key(&secure.nodes->node[seat].replica->kv->accounts);
     }
     get_at(secure.follower, old, CS_UNAUTHORIZED);
     get_at(secure.follower, accounts_log_in("pg", "pg"), CS_NOT_FOUND);

@@ -169,7 +169,7 @@ bool callers_may_still_run(const struct callers *callers,
 {
     const struct kv *kv = replica_state(callers->replica);
     struct branches branches = {0};
-    struct missing_right missing;
+    struct missing_right missing = {0};
     const char *reason = NULL;
     if (kv_auth_is_enabled(kv) &&
         ((command->op.number == OP_TXN &&
