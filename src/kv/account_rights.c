@@ -202,27 +202,3 @@ bool account_may_run(const struct account *account,
            (has_right_of_row(&inquiry, command, branches) &&
             has_key(&inquiry, PERMISSION_READ, command->fence, "fence"));
 }
-
-enum cs_status kv_check_caller(const struct kv *kv, const struct command *command)
-{
-    if (command->generation == 0) { // a token's user, or a caller without a credential
-        bool is_known = command->user != 0
-                            ? users_find_id(&kv->users, command->user) != NULL
-                            : !kv->accounts.is_enabled;
-        return is_known ? CS_OK : CS_UNAUTHORIZED;
-    }
-    if (command->user == 0 || !kv->accounts.is_enabled) {
-        return CS_OK;
-    }
-    const struct account *account = kv_account_by_id(kv, command->user);
-    if (account == NULL || (command->generation != GENERATION_ANY &&
-                            command->generation != account->generation)) {
-        return CS_UNAUTHORIZED;
-    }
-    struct branches branches;
-    struct missing_right missing = {0};
-    if (account->user->is_admin || !state_decode(kv, command, &branches)) {
-        return CS_OK; // a malformed transaction has its own refusal
-    }
-    return account_may_run(account, command, &branches, &missing) ? CS_OK : CS_FORBIDDEN;
-}

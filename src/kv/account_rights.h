@@ -29,10 +29,4 @@ bool account_covers_lease(const struct account *account,
                           const struct lease *lease,
                           enum permission_type type);
 
-/*
- * Tests the caller of a write in the present state (U4, U9): CS_OK, CS_UNAUTHORIZED or
- * CS_FORBIDDEN.
- */
-enum cs_status kv_check_caller(const struct kv *kv, const struct command *command);
-
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/work.h"
+#include "kv/account_rights.h"
 #include "kv/state.h"
 #include "wire/auth_change.h"
 
@@ -260,4 +261,30 @@ uint64_t auth_commands_growth(const struct operation *operation)
     return auth_action_stores(change.action)
                ? ACCOUNT_HEAD_BYTES + RECORD_BYTES_MAX + operation->value.bytes
                : 0;
+}
+
+/* ---- all writes ---- */
+
+enum cs_status kv_check_caller(const struct kv *kv, const struct command *command)
+{
+    if (command->generation == 0) { // a token's user, or a caller without a credential
+        bool is_known = command->user != 0
+                            ? users_find_id(&kv->users, command->user) != NULL
+                            : !kv->accounts.is_enabled;
+        return is_known ? CS_OK : CS_UNAUTHORIZED;
+    }
+    if (command->user == 0 || !kv->accounts.is_enabled) {
+        return CS_OK;
+    }
+    const struct account *account = kv_account_by_id(kv, command->user);
+    if (account == NULL || (command->generation != GENERATION_ANY &&
+                            command->generation != account->generation)) {
+        return CS_UNAUTHORIZED;
+    }
+    struct branches branches;
+    struct missing_right missing = {0};
+    if (account->user->is_admin || !state_decode(kv, command, &branches)) {
+        return CS_OK; // a malformed transaction has its own refusal
+    }
+    return account_may_run(account, command, &branches, &missing) ? CS_OK : CS_FORBIDDEN;
 }

@@ -3,7 +3,6 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "kv/account_rights.h"
 #include "kv/auth_commands.h"
 #include "kv/compact.h"
 #include "kv/conditions.h"
@@ -337,17 +336,6 @@ bool kv_has_stored_response(const struct kv *kv, const struct command *command)
     return command->once.bytes > 0 &&
            idempotency_find(&kv->idempotency, kv->level, command, &ignored) !=
                IDEMPOTENCY_NEW;
-}
-
-uint32_t kv_level(const struct kv *kv)
-{
-    return kv->level;
-}
-
-void kv_raise_level(struct kv *kv, uint32_t level)
-{
-    CHECK(level <= LEVEL_OWN);
-    kv->level = level > kv->level ? level : kv->level;
 }
 
 bool kv_next_deletion(const struct kv *kv,

@@ -162,7 +162,8 @@ static void check_plan(const Pb__TxnRequest *txn,
     struct plan plan;
     struct cs_buffer packed = {0};
     const char *reason = NULL;
-    struct failure failure = plan_make(txn, level, scope, false, arena, &plan, &packed);
+    struct failure failure =
+        plan_make(txn, (struct plan_terms){level, scope, false}, arena, &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
         CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));
@@ -171,10 +172,11 @@ static void check_plan(const Pb__TxnRequest *txn,
             check_branches(txn, &plan, &branches, truths);
         }
         packed.bytes = 0; // the form for an account has further parts, which never run
-        CHECK(
-            bytes > LIMIT_KEY_BYTES ||
-            (plan_make(txn, level, scope, true, arena, &plan, &packed).code == ETCD_OK &&
-             branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason)));
+        CHECK(bytes > LIMIT_KEY_BYTES ||
+              (plan_make(txn, (struct plan_terms){level, scope, true}, arena, &plan,
+                         &packed)
+                       .code == ETCD_OK &&
+               branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason)));
     }
     buffer_fini(&packed);
 }

@@ -141,29 +141,34 @@ static void compare_with_model(uint32_t readable)
     assert_int_equal(may_list(TEXT(""), TEXT("")), readable == mask_of(0, KEY_COUNT));
 }
 
+/* Returns the keys that may be read afterwards. */
+static uint32_t permit_at_random(uint64_t seed)
+{
+    uint32_t masks[2][BOUND_COUNT][BOUND_COUNT + 1] = {0};
+    uint32_t readable = 0;
+    for (uint64_t step = 0; step < 6; step++) {
+        uint64_t bits = digest_64(&step, sizeof step, seed);
+        uint32_t role = bits & 1;
+        uint32_t type = (uint32_t)(bits >> 8 & 0xff) % PERMISSION_TYPES;
+        uint32_t i = (uint32_t)(bits >> 16 & 0xff) % BOUND_COUNT;
+        uint32_t k = i + (uint32_t)(bits >> 24 & 0xff) % (BOUND_COUNT + 1 - i);
+        uint32_t end = k == i ? BOUNDS[i] + 1 : k < BOUND_COUNT ? BOUNDS[k] : KEY_COUNT;
+        permit(view_of(&"xy"[role], 1), type, KEYS[BOUNDS[i]],
+               k == i ? TEXT("") : KEYS[end % KEY_COUNT]);
+        masks[role][i][k] = type != PERMISSION_WRITE ? mask_of(BOUNDS[i], end) : 0;
+    }
+    for (uint32_t i = 0; i < 2 * BOUND_COUNT; i++) {
+        for (uint32_t k = 0; k <= BOUND_COUNT; k++) {
+            readable |= masks[i % 2][i / 2][k];
+        }
+    }
+    return readable;
+}
+
 static void the_permissions_of_all_roles_cover_a_range_together(void **state)
 {
     for (uint64_t seed = 0; seed < 300; seed++) {
-        uint32_t masks[2][BOUND_COUNT][BOUND_COUNT + 1] = {0};
-        uint32_t readable = 0;
-        for (uint64_t step = 0; step < 6; step++) {
-            uint64_t bits = digest_64(&step, sizeof step, seed);
-            uint32_t role = bits & 1;
-            uint32_t type = (uint32_t)(bits >> 8 & 0xff) % PERMISSION_TYPES;
-            uint32_t i = (uint32_t)(bits >> 16 & 0xff) % BOUND_COUNT;
-            uint32_t k = i + (uint32_t)(bits >> 24 & 0xff) % (BOUND_COUNT + 1 - i);
-            uint32_t end = k == i            ? BOUNDS[i] + 1
-                           : k < BOUND_COUNT ? BOUNDS[k]
-                                             : KEY_COUNT;
-            permit(view_of(&"xy"[role], 1), type, KEYS[BOUNDS[i]],
-                   k == i ? TEXT("") : KEYS[end % KEY_COUNT]);
-            masks[role][i][k] = type != PERMISSION_WRITE ? mask_of(BOUNDS[i], end) : 0;
-        }
-        for (uint32_t i = 0; i < 2 * BOUND_COUNT; i++) {
-            for (uint32_t k = 0; k <= BOUND_COUNT; k++) {
-                readable |= masks[i % 2][i / 2][k];
-            }
-        }
+        uint32_t readable = permit_at_random(seed);
         compare_with_model(readable);
         reload();
         compare_with_model(readable);

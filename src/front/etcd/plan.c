@@ -354,9 +354,7 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
 }
 
 struct failure plan_make(const Pb__TxnRequest *txn,
-                         uint32_t level,
-                         enum late_scope scope,
-                         bool has_account,
+                         struct plan_terms terms,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed)
@@ -371,14 +369,15 @@ struct failure plan_make(const Pb__TxnRequest *txn,
         .is_local = survey.write_count == 0 && survey.range_count > 0 &&
                     survey.serializable_count == survey.range_count,
     };
-    if (out_plan->has_writes && (survey.names_revision || scope == LATE_ALL_POSSIBLE)) {
+    if (out_plan->has_writes &&
+        (survey.names_revision || terms.scope == LATE_ALL_POSSIBLE)) {
         out_plan->late =
-            late_find(txn, survey.write_count + survey.range_count, scope, arena);
+            late_find(txn, survey.write_count + survey.range_count, terms.scope, arena);
     }
     // Further ranges fit no native transaction. The scan of each is still checked.
-    has_account = has_account && level >= LEVEL_ACCOUNTS &&
-                  survey.range_count <= LIMIT_GUARDED_PARTS;
-    return level < LEVEL_GUARDS && out_plan->late.count == 0 &&
+    bool has_account = terms.has_account && terms.level >= LEVEL_ACCOUNTS &&
+                       survey.range_count <= LIMIT_GUARDED_PARTS;
+    return terms.level < LEVEL_GUARDS && out_plan->late.count == 0 &&
                    pack_paths(txn, arena, out_plan, out_packed)
                ? FAILURE_NONE
                : pack_guarded(txn, has_account, arena, out_plan, out_packed);

@@ -30,15 +30,19 @@ struct plan {
     uint8_t paths[LIMIT_CASES][LIMIT_CASES]; // their decisions
 };
 
+struct plan_terms {
+    uint32_t level; // of the cluster
+    enum late_scope scope;
+    // The caller may be an account, which needs the rights for all steps (U8).
+    bool has_account;
+};
+
 /*
  * Checks the txn, and puts its log form (wire/branches.h) into the empty buffer `out_packed`. The
  * cluster's level may be outdated, so a txn that needs guards gets them at any level.
- * `has_account`: the caller may be an account, which needs the rights for all steps (U8).
  */
 struct failure plan_make(const Pb__TxnRequest *txn,
-                         uint32_t level,
-                         enum late_scope scope,
-                         bool has_account,
+                         struct plan_terms terms,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed);

@@ -299,12 +299,12 @@ static void begin(struct etcd_call *call)
     enum late_scope scope = state->is_large ? LATE_ALL_POSSIBLE : LATE_NAMED_REVISIONS;
     bool has_account = call->credential.kind != CREDENTIAL_NONE &&
                        call->credential.kind != CREDENTIAL_HASH;
+    const struct plan_terms terms = {level_of(call), scope, has_account};
     state->leaf_index = 0;
     if (call->has_written) { // a scan has lost its revision, or its memory
         call_end(call, FAILURE_RESULTS_DROPPED);
-    } else if (call_pass(call,
-                         plan_make(state->request, level_of(call), scope, has_account,
-                                   &call->arena, &state->plan, &state->packed))) {
+    } else if (call_pass(call, plan_make(state->request, terms, &call->arena,
+                                         &state->plan, &state->packed))) {
         (state->plan.late.count > 0 ? ask_revision : ask_txn)(call, state);
     }
 }
