@@ -27,8 +27,7 @@ explain_misfits(const char *path, const struct survey *survey, struct error *out
     if (last->kind == MISFIT_MEMORY) {
         (void)error_set(out,
                         "the data in %s needs %llu bytes of memory, but the limit is "
-                        "%llu. Add memory, or raise quota-backend-bytes or "
-                        "server/limits/memory",
+                        "%llu. Add memory, or raise CONSENS_LIMITS_MEMORY",
                         path, (unsigned long long)last->amount,
                         (unsigned long long)last->limit);
     } else {
