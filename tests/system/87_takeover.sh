@@ -25,7 +25,7 @@ lease=$(ctl 0 lease grant 600 | cut -d' ' -f2)
     ctl 0 lease revoke "$(ctl 0 lease grant 600 | cut -d' ' -f2)"; ctl 0 lease grant 600
 } &>/dev/null
 settle
-before=$(dump 0)
+before=$(dump 0) listed=$(ctl 0 member list)
 like "a running etcd is refused" '^73 .*etcd is still running' "$(refusal consens 0)"
 stop
 files=$(fingerprint 0)
@@ -50,6 +50,7 @@ for i in $members; do
     until_true 30 answers "$i"
     is "member $i has etcd's keys and revision" "$before" "$(dump "$i")"
 done
+is "the members keep their ids and URLs" "$listed" "$(ctl 0 member list)"
 like "the lease keeps its id" 'keepalived' "$(ctl 1 lease keep-alive --once "$lease" 2>&1)"
 is "etcd's files are kept" "$files" \
     "$(find d0/member/before-consens -type f -printf '%p %i %s %T@\n' | sed 's|before-consens/||' | sort)"
