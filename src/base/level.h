@@ -52,7 +52,7 @@ enum {
     LEVEL_GUARDS = 6,
     // A lease of etcd's API may have any number of keys.
     LEVEL_LARGE_LEASES = 6,
-    // A state that came from etcd, or was restored with a chosen jump (C10); its protection (U7).
+    // A state that came from etcd, or was restored with a chosen jump (C10).
     LEVEL_IMPORTS = 6,
     // The ids and URLs of members that start as etcd, and the operation member_entry (Z15).
     LEVEL_MEMBER_TABLE = 6,

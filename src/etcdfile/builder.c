@@ -1,16 +1,19 @@
 #include "etcdfile/builder.h"
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "etcdfile/layout.h"
 
 enum {
     FREE_LIST_PAGE = 2,
     // A leaf of one page would waste up to half of it. bbolt splits a leaf when it changes.
     LEAF_BYTES = 32 * 1024,
-    KEY_BYTES_MAX = 24,
+    KEY_BYTES_MAX = LIMIT_ACCOUNT_NAME_BYTES,
+    USUAL_KEY_BYTES = 24, // a branch with longer keys may take further pages
     // The last branch of a level may get two more children, so that none has only one.
     BRANCH_CHILDREN =
-        (BUILDER_PAGE_BYTES - BOLT_HEAD_BYTES) / (BOLT_ELEMENT_BYTES + KEY_BYTES_MAX) - 2,
+        (BUILDER_PAGE_BYTES - BOLT_HEAD_BYTES) / (BOLT_ELEMENT_BYTES + USUAL_KEY_BYTES) -
+        2,
 };
 
 struct element {
@@ -114,10 +117,11 @@ static void raise_node(struct builder *builder, size_t level, size_t count)
 static uint8_t *
 add_to_leaf(struct builder *builder, struct cs_view key, size_t value_bytes)
 {
-    struct element element = {.key_bytes = (uint32_t)key.bytes, .number = value_bytes};
+    struct element *element = (void *)buffer_extend(&builder->levels[0], sizeof *element);
     CHECK(key.bytes <= KEY_BYTES_MAX);
-    memcpy(element.key, key.data, key.bytes);
-    buffer_append(&builder->levels[0], &element, sizeof element);
+    memcpy(element->key, key.data, key.bytes);
+    element->key_bytes = (uint32_t)key.bytes;
+    element->number = value_bytes;
     buffer_append(&builder->leaf, key.data, key.bytes);
     return buffer_extend(&builder->leaf, value_bytes);
 }

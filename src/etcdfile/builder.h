@@ -35,7 +35,7 @@ void builder_begin(struct builder *builder,
                    builder_write *write,
                    void *context);
 
-/* Adds a row with a key of at most 24 bytes. The caller fills in the value before the next call. */
+/* Adds a row with a key of up to 256 bytes. The caller fills in the value before the next call. */
 uint8_t *builder_add(struct builder *builder, struct cs_view key, size_t value_bytes);
 /* Returns the bucket's root page. */
 uint64_t builder_end_bucket(struct builder *builder);

@@ -142,8 +142,8 @@ static bool check_record(void *context, const struct source_record *record)
         return item.owner.bytes == 0 || add_owner(census, item.owner);
     }
     census->row_count_max += 2;
-    census->has_users |= record->parsed.type == KV_RECORD_LATER &&
-                         kv_record_kind(record->parsed.fields) == KV_LATER_USERS;
+    census->has_tokens |= record->parsed.type == KV_RECORD_LATER &&
+                          kv_record_kind(record->parsed.fields) == KV_LATER_USER;
     if (census_is_lease(&record->parsed)) {
         if (!kv_record_take_lease(record->parsed.fields, &lease)) {
             return source_refuse(census->source);
@@ -156,7 +156,7 @@ static bool check_record(void *context, const struct source_record *record)
         // etcd serves a watch from the file's revision, which would miss some of these deletions.
         census->revision = revision + 1;
     }
-    return true;
+    return auth_rows_note(&census->auth, census->source, &record->parsed);
 }
 
 /* A positive id, as etcd draws them. */
@@ -183,6 +183,7 @@ bool census_take(struct census *census, struct source *source)
         census->first_lease = i == 0 ? CENSUS_FIRST_LEASE : draw_range(source, i);
         census->has_collision = false;
         census->row_count_max = 0;
+        auth_rows_fini(&census->auth);
         if (!source_scan(source, check_record, census)) {
             return false;
         }
@@ -193,4 +194,5 @@ bool census_take(struct census *census, struct source *source)
 void census_fini(struct census *census)
 {
     free(census->owners);
+    auth_rows_fini(&census->auth);
 }

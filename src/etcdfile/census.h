@@ -1,6 +1,6 @@
 /*
  * census.h - the facts about a whole backup that its single rows depend on: the file's revision,
- * and the leases that stand for native TTLs and owners.
+ * the users and roles, and the leases that stand for native TTLs and owners.
  *
  * Each key with a TTL gets a lease, whose id is the key's place within a range of ids that no real
  * lease uses. An owned key gets its owner's lease instead, unless its own TTL ends earlier.
@@ -10,7 +10,7 @@
 #ifndef CONSENS_ETCDFILE_CENSUS_H
 #define CONSENS_ETCDFILE_CENSUS_H
 
-#include "etcdfile/source.h"
+#include "etcdfile/auth_rows.h"
 #include "kv/kv.h"
 
 // The first range of ids that is tried.
@@ -20,7 +20,8 @@ struct census {
     struct source *source;
     uint64_t revision;      // of etcd's file
     uint64_t row_count_max; // in all buckets
-    bool has_users;
+    bool has_tokens;
+    struct auth_rows auth;
     uint64_t first_lease;
     bool has_collision;   // a real lease is in the range of first_lease
     struct owner *owners; // a hash table

@@ -2,6 +2,7 @@
 
 #include "base/escape.h"
 #include "base/limits.h"
+#include "etcdfile/layout.h"
 #include "etcdfile/newest.h"
 #include "kv/import.h"
 
@@ -23,13 +24,6 @@ struct import {
 static uint64_t max_of(uint64_t left, uint64_t right)
 {
     return left > right ? left : right;
-}
-
-static struct excerpt excerpt_of(struct cs_view whole)
-{
-    struct excerpt excerpt = {.bytes = whole.bytes};
-    memcpy(excerpt.head, whole.data, excerpt_view(&excerpt).bytes);
-    return excerpt;
 }
 
 static void add_misfit(struct import *import, struct misfit misfit)
@@ -87,29 +81,6 @@ static uint64_t read_mark(struct bolt *bolt, const char *name)
     return mark;
 }
 
-/* Any value but a plain "off" counts as "on". */
-static bool read_protection(struct bolt *bolt)
-{
-    struct cs_buffer value = {0};
-    bool is_on = bolt_get(bolt, "auth", "authEnabled", &value) &&
-                 (value.bytes != 1 || value.data[0] != 0);
-    buffer_fini(&value);
-    return is_on;
-}
-
-static void read_names(struct bolt *bolt, const char *bucket, struct survey_names *names)
-{
-    struct bolt_cursor cursor;
-    struct bolt_row row;
-    (void)bolt_cursor_open(&cursor, bolt, bucket);
-    for (; bolt_cursor_next(&cursor, &row); names->count++) {
-        if (names->count < SURVEY_NAMES_MAX) {
-            names->listed[names->count] = excerpt_of(row.key);
-        }
-    }
-    bolt_cursor_close(&cursor);
-}
-
 static void read_alarms(struct import *import)
 {
     struct bolt_cursor cursor;
@@ -122,6 +93,89 @@ static void read_alarms(struct import *import)
         import->survey->other_alarms += !is_space;
     }
     bolt_cursor_close(&cursor);
+}
+
+/* ---- users and roles ---- */
+
+static void note_name(struct import *import,
+                      enum misfit_kind kind,
+                      struct cs_view name,
+                      enum auth_verdict verdict)
+{
+    struct survey *survey = import->survey;
+    survey_add_name(kind == MISFIT_USER ? &survey->users : &survey->roles, name);
+    if (verdict != AUTH_OK) {
+        add_misfit(import,
+                   (struct misfit){kind, .key = excerpt_of(name), .verdict = verdict});
+    }
+}
+
+static bool
+import_role(struct import *import, const struct bolt_row *row, struct cs_buffer *list)
+{
+    struct role role;
+    if (!etcd_unpack_role(row, list, &role)) {
+        return false;
+    }
+    note_name(import, MISFIT_ROLE, role.name, kv_import_role(import->kv, &role));
+    return true;
+}
+
+static bool
+import_user(struct import *import, const struct bolt_row *row, struct cs_buffer *list)
+{
+    struct account account;
+    if (!etcd_unpack_user(row, list, &account)) {
+        return false;
+    }
+    if (account.hash.bytes >
+        ACCOUNT_HASH_BYTES_MAX) { // no password matches it in etcd either
+        account.hash.bytes = 0;
+    }
+    note_name(import, MISFIT_USER, account.name, kv_import_account(import->kv, &account));
+    const struct account *stored = kv_account_by_name(import->kv, account.name);
+    import->survey->missing_roles +=
+        stored != NULL ? account.role_count - stored->role_count : 0;
+    return true;
+}
+
+static void import_names(struct import *import,
+                         const char *bucket,
+                         bool (*import_row)(struct import *,
+                                            const struct bolt_row *,
+                                            struct cs_buffer *))
+{
+    struct bolt_cursor cursor;
+    struct bolt_row row;
+    struct cs_buffer list = {0};
+    (void)bolt_cursor_open(&cursor, import->bolt, bucket);
+    while (bolt_cursor_next(&cursor, &row)) {
+        if (!import_row(import, &row, &list)) {
+            (void)bolt_fail(import->bolt, "is damaged: a row of %s is malformed", bucket);
+        }
+    }
+    bolt_cursor_close(&cursor);
+    buffer_fini(&list);
+}
+
+/* Any value of authEnabled but a plain "off" counts as "on" (U7). */
+static void import_auth(struct import *import)
+{
+    struct bolt *bolt = import->bolt;
+    struct cs_buffer value = {0};
+    uint64_t revision = 0;
+    import_names(import, "authRoles", import_role);
+    import_names(import, "authUsers", import_user);
+    if (bolt_get(bolt, "auth", "authRevision", &value)) {
+        revision = value.bytes == sizeof revision ? load_big_u64(value.data) : UINT64_MAX;
+    }
+    if (revision > INT64_MAX) {
+        (void)bolt_fail(bolt, "is damaged: authRevision is malformed");
+    }
+    import->survey->is_protected = bolt_get(bolt, "auth", "authEnabled", &value) &&
+                                   (value.bytes != 1 || value.data[0] != 0);
+    kv_import_auth(import->kv, import->survey->is_protected, revision);
+    buffer_fini(&value);
 }
 
 /* ---- leases and keys ---- */
@@ -247,15 +301,7 @@ static struct cs_digest run(struct import *import, struct meter *meter)
     // A compaction that has only begun has removed some rows already.
     survey->compaction_mark = max_of(read_mark(bolt, "scheduledCompactRev"),
                                      read_mark(bolt, "finishedCompactRev"));
-    survey->is_protected = read_protection(bolt);
-    if (survey->is_protected) {
-        kv_protect(import->kv);
-    }
-    if (survey->is_protected && !limits->is_secure) {
-        add_misfit(import, (struct misfit){.kind = MISFIT_PROTECTION});
-    }
-    read_names(bolt, "authUsers", &survey->users);
-    read_names(bolt, "authRoles", &survey->roles);
+    import_auth(import);
     read_alarms(import);
     import_leases(import);
     import_keys(import, meter);

@@ -1,6 +1,6 @@
 /*
- * import.h - turns a database of etcd into a state: its current keys, its leases, and the
- * tombstones of the keys that were deleted since its compaction mark.
+ * import.h - turns a database of etcd into a state: its current keys, its leases, its users and
+ * roles, and the tombstones of the keys that were deleted since its compaction mark.
  *
  * Thread: one at a time.
  */
@@ -19,7 +19,6 @@ struct etcd_limits {
     uint64_t value_bytes;  // at most LIMIT_VALUE_BYTES
     uint64_t memory_bytes; // of kv_bytes(); 0: no limit
     uint64_t revision;
-    bool is_secure; // every client needs a credential
 };
 
 /*

@@ -18,8 +18,9 @@
  *   lease      id 8 -> protobuf: 1 id, 2 TTL (s), 3 remaining TTL (s; 0: all of it)
  *   meta       scheduledCompactRev, finishedCompactRev -> a revision as in `key`;
  *              storageVersion -> "3.6.0", absent before 3.6
- *   auth       authEnabled -> 1 byte
- *   authUsers  name -> the user; authRoles likewise
+ *   auth       authEnabled -> 1 byte; authRevision -> 8 bytes
+ *   authRoles  name -> protobuf: 1 name, 2 each permission (1 type, 2 key, 3 range end)
+ *   authUsers  name -> protobuf: 1 name, 2 bcrypt hash, 3 each role, 4 options (1 no password)
  *   alarm      protobuf: 1 member, 2 kind -> nothing
  *
  * Thread: any.

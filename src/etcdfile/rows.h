@@ -7,7 +7,7 @@
 #define CONSENS_ETCDFILE_ROWS_H
 
 #include "etcdfile/bolt.h"
-#include "kv/kv.h"
+#include "kv/accounts.h"
 
 struct etcd_change {
     uint64_t revision;
@@ -28,11 +28,20 @@ bool etcd_unpack_revision(struct cs_view bytes, uint64_t *out_revision);
 bool etcd_unpack_change(const struct bolt_row *row, struct etcd_change *out_change);
 bool etcd_unpack_lease(const struct bolt_row *row, struct etcd_lease *out_lease);
 bool etcd_unpack_alarm(const struct bolt_row *row, uint64_t *out_kind);
+/* The permissions and the roles, which may exceed our limits, replace the contents of `list`. */
+bool etcd_unpack_role(const struct bolt_row *row,
+                      struct cs_buffer *list,
+                      struct role *out);
+bool etcd_unpack_user(const struct bolt_row *row,
+                      struct cs_buffer *list,
+                      struct account *out);
 
 /* Writes ETCD_REVISION_BYTES. */
 void etcd_pack_revision(uint8_t *out, uint64_t revision, uint64_t number);
 /* These return the size of a row's value, and write it unless `out` is NULL. */
 size_t etcd_pack_item(const struct kv_item *item, uint8_t *out);
 size_t etcd_pack_lease(const struct etcd_lease *lease, uint8_t *out);
+size_t etcd_pack_role(const struct role *role, uint8_t *out);
+size_t etcd_pack_user(const struct account *account, uint8_t *out);
 
 #endif

@@ -5,6 +5,7 @@
 #include "etcdfile/layout.h"
 #include "etcdfile/native.h"
 #include "etcdfile/rows.h"
+#include "kv/account_records.h"
 #include "kv/record.h"
 
 #include <stdlib.h>
@@ -101,6 +102,26 @@ static size_t put_terms(const struct source_record *record, uint8_t *out)
     return NATIVE_TERMS_BYTES + item.owner.bytes;
 }
 
+/* Whoever has the login key can log in as anybody, so it stays behind (U7). */
+static size_t put_record(const struct source_record *record, uint8_t *out)
+{
+    struct cs_buffer public = {0};
+    struct cs_view bytes = record->bytes;
+    if (record->parsed.type == KV_RECORD_LATER &&
+        kv_record_kind(record->parsed.fields) ==
+            KV_LATER_AUTH) { // the census has checked it
+        kv_record_put_mixed(
+            &public, KV_RECORD_LATER, NULL, 0,
+            view_of(record->parsed.fields.data, AUTH_WORDS * sizeof(uint64_t)));
+        bytes = view_of_buffer(&public);
+    }
+    if (out != NULL) {
+        memcpy(out, bytes.data, bytes.bytes);
+    }
+    buffer_fini(&public);
+    return bytes.bytes;
+}
+
 static size_t put_value(const struct census *census,
                         const struct row *row,
                         const struct source_record *record,
@@ -116,10 +137,7 @@ static size_t put_value(const struct census *census,
     case ROWS_OF_RECORDS:
         break;
     }
-    if (out != NULL) {
-        memcpy(out, record->bytes.data, record->bytes.bytes);
-    }
-    return record->bytes.bytes;
+    return put_record(record, out);
 }
 
 bool sorter_put_value(const struct sorter *sorter, const struct row *row, uint8_t *out)

@@ -7,7 +7,7 @@
 #ifndef CONSENS_ETCDFILE_SURVEY_H
 #define CONSENS_ETCDFILE_SURVEY_H
 
-#include "base/bytes.h"
+#include "api/accounts.h"
 
 enum {
     SURVEY_EXCERPT_BYTES = 120,
@@ -30,10 +30,11 @@ enum misfit_kind {
     MISFIT_KEY,
     MISFIT_VALUE,
     MISFIT_LEASE, // its TTL, in seconds
+    MISFIT_USER,
+    MISFIT_ROLE,
     // These concern the whole file, and are always listed.
     MISFIT_MEMORY,
     MISFIT_REVISION,
-    MISFIT_PROTECTION, // the settings admit clients without a credential
     MISFIT_KINDS,
 };
 
@@ -42,7 +43,8 @@ struct misfit {
     uint64_t amount;
     uint64_t limit;
     uint64_t lease;
-    struct excerpt key;
+    struct excerpt key;        // or name
+    enum auth_verdict verdict; // on a user or a role
 };
 
 struct survey {
@@ -56,15 +58,16 @@ struct survey {
     uint64_t keys;
     uint64_t leases;
     uint64_t state_bytes; // as limits/memory counts them
-    bool is_protected;    // etcd required passwords or certificates
+    bool is_protected;    // `auth enable` is in force
+    struct survey_names users;
+    struct survey_names roles;
 
     // Not carried over:
     uint64_t old_revisions;
     uint64_t missing_leases; // keys that name one; they are kept without it, as in etcd
     uint64_t space_alarms;
-    uint64_t other_alarms; // etcd has only CORRUPT
-    struct survey_names users;
-    struct survey_names roles;
+    uint64_t other_alarms;  // etcd has only CORRUPT
+    uint64_t missing_roles; // grants of roles that do not exist
 
     uint64_t misfit_count;
     uint32_t listed_count;
@@ -76,6 +79,21 @@ static inline struct cs_view excerpt_view(const struct excerpt *excerpt)
     return view_of(excerpt->head, excerpt->bytes < SURVEY_EXCERPT_BYTES
                                       ? excerpt->bytes
                                       : SURVEY_EXCERPT_BYTES);
+}
+
+static inline struct excerpt excerpt_of(struct cs_view whole)
+{
+    struct excerpt excerpt = {.bytes = whole.bytes};
+    memcpy(excerpt.head, whole.data, excerpt_view(&excerpt).bytes);
+    return excerpt;
+}
+
+static inline void survey_add_name(struct survey_names *names, struct cs_view name)
+{
+    if (names->count < SURVEY_NAMES_MAX) {
+        names->listed[names->count] = excerpt_of(name);
+    }
+    names->count++;
 }
 
 #endif

@@ -21,7 +21,7 @@ enum {
 };
 
 // etcd's tools expect all of its buckets.
-enum { CONSENS = 5, KEY, LEASE, META = 10, BUCKET_COUNT };
+enum { AUTH = 1, ROLES, USERS, CONSENS = 5, KEY, LEASE, META = 10, BUCKET_COUNT };
 static const char *const BUCKETS[BUCKET_COUNT] = {
     "alarm", "auth",  "authRoles", "authUsers",       "cluster", NATIVE_BUCKET,
     "key",   "lease", "members",   "members_removed", "meta"};
@@ -108,6 +108,7 @@ static void add_compaction(struct writer *writer)
 static void build(struct writer *writer)
 {
     struct builder *builder = &writer->builder;
+    const struct auth_rows *auth = &writer->census.auth;
     uint64_t roots[BUCKET_COUNT] = {0};
     add_keys(writer);
     roots[KEY] = builder_end_bucket(builder);
@@ -117,6 +118,11 @@ static void build(struct writer *writer)
     roots[CONSENS] = builder_end_bucket(builder);
     add_compaction(writer);
     roots[META] = builder_end_bucket(builder);
+    if (auth->revision != 0) {
+        roots[AUTH] = auth_rows_build_status(auth, builder);
+        roots[ROLES] = auth_rows_build(&auth->roles, builder);
+        roots[USERS] = auth_rows_build(&auth->users, builder);
+    }
     for (size_t i = 0; i < BUCKET_COUNT; i++) {
         roots[i] = roots[i] != 0 ? roots[i] : builder_end_bucket(builder);
     }
@@ -146,7 +152,8 @@ static bool write_file(struct writer *writer)
         return false;
     }
     uint64_t page_count = writer->builder.page_count;
-    output->has_users = writer->census.has_users;
+    output->has_tokens = writer->census.has_tokens;
+    output->has_auth = writer->census.auth.is_enabled;
     output->revision = writer->census.revision;
     output->bytes = page_count * BUILDER_PAGE_BYTES;
     writer->source.meter = NULL; // the caller shows the bytes written

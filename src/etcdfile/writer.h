@@ -24,7 +24,8 @@ struct etcd_output {
 
     // Set before the first write:
     uint64_t revision;
-    bool has_users;
+    bool has_tokens;
+    bool has_auth;  // `auth enable` is in force
     uint64_t bytes; // of the database
 
     // Set after the last: the SHA-256, which must follow the database in the file.

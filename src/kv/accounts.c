@@ -404,11 +404,11 @@ bool accounts_exist(const struct accounts *accounts)
     return accounts->revisions > 0 || accounts->is_enabled || accounts->record_bytes > 0;
 }
 
+/* It omits the login key, which a file in etcd's format lacks (U7). */
 struct cs_digest accounts_digest(const struct accounts *accounts)
 {
-    const uint64_t words[] = {
-        accounts->sum.high, accounts->sum.low, accounts->revisions, accounts->is_enabled,
-        accounts->has_key ? digest_64(accounts->key, LOGIN_KEY_BYTES, 0) : 0};
+    const uint64_t words[] = {accounts->sum.high, accounts->sum.low, accounts->revisions,
+                              accounts->is_enabled};
     return digest_words(words, sizeof words / sizeof *words);
 }
 

@@ -85,14 +85,3 @@ void kv_import_drop_past(struct kv *kv)
     kv->compacted_revisions = 0;
     deletions_forget(&kv->deletions, kv->revision);
 }
-
-void kv_protect(struct kv *kv)
-{
-    kv->is_protected = true;
-    kv_raise_level(kv, LEVEL_IMPORTS);
-}
-
-bool kv_is_protected(const struct kv *kv)
-{
-    return kv->is_protected;
-}

@@ -41,8 +41,4 @@ struct cs_digest kv_import_digest_data(struct kv *kv);
 /* Discards both. */
 void kv_import_drop_past(struct kv *kv);
 
-/* Marks any state, for good, as one that only callers with a credential may be served (U7). */
-void kv_protect(struct kv *kv);
-bool kv_is_protected(const struct kv *kv);
-
 #endif

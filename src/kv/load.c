@@ -130,9 +130,6 @@ static bool load_later(struct kv_load *load, const struct state_record *record)
         return urls_load(&kv->urls, fields);
     case KV_LATER_MEMBER:
         return kv->level >= LEVEL_MEMBER_TABLE && member_table_load(&kv->members, fields);
-    case KV_LATER_PROTECTED:
-        kv->is_protected = true;
-        return kv->level >= LEVEL_IMPORTS && fields.bytes == sizeof(uint64_t);
     default:
         return load_level(load, fields);
     }

@@ -23,11 +23,10 @@
  *           the key; key; value
  *   MARK    2^16 + 2; the compaction mark
  *   URL     2^16 + 3; bytes of the node's name; name; URL
- *   PROTECTED  2^16 + 4; no further field (U7)
- *   MEMBER  2^16 + 5; etcd's cluster id, or 0; an entry (wire/member_entry.h), if there is any
- *   AUTH    2^16 + 6; 1 if auth is enabled; the auth revision minus 1; the login key, or nothing
- *   ROLE    2^16 + 7; number of permissions; name; then for each: type (1), key, end
- *   ACCOUNT 2^16 + 8; id, generation, 1 for no_password, number of roles; name; hash; roles
+ *   MEMBER  2^16 + 4; etcd's cluster id, or 0; an entry (wire/member_entry.h), if there is any
+ *   AUTH    2^16 + 5; 1 if auth is enabled; the auth revision minus 1; the login key, or nothing
+ *   ROLE    2^16 + 6; number of permissions; name; then for each: type (1), key, end
+ *   ACCOUNT 2^16 + 7; id, generation, 1 for no_password, number of roles; name; hash; roles
  *           In these two, each text has its length (4) before it, and a zero byte after it.
  *
  * AUTH, the roles and the accounts follow the users, in this order.
@@ -68,7 +67,6 @@ enum { // any other kind is a level
     KV_LATER_LEASED,
     KV_LATER_MARK,
     KV_LATER_URL,
-    KV_LATER_PROTECTED,
     KV_LATER_MEMBER,
     KV_LATER_AUTH,
     KV_LATER_ROLE,

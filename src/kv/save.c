@@ -56,10 +56,6 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
         const uint64_t mark[] = {KV_LATER_MARK, kv_compaction_mark(kv)};
         kv_record_put_words(&save->kept, KV_RECORD_LATER, mark, 2);
     }
-    if (kv->is_protected) {
-        const uint64_t kind = KV_LATER_PROTECTED;
-        kv_record_put_words(&save->kept, KV_RECORD_LATER, &kind, 1);
-    }
     sessions_save(&kv->sessions, &save->kept);
     idempotency_save(&kv->idempotency, &save->kept);
     if (kv->level >= LEVEL_FIRST) {

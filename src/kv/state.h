@@ -59,7 +59,6 @@ struct kv {
     struct urls urls;
     struct member_table members;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
-    bool is_protected; // it may only be served to callers with a credential (U7)
     struct kv_counts counts;
     struct history history;
     uint64_t time_ms; // of the last command or expiry, for the history

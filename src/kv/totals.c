@@ -5,11 +5,10 @@
  *   sum of the items' digests, revision, number of items, digest of the sessions
  *   and, if there are any: sum of the digests of stored responses
  * If there ever was a user, the digest of the users is added to it.
- * So is that of the accounts and roles, if there ever was one.
+ * If there ever was an account or a role, their digest is added.
  * If there is a lease, a compaction mark or a URL, the XXH3-128 of these numbers is added, too:
  *   sum of the leases' digests, number of leases, the mark plus 1 (or 0), digest of the URLs
  * If there is a member table, the XXH3-128 of KV_LATER_MEMBER and its digest is added.
- * If the state is protected, the XXH3-128 of the number KV_LATER_PROTECTED is added.
  * The level is not part of it, so an upgrade changes no digest.
  */
 #include "kv/state.h"
@@ -50,10 +49,6 @@ struct cs_digest kv_digest(const struct kv *kv)
     if (!member_table_is_empty(&kv->members)) {
         const uint64_t table[] = {KV_LATER_MEMBER, member_table_digest(&kv->members)};
         digest_add(&digest, digest_words(table, 2));
-    }
-    if (kv->is_protected) {
-        const uint64_t kind = KV_LATER_PROTECTED;
-        digest_add(&digest, digest_words(&kind, 1));
     }
     return digest;
 }

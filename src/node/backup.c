@@ -5,7 +5,7 @@
 #include "etcdfile/import.h"
 #include "etcdfile/native.h"
 #include "etcdfile/snapshot.h"
-#include "kv/import.h"
+#include "kv/accounts.h"
 #include "kv/record.h"
 #include "node/engine.h"
 #include "node/state_file.h"
@@ -22,11 +22,6 @@
 static int open_file(const char *path)
 {
     return open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-}
-
-bool backup_may_serve(const struct settings *settings, const struct kv *kv)
-{
-    return !kv_is_protected(kv) || settings_security(settings) == SETTINGS_SECURE;
 }
 
 /* ---- telling files apart ---- */
@@ -145,9 +140,7 @@ static struct etcd_limits limits_of(const struct settings *settings)
     return (struct etcd_limits){.key_bytes = settings->limit_key_bytes,
                                 .value_bytes = settings->limit_value_bytes,
                                 .memory_bytes = settings->limit_memory_bytes,
-                                .revision = ORIGIN_REVISION_MAX,
-                                .is_secure =
-                                    settings_security(settings) == SETTINGS_SECURE};
+                                .revision = ORIGIN_REVISION_MAX};
 }
 
 /* Such a file is a backup of ours in another form, so no limit applies to it either. */
@@ -164,13 +157,18 @@ read_native(const struct backup_source *source, struct bolt *bolt, struct backup
     survey->forgotten_revision = kv_forgotten_revision(kv);
     survey->keys = kv_item_count(kv);
     survey->state_bytes = kv_bytes(kv);
-    survey->is_protected = kv_is_protected(kv);
+    survey->is_protected = kv_auth_is_enabled(kv);
     for (uint64_t id = 0; (id = kv_lease_after(kv, 0, id)) != 0;) {
         survey->leases++;
     }
-    if (!backup_may_serve(source->settings, kv)) {
-        survey->misfits[survey->listed_count++].kind = MISFIT_PROTECTION;
-        survey->misfit_count++;
+    const struct cs_view first = view_of(NULL, 0);
+    for (const struct account *at = kv_account_after(kv, first); at != NULL;
+         at = kv_account_after(kv, at->name)) {
+        survey_add_name(&survey->users, at->name);
+    }
+    for (const struct role *at = kv_role_after(kv, first); at != NULL;
+         at = kv_role_after(kv, at->name)) {
+        survey_add_name(&survey->roles, at->name);
     }
 }
 
@@ -217,15 +215,7 @@ static int read_own(const struct backup_source *source,
     }
     out_backup->head = reader.head;
     snapshot_reader_close(&reader);
-    if (out_backup->kv == NULL) {
-        return ENGINE_EXIT_DAMAGED;
-    }
-    if (!backup_may_serve(source->settings, out_backup->kv)) {
-        (void)error_set(out_error, "%s holds data that etcd's passwords protected. %s",
-                        source->path, BACKUP_PROTECTION_ADVICE);
-        return BACKUP_UNFIT;
-    }
-    return ENGINE_EXIT_OK;
+    return out_backup->kv != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_DAMAGED;
 }
 
 bool backup_check_level(const struct settings *settings,

@@ -13,10 +13,6 @@
 #include "kv/kv.h"
 #include "snapshot/head.h"
 
-#define BACKUP_PROTECTION_ADVICE                                                         \
-    "Give the node a secret (cluster/secret; consens init makes one), and no "           \
-    "cluster/insecure"
-
 // An exit code: the file is intact, but this node cannot take it.
 enum { BACKUP_UNFIT = 3 };
 
@@ -34,9 +30,6 @@ struct backup {
     bool is_foreign;           // etcd wrote it, not consens
     struct survey *survey;     // NULL: the file is not in etcd's format, or is damaged
 };
-
-/* False: the state is protected, and the settings admit clients without a credential (U7). */
-bool backup_may_serve(const struct settings *settings, const struct kv *kv);
 
 bool backup_is_etcd(const char *path);
 /* False, with a message: the file is compressed, an archive, or a data directory of etcd. */

@@ -372,15 +372,6 @@ static enum engine_exit load_snapshot(struct engine *engine,
              (unsigned long long)file.repaired_count,
              (unsigned long long)(clock_now_ms() - started_ms));
     *out_file_bytes = file.head.file_bytes;
-    // A node that receives a peer's snapshot restarts, so it passes here as well (U7).
-    if (!backup_may_serve(engine->settings, *out_kv)) {
-        (void)error_set(
-            out_error,
-            "the data directory %s holds data that etcd's passwords protected, "
-            "but this node would serve clients without a token. %s",
-            engine->settings->data_directory, BACKUP_PROTECTION_ADVICE);
-        return ENGINE_EXIT_SETTINGS;
-    }
     return ENGINE_EXIT_OK;
 }
 

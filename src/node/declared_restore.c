@@ -59,10 +59,7 @@ static bool read_backup(const struct settings *settings,
     }
     int code = backup_read(&source, out_backup, out_error);
     if (code == BACKUP_UNFIT && out_backup->survey != NULL) {
-        bool is_open = out_backup->survey->is_protected &&
-                       settings_security(settings) != SETTINGS_SECURE;
-        error_add(out_error, ", which consens snapshot verify lists%s",
-                  is_open ? ". " BACKUP_PROTECTION_ADVICE : "");
+        error_add(out_error, ", which consens snapshot verify lists");
     }
     return code == ENGINE_EXIT_OK;
 }

@@ -3,7 +3,7 @@
  *
  *   - A refusal has a cause, and a survey alone comes to the same verdict.
  *   - An imported state can be saved, and loads again with the same digest.
- *   - It is protected if the survey says so.
+ *   - It has the users, the roles and the authentication of the survey.
  *
  *   input  a byte: bit 0 enables authentication, bit 1 renews the checksums of the meta pages, and
  *          the others count pages that are cut off; then edits: an offset (2 bytes) and a byte
@@ -13,7 +13,7 @@
 
 #include "etcdfile/import.h"
 #include "etcdfile/layout.h"
-#include "kv/import.h"
+#include "kv/accounts.h"
 #include "kv/load.h"
 #include "kv/save.h"
 #include "unit/support/bolt_file.h"
@@ -25,9 +25,8 @@ enum { PAGE_BYTES = 512, FILE_BYTES_MAX = 32 * PAGE_BYTES };
 
 static const struct etcd_limits LIMITS = {.key_bytes = 100,
                                           .value_bytes = 1100,
-                                          .memory_bytes = 4000,
-                                          .revision = (uint64_t)1 << 53,
-                                          .is_secure = true};
+                                          .memory_bytes = 8000,
+                                          .revision = (uint64_t)1 << 53};
 
 /* Returns the size before the cut, as if the file shrank while it is read. */
 static uint64_t write_file(int descriptor, struct input *input)
@@ -64,7 +63,9 @@ static void check_state(struct kv *kv, const struct survey *survey)
     CHECK(kv_item_count(loaded) == survey->keys &&
           kv_bytes(loaded) == survey->state_bytes);
     CHECK(kv_forgotten_revision(loaded) + 1 >= survey->compaction_mark);
-    CHECK(kv_is_protected(loaded) == survey->is_protected);
+    CHECK(kv_auth_is_enabled(loaded) == survey->is_protected &&
+          kv_account_count(loaded) == survey->users.count &&
+          kv_role_count(loaded) == survey->roles.count);
     kv_destroy(&loaded);
     buffer_fini(&records);
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # needs: tools
-# Snapshots of a real etcd are restored: keys, leases, watchers, jumps and protection (C9, C10, U7).
+# Snapshots of a real etcd are restored: keys, leases, watchers, and jumps (C9, C10).
 # ETCD=DIRECTORY names the programs of another release, such as those of tests/tools/etcd.sh.
 PATH=${ETCD:+$ETCD:}$PATH
 # shellcheck source=tests/system/restores/lib.sh
@@ -42,9 +42,6 @@ long=$(printf %05000d 0)
     ctl put "$long$long" 1
     printf %01600000d 0 | ctl put huge
     ctl snapshot save large.db
-    ctl del "$long$long" && ctl del huge
-    ctl user add root:secret && ctl role add root && ctl user grant-role root root && ctl auth enable
-    ctl --user root:secret snapshot save auth.db
 } >out
 kill "${helpers[0]}"
 
@@ -106,26 +103,3 @@ is "or the chosen one" $((last + 1000)) "$(revision)"
 is "after which watchers list again" compacted "$(events quiet $((last + 1)))"
 kill_nine 0
 rm -r alone
-
-# ---- authentication
-alone snapshot restore auth.db 2>out
-like "protected data needs a secret" '^3 .*cluster/secret' "$? $(cat out)"
-"$consens" init "127.0.0.1:${ports[0]}" >out 2>&1
-secure=(--config consens.cfg --node n1 --data alone)
-like "the users are named" 'not carried over: 1 user: root' "$("$consens" snapshot restore auth.db "${secure[@]}")"
-sed '/secret *=/d' consens.cfg >open.cfg
-sed '/secret *=/a\    insecure = 1' consens.cfg >mixed.cfg
-for file in open mixed; do
-    timeout 20 "$consens" server "${secure[@]}" --config $file.cfg 2>out
-    like "it does not start as $file" '^2 .*passwords protected' "$? $(grep passwords out)"
-done
-"$consens" server "${secure[@]}" >>node-0.log 2>&1 &
-pids[0]=$!
-until_true 30 "$consens" get quiet --config consens.cfg >out 2>&1
-is "a secure node serves it" 1 "$(tail -n 1 out)"
-"$consens" snapshot save protected --config consens.cfg >out
-"$consens" snapshot convert protected protected.db >out 2>&1
-for file in protected protected.db; do
-    restore 0 $file
-    is "its backup $file is not restored without a secret" 3 $?
-done

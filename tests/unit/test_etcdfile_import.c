@@ -4,7 +4,8 @@
 #include "etcdfile/import.h"
 #include "etcdfile/layout.h"
 #include "etcdfile/newest.h"
-#include "kv/import.h"
+#include "kv/accounts.h"
+#include "kv/etcd.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "snapshot/file.h"
@@ -151,7 +152,8 @@ static void the_survey_counts_what_is_left_behind(void **state)
     assert_int_equal(survey->roles.count, 1);
     assert_int_equal(survey->users.count, 2);
     assert_true(view_is_text(excerpt_view(&survey->users.listed[0]), "app"));
-    assert_false(kv_is_protected(backup.kv));
+    assert_int_equal(survey->missing_roles, 1);
+    assert_false(kv_auth_is_enabled(backup.kv));
 }
 
 static void the_revision_is_the_highest_of_one_the_rows_and_the_marks(void **state)
@@ -348,24 +350,72 @@ static void only_current_keys_can_be_obstacles_and_all_are_counted(void **state)
     assert_int_equal(misfits[SURVEY_ROW_MISFITS_MAX + 1].kind, MISFIT_REVISION);
 }
 
-static void protected_data_needs_a_secure_node_also_after_a_backup(void **state)
+/* ---- users and roles ---- */
+
+static void accounts_are_carried_over_and_count_for_the_origin(void **state)
 {
     (void)state;
-    struct restored restored;
-    const struct restore_order order = {.word = ""};
-    const struct backup_source own = {.path = "secure/snapshot-0000000001"};
-    (void)write_sample(true);
-    assert_int_equal(read_file(), BACKUP_UNFIT);
-    (void)snprintf(settings.secret, sizeof settings.secret, "secret");
-    settings.is_insecure = true;
-    assert_int_equal(read_file(), BACKUP_UNFIT);
-    settings.is_insecure = false;
+    (void)write_sample(false);
     assert_int_equal(read_file(), 0);
-    (void)snprintf(settings.data_directory, sizeof settings.data_directory, "secure");
-    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 0);
-    assert_int_equal(read_source(own), 0);
-    settings.is_insecure = true;
-    assert_int_equal(read_source(own), BACKUP_UNFIT);
+    const struct cs_digest open = backup.head.digest;
+    begin_again(512);
+    (void)write_sample(true);
+    assert_int_equal(read_file(), 0);
+    assert_memory_not_equal(&backup.head.digest, &open, sizeof open);
+    assert_true(kv_auth_is_enabled(backup.kv));
+    assert_int_equal(kv_auth_revision(backup.kv), 9);
+    assert_null(kv_login_key(backup.kv));
+    const struct account *app = kv_account_by_name(backup.kv, view_of_text("app"));
+    const struct account *root = kv_account_by_name(backup.kv, view_of_text("root"));
+    assert_true(view_is_text(app->hash, "hash") && !app->has_no_password);
+    assert_true(app->role_count == 1 && !app->user->is_admin);
+    assert_true(root->has_no_password && root->user->is_admin);
+    const struct permission *right =
+        kv_role_by_name(backup.kv, app->roles[0])->permissions;
+    assert_int_equal(right->type, PERMISSION_READWRITE);
+    assert_true(view_is_text(right->key, "a") && view_is_text(right->end, "b"));
+}
+
+/* Adds a row that has only its name. */
+static void add_name(struct cs_view name)
+{
+    uint8_t value[512] = {'\n', (uint8_t)(name.bytes | 0x80), (uint8_t)(name.bytes >> 7)};
+    memcpy(value + 3, name.data, name.bytes);
+    bolt_file_add(&file, name, view_of(value, 3 + name.bytes));
+}
+
+static void users_and_roles_beyond_the_limits_are_named(void **state)
+{
+    (void)state;
+    char name[LIMIT_ACCOUNT_NAME_BYTES + 1];
+    begin_again(4096);
+    bolt_file_open_bucket(&file, "authRoles");
+    add_name(view_of(memset(name, 'r', sizeof name), sizeof name));
+    add_name(view_of_text("\xff\n"));
+    bolt_file_open_bucket(&file, "authUsers");
+    add_name(view_of("a\0", 2));
+    for (int i = 0; i <= LIMIT_ACCOUNTS; i++) {
+        add_name(view_of(name, (size_t)snprintf(name, sizeof name, "u%05d", i)));
+    }
+    bolt_file_open_bucket(&file, "key");
+    end_file();
+    assert_int_equal(read_file(), BACKUP_UNFIT);
+    const struct misfit *misfits = backup.survey->misfits;
+    assert_int_equal(backup.survey->misfit_count, 3);
+    assert_true(misfits[0].kind == MISFIT_ROLE && misfits[0].verdict == AUTH_BAD_NAME);
+    assert_true(misfits[1].kind == MISFIT_USER && misfits[1].verdict == AUTH_BAD_NAME);
+    assert_int_equal(misfits[2].verdict, AUTH_TOO_MANY);
+    assert_true(view_is_text(excerpt_view(&misfits[2].key), "u16384"));
+}
+
+static void a_user_under_another_name_is_damage(void **state)
+{
+    (void)state;
+    bolt_file_open_bucket(&file, "authUsers");
+    bolt_file_add(&file, view_of_text("app"), view_of_text("\n\4root"));
+    bolt_file_open_bucket(&file, "key");
+    end_file();
+    expect_damage("a row of authUsers is malformed");
 }
 
 /* ---- damage ---- */
@@ -450,7 +500,9 @@ int main(void)
         TEST(each_jump_has_its_own_origin),
         TEST(a_file_of_etcd_makes_no_jump_unless_it_is_told_to),
         TEST(only_current_keys_can_be_obstacles_and_all_are_counted),
-        TEST(protected_data_needs_a_secure_node_also_after_a_backup),
+        TEST(accounts_are_carried_over_and_count_for_the_origin),
+        TEST(users_and_roles_beyond_the_limits_are_named),
+        TEST(a_user_under_another_name_is_damage),
         TEST(damage_and_truncation_are_refused_anywhere),
         TEST(a_bare_database_needs_the_flag_and_must_not_be_in_use),
         TEST(a_later_storage_version_and_other_programs_files_are_refused),

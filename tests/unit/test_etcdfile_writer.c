@@ -2,10 +2,12 @@
  * Backups in etcd's format: what etcd would find in them, and what a restore gets back. The program
  * takes FIRST_SEED COUNT. Real etcd: tests/system/86_etcd_snapshots.sh.
  */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 #include "etcdfile/writer.h"
 
 #include "base/memory.h"
 #include "etcdfile/census.h"
+#include "etcdfile/import.h"
 #include "etcdfile/native.h"
 #include "etcdfile/rows.h"
 #include "etcdfile/snapshot.h"
@@ -19,6 +21,7 @@
 #include "unit/support/draw.h"
 #include "unit/support/scratch.h"
 #include "wal/snapshot_files.h"
+#include "wire/auth_change.h"
 #include "wire/user.h"
 
 #include <fcntl.h>
@@ -503,6 +506,69 @@ static void damage_two_chunks(void)
     backup_file_damage(3 * MIB / 2);
 }
 
+static void change_auth(struct auth_change change)
+{
+    struct cs_buffer value = {0};
+    auth_change_pack(&value, &change);
+    assert_int_equal(
+        APPLY(.op = {.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)}), CS_OK);
+    buffer_fini(&value);
+}
+
+/* The longest names, and enough of them for branches of several pages. */
+static void add_accounts(void)
+{
+    char text[LIMIT_ACCOUNT_NAME_BYTES + 1];
+    const struct cs_view name = view_of(text, LIMIT_ACCOUNT_NAME_BYTES);
+    const struct cs_view root = view_of_text("root");
+    for (uint32_t i = 0; i < 1500; i++) {
+        (void)snprintf(text, sizeof text, "\xff%0255u", i);
+        const struct permission right = {i % PERMISSION_TYPES, name, view_of("", i % 2)};
+        change_auth((struct auth_change){AUTH_ROLE_ADD, .role = name});
+        change_auth(
+            (struct auth_change){AUTH_ROLE_GRANT, .role = name, .permission = right});
+        change_auth(
+            (struct auth_change){AUTH_USER_ADD, .user = name,
+                                 .secret_kind = i % 3 == 0 ? SECRET_NONE : SECRET_STORED,
+                                 .secret = view_of(filler, i % 3 * 30)});
+        change_auth((struct auth_change){AUTH_USER_GRANT, .user = name, .role = name});
+    }
+    change_auth((struct auth_change){AUTH_USER_ADD, .user = root});
+    change_auth((struct auth_change){AUTH_USER_GRANT, .user = root, .role = root});
+}
+
+static void etcd_gets_the_accounts_but_not_the_login_key(void **state)
+{
+    (void)state;
+    static struct survey survey;
+    const struct cs_view key = view_of_text("0123456789abcdef0123456789ABCDEF");
+    const struct etcd_limits limits = {.revision = 1};
+    struct cs_digest digest;
+    add_accounts();
+    change_auth((struct auth_change){AUTH_ENABLE, .secret = key});
+    save_and_convert();
+    assert_null(memmem(file.data, file.bytes, key.data, key.bytes));
+    accounts_forget_key(&kv->accounts);
+    expect_same_state();
+    struct kv *imported = etcd_import(&bolt, &limits, NULL, &survey, &digest);
+    assert_true(imported != NULL && kv_auth_is_enabled(imported));
+    assert_int_equal(kv_auth_revision(imported), kv_auth_revision(kv));
+    assert_int_equal(kv_bytes(imported), kv_bytes(kv));
+    for (const struct account *own = kv_account_after(kv, view_of_text("root"));
+         own != NULL; own = kv_account_after(kv, own->name)) {
+        const struct account *copy = kv_account_by_name(imported, own->name);
+        const struct permission *right = kv_role_by_name(kv, own->name)->permissions;
+        const struct permission *copied =
+            kv_role_by_name(imported, copy->roles[0])->permissions;
+        assert_true(view_compare(copy->hash, own->hash) == 0 &&
+                    copy->has_no_password == own->has_no_password);
+        assert_true(copied->type == right->type &&
+                    view_compare(copied->key, right->key) == 0 &&
+                    view_compare(copied->end, right->end) == 0);
+    }
+    kv_destroy(&imported);
+}
+
 static void a_damaged_chunk_is_repaired_also_after_the_passes(void **state)
 {
     (void)state;
@@ -565,6 +631,7 @@ int main(int argc, char **argv)
         TEST(a_revision_whose_deletions_are_forgotten_is_compacted),
         TEST(so_is_an_imported_revision_without_any_tombstone),
         TEST(the_bucket_is_void_once_bbolt_has_committed),
+        TEST(etcd_gets_the_accounts_but_not_the_login_key),
         TEST(a_damaged_chunk_is_repaired_also_after_the_passes),
         TEST(damage_beyond_repair_ends_the_file_early),
         TEST(the_budget_counts_the_memory_and_can_refuse_it),

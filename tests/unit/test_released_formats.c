@@ -9,7 +9,6 @@
 #include "api/txn.h"
 #include "base/hex.h"
 #include "kv/accounts.h"
-#include "kv/import.h"
 #include "kv/load.h"
 #include "kv/member_table.h"
 #include "kv/record.h"
@@ -525,7 +524,6 @@ static int make_samples(void **state)
     save();
     raise_level(LEVEL_GUARDS);
     write_guards();
-    kv_protect(samples.kv);
     save();
     write_members();
     save();

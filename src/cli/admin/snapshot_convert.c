@@ -53,15 +53,19 @@ static int report(const struct conversion *conversion)
     (void)fprintf(output_messages(&conversion->output), "revision %llu, %llu bytes\n",
                   (unsigned long long)etcd->revision,
                   (unsigned long long)conversion->output.bytes);
-    // A backup does not show whether its cluster has a secret.
-    log_message(
-        "consens snapshot: etcd knows no tokens, and will serve these keys to anyone "
-        "who reaches it. If the cluster was secure, add users and run `etcdctl auth "
-        "enable` before clients can connect");
-    if (etcd->has_users) {
+    if (!etcd->has_auth) { // a backup does not show whether its cluster has a secret
         log_message(
-            "consens snapshot: the file holds the hashes of the tokens: keep it as "
-            "private as the backup");
+            "consens snapshot: etcd knows no tokens, and will serve these keys to anyone "
+            "who reaches it. If the cluster was secure, add users and run `etcdctl auth "
+            "enable` before clients can connect");
+    } else if (etcd->has_tokens) {
+        log_message("consens snapshot: etcd takes over the users and roles, but knows no "
+                    "tokens. Give the clients that have one a user instead");
+    }
+    if (etcd->has_tokens || etcd->has_auth) {
+        log_message("consens snapshot: the file holds the hashes of the %s: keep it as "
+                    "private as the backup",
+                    etcd->has_tokens ? "tokens" : "passwords");
     }
     if (etcd->bytes > ETCD_QUOTA_BYTES) {
         log_message("consens snapshot: the file exceeds etcd's default quota of 2 GiB: "

@@ -4,7 +4,6 @@
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/plural.h"
-#include "node/backup.h"
 
 #include <inttypes.h>
 
@@ -26,17 +25,15 @@ static void print_excerpt(const struct excerpt *excerpt, FILE *stream)
     buffer_fini(&text);
 }
 
-static void print_names(const struct survey_names *names, const char *noun, FILE *stream)
+static void print_names(const struct survey_names *names, const char *label, FILE *stream)
 {
-    if (names->count == 0) {
-        return;
-    }
-    (void)fprintf(stream, "not carried over: %s:", plural_of(names->count, noun).text);
+    (void)fprintf(stream, "%s: %" PRIu64, label, names->count);
     for (uint64_t i = 0; i < count_listed(names); i++) {
-        (void)fputs(i == 0 ? " " : ", ", stream);
+        (void)fputs(i == 0 ? " (" : ", ", stream);
         print_excerpt(&names->listed[i], stream);
     }
-    (void)fputs(names->count > SURVEY_NAMES_MAX ? ", ...\n" : "\n", stream);
+    (void)fputs(names->count > SURVEY_NAMES_MAX ? ", ..." : "", stream);
+    (void)fputs(names->count > 0 ? ")\n" : "\n", stream);
 }
 
 static void print_count(uint64_t count, const char *noun, const char *rest, FILE *stream)
@@ -55,13 +52,7 @@ void survey_print_omissions(const struct survey *survey, FILE *stream)
     print_count(survey->space_alarms, "NOSPACE alarm", "", stream);
     print_count(survey->other_alarms, "CORRUPT alarm",
                 "; the members of etcd may have had different data", stream);
-    print_names(&survey->users, "user", stream);
-    print_names(&survey->roles, "role", stream);
-    if (survey->is_protected && !survey->is_native) {
-        (void)fputs("not carried over: passwords. Give each client a token, with consens "
-                    "token add\n",
-                    stream);
-    }
+    print_count(survey->missing_roles, "grant", " of roles that do not exist", stream);
 }
 
 static void print_size(const struct misfit *misfit,
@@ -95,6 +86,13 @@ static void print_misfit(const struct misfit *misfit, FILE *stream)
                       "; revoke the lease in etcd: %016" PRIx64,
                       misfit->amount, misfit->limit, misfit->lease);
         break;
+    case MISFIT_USER:
+    case MISFIT_ROLE:
+        (void)fprintf(stream, "a %s; %s. Change that in etcd: ",
+                      misfit->kind == MISFIT_USER ? "user" : "role",
+                      auth_verdict_text(misfit->verdict));
+        print_excerpt(&misfit->key, stream);
+        break;
     case MISFIT_MEMORY:
         (void)fprintf(stream,
                       "data of %" PRIu64 " bytes, above %" PRIu64
@@ -102,14 +100,9 @@ static void print_misfit(const struct misfit *misfit, FILE *stream)
                       misfit->amount, misfit->limit);
         break;
     case MISFIT_REVISION:
+    case MISFIT_KINDS:
         (void)fprintf(stream, "the revision %" PRIu64 ", above the maximum of %" PRIu64,
                       misfit->amount, misfit->limit);
-        break;
-    case MISFIT_PROTECTION:
-    case MISFIT_KINDS:
-        (void)fputs("etcd's authentication protected this data, but the node would serve "
-                    "clients without a token. " BACKUP_PROTECTION_ADVICE,
-                    stream);
         break;
     }
 }
@@ -119,11 +112,6 @@ void survey_print_misfits(const struct survey *survey, FILE *stream)
     for (uint32_t i = 0; i < survey->listed_count; i++) {
         (void)fputs("does not fit: ", stream);
         print_misfit(&survey->misfits[i], stream);
-        if (survey->misfits[i].kind == MISFIT_PROTECTION && !survey->is_native) {
-            (void)fputs(". For an open cluster, run etcdctl auth disable and save a new "
-                        "snapshot",
-                        stream);
-        }
         (void)fputc('\n', stream);
     }
     if (survey->misfit_count > survey->listed_count) {
@@ -149,6 +137,8 @@ void survey_print_text(const struct survey *survey)
                  survey->leases, survey->file_bytes, survey->state_bytes,
                  survey->forgotten_revision,
                  survey->is_protected ? "enabled" : "disabled");
+    print_names(&survey->users, "users", stdout);
+    print_names(&survey->roles, "roles", stdout);
     survey_print_omissions(survey, stdout);
     survey_print_misfits(survey, stdout);
     (void)printf("obstacles: %" PRIu64 "\n", survey->misfit_count);
@@ -174,11 +164,14 @@ static void put_misfit(struct json *json, const struct misfit *misfit)
     static const char *const KINDS[MISFIT_KINDS] = {
         [MISFIT_KEY] = "key",           [MISFIT_VALUE] = "value",
         [MISFIT_LEASE] = "lease",       [MISFIT_MEMORY] = "memory",
-        [MISFIT_REVISION] = "revision", [MISFIT_PROTECTION] = "authentication",
+        [MISFIT_REVISION] = "revision", [MISFIT_USER] = "user",
+        [MISFIT_ROLE] = "role",
     };
     json_open_object(json, NULL);
     json_put_text(json, "kind", KINDS[misfit->kind]);
-    if (misfit->kind != MISFIT_PROTECTION) {
+    if (misfit->verdict != AUTH_OK) {
+        json_put_text(json, "reason", auth_verdict_text(misfit->verdict));
+    } else {
         json_put_u64(json, "amount", misfit->amount);
         json_put_u64(json, "limit", misfit->limit);
     }
@@ -211,13 +204,14 @@ void survey_print_json(const struct survey *survey)
     json_put_u64(&json, "memory_bytes", survey->state_bytes);
     json_put_u64(&json, "deletions_after", survey->forgotten_revision);
     json_put_bool(&json, "authentication", survey->is_protected);
+    put_names(&json, "users", &survey->users);
+    put_names(&json, "roles", &survey->roles);
     json_open_object(&json, "not_carried_over");
     json_put_u64(&json, "old_revisions", survey->old_revisions);
     json_put_u64(&json, "missing_leases", survey->missing_leases);
     json_put_u64(&json, "nospace_alarms", survey->space_alarms);
     json_put_u64(&json, "corrupt_alarms", survey->other_alarms);
-    put_names(&json, "users", &survey->users);
-    put_names(&json, "roles", &survey->roles);
+    json_put_u64(&json, "missing_roles", survey->missing_roles);
     json_close_object(&json);
     json_put_u64(&json, "obstacle_count", survey->misfit_count);
     json_open_array(&json, "obstacles");

@@ -297,11 +297,15 @@ uint64_t bolt_file_write_sample(struct bolt_file *file, bool has_auth)
     bolt_file_add(file, view_of_text("\x08\x07\x10\x01"), nothing);
     bolt_file_open_bucket(file, "auth");
     bolt_file_add(file, view_of_text("authEnabled"), view_of(has_auth ? "\1" : "", 1));
-    bolt_file_open_bucket(file, "authRoles");
-    bolt_file_add(file, view_of_text("root"), nothing);
+    bolt_file_add(file, view_of_text("authRevision"), view_of("\0\0\0\0\0\0\0\x09", 8));
+    bolt_file_open_bucket(file, "authRoles"); // it may write from a to b
+    bolt_file_add(file, view_of_text("rw"),
+                  view_of_text("\n\2rw\22\10\10\2\22\1a\32\1b"));
     bolt_file_open_bucket(file, "authUsers");
-    bolt_file_add(file, view_of_text("app"), nothing);
-    bolt_file_add(file, view_of_text("root"), nothing);
+    bolt_file_add(file, view_of_text("app"),
+                  view_of_text("\n\3app\22\4hash\32\3old\32\2rw"));
+    bolt_file_add(file, view_of_text("root"),
+                  view_of_text("\n\4root\32\4root\42\2\10\1"));
     bolt_file_open_bucket(file, "key");
     write_sample_keys(file);
     bolt_file_open_bucket(file, "lease");

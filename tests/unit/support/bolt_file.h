@@ -51,7 +51,8 @@ uint64_t bolt_file_append_hash(const struct bolt_file *file);
 /*
  * A database with every bucket, branches, a value of several pages, and the revision 12. `a` is
  * "3"; `held` has the lease -5 (60 s); `large` and `again` exist; `gone` was deleted in revision 9;
- * `orphan` names a missing lease; the mark is 4; and there are two users and a role.
+ * `orphan` names a missing lease; the mark is 4; the user `app` has the role `rw` and a missing
+ * one; `root` has no password.
  */
 uint64_t bolt_file_write_sample(struct bolt_file *file, bool has_auth);
 
