@@ -47,6 +47,7 @@
  *     range, watch       consens_request_list(), consens_request_set_end(), consens_watch()
  *     read of the past   consens_request_set_revision()
  *     access token       consens_client_new_secure()
+ *     user, password     consens_client_new_user()
  *
  * Requests and futures
  *
@@ -583,6 +584,17 @@ CONSENS_API consens_client_t *consens_client_new_secure(const char *endpoints,
                                                         const char *ca_file,
                                                         char *out_error,
                                                         size_t error_bytes);
+
+/*
+ * The same for a cluster without a secret after `etcdctl auth enable`: every message carries the
+ * name and the password of one of etcd's users, unencrypted. If they are wrong, requests and
+ * watches end with UNAUTHORIZED. Needs nodes of release 0.6.0 or later.
+ */
+CONSENS_API consens_client_t *consens_client_new_user(const char *endpoints,
+                                                      const char *name,
+                                                      const char *password,
+                                                      char *out_error,
+                                                      size_t error_bytes);
 
 /* Overrides CONSENS_DISCOVERY. Without discovery, new attempts go only to the given endpoints. */
 CONSENS_API void consens_client_set_discovery(consens_client_t *client, bool is_on);

@@ -23,6 +23,7 @@ enum credential_kind {
     CREDENTIAL_LOGIN, // a login token (api/login.h); empty: a token of an unknown form
     // The same on a call or connection for which it was accepted before: it does not expire.
     CREDENTIAL_KEPT_LOGIN,
+    CREDENTIAL_PASSWORD, // with the name of its account (wire/password.h)
     CREDENTIAL_KINDS,
 };
 

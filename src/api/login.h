@@ -14,6 +14,7 @@
 #define CONSENS_API_LOGIN_H
 
 #include "api/accounts.h"
+#include "base/limits.h"
 
 #define LOGIN_PREFIX "csl1_"
 
@@ -28,6 +29,7 @@ void login_format(const uint8_t token[LOGIN_BYTES], char out_text[LOGIN_TEXT_BYT
 
 enum {
     PASSWORD_BYTES_MAX = 72, // bcrypt ignores further ones
+    PASSWORD_CREDENTIAL_BYTES_MAX = LIMIT_USER_NAME_BYTES + 1 + PASSWORD_BYTES_MAX,
     PASSWORD_HASH_BYTES = 60,
     PASSWORD_COST_MIN = 4,
     PASSWORD_COST_DEFAULT =

@@ -147,4 +147,12 @@ bool request_needs_client(const struct request *request);
     "the write was not applied: its client has cancelled it or closed the connection. "  \
     "Keep the connection open in both directions until the answer has come"
 
+/* Such a request accepts a node's state, however old. */
+static inline bool request_is_local(const struct request *request)
+{
+    enum op_kind kind = op_row_of(request->command.op.number)->kind;
+    return kind == OP_IS_LOCAL ||
+           (kind == OP_IS_READ && request->consistency == REQUEST_LOCAL);
+}
+
 #endif

@@ -271,7 +271,7 @@ static const struct cli_command COMMANDS[] = {
      .about = "save, verify, restore or convert a backup",
      .usage =
       "usage: consens snapshot save FILE [--endpoints LIST] [--config FILE]\n"
-      "                                  [--token-file FILE] [--ca FILE]\n"
+      "                                  [--token-file FILE] [--ca FILE] [--user NAME]\n"
       "                                  [--secret FILE] [--local] [--timeout TIME]\n"
       "       consens snapshot save DIR --keep N [OPTION...]\n"
       "       consens snapshot verify FILE [--json] [--config FILE] [--secret FILE]\n"

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { OPTIONS_MAX = 24 };
+enum { OPTIONS_MAX = 28 };
 
 struct cli_list { // the values of an option that may be repeated
     const char *values[LIMIT_USER_GRANTS];

@@ -349,6 +349,25 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
     return client;
 }
 
+consens_client_t *consens_client_new_user(const char *endpoints,
+                                          const char *name,
+                                          const char *password,
+                                          char *out_error,
+                                          size_t error_bytes)
+{
+    struct credential credential;
+    struct error error = {0};
+    consens_client_t *client =
+        credential_from_password(name, password, &credential, &error)
+            ? new_from_text(endpoints, &credential, &error)
+            : NULL;
+    credential_fini(&credential);
+    if (client == NULL) {
+        (void)snprintf(out_error, error_bytes, "%s", error.text);
+    }
+    return client;
+}
+
 void consens_client_set_discovery(consens_client_t *client, bool is_on)
 {
     if (client_is_inherited(client)) {

@@ -125,6 +125,21 @@ bool credential_from_token(const char *token,
     return ca_file == NULL || load_ca_file(out_credential, ca_file, out_error);
 }
 
+bool credential_from_password(const char *name,
+                              const char *password,
+                              struct credential *out_credential,
+                              struct error *out_error)
+{
+    *out_credential = (struct credential){0};
+    if (name != NULL && password != NULL) {
+        out_credential->prefix_bytes = password_pack_prefix(
+            view_of_text(name), view_of_text(password), out_credential->prefix);
+    }
+    return out_credential->prefix_bytes > 0 ||
+           error_set(out_error, "a user needs a name of 1 to %d bytes, and a password",
+                     LIMIT_USER_NAME_BYTES);
+}
+
 bool credential_check_server_key(const struct credential *credential,
                                  struct error *out_error)
 {
@@ -139,6 +154,7 @@ bool credential_check_server_key(const struct credential *credential,
 void credential_fini(struct credential *credential)
 {
     explicit_bzero(credential->keys, sizeof credential->keys);
+    explicit_bzero(credential->prefix, sizeof credential->prefix);
 }
 
 void credential_reload(struct credential *credential)

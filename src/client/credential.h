@@ -1,6 +1,7 @@
 /*
  * credential.h - the CURVE keys with which a client connects: its own, and those it expects of the
  * nodes. While a cluster's secret is rotated, its nodes have different keys, so there are several.
+ * A client without keys may have the password of an account instead.
  *
  * Thread: any; one at a time. Loading and reloading read a small file.
  */
@@ -8,6 +9,7 @@
 #define CONSENS_CLIENT_CREDENTIAL_H
 
 #include "api/token.h"
+#include "wire/password.h"
 
 enum { CREDENTIAL_PATH_BYTES = 4096 };
 
@@ -24,6 +26,8 @@ struct credential {
     char file[CREDENTIAL_PATH_BYTES];
     // Replaces the keys by those of `file`, or keeps them if it has none. NULL: there is no file.
     void (*reload)(struct credential *credential);
+    size_t prefix_bytes;                       // 0: there is no password
+    uint8_t prefix[PASSWORD_PREFIX_BYTES_MAX]; // of every message
 };
 
 /* `ca_file` may be NULL. The errors never quote the token. */
@@ -31,12 +35,16 @@ bool credential_from_token(const char *token,
                            const char *ca_file,
                            struct credential *out_credential,
                            struct error *out_error);
+bool credential_from_password(const char *name,
+                              const char *password,
+                              struct credential *out_credential,
+                              struct error *out_error);
 /* False if it has only the empty server key of a token that was made without the cluster. */
 bool credential_check_server_key(const struct credential *credential,
                                  struct error *out_error);
 /* Replaces the server keys of a token's credential. `trusted` has at least one. */
 void credential_trust(struct credential *credential, const struct server_keys *trusted);
-/* Erases the keys. */
+/* Erases the keys and the password. */
 void credential_fini(struct credential *credential);
 
 /* Calls `reload`, if there is one. */

@@ -162,8 +162,15 @@ static void
 confirm(struct link *link, const struct node_tags *tags, const struct response *response)
 {
     struct endpoints_report report = {0};
-    if (response->result.status != CS_OK ||
-        !endpoints_report_unpack(response->result.value, &report)) {
+    if (response->result.status == CS_UNAUTHORIZED) {
+        link->denial = LINK_DENIED;
+        link->report.refusal =
+            link->credential->prefix_bytes > 0
+                ? "the user's name or password is wrong"
+                : "the cluster has users; commands take one with --user NAME[:PASSWORD] "
+                  "or in CONSENS_USER";
+    } else if (response->result.status != CS_OK ||
+               !endpoints_report_unpack(response->result.value, &report)) {
         link->report.refusal = "the node there has not named its cluster";
     } else if (report.process_tag == tags->process ||
                (tags->cluster != 0 &&

@@ -124,9 +124,27 @@ void link_fail(struct link *link, const char *error, uint64_t now_ms)
     link->due_ms = now_ms + (again_ms < BACKOFF_MAX_MS ? again_ms : BACKOFF_MAX_MS);
 }
 
+static bool send_with_password(struct link *link, struct cs_view bytes)
+{
+    const struct credential *credential = link->credential;
+    zmq_msg_t message;
+    if (zmq_msg_init_size(&message, credential->prefix_bytes + bytes.bytes) != 0) {
+        return false;
+    }
+    uint8_t *data =
+        memcpy(zmq_msg_data(&message), credential->prefix, credential->prefix_bytes);
+    memcpy(data + credential->prefix_bytes, bytes.data, bytes.bytes);
+    bool is_sent = zmq_msg_send(&message, link->dealer, ZMQ_DONTWAIT) >= 0;
+    (void)zmq_msg_close(&message);
+    return is_sent;
+}
+
 bool link_send(struct link *link, struct cs_view bytes)
 {
     CHECK(link->state == LINK_READY);
+    if (link->credential->prefix_bytes > 0) {
+        return send_with_password(link, bytes);
+    }
     return zmq_send(link->dealer, bytes.data, bytes.bytes, ZMQ_DONTWAIT) >= 0;
 }
 

@@ -1,6 +1,5 @@
 #include "crypto/credential.h"
 
-#include "api/login.h"
 #include "base/check.h"
 #include "crypto/secret.h"
 
@@ -25,7 +24,7 @@ bool credential_set_name(struct cs_view name,
                          struct credential *out,
                          struct error *out_error)
 {
-    if (name.bytes == 0 || name.bytes > sizeof out->data) {
+    if (name.bytes == 0 || name.bytes > LIMIT_USER_NAME_BYTES) {
         return error_set(
             out_error,
             "the client certificate names no user: it needs exactly one CN of "

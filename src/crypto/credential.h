@@ -8,6 +8,7 @@
 #define CONSENS_CRYPTO_CREDENTIAL_H
 
 #include "api/access.h"
+#include "api/login.h"
 #include "base/error.h"
 
 enum { CREDENTIAL_ADDRESS_BYTES = 64 };
@@ -17,7 +18,7 @@ struct credential {  // a struct caller that owns its bytes, so that it can be c
     bool is_ambient; // browsers attach it by themselves, also to requests of other sites
     uint8_t bytes;
     uint8_t address_bytes;
-    uint8_t data[LIMIT_USER_NAME_BYTES];
+    uint8_t data[PASSWORD_CREDENTIAL_BYTES_MAX];
     uint8_t address[CREDENTIAL_ADDRESS_BYTES];
 };
 

@@ -1,6 +1,7 @@
 #include "node/engine.h"
 #include "base/alloc.h"
 #include "crypto/passwords.h"
+#include "kv/accounts.h"
 #include "kv/history.h"
 
 #include "base/check.h"
@@ -584,6 +585,9 @@ int engine_run(struct engine *engine)
             turn(engine);
             atomic_store_explicit(&engine->progress->level,
                                   kv_level(replica_state(engine->replica)),
+                                  memory_order_relaxed);
+            atomic_store_explicit(&engine->progress->has_accounts,
+                                  kv_auth_is_enabled(replica_state(engine->replica)),
                                   memory_order_relaxed);
             atomic_store_explicit(&engine->progress->cluster,
                                   endpoints_cluster_of(engine->replica),

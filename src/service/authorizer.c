@@ -12,8 +12,8 @@ static const char NO_TOKENS[] =
     "this cluster has no secret, so it has no tokens. security.md explains how to secure "
     "a running cluster";
 static const char NO_LOGIN[] =
-    "this request needs the name and password of a user, because auth is enabled. An "
-    "administrator creates one with etcdctl user add";
+    "this request needs the name and password of a user, because auth is enabled. "
+    "Commands take them with --user";
 static const char UNKNOWN_LOGIN[] =
     "the login is not valid: it has expired, or its user was deleted or has a new "
     "password. Log in again";
@@ -135,14 +135,6 @@ static bool awaits_order(struct authorizer *authorizer,
              authorizer->settings->etcd_url[0] != '\0' &&
              replica_lag_ms(authorizer->replica) > BEHIND_MS)) &&
            await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS);
-}
-
-/* Such a request accepts this node's state, however old. */
-static bool is_local(const struct request *request)
-{
-    enum op_kind kind = op_row_of(request->command.op.number)->kind;
-    return kind == OP_IS_LOCAL ||
-           (kind == OP_IS_READ && request->consistency == REQUEST_LOCAL);
 }
 
 static bool is_for_accounts(const struct postponed_request *copy)
@@ -331,7 +323,7 @@ static bool is_refusal_final(struct authorizer *authorizer,
     if (await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_RIGHTS)) {
         return false;
     }
-    if (attempt == ATTEMPT_CONFIRMED || is_local(request)) {
+    if (attempt == ATTEMPT_CONFIRMED || request_is_local(request)) {
         return true;
     }
     authorizer->callers->denials[DENIAL_UNDECIDED]++;
@@ -414,7 +406,8 @@ static bool may_be_ahead(struct authorizer *authorizer, const struct request *re
         return false;
     }
     if (caller->kind == CREDENTIAL_NAME) { // such requests are frequent while auth is off
-        return !is_local(request) && replica_lag_ms(authorizer->replica) > BEHIND_MS;
+        return !request_is_local(request) &&
+               replica_lag_ms(authorizer->replica) > BEHIND_MS;
     }
     return caller_has_login(caller) && caller->credential.bytes == LOGIN_BYTES &&
            !login_tokens_is_signed(&authorizer->callers->logins, caller->credential);
@@ -464,7 +457,7 @@ static bool check_stranger(struct authorizer *authorizer,
     bool is_certain = attempt == ATTEMPT_CONFIRMED || (is_missing && is_secure);
     if (is_certain ||
         !await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_LOGIN)) {
-        bool is_final = is_certain || (is_missing && is_local(request));
+        bool is_final = is_certain || (is_missing && request_is_local(request));
         refuse_stranger(authorizer, from->client, request,
                         !is_final    ? DENIAL_UNDECIDED
                         : is_missing ? DENIAL_MISSING

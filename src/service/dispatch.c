@@ -109,6 +109,8 @@ static void refuse_postponed(struct service *service,
 {
     if (copy->reason == POSTPONED_FOR_ETCD) {
         announcer_refuse(&service->announcer, copy->client, &copy->request, status);
+    } else if (copy->reason == POSTPONED_FOR_PASSWORD) {
+        password_callers_refuse(&service->passwords, copy, status);
     } else {
         authorizer_refuse(&service->authorizer, copy, status);
     }
@@ -143,6 +145,10 @@ static void check_and_serve(struct service *service,
                             struct request *request,
                             enum attempt attempt)
 {
+    if (request->caller.kind == CREDENTIAL_PASSWORD &&
+        !password_callers_replace(&service->passwords, client, request)) {
+        return;
+    }
     struct requester from = requester_of(&service->settings, client, request);
     if (!authorizer_check(&service->authorizer, &from, request, attempt)) {
         return;
@@ -199,6 +205,9 @@ static bool judge(const struct service *service,
                   const struct postponed_request *copy,
                   enum cs_status *out_status)
 {
+    if (copy->reason == POSTPONED_FOR_PASSWORD) {
+        return password_callers_judge(&service->passwords, copy, out_status);
+    }
     return copy->reason == POSTPONED_FOR_ETCD
                ? announcer_judge(&service->announcer, copy, out_status)
                : authorizer_judge(&service->authorizer, copy, out_status);

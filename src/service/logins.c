@@ -131,7 +131,12 @@ static void refuse_stranger(struct logins *logins,
     struct response response = response_of(status, view_of_text(text));
     response.id = from->ticket;
     responder->refused_count++;
-    responder->callbacks.respond(responder->callbacks.context, from->client, &response);
+    if (from->identity.is_node) {
+        logins->on_own(logins->own_context, &response);
+    } else {
+        responder->callbacks.respond(responder->callbacks.context, from->client,
+                                     &response);
+    }
 }
 
 static void refuse(struct logins *logins, struct login *login, enum cs_status status)
@@ -176,7 +181,12 @@ admit(struct logins *logins, struct login *login, const struct account *account)
     login_format(token, text);
     struct response response = response_of(CS_OK, view_of_text(text));
     login->from.identity.sight = SEES_REVISION;
-    responder_send(logins->responder, &login->from, &response);
+    response.id = login->from.ticket;
+    if (login->from.identity.is_node) {
+        logins->on_own(logins->own_context, &response);
+    } else {
+        responder_send(logins->responder, &login->from, &response);
+    }
     forget(logins, login);
 }
 
@@ -258,6 +268,10 @@ void logins_add(struct logins *logins,
     }
     if (logins->count - open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_MAX) {
         refuse(logins, login_queue_choose_worst(&logins->room->queue), CS_OVERLOADED);
+    }
+    if (from->identity.is_node && request->consistency == REQUEST_LOCAL) {
+        (void)add(logins, from, request, &given, LOGIN_READY);
+        return;
     }
     add(logins, from, request, &given, LOGIN_BARRIER)->barrier_id =
         barrier_want(logins->barrier);

@@ -23,6 +23,9 @@ struct logins {
     struct responder *responder;
     struct barrier *barrier;
     struct write_path *writes;
+    // Gets the responses for requesters with is_node. With REQUEST_LOCAL, they need no barrier.
+    void (*on_own)(void *context, const struct response *response);
+    void *own_context;
     struct login_room *room;
     uint32_t count; // of all stages
 };

@@ -7,12 +7,14 @@
 #ifndef CONSENS_SERVICE_POSTPONED_H
 #define CONSENS_SERVICE_POSTPONED_H
 
+#include "api/login.h"
 #include "service/service.h"
 
 #include <bsd/sys/queue.h>
 
 enum postponed_reason {       // in the order in which a request may meet them
     POSTPONED_FOR_ETCD,       // the node cannot serve etcd's API yet (announcer.h)
+    POSTPONED_FOR_PASSWORD,   // the node is checking that (password_callers.h)
     POSTPONED_FOR_CREDENTIAL, // it can neither accept nor refuse that yet (authorizer.h)
     // Its verdict depends on accounts, which this node may not have yet (U9): for a caller whom
     // the node does not know, and for an account.
@@ -25,7 +27,7 @@ enum {
     POSTPONED_ETCD_MAX = 4096, // each turn looks at all of them
     POSTPONED_ETCD_BYTES_MAX = 16 * 1024 * 1024 + LIMIT_COMMAND_BYTES,
     POSTPONED_CREDENTIAL_MAX = 32,
-    POSTPONED_ACCOUNTS_MAX = 1024, // for each of those two reasons
+    POSTPONED_ACCOUNTS_MAX = 1024, // for each of those two reasons, and for passwords
     POSTPONED_CREDENTIAL_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES,
 };
 
@@ -34,6 +36,12 @@ struct postponed_request {
     enum postponed_reason reason;
     uint64_t client;
     uint64_t barrier_id; // of all but POSTPONED_FOR_ETCD
+    struct {             // of POSTPONED_FOR_PASSWORD
+        uint64_t number;
+        bool is_over;
+        enum cs_status status;
+        uint8_t token[LOGIN_BYTES];
+    } login;
     uint64_t arrival_ms;
     uint64_t deadline_ms;
     struct request request; // its views point into `data`

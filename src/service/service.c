@@ -137,7 +137,11 @@ static void connect_parts(struct service *service)
                                       .settings = &service->settings,
                                       .responder = responder,
                                       .barrier = barrier,
-                                      .writes = &service->writes};
+                                      .writes = &service->writes,
+                                      .on_own = password_callers_settle,
+                                      .own_context = &service->passwords};
+    service->passwords.logins = &service->logins;
+    service->passwords.postponed = &service->postponed;
     service->audit.callbacks = &responder->callbacks;
     service->authorizer.replica = replica;
     service->authorizer.settings = &service->settings;
@@ -208,6 +212,7 @@ void service_destroy(struct service **service_slot)
     waiters_fini(waiters);
     postponed_fini(&service->postponed);
     logins_fini(&service->logins);
+    password_callers_fini(&service->passwords);
     login_tokens_fini(&service->callers.logins);
     undo_fini(&service->undo);
     holds_fini(&service->holds);

@@ -15,7 +15,7 @@
 #include "service/keys/read_path.h"
 #include "service/keys/undo.h"
 #include "service/keys/write_path.h"
-#include "service/logins.h"
+#include "service/password_callers.h"
 #include "service/revocation.h"
 #include "service/watch/admission.h"
 #include "service/watch/watches.h"
@@ -40,6 +40,7 @@ struct service {
     struct postponed postponed;
     struct authorizer authorizer;
     struct logins logins;
+    struct password_callers passwords;
     struct announcer announcer;
     struct registrar registrar;
     struct revocation revocation;

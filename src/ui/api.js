@@ -1,5 +1,7 @@
 // Requests to the node that served the page, through its public HTTP API.
 
+import { fromText, toBase64 } from './bytes.js';
+
 /**
  * @typedef {object} ApiRequest Describes a request once, both to send it and to show it as a curl line.
  * @property {string} path starts with "/", is percent-encoded, and includes the query
@@ -17,7 +19,7 @@
 
 /** @typedef {{status: number, headers: Headers, body: Uint8Array}} Reply */
 /** @typedef {{code?: string, detail?: string, applied?: string, retryable?: boolean}} Problem */
-/** @typedef {{token?: string, certificate?: boolean}} Credential */
+/** @typedef {{token?: string, user?: string, password?: string, certificate?: boolean}} Credential */
 
 // Twice the node's default timeout, so that its own answer arrives first.
 const TIMEOUT_MS = 10_000;
@@ -133,6 +135,7 @@ export async function receive(request, onChunk, { signal, timeoutMs = TIMEOUT_MS
   const used = credential;
   const headers = new Headers({ Accept: 'application/json', ...request.headers });
   if (used.token) headers.set('Authorization', `Bearer ${used.token}`);
+  if (used.user) headers.set('Authorization', `Basic ${toBase64(fromText(`${used.user}:${used.password}`))}`);
   const stop = new AbortController();
 
   /**

@@ -33,18 +33,19 @@ function bodyWords(bytes) {
 }
 
 /**
- * The token never appears in the line: $CONSENS_TOKEN stands for it.
+ * The token never appears in the line: $CONSENS_TOKEN stands for it. curl asks for a password.
  * @param {CurlRequest} request
  */
 export function curlLine({ method = 'GET', path, readablePath = path, headers = {}, body, flags = [], after }) {
   const url = ROOT + readablePath;
-  const { token, certificate } = getCredential();
+  const { token, user, certificate } = getCredential();
   const content = body === undefined ? null : bodyWords(typeof body === 'string' ? fromText(body) : body);
   const words = [
     content?.pipe,
     'curl',
     ROOT.startsWith('https:') && '--cacert "${CONSENS_CA:-ca.pem}"',
     token && '--oauth2-bearer "$CONSENS_TOKEN"',
+    user && `-u ${quote(user)}`,
     certificate && '--cert client.pem --key client.key',
     /[[\]{}]/.test(url) && '-g',
     ...flags.map(quote),

@@ -1,10 +1,10 @@
-// The form that asks for a token on a secure cluster.
+// The form that asks for a token, or for the name and the password of one of etcd's users.
 
 import { explain } from './api.js';
 import { fill, h, icon, notice } from './dom.js';
 
 // The node's advice on the Authorization header is meant for programmers.
-const HEADER_ADVICE = / Send a token over HTTPS.*/;
+const HEADER_ADVICE = / Send (a token over HTTPS|the name and the password).*/;
 
 /**
  * @param {HTMLElement} root
@@ -13,13 +13,15 @@ const HEADER_ADVICE = / Send a token over HTTPS.*/;
  */
 export function showLogin(root, reason, logIn) {
   const token = h('input', { class: 'input mono', type: 'password', required: true, autocomplete: 'off' });
+  const label = h('span', {}, 'Token');
+  const user = h('input', { class: 'input', autocomplete: 'off', oninput: () => fill(label, user.value ? 'Password' : 'Token') });
   const message = h('div', { role: 'alert', hidden: !reason }, reason && notice('warning', reason));
 
   /** @param {import('./api.js').Credential} credential */
   async function attempt(credential) {
     try {
       // A header cannot carry other characters.
-      if (!credential.certificate && !/^[!-~]+$/.test(credential.token ?? '')) {
+      if (!credential.certificate && !credential.user && !/^[!-~]+$/.test(credential.token ?? '')) {
         throw new Error('This is not a token. Paste the whole line that "consens token add" printed.');
       }
       await logIn(credential);
@@ -34,7 +36,7 @@ export function showLogin(root, reason, logIn) {
   /** @param {SubmitEvent} event */
   function submit(event) {
     event.preventDefault();
-    attempt({ token: token.value.trim() });
+    attempt(user.value ? { user: user.value, password: token.value } : { token: token.value.trim() });
   }
 
   fill(root,
@@ -42,11 +44,14 @@ export function showLogin(root, reason, logIn) {
       h('span', { class: 'health-icon info' }, icon('lock')),
       h('div', {},
         h('h1', {}, 'Log in'),
-        h('p', { class: 'muted' }, 'This cluster requires a token. It stays in this tab until you close it.')),
+        h('p', { class: 'muted' }, 'This cluster requires a token or a password. It stays in this tab.')),
       message,
       h('div', { class: 'field' },
-        h('label', { class: 'field' }, 'Token', token),
-        h('p', { class: 'hint' }, 'Create one with ', h('code', {}, 'consens token add'), '.')),
+        h('label', { class: 'field' }, 'User', user),
+        h('p', { class: 'hint' }, 'Only for a user from ', h('code', {}, 'etcdctl user add'), '.')),
+      h('div', { class: 'field' },
+        h('label', { class: 'field' }, label, token),
+        h('p', { class: 'hint' }, 'Create a token with ', h('code', {}, 'consens token add'), '.')),
       h('button', { class: 'button primary' }, 'Log in'),
       h('button', { type: 'button', class: 'button', onclick: () => attempt({ certificate: true }) },
         'Use a client certificate')));

@@ -19,7 +19,7 @@ import { fromJson, startsWith } from './bytes.js';
  */
 
 /** @typedef {import('./bytes.js').JsonBytes} JsonBytes */
-/** @typedef {{name: string, read: JsonBytes[], write: JsonBytes[], monitor: boolean, admin: boolean}} Whoami */
+/** @typedef {{name: string, read: JsonBytes[], write: JsonBytes[], monitor: boolean, admin: boolean, roles?: unknown}} Whoami */
 
 const STORAGE_KEY = 'consens-credential';
 const ALL_KEYS = [new Uint8Array()];
@@ -37,19 +37,20 @@ export function covers(prefixes, key) {
 
 /** @returns {Promise<Rights>} */
 export async function fetchRights() {
-  const { name, read, write, monitor, admin } = /** @type {Whoami} */ (json(await send({ path: '/-/whoami' })));
+  const { name, read, write, monitor, admin, roles } = /** @type {Whoami} */ (json(await send({ path: '/-/whoami' })));
   if (admin) return { ...ALL_RIGHTS, name };
-  return { name, read: [...read, ...write].map(fromJson), write: write.map(fromJson), monitor, admin };
+  // A token may read where it may write, but one of etcd's users may not.
+  return { name, read: [...read, ...(roles ? [] : write)].map(fromJson), write: write.map(fromJson), monitor, admin };
 }
 
 /**
- * Uses the credential, and keeps it until the tab closes.
+ * Uses the credential, and keeps it until the tab closes. A password is not stored, so a reload asks for it again.
  * @param {import('./api.js').Credential} credential empty to log out
  */
 export function storeCredential(credential) {
   setCredential(credential);
   try {
-    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(credential));
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(credential.user ? {} : credential));
   } catch {
     // The browser blocks storage, so a reload asks for the token again.
   }

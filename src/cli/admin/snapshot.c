@@ -339,6 +339,7 @@ const struct cli_option cli_snapshot_options[] = {
     {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
     {"json", NULL, FIELD(remote.is_json), .subcommands = VERIFY},
     {"token-file", "FILE", FIELD(remote.target.token_file), .subcommands = SAVE},
+    {"user", "NAME", FIELD(remote.target.user), .subcommands = SAVE},
     {"ca", "FILE", FIELD(remote.target.ca), .subcommands = SAVE},
     {0},
 };

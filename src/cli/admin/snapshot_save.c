@@ -384,7 +384,7 @@ int cli_save_snapshot(const struct remote *given, const char *keep)
         (keep != NULL && !read_keep(&save, keep))) {
         return CLI_USAGE;
     }
-    int code = target_read_token(remote->command, &remote->target);
+    int code = target_read_credential(remote->command, &remote->target);
     code = code == CLI_OK ? target_find(remote->command, &remote->target, &save.target)
                           : code;
     if (code != CLI_OK) {

@@ -69,7 +69,8 @@ static bool put_user(const json_t *user, struct cs_buffer *out)
     size_t start = out->bytes;
     bool is_valid = json_is_object(user) && in_json_is_text(name) &&
                     put_grants(user, "read", &rights) &&
-                    put_grants(user, "write", &rights);
+                    put_grants(user, "write", &rights) &&
+                    put_grants(user, "roles", &rights);
     for (size_t i = 0; i < sizeof FLAGS / sizeof *FLAGS; i++) {
         const json_t *flag = json_object_get(user, FLAGS[i]);
         is_valid = is_valid && (flag == NULL || json_is_boolean(flag));

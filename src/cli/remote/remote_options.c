@@ -42,6 +42,10 @@ static const struct row ROWS[] = {
      OWN(target.secret)},
     {"token-file", "FILE", TAKES_NOTHING,
      "read the token from FILE (or set CONSENS_TOKEN)", OWN(target.token_file)},
+    {"user", "NAME", TAKES_NOTHING,
+     "act as this user of etcd's API; also NAME:PASSWORD\n"
+     "(or CONSENS_USER and CONSENS_PASSWORD)",
+     OWN(target.user)},
     {"ca", "FILE", TAKES_NOTHING,
      "trust the server keys in this ca.pem instead of the\n"
      "one in the token (or CONSENS_CA)",
@@ -243,8 +247,9 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
         remote->values[OPTION_FENCE] =
             environment_read("CONSENS_FENCE", remote->fence_variable);
     }
-    if (target_read_token(argv[0], &remote->target) != CLI_OK) {
-        return CLI_DENIED;
+    code = target_read_credential(argv[0], &remote->target);
+    if (code != CLI_OK) {
+        return code;
     }
     bool is_valid =
         remote->operation == 0 ||

@@ -31,6 +31,7 @@ struct sources { // NULL: not given
     const char *secret; // the option or its variable
     bool is_secret_option;
     const char *token;
+    const struct account_text *account;
     const char *ca;
     bool is_token_blank; // CONSENS_TOKEN is set, but empty
     char variables[5][ENVIRONMENT_TEXT_BYTES];
@@ -47,8 +48,10 @@ static void read_sources(const struct target_options *options, struct sources *o
     out->secret = out->is_secret_option
                       ? options->secret
                       : environment_read("CONSENS_SECRET", out->variables[4]);
-    out->token = options->token_file != NULL
-                     ? options->token
+    out->account = options->account.name[0] != '\0' ? &options->account : NULL;
+    out->token = options->token_file != NULL ? options->token
+                 : out->account != NULL
+                     ? NULL
                      : environment_read("CONSENS_TOKEN", out->variables[2]);
     // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
     out->is_token_blank = out->token == NULL && getenv("CONSENS_TOKEN") != NULL;
@@ -81,12 +84,26 @@ static bool parse_token_file(const char *path, struct token *out, struct error *
     return is_token || error_set(out_error, "%s: %s", path, reason.text);
 }
 
-int target_read_token(const char *command, struct target_options *options)
+static int read_account(const char *command, struct target_options *options)
+{
+    char token[ENVIRONMENT_TEXT_BYTES];
+    char user[ENVIRONMENT_TEXT_BYTES];
+    struct error error = {"both a token and a user are given; use only one of them"};
+    bool has_both = options->user != NULL
+                        ? options->token_file != NULL
+                        : environment_read("CONSENS_TOKEN", token) != NULL &&
+                              environment_read("CONSENS_USER", user) != NULL;
+    return has_both || !account_read(options->user, &options->account, &error)
+               ? fail(command, CLI_USAGE, &error)
+               : CLI_OK;
+}
+
+int target_read_credential(const char *command, struct target_options *options)
 {
     struct token token;
     struct error error = {0};
-    if (options->token_file == NULL) {
-        return CLI_OK;
+    if (options->token_file == NULL || options->user != NULL) {
+        return read_account(command, options);
     }
     if (!parse_token_file(options->token_file, &token, &error)) {
         return fail(command, CLI_DENIED, &error);
@@ -114,6 +131,12 @@ void target_export(const struct target_options *options)
     }
     if (options->token_file != NULL) {
         set_variable("CONSENS_TOKEN", options->token);
+        set_variable("CONSENS_USER", NULL);
+    }
+    if (options->account.name[0] != '\0') {
+        set_variable("CONSENS_USER", options->account.name);
+        set_variable("CONSENS_PASSWORD", options->account.password);
+        set_variable("CONSENS_TOKEN", NULL);
     }
     if (options->ca != NULL) {
         set_variable("CONSENS_CA", options->ca);
@@ -324,11 +347,37 @@ static bool may_act_as_root(const struct settings *settings, const struct endpoi
            (security == SETTINGS_MIXED && offers_secure_port(settings, given));
 }
 
+/* Whoever writes https://, names a CA or has a secret expects encryption. */
+static bool use_account(const struct sources *sources,
+                        const struct settings *settings,
+                        struct target *target,
+                        struct error *out_error)
+{
+    bool expects_encryption =
+        sources->ca != NULL || settings_security(settings) == SETTINGS_SECURE;
+    for (uint32_t i = 0; i < target->endpoints.count; i++) {
+        expects_encryption =
+            expects_encryption || url_is_https(&target->endpoints.items[i]);
+    }
+    if (expects_encryption) {
+        return error_set(
+            out_error,
+            "commands would send the password unencrypted, and the client port of a "
+            "cluster with a secret takes only tokens. Use a token or the secret "
+            "instead of a user, or the HTTPS port with curl -u, or etcdctl");
+    }
+    return credential_from_password(sources->account->name, sources->account->password,
+                                    &target->credential, out_error);
+}
+
 static bool find_credential(const struct sources *sources,
                             const struct settings *settings,
                             struct target *target,
                             struct error *out_error)
 {
+    if (sources->account != NULL) {
+        return use_account(sources, settings, target, out_error);
+    }
     if (sources->token != NULL) {
         return use_token(sources, settings, &target->credential, out_error);
     }
@@ -389,7 +438,7 @@ static bool read_own_endpoints(const struct sources *sources,
     }
     list_endpoints(out_settings,
                    needs_credential || sources->token != NULL ||
-                       may_act_as_root(out_settings, NULL),
+                       (sources->account == NULL && may_act_as_root(out_settings, NULL)),
                    list);
     if (list[0] == '\0') {
         return error_set(out_error,

@@ -2,7 +2,7 @@
  * target.h - finds the cluster that a command talks to, and the credential that it uses.
  *
  *   endpoints    --endpoints, --config, CONSENS_ENDPOINTS, CONSENS_CONFIG, the server's variables
- *   credential   --token-file, CONSENS_TOKEN, root by the secret, none
+ *   credential   --token-file or --user, CONSENS_TOKEN or CONSENS_USER, root by the secret, none
  *   secret       --secret, CONSENS_SECRET, that of the configuration file
  *
  * The first that is given wins. A token thus wins over the secret, even if only the latter is named
@@ -16,6 +16,7 @@
 #ifndef CONSENS_CLI_REMOTE_TARGET_H
 #define CONSENS_CLI_REMOTE_TARGET_H
 
+#include "cli/remote/account.h"
 #include "client/credential.h"
 #include "client/endpoints.h"
 #include "crypto/secret.h"
@@ -26,7 +27,9 @@ struct target_options {
     const char *secret;           // --secret
     const char *ca;               // --ca
     const char *token_file;       // --token-file
-    char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_token()
+    char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_credential()
+    const char *user;             // --user
+    struct account_text account;  // from that or its variables; likewise
     bool needs_credential;        // the command is useless without one
 };
 
@@ -36,8 +39,8 @@ struct target {
     struct credential credential;
 };
 
-/* Reads --token-file, if it is given. Call it once, after parsing: the file may be a pipe. */
-int target_read_token(const char *command, struct target_options *options);
+/* Reads --token-file or the user. Call it once, after parsing: it may read a pipe or ask. */
+int target_read_credential(const char *command, struct target_options *options);
 /* Exports the options to the environment, so that child processes use the same cluster with the
  * same rights. Call it before any thread is started. */
 void target_export(const struct target_options *options);

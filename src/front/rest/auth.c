@@ -5,12 +5,27 @@
 #include "wire/client_request.h"
 
 #define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""
+#define HOW_TO_LOG_IN                                                                    \
+    ". Send the name and the password as with curl -u NAME, or a login token as "        \
+    "\"Authorization: Bearer TOKEN\""
 
 enum { LOG_PAUSE_MS = 10 * 1000 }; // between two lines about refused credentials
 
 static enum settings_security security_of(const struct exchange *exchange)
 {
     return settings_security(exchange->shared->settings);
+}
+
+// The service has the last word, so a request that meets an outdated answer is only checked later.
+static bool has_accounts(const struct exchange *exchange)
+{
+    return atomic_load_explicit(&exchange->shared->progress->has_accounts,
+                                memory_order_relaxed);
+}
+
+static bool needs_credential(const struct exchange *exchange)
+{
+    return security_of(exchange) == SETTINGS_SECURE || has_accounts(exchange);
 }
 
 // The service may hold an unknown credential until it is sure that no such user was just added.
@@ -56,8 +71,10 @@ static bool verify(struct exchange *exchange)
         exchange->refusal = earlier;
         return false;
     }
+    // After `auth disable`, a cluster without a secret forbids whoami, and nothing else.
     if (!has_response ||
-        (response.result.status != CS_OK && !serve_refuse(exchange, &response))) {
+        (response.result.status != CS_OK && response.result.status != CS_FORBIDDEN &&
+         !serve_refuse(exchange, &response))) {
         exchange->trust = TRUST_STRANGER;
         return false;
     }
@@ -92,8 +109,15 @@ static bool find_credential(struct exchange *exchange, struct refusal *refusal)
     const struct http_request *request = exchange->request;
     struct credential *credential = &exchange->credential;
     enum settings_security security = security_of(exchange);
-    if (!credential_read(request, security, credential, refusal)) {
+    const struct as_etcd *as_etcd = &exchange->shared->settings->as_etcd;
+    if (!(has_accounts(exchange) && credential_read_account(request, credential)) &&
+        !credential_read(request, security, credential, refusal)) {
         return false;
+    }
+    if (credential->kind == CREDENTIAL_NAME && security == SETTINGS_OPEN &&
+        !as_etcd->tls.names_accounts) { // as on etcd's port
+        credential->kind = CREDENTIAL_NONE;
+        credential->bytes = 0;
     }
     bool is_missing = credential->kind == CREDENTIAL_NONE && security == SETTINGS_SECURE;
     // A valid request may have a key that looks like a token.
@@ -102,7 +126,8 @@ static bool find_credential(struct exchange *exchange, struct refusal *refusal)
         return false;
     }
     if (is_missing) {
-        return refuse(refusal, CS_UNAUTHORIZED, "this cluster requires a token");
+        return refuse(refusal, CS_UNAUTHORIZED, "this cluster requires a token%s",
+                      has_accounts(exchange) ? ", or a user's name and password" : "");
     }
     return !credential->is_ambient || host_check_ambient(&exchange->head.host, refusal);
 }
@@ -141,13 +166,18 @@ bool auth_check_head(struct exchange *exchange)
     const struct caller anonymous = {.address = view_of_text(request->address)};
     enum settings_security security = security_of(exchange);
     exchange->credential = credential_of(&anonymous);
-    exchange->trust = security == SETTINGS_SECURE ? TRUST_STRANGER : TRUST_KNOWN;
+    exchange->trust = needs_credential(exchange) ? TRUST_STRANGER : TRUST_KNOWN;
     if (security == SETTINGS_SECURE && request->refusal != NULL && !request->is_tls) {
         warn_of_plain_token(exchange);
     }
     // The server's refusal of a head is the same on every node.
-    if (security == SETTINGS_OPEN || request->refusal != NULL ||
-        is_health_check(exchange) || is_static(exchange)) {
+    if (request->refusal != NULL || is_health_check(exchange) || is_static(exchange)) {
+        return true;
+    }
+    if (security == SETTINGS_OPEN && !has_accounts(exchange) && !exchange->is_in_whoami) {
+        // Another node may have acknowledged `auth enable` already.
+        (void)credential_read_account(request, &exchange->credential);
+        exchange->trust = TRUST_KNOWN;
         return true;
     }
     struct refusal refusal = {.must_close = exchange->refusal.must_close};
@@ -157,17 +187,18 @@ bool auth_check_head(struct exchange *exchange)
         maybe_log_refusal(exchange);
         return false;
     }
-    if (exchange->credential.kind == CREDENTIAL_NONE) {
+    if (exchange->credential.kind == CREDENTIAL_NONE && !has_accounts(exchange) &&
+        !exchange->is_in_whoami) {
         exchange->trust = TRUST_KNOWN;
         return true;
     }
     exchange->trust = TRUST_UNCHECKED;
-    return is_ordinary(exchange) || verify(exchange);
+    return (is_ordinary(exchange) && !exchange->is_in_whoami) || verify(exchange);
 }
 
 bool auth_is_stranger(const struct exchange *exchange)
 {
-    return exchange->trust == TRUST_STRANGER && security_of(exchange) == SETTINGS_SECURE;
+    return exchange->trust == TRUST_STRANGER && needs_credential(exchange);
 }
 
 void auth_review_refusal(struct exchange *exchange)
@@ -176,10 +207,11 @@ void auth_review_refusal(struct exchange *exchange)
     if (exchange->trust == TRUST_UNCHECKED && status_http(refusal->status) < 500) {
         (void)verify(exchange);
     }
-    if (!exchange->is_waiting && refusal->status == CS_UNAUTHORIZED &&
-        security_of(exchange) != SETTINGS_OPEN) {
+    if (!exchange->is_waiting && refusal->status == CS_UNAUTHORIZED) {
         const struct refusal plain = *refusal;
-        (void)refuse(refusal, CS_UNAUTHORIZED, "%s" HOW_TO_SEND, refusal_detail(&plain));
+        (void)refuse(refusal, CS_UNAUTHORIZED, "%s%s", refusal_detail(&plain),
+                     security_of(exchange) == SETTINGS_OPEN ? HOW_TO_LOG_IN
+                                                            : HOW_TO_SEND);
     }
 }
 
@@ -190,5 +222,6 @@ void auth_review_reply(struct exchange *exchange)
         *labels = (struct labels){.node = labels->node, .allow = labels->allow};
     }
     exchange->reply.is_stranger = auth_is_stranger(exchange);
-    labels->offers_basic = exchange->request->is_tls;
+    labels->offers_basic =
+        exchange->request->is_tls || security_of(exchange) == SETTINGS_OPEN;
 }

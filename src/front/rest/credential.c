@@ -3,6 +3,7 @@
 #include "api/token.h"
 #include "base/json.h"
 #include "base/text.h"
+#include "wire/password.h"
 
 struct authorization { // one header field
     bool is_ours;      // a part of it begins like a token
@@ -105,6 +106,49 @@ bool credential_read(const struct http_request *request,
         return refuse(refusal, CS_MALFORMED, "the header Authorization is given twice");
     }
     return read_token(found->value, out, refusal);
+}
+
+static bool read_password(struct cs_view digits, struct credential *out)
+{
+    struct cs_buffer decoded = {0};
+    struct cs_view name = {0};
+    size_t bytes = 0;
+    if (json_decode_base64(digits, &decoded)) {
+        struct cs_view password = view_of_buffer(&decoded);
+        (void)text_take_part(&password, ':', &name);
+        bytes = password_pack(name, password, out->data);
+    }
+    buffer_fini(&decoded);
+    if (bytes > 0) {
+        out->kind = CREDENTIAL_PASSWORD;
+        out->bytes = (uint8_t)bytes;
+        out->is_ambient = true;
+    }
+    return bytes > 0;
+}
+
+bool credential_read_account(const struct http_request *request, struct credential *out)
+{
+    struct cs_view value = {0};
+    struct cs_view scheme = {0};
+    size_t count = 0;
+    for (size_t i = 0; i < request->field_count; i++) {
+        if (text_equals_any_case(request->fields[i].name, "Authorization")) {
+            value = request->fields[i].value;
+            count++;
+        }
+    }
+    if (count != 1 || is_ours(value)) {
+        return false;
+    }
+    (void)text_take_part(&value, ' ', &scheme);
+    value = text_trim(value);
+    if (text_equals_any_case(scheme, "Bearer") &&
+        view_begins_with(value, view_of_text(LOGIN_PREFIX))) {
+        credential_set_login(value, out);
+        return true;
+    }
+    return text_equals_any_case(scheme, "Basic") && read_password(value, out);
 }
 
 bool credential_check_query(struct cs_view query, struct refusal *refusal)

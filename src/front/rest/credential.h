@@ -4,6 +4,7 @@
  *
  *   Authorization: Bearer TOKEN
  *   Authorization: Basic BASE64(ANY_NAME:TOKEN)
+ *   Authorization: Bearer LOGIN_TOKEN, or Basic BASE64(NAME:PASSWORD), of an account
  *   the CN of a verified client certificate
  *
  * No error message quotes any part of a credential.
@@ -25,6 +26,12 @@ bool credential_read(const struct http_request *request,
                      enum settings_security security,
                      struct credential *out,
                      struct refusal *refusal);
+
+/*
+ * True if the only Authorization has the password or the login token of an account, and no token.
+ * Otherwise `out` stays as it is.
+ */
+bool credential_read_account(const struct http_request *request, struct credential *out);
 
 /* False: the raw query has a token, which is 401. */
 bool credential_check_query(struct cs_view query, struct refusal *refusal);

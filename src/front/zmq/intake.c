@@ -16,6 +16,7 @@
 #include "wire/branches.h"
 #include "wire/bundle.h"
 #include "wire/caller.h"
+#include "wire/password.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -258,6 +259,22 @@ static void cancel(struct router *router,
     }
 }
 
+/* On the plain port, a password may precede the message. */
+static struct caller take_caller(const struct router *router,
+                                 const struct client *client,
+                                 struct cs_view *bytes)
+{
+    if (router->settings.is_inner) {
+        return caller_take(bytes);
+    }
+    struct caller caller = senders_caller_of(client);
+    if (!router_is_curve(router) && bytes->bytes > 0 && bytes->data[0] == PASSWORD_MARK) {
+        caller.credential = password_take_prefix(bytes);
+        caller.kind = caller.credential.bytes > 0 ? CREDENTIAL_PASSWORD : CREDENTIAL_NONE;
+    }
+    return caller;
+}
+
 /* Begins the call of a message. NULL: the message was refused, or is a cancel. */
 static struct call *begin_call(struct router *router,
                                struct client *client,
@@ -267,8 +284,7 @@ static struct call *begin_call(struct router *router,
 {
     struct refusal refusal = {.status = CS_MALFORMED};
     struct call *call = NULL;
-    router->caller =
-        router->settings.is_inner ? caller_take(&bytes) : senders_caller_of(client);
+    router->caller = take_caller(router, client, &bytes);
     if (router_is_curve(router) &&
         !routing_id_is_generated(routing_id_of(router, client))) {
         refusal.reason =
@@ -349,6 +365,11 @@ static void keep_remainder(struct router *router,
     size_t bytes = bytes_left(message);
     struct remainder *remainder = alloc_bytes(sizeof *remainder + bytes);
     *remainder = (struct remainder){.call = call, .message = *message};
+    if (router->caller.kind == CREDENTIAL_PASSWORD) {
+        remainder->password_bytes = router->caller.credential.bytes;
+        memcpy(remainder->password, router->caller.credential.data,
+               remainder->password_bytes);
+    }
     client_message_move(&remainder->message, remainder->bytes);
     call->client->load.bytes += bytes;
     router->clients.load.bytes += bytes;
@@ -482,6 +503,11 @@ void router_resume(struct router *router, const struct router_handler *handler)
         struct client_load *own = &remainder->call->client->load;
         router->arrival_us = clock_now_us();
         router->caller = senders_caller_of(remainder->call->client);
+        if (remainder->password_bytes > 0) {
+            router->caller.kind = CREDENTIAL_PASSWORD;
+            router->caller.credential =
+                view_of(remainder->password, remainder->password_bytes);
+        }
         // Submitted requests are counted individually.
         own->bytes -= bytes_left(&remainder->message);
         router->clients.load.bytes -= bytes_left(&remainder->message);

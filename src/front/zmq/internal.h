@@ -6,6 +6,7 @@
 #ifndef CONSENS_FRONT_ZMQ_INTERNAL_H
 #define CONSENS_FRONT_ZMQ_INTERNAL_H
 
+#include "api/login.h"
 #include "base/lanes.h"
 #include "base/work.h"
 #include "front/zmq/calls.h"
@@ -29,6 +30,8 @@ struct remainder { // of a batch that exceeded the work of one turn
     STAILQ_ENTRY(remainder) links;
     struct call *call;
     struct client_message message; // reads from `bytes`
+    size_t password_bytes;         // 0: the message had none
+    uint8_t password[PASSWORD_CREDENTIAL_BYTES_MAX];
     uint8_t bytes[];
 };
 

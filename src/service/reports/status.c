@@ -1,4 +1,5 @@
 #include "service/reports/status.h"
+#include "service/reports/account_report.h"
 
 #include "base/check.h"
 #include "base/json.h"
@@ -496,7 +497,11 @@ static enum cs_status respond_whoami(const struct status_facts *facts,
                                      struct cs_buffer *text)
 {
     struct json json = json_over(text);
-    user_put_json(&json, facts->user);
+    if (facts->user->account != NULL) {
+        account_report_write(replica_state(facts->replica), facts->user->account, &json);
+    } else {
+        user_put_json(&json, facts->user);
+    }
     buffer_append(text, "\n", 1);
     return CS_OK;
 }

@@ -1,0 +1,48 @@
+#define _GNU_SOURCE // explicit_bzero(), getpass()
+
+#include "cli/remote/account.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+// No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
+static bool ask_for_password(struct account_text *account, struct error *out_error)
+{
+    char *typed = isatty(STDIN_FILENO) ? getpass("Password: ") : NULL;
+    if (typed == NULL) {
+        return error_set(out_error, "the user has no password; set CONSENS_PASSWORD, or "
+                                    "write NAME:PASSWORD");
+    }
+    (void)snprintf(account->password, sizeof account->password, "%s", typed);
+    explicit_bzero(typed, strlen(typed));
+    return true;
+}
+
+/* The variables are read verbatim, because a password may have any spaces and quotes. */
+bool account_read(const char *option, struct account_text *out, struct error *out_error)
+{
+    const char *text = option != NULL ? option : getenv("CONSENS_USER");
+    if (option == NULL && (text == NULL || text[0] == '\0')) {
+        return true;
+    }
+    size_t name_bytes = strcspn(text, ":");
+    if (name_bytes == 0 || name_bytes > LIMIT_USER_NAME_BYTES) {
+        return error_set(
+            out_error, "%s needs NAME or NAME:PASSWORD, with a name of 1 to %d bytes",
+            option != NULL ? "--user" : "CONSENS_USER", LIMIT_USER_NAME_BYTES);
+    }
+    (void)snprintf(out->name, sizeof out->name, "%.*s", (int)name_bytes, text);
+    char *colon = strchr(text, ':');
+    const char *password = colon != NULL ? colon + 1 : getenv("CONSENS_PASSWORD");
+    if (password == NULL) {
+        return ask_for_password(out, out_error);
+    }
+    (void)snprintf(out->password, sizeof out->password, "%.*s", PASSWORD_BYTES_MAX,
+                   password);
+    if (option != NULL && colon != NULL) { // hides it from the list of processes
+        memset(colon + 1, 'x', strlen(password));
+    }
+    return true;
+}
+// NOLINTEND(concurrency-mt-unsafe)

@@ -1,0 +1,36 @@
+/*
+ * password.h - the name and the password of an account, as a CREDENTIAL_PASSWORD and before a
+ * message on the plain client port (include/consens/protocol.md).
+ *
+ *   credential   name, 0, password
+ *   prefix       0xc1, 'U', credential, 0
+ *
+ * A name has at most LIMIT_USER_NAME_BYTES. A password is cut at PASSWORD_BYTES_MAX.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_WIRE_PASSWORD_H
+#define CONSENS_WIRE_PASSWORD_H
+
+#include "api/access.h"
+#include "api/login.h"
+
+enum {
+    PASSWORD_MARK = 0xc1,
+    PASSWORD_PREFIX_BYTES_MAX = PASSWORD_CREDENTIAL_BYTES_MAX + 3
+};
+
+/* These return the size; 0: the name is empty or too long, or either has a zero byte. */
+size_t password_pack(struct cs_view name,
+                     struct cs_view password,
+                     uint8_t out[PASSWORD_CREDENTIAL_BYTES_MAX]);
+size_t password_pack_prefix(struct cs_view name,
+                            struct cs_view password,
+                            uint8_t out[PASSWORD_PREFIX_BYTES_MAX]);
+
+/* Removes a valid prefix from the message, and returns its credential; otherwise an empty view. */
+struct cs_view password_take_prefix(struct cs_view *message);
+/* Returns the name. Any bytes are accepted. */
+struct cs_view password_unpack(struct cs_view credential, struct cs_view *out_password);
+
+#endif
