@@ -83,6 +83,8 @@ tier_check_release() {
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
     step judge counts env REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+    step judge-auth counts env REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
+    step judge-auth-newer counts env ETCD=testing SEED=2 REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
     step judge-newer counts env ETCD=testing SEED=2 REQUESTS=100000 bash tests/system/94_etcd_judge.sh
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
@@ -96,6 +98,7 @@ tier_check_release() {
     step upgrade-at-work counts tests/kubernetes/upgrade.sh
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
     # shellcheck disable=SC2016 # the step fetches that etcd
+    step accounts-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && USERS=1000 bash tests/system/78_move_accounts.sh'
     step restore-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && bash tests/system/78_restore_etcd.sh'
     step takeover counts env FAULTS=all bash tests/system/87_takeover.sh
     # shellcheck disable=SC2016 # the step fetches that etcd
@@ -151,6 +154,7 @@ tier_soak() {
     search chaos 80 make chaos MINUTES=1 SEED="$seed"
     search robust 80 make robust ROBUST_SECONDS=60 SEED="$seed"
     search lock-orders 15 build/release/tests/unit/test_etcd_lock_orders "$seed" 200
+    search judge-auth 15 env SEED="$seed" REQUESTS=3000 bash tests/system/94_etcd_auth_judge.sh
     search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/94_etcd_judge.sh
     search model 20 env SEED="$seed" REQUESTS=10000 bash tests/system/94_model.sh
     search client-sim 10 build/release/tests/unit/test_client_simulation "$seed" 100
