@@ -259,15 +259,15 @@ static void every_operation_and_option_needs_its_rights(void **state)
     expect_need(secure_request(NULL, OP_LIST, "k"), ROOT, "of a wider prefix");
     expect_need(secure_request(NULL, OP_CLEAR, ""), ROOT, "of all keys");
     expect_need(secure_txn(NULL, "{'then':[['put','k/a','v']]}"), WRITE, "put");
-    expect_need(secure_txn(NULL, "{'else':[['incr','k/a',1]]}"), BOTH, "incr");
+    expect_need(secure_txn(NULL, "{'then':[],'else':[['incr','k/a',1]]}"), BOTH, "incr");
     expect_need(secure_txn(NULL, "{'then':[['delete','k/a'],['get','k/b']]}"), BOTH,
                 "get");
     expect_need(secure_txn(NULL, "{'then':[['delete','k/a',{'prev':true}]]}"), BOTH,
                 "prev");
     expect_need(
-        secure_txn(NULL, "{'if':[['k/a','value','==','v']],'then':[['put','k/a','v']]}"),
+        secure_txn(NULL, "{'if':[['value','k/a','=','v']],'then':[['put','k/a','v']]}"),
         BOTH, "if");
-    expect_need(secure_txn(NULL, "{'else':[['list','k']]}"), ROOT, "list");
+    expect_need(secure_txn(NULL, "{'then':[],'else':[['list','k']]}"), ROOT, "list");
 }
 
 int main(void)
