@@ -583,12 +583,10 @@ int engine_run(struct engine *engine)
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {
             turn(engine);
-            atomic_store_explicit(&engine->progress->level,
-                                  kv_level(replica_state(engine->replica)),
+            const struct kv *kv = replica_state(engine->replica);
+            atomic_store_explicit(&engine->progress->level, kv_level(kv),
                                   memory_order_relaxed);
-            atomic_store_explicit(&engine->progress->has_accounts,
-                                  kv_auth_is_enabled(replica_state(engine->replica)),
-                                  memory_order_relaxed);
+            atomic_store(&engine->progress->has_accounts, kv_auth_is_enabled(kv));
             atomic_store_explicit(&engine->progress->cluster,
                                   endpoints_cluster_of(engine->replica),
                                   memory_order_relaxed);
