@@ -101,7 +101,7 @@ class Trial:
         self.revision = 1
         self.counts = collections.Counter()
         self.recent = collections.deque(maxlen=5)  # the last changes, for the report
-        self.watches = []  # ours, each with its login
+        self.watches = []  # ours, each with its user or None
         self.everything = Watch(self.etcd, pb.WatchCreateRequest(key=b"\0", range_end=b"\0"), None)  # etcd never ends it
 
     def ask_etcd(self, method, request, login):
@@ -145,9 +145,10 @@ class Trial:
             drawer.granted = drawer.granted[-12:] + [(request.name, request.perm.key, request.perm.range_end)]
         elif method in ("AuthEnable", "AuthDisable"):
             drawer.is_enabled = method == "AuthEnable"
-        for login in drawer.logins + [login for _, login in self.watches if login]:
-            login.is_outdated |= method == "AuthDisable" or (
-                method in ("UserDelete", "UserChangePassword") and login.name == request.name)
+        for login in drawer.logins:
+            login.is_outdated |= method == "AuthDisable"
+        for login in drawer.logins + [owner for _, owner in self.watches if owner]:
+            login.is_outdated |= method in ("UserDelete", "UserChangePassword") and login.name == request.name
 
     # ---- watches ----
 
@@ -166,7 +167,7 @@ class Trial:
         if ours.ending:
             ours.close()
             return
-        self.watches.append((ours, login))
+        self.watches.append((ours, Login(login.name, "", "") if self.drawer.is_enabled else None))
         if len(self.watches) > WATCHES_MAX:
             self.compare_events()
             self.watches.pop(0)[0].close()

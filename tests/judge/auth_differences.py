@@ -85,15 +85,23 @@ def repeats_permission(trial, request):
     return request.perm.range_end in ends[1:]
 
 
-def ends_watch(trial, request, login):
-    """etcd checks a watch only at its start. Ours ends as soon as etcd would refuse to read its range."""
-    return isinstance(trial.ask_etcd(*reading(request.key, request.range_end), login), tuple)
+def ends_watch(trial, request, owner):
+    """etcd checks a watch only at its start. Ours ends as soon as etcd would refuse its user a read of its range, and with that
+    user's password. It outlasts its login token."""
+    if not trial.drawer.is_enabled:
+        return False
+    if owner is None or owner.is_outdated:
+        return True
+    login = trial.ask_etcd("Authenticate", pb.AuthenticateRequest(name=owner.name, password=trial.drawer.passwords[owner.name]), None)
+    return isinstance(trial.etcd.ask(*reading(request.key, request.range_end), login.token), tuple)
 
 
 def reconcile(trial, method, request, login, theirs, ours):
     """Returns both outcomes without their allowed differences."""
     if method == "LeaseTimeToLive" and not isinstance(ours, tuple) and not isinstance(theirs, tuple):
         ours.TTL = theirs.TTL if min(theirs.TTL, ours.TTL) > 0 and abs(theirs.TTL - ours.TTL) <= TTL_SLACK_S else ours.TTL
+    if method == "Watch" and isinstance(theirs, tuple) and request.range_end not in (b"", b"\0") and request.range_end <= request.key:
+        theirs = "refused", "mvcc: watcher range is empty"  # of two faults, etcd names the missing right first
     if method == "RoleGet" and request.role == "root" and trial.release < (3, 6) and not isinstance(theirs, tuple):
         del theirs.perm[:]  # 3.6 shows the rights that this role has, whatever it was granted
         theirs.perm.add(permType=2, range_end=b"\0")

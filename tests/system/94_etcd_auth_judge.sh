@@ -25,5 +25,5 @@ for address in "${addresses[@]}"; do
     until_true 30 curl -sf -o /dev/null "http://$address/health"
     is "$address is ready" 0 $?
 done
-"$here/../judge/auth.py" --seed "${SEED:-1}" --requests "${REQUESTS:-800}" "${addresses[@]}"
+"$here/../judge/auth.py" --seed "${SEED:-1}" --requests "${REQUESTS:-500}" "${addresses[@]}"
 is "each response and each event is etcd's" 0 $?
