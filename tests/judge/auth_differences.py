@@ -35,7 +35,10 @@ def list_txns(txn):
 
 
 def list_omitted_checks(trial, method, request):
-    """Security releases of etcd have added all of these, so its newest release is asked nothing."""
+    if method == "Txn" and not any(txn.compare or not all(step.HasField("request_txn") for step in [*txn.success, *txn.failure])
+                                   for txn in list_txns(request)):
+        yield "UserGet", pb.AuthUserGetRequest(name="nobody")  # without any key, etcd tells a stranger its revision
+    # Later releases of etcd make the other checks themselves.
     if method == "Watch" and trial.release < (3, 6):  # only the first key of a range without an end is checked
         yield reading(request.key, request.range_end)
     if trial.release >= (3, 5, 30):

@@ -55,7 +55,7 @@ static int write_files(void **state)
 
 static void find(struct target_options options)
 {
-    assert_int_equal(target_read_token("test", &options), CLI_OK);
+    assert_int_equal(target_read_credential("test", &options), CLI_OK);
     assert_int_equal(target_find("test", &options, &target), CLI_OK);
 }
 
