@@ -483,6 +483,16 @@ static bool check_user(struct authorizer *authorizer,
            check_rights(authorizer, from, request, user, attempt);
 }
 
+/* A shortcut for the requests on keys, for which check_anonymous() would do nothing. */
+static bool is_ordinary(const struct authorizer *authorizer,
+                        const struct request *request)
+{
+    enum op_right right = op_row_of(request->command.op.number)->right;
+    return (right == NEEDS_WRITE || right == NEEDS_READ || right == NEEDS_BRANCHES) &&
+           authorizer->settings->security == SERVICE_OPEN &&
+           !authorizer->settings->audits_writes;
+}
+
 /* As in etcd, monitoring has no password, and the list of members is whole for everybody. */
 static bool is_public_in_etcd(const struct request *request, uint32_t security)
 {
@@ -505,6 +515,10 @@ bool authorizer_check(struct authorizer *authorizer,
         return false;
     }
     bool has_accounts = kv_auth_is_enabled(replica_state(authorizer->replica));
+    if (!has_accounts && kind == CREDENTIAL_NONE && is_ordinary(authorizer, request)) {
+        authorizer->callers->anonymous_count++;
+        return true;
+    }
     if (has_accounts && is_public_in_etcd(request, security)) {
         return true;
     }
