@@ -14,7 +14,8 @@ const HEADER_ADVICE = / Send (a token over HTTPS|the name and the password).*/;
 export function showLogin(root, reason, logIn) {
   const token = h('input', { class: 'input mono', type: 'password', required: true, autocomplete: 'off' });
   const label = h('span', {}, 'Token');
-  const user = h('input', { class: 'input', autocomplete: 'off', oninput: () => fill(label, user.value ? 'Password' : 'Token') });
+  const user = h('input', { class: 'input', autocomplete: 'off' });
+  user.addEventListener('input', () => fill(label, user.value ? 'Password' : 'Token'));
   const message = h('div', { role: 'alert', hidden: !reason }, reason && notice('warning', reason));
 
   /** @param {import('./api.js').Credential} credential */

@@ -60,7 +60,7 @@ function showRoute() {
     const stop = view.mount(frame.main, { rights, signal: life.signal });
     mounted = { path, unmount: () => (life.abort(), stop()) };
   } else if (views.length === 0) {
-    fill(frame.main, emptyState('lock', getCredential().user ? 'This user has no rights here' : 'This token has no rights here',
+    fill(frame.main, emptyState('lock', `This ${getCredential().user ? 'user' : 'token'} has no rights here`,
       h('p', {}, 'The page needs the right to read a key prefix, or the monitor right.')));
   } else if (!view) {
     navigate(`#${views[0].path}`, { replace: true });

@@ -19,7 +19,10 @@ import { fromJson, startsWith } from './bytes.js';
  */
 
 /** @typedef {import('./bytes.js').JsonBytes} JsonBytes */
-/** @typedef {{name: string, read: JsonBytes[], write: JsonBytes[], monitor: boolean, admin: boolean, roles?: unknown}} Whoami */
+/**
+ * @typedef {{name: string, read: JsonBytes[], write: JsonBytes[], monitor: boolean, admin: boolean, roles?: unknown}}
+ *   Whoami
+ */
 
 const STORAGE_KEY = 'consens-credential';
 const ALL_KEYS = [new Uint8Array()];

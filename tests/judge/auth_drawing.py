@@ -44,13 +44,15 @@ class AuthDrawer:
             return self.chance.choice(["", "nobody"])
         return self.chance.choice(names if self.once_in(3) else names[1:])
 
-    def bounds(self):
+    def bounds(self, may_be_empty=False):
+        """For an empty range, consens needs the right to its key. etcd's verdict depends on how the permissions overlap."""
         if self.granted and self.once_in(3):
             _, key, end = self.chance.choice(self.granted)
             return {"key": key, "range_end": end}
         key = self.chance.choice(KEYS)
         ends = [b"", b"", b"", b"\0", key + b"\0", prefix_end(key), *(end for end in self.chance.sample(KEYS, 5) if end > key)]
-        return {"key": key, "range_end": self.chance.choice(KEYS if self.once_in(20) else ends)}
+        end = self.chance.choice(KEYS if self.once_in(20) else ends)
+        return {"key": key, "range_end": end if may_be_empty or end == b"\0" or end > key else b""}
 
     # ---- users and roles ----
 
@@ -75,7 +77,7 @@ class AuthDrawer:
         return "UserGrantRole", pb.AuthUserGrantRoleRequest(user=user, role=role)
 
     def grant_permission(self):
-        permission = auth_pb2.Permission(permType=self.chance.randrange(3), **self.bounds())
+        permission = auth_pb2.Permission(permType=self.chance.randrange(3), **self.bounds(True))
         if self.release < (3, 5) and permission.range_end not in (b"", b"\0") and permission.range_end <= permission.key:
             return self.grant_permission()  # later releases refuse an empty range
         return "RoleGrantPermission", pb.AuthRoleGrantPermissionRequest(name=self.name(ROLES), perm=permission)
@@ -147,7 +149,7 @@ class AuthDrawer:
         lease = self.chance.choice(LEASES)
         weights = {
             lambda: ("Range", self.range()): 16, lambda: ("Put", self.put()): 24, lambda: ("DeleteRange", self.deletion()): 8,
-            lambda: ("Txn", self.txn()): 22, lambda: ("Watch", pb.WatchCreateRequest(**self.bounds())): 6,
+            lambda: ("Txn", self.txn()): 22, lambda: ("Watch", pb.WatchCreateRequest(**self.bounds(True))): 6,
             lambda: ("LeaseGrant", pb.LeaseGrantRequest(ID=lease, TTL=100000)): 6,
             lambda: ("LeaseRevoke", pb.LeaseRevokeRequest(ID=lease)): 3,
             lambda: ("LeaseKeepAlive", pb.LeaseKeepAliveRequest(ID=lease)): 3,
