@@ -36,8 +36,8 @@ bool password_callers_replace(struct password_callers *passwords,
                               uint64_t client,
                               struct request *request);
 
-/* For logins.on_own. */
-void password_callers_settle(void *passwords, const struct response *response);
+/* For logins.on_own. The context is the struct password_callers. */
+void password_callers_settle(void *context, const struct response *response);
 
 /* As authorizer_judge() and authorizer_refuse(), for POSTPONED_FOR_PASSWORD. */
 bool password_callers_judge(const struct password_callers *passwords,
