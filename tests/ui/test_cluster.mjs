@@ -7,6 +7,7 @@ import http from 'node:http';
 import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
+import { root } from './modules.mjs';
 import { screenshot, test, until } from './rig.mjs';
 
 const BROKEN_CONNECTION = /ERR_(CONNECTION_\w+|EMPTY_RESPONSE|SOCKET_NOT_CONNECTED|CONTENT_LENGTH_MISMATCH)/;
@@ -228,6 +229,23 @@ test('a client certificate replaces the token', async (rig) => {
     } finally {
         fs.rmSync(directory, { recursive: true });
     }
+});
+
+test("one of etcd's users logs in with its password, which is not stored", async (rig) => {
+    rig.allow(/status of 401/);
+    const script = path.join(root, 'tests/system/ports.py');
+    const { stdout } = await promisify(execFile)('/usr/bin/python3', ['-S', script, `${process.pid}`, '1']);
+    const address = `127.0.0.1:${stdout.trim()}`;
+    const { nodes: [node] } = await rig.cluster({ nodes: 1, settings: `            etcd = "${address}"` });
+    await shell({}, `call() { curl -sf --noproxy '*' ${address}/v3/auth/$1 -d "$2"; }
+        call user/add '{"name": "root", "password": "pass wörd"}' &&
+        call user/grant '{"user": "root", "role": "root"}' && call enable {}`);
+    const page = await rig.open(node);
+    await page.getByLabel('User', { exact: true }).fill('root');
+    await page.getByLabel('Password', { exact: true }).fill('pass wörd');
+    await page.keyboard.press('Enter');
+    await heading(page, /node/);
+    assert.ok(!(await page.evaluate(() => JSON.stringify({ ...sessionStorage }))).includes('pass'));
 });
 
 test('the page fits a phone, keeps its theme, copies on plain HTTP, and rests while hidden', async (rig) => {
