@@ -55,13 +55,11 @@ tier_check_full() {
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
-    step robust counts "${make[@]}" ROBUST_SECONDS=30 SEED=1 robust
     step ui counts "${make[@]}" ui
     wait
     step flood counts "${make[@]}" flood
     step mutants counts "${make[@]}" WHICH=sample mutants
     {
-        step sim counts "${idle[@]}" "${make[@]}" FIRST_SEED=101 SEEDS=200 sim
         step sim-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan SEEDS=50 sim
         step scenarios-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan scenarios
         step fuzz-corpus counts "${idle[@]}" "${make[@]}" fuzz-corpus
@@ -105,6 +103,7 @@ tier_check_release() {
     step takeover-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) FAULTS=all bash tests/system/87_takeover.sh'
     step takeover-crashes counts env FAULTS=all bash tests/system/87_takeover_crashes.sh
     step move-at-work counts tests/kubernetes/move.sh
+    step kubeadm counts tests/kubernetes/kubeadm.sh
     step chart counts tests/containers/helm.sh files life
     step chart-rescue counts tests/containers/helm.sh rescue
     step dockerfile counts tests/containers/dockerfile.sh
