@@ -16,7 +16,7 @@ trap 'crash 0; crash 1; end_machines; finish; exit $?' EXIT
 prepare_machines
 api_options=(--etcd-cafile="$ETCDCTL_CACERT" --etcd-certfile="$ETCDCTL_CERT" --etcd-keyfile="$ETCDCTL_KEY" --event-ttl=1h
     --shutdown-send-retry-after) # or a stop would wait a minute for the informers
-patroni_tls=$(jq -n --arg at "$certificates" \
+patroni_options=$(jq -n --arg at "$certificates" \
     '{protocol: "https", cacert: "\($at)/ca.pem", cert: "\($at)/patroni.pem", key: "\($at)/patroni.key"}')
 DEFAULT=/api/v1/namespaces/default
 

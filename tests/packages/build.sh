@@ -22,5 +22,10 @@ like "the program has that version" '7\.8\.9' "$(root/usr/bin/consens version)"
 is "and so has consens.pc" 7.8.9 "$(pkg-config --modversion root/usr/lib/*/pkgconfig/consens.pc)"
 is "the unit is that of config/systemd" "$(cat ../../config/systemd/consens.service)" \
     "$(find root -name consens.service -exec cat {} +)"
+is "no file is called etcd, and no package names it as a relation" "" \
+    "$(find root -name etcd -o -name 'etcd*.service*'; for deb in *.deb; do
+        dpkg-deb -f "$deb" Provides Replaces Conflicts Breaks | grep etcd
+        dpkg-deb --ctrl-tarfile "$deb" | tar -xO --exclude=./control --exclude=./md5sums | grep etcd
+    done)"
 root/usr/bin/consens config check root/etc/consens/consens.cfg
 is "the settings are valid" 0 $?

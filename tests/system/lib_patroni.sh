@@ -1,5 +1,5 @@
 # lib_patroni.sh: two PostgreSQL servers, pg0 and pg1, under Patroni. Source it after lib.sh and before the nodes get
-# their ports. It changes the working directory. Patroni connects to $etcd_urls, with the settings in $patroni_tls.
+# their ports. It changes the working directory. Patroni connects to $etcd_urls, with the settings in $patroni_options.
 # shellcheck shell=bash disable=SC2154 # work, here and ports are those of lib.sh
 
 TTL=20 # the least that Patroni 3.2 and later accept
@@ -19,9 +19,9 @@ api_ports=("${ports[@]:2}")
 declare -a patronis=()
 
 start_patroni() {
-    jq -n --arg name "pg$1" --arg hosts "$etcd_urls" --argjson tls "${patroni_tls:-null}" --arg home "$home" --arg bin "$bin" \
+    jq -n --arg name "pg$1" --arg hosts "$etcd_urls" --argjson options "${patroni_options:-null}" --arg home "$home" --arg bin "$bin" \
         --arg api "127.0.0.1:${api_ports[$1]}" --arg sql "127.0.0.1:${sql_ports[$1]}" --argjson ttl $TTL '{
-        scope: "shop", name: $name, etcd3: ({hosts: $hosts | gsub("https?://"; "")} + $tls), watchdog: {mode: "off"},
+        scope: "shop", name: $name, etcd3: ({hosts: $hosts | gsub("https?://"; "")} + $options), watchdog: {mode: "off"},
         restapi: {listen: $api, connect_address: $api},
         bootstrap: {dcs: {ttl: $ttl, loop_wait: 1, retry_timeout: 9},
                     initdb: ["no-sync", {auth: "trust"}, {locale: "C"}, {"wal-segsize": "1"}]},
