@@ -13,6 +13,13 @@ COPY src src
 COPY tests/tests.mk tests/tests.mk
 RUN make -j"$(nproc)" program && config/image.sh build/consens /image
 
+# With --target etcd: a stand-in for etcd's image. Like that, it runs as root.
+FROM scratch AS etcd
+COPY --from=build /image /
+ENV PATH=/usr/local/bin:/usr/bin
+EXPOSE 2379 2380
+CMD ["etcd"]
+
 FROM scratch
 COPY --from=build /image /
 LABEL org.opencontainers.image.title="consens" \

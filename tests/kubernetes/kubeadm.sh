@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # kubeadm.sh [PART...]: real kubeadm makes the certificates and manifests of three machines, and adds and removes their
-# members. The test stands in for the kubelet: it runs a manifest's command unchanged. In the part `new`, `etcd` is consens
-# from the start. In `swap`, real etcd is replaced under a running API server. It needs root.
+# members. The test stands in for the kubelet: it runs a manifest's command unchanged, in our image with the manifest's
+# volumes. In the part `new`, `etcd` is consens from the start.
+# In `swap`, real etcd is replaced under a running API server. It needs root.
 # ETCD_DIRECTORY has etcd's programs; by default they are those of tools/etcd.sh.
 if [ -z "${IS_ISOLATED:-}" ]; then
     cd "$(dirname "$0")/../.." && tests/kubernetes/tools.sh kube-apiserver kubeadm kubectl || exit 1
@@ -18,7 +19,8 @@ ip link set lo up
 ip link add lan type bridge
 ip address add 192.0.2.100/24 dev lan
 ip link set lan up
-mkdir "$work/bin"
+config/image.sh "$consens" "$work/image" || exit 1
+image_path=$(sed -n '/^FROM .* AS etcd$/,/^$/s/^ENV //p' config/Dockerfile)
 version=$(kubeadm version -o short)
 declare -a machines=() stores=()
 
@@ -55,13 +57,21 @@ manifest() { # machine, pod, a filter of jq
     /usr/bin/python3 -c 'import json, sys, yaml; print(json.dumps(yaml.safe_load(sys.stdin)))' \
         <"$(file_of "$1" "/etc/kubernetes/manifests/$2.yaml")" | jq -r "$3"
 }
-run_pod() { # machine, pod
+run_pod() { # machine, pod, the command's prefix
     local command
     mapfile -t command < <(manifest "$1" "$2" '.spec.containers[0].command[]')
-    PATH=$work/bin:$PATH nsenter -t "${machines[$1]}" -m -n -u "${command[@]}" >>"$work/node-$2-$1.log" 2>&1 &
+    nsenter -t "${machines[$1]}" -m -n -u "${@:3}" "${command[@]}" >>"$work/node-$2-$1.log" 2>&1 &
     helpers+=($!)
 }
-start_store() { run_pod "$1" etcd && stores[$1]=$!; }
+start_store() {
+    local runtime=() volumes
+    volumes=$(manifest "$1" etcd '[.spec.volumes[].hostPath.path] | join(" ")')
+    [ "$store" = etcd ] || runtime=(unshare -m sh -ec "for path in /proc /dev $volumes; do
+            mkdir -p \$path $work/image\$path; mount --rbind \$path $work/image\$path; done
+        exec env -i $image_path /usr/sbin/chroot $work/image \"\$@\"" -)
+    run_pod "$1" etcd "${runtime[@]}"
+    stores[$1]=$!
+}
 stop_stores() {
     local machine
     for machine; do is_own "${stores[machine]}" && kill "${stores[machine]}"; done
@@ -190,7 +200,7 @@ replace_member() {
 }
 
 part_new() {
-    ln -sf "$consens" "$work/bin/etcd"
+    store=consens
     init RSA-2048
     has_members 'without a secret' 1
     like 'new: member add names the command that makes the secret' 'init --secret' \
@@ -215,7 +225,7 @@ part_new() {
 
 part_swap() {
     local before began_ms machine
-    ln -sf "$ETCD_DIRECTORY/etcd" "$work/bin/etcd"
+    store=etcd
     init ECDSA-P256
     join 2
     join 3
@@ -228,13 +238,13 @@ part_swap() {
     began_ms=$(now_ms)
     kill -STOP "$api" # it is the only client
     stop_stores 1 2 3
-    ln -sf "$consens" "$work/bin/etcd"
+    store=consens
     for machine in 1 2 3; do start_store $machine; done
     until_true 60 passes_probes 1
     kill -CONT "$api"
     must 'the same API server is ready again' until_true 180 api_is_ready
     echo "the outage took $(($(now_ms) - began_ms)) ms"
-    is 'swap: consens serves it' "$(readlink -f "$consens")" "$(readlink "/proc/${stores[1]}/exe")"
+    like 'swap: consens serves it' '/consens$' "$(readlink "/proc/${stores[1]}/exe")"
     is 'swap: no object, resource version or member id differs' "$before" "$(objects && ctl 1 member list)"
     has_members swapped 1 2 3
     create on-consens
