@@ -116,7 +116,8 @@ static bool load_account(struct kv *kv, struct cs_view fields)
     struct account account;
     uint64_t id = account_record_take(fields, roles, &account);
     bool is_valid = id != 0 && id <= kv->users.last_id &&
-                    kv_account_by_id(kv, id) == NULL && kv_user_by_id(kv, id) == NULL &&
+                    kv_account_by_id(kv, id) == NULL &&
+                    users_find_id(&kv->users, id) == NULL &&
                     kv_account_by_name(kv, account.name) == NULL;
     for (uint32_t i = 0; is_valid && i < account.role_count; i++) {
         is_valid = is_grantable(kv, roles[i]);

@@ -123,12 +123,26 @@ static struct cs_buffer begin_fields(const uint64_t *words, size_t count, size_t
     return fields;
 }
 
+/* It omits the hash: each member of etcd 3.4 has hashed a password with its own salt (C12). */
+static struct cs_digest digest_account(struct cs_view fields)
+{
+    struct cs_view roles[LIMIT_ACCOUNT_ROLES];
+    struct account account;
+    if (account_record_take(fields, roles, &account) == 0) {
+        return (struct cs_digest){0};
+    }
+    size_t before = (size_t)(account.hash.data - fields.data);
+    size_t after = before + account.hash.bytes;
+    return digest_128(fields.data + after, fields.bytes - after,
+                      digest_64(fields.data, before, 0));
+}
+
 struct cs_digest accounts_digest_record(struct cs_view fields)
 {
     uint64_t kind = kv_record_kind(fields);
-    return kind == KV_LATER_ROLE || kind == KV_LATER_ACCOUNT
-               ? digest_128(fields.data, fields.bytes, 0)
-               : (struct cs_digest){0};
+    return kind == KV_LATER_ACCOUNT ? digest_account(fields)
+           : kind == KV_LATER_ROLE  ? digest_128(fields.data, fields.bytes, 0)
+                                    : (struct cs_digest){0};
 }
 
 static void count_in(struct accounts *accounts, struct cs_view fields, uint64_t parts)

@@ -296,6 +296,30 @@ static void a_new_cluster_gets_a_new_login_key(void **state)
     assert_true(kv_auth_is_enabled(kv));
 }
 
+static uint64_t digest_of_import(struct cs_view name, struct cs_view hash, uint32_t roles)
+{
+    struct kv *imported = kv_new();
+    const struct cs_view root = TEXT("root");
+    const struct account account = {.name = name,
+                                    .hash = hash,
+                                    .roles = &root,
+                                    .role_count = roles};
+    assert_int_equal(kv_import_account(imported, &account), AUTH_OK);
+    uint64_t digest = kv_digest(imported).low;
+    kv_destroy(&imported);
+    return digest;
+}
+
+static void members_that_differ_only_in_a_salt_are_equal(void **state)
+{
+    (void)state;
+    uint64_t digest = digest_of_import(TEXT("pg"), TEXT("salt 1"), 1);
+    assert_int_equal(digest_of_import(TEXT("pg"), TEXT("salt 2"), 1), digest);
+    assert_int_not_equal(digest_of_import(TEXT("db"), TEXT("salt 1"), 1), digest);
+    assert_int_not_equal(digest_of_import(TEXT("pg"), TEXT(""), 1), digest);
+    assert_int_not_equal(digest_of_import(TEXT("pg"), TEXT("salt 1"), 0), digest);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -307,6 +331,7 @@ int main(void)
         TEST(a_lease_needs_the_right_to_each_of_its_keys),
         TEST(each_limit_refuses_and_leaves_a_state_that_loads),
         TEST(a_new_cluster_gets_a_new_login_key),
+        TEST(members_that_differ_only_in_a_salt_are_equal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
