@@ -28,7 +28,7 @@ static struct kv *kv;
 
 static void import(uint64_t bytes)
 {
-    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX, true};
+    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX};
     struct cs_digest digest;
     kv_destroy(&kv);
     memset(&survey, 0, sizeof survey);
