@@ -39,6 +39,13 @@ root 0 user revoke-role patroni patroni >/dev/null
 root 0 put /service/leader n2 >/dev/null
 until_true 10 has_text watched 'canceled.*permission denied'
 is 'a revoked role ends a watch before the next change' '0 0' "$? $(grep -c events watched)"
+etcdctl --endpoints "$(etcd_address 1)" --user 'root:first password' watch /service/leader --rev 1 >resumed 2>&1 &
+helpers+=($!)
+until_true 20 has_text resumed n2
+root 0 user passwd root --interactive=false <<<'first password' >/dev/null
+root 0 put /service/leader n3 >/dev/null
+until_true 20 has_text resumed n3
+is 'a watcher that knows the new password resumes' 'n1 n2 n3' "$(grep -x 'n.' resumed | xargs)"
 root 0 user passwd patroni --interactive=false <<<third >/dev/null
 like 'a new password voids the token' 'invalid auth token' "$(call 1 kv/range "{\"key\":\"$key\"}")"
 root 0 auth disable >/dev/null

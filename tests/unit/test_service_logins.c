@@ -82,6 +82,8 @@ static void a_token_lasts_as_long_as_it_is_used(void **state)
     get_at(secure.leader, pg, CS_UNAUTHORIZED);
     pg.kind = CREDENTIAL_KEPT_LOGIN;
     get_at(secure.leader, pg, CS_NOT_FOUND);
+    pg.kind = CREDENTIAL_LOGIN;
+    get_at(secure.leader, pg, CS_UNAUTHORIZED);
 }
 
 static void the_first_login_after_a_restore_draws_a_new_key(void **state)

@@ -74,6 +74,9 @@ struct failure {
                 "the write was applied, but the node had no memory left for the "        \
                 "keys that it returns, or they exceed 2 GiB. "                           \
                 "Send fewer or smaller such requests")
+// Clients resume a watch after this code, and give it up after that of FAILURE_BAD_TOKEN.
+#define FAILURE_LOG_IN_AGAIN                                                             \
+    OWN_FAILURE(UNAVAILABLE, "the user has a new password, or was deleted: log in again")
 #define FAILURE_PLAIN_TOKEN                                                              \
     OWN_FAILURE(UNAUTHENTICATED,                                                         \
                 "the token was sent without TLS, where others may have "                 \

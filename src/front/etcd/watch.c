@@ -296,6 +296,10 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
         respond(call, watch->id, (uint64_t)call->header.revision, reply);
     } else if (status == CS_FORBIDDEN) {
         send_refusal(call, DENIED);
+    } else if (status == CS_UNAUTHORIZED && watch->is_created &&
+               call->credential.kind == CREDENTIAL_KEPT_LOGIN) {
+        send_batch(call);
+        call_end(call, FAILURE_LOG_IN_AGAIN);
     } else if (status == CS_UNAUTHORIZED && stream->count == 0 &&
                call->etcd->security == SETTINGS_OPEN) {
         send_refusal(call, reason_of_stranger(call->credential.kind));

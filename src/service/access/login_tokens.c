@@ -166,9 +166,8 @@ bool login_tokens_use(struct login_tokens *tokens, const struct caller *caller)
     }
     struct login_use *use =
         login_use_tree_find(&tokens->uses, view_of(token, LOGIN_CLAIM_BYTES));
-    if (unix_ms > expiry_ms && caller->kind != CREDENTIAL_KEPT_LOGIN &&
-        (use == NULL || is_idle(tokens, use, now_ms))) {
-        return false;
+    if (unix_ms > expiry_ms && (use == NULL || is_idle(tokens, use, now_ms))) {
+        return caller->kind == CREDENTIAL_KEPT_LOGIN; // which does not revive it
     }
     if (use != NULL) {
         TAILQ_REMOVE(&tokens->by_age, use, by_age);
