@@ -27,8 +27,11 @@ lease=$(ctl 0 lease grant 600 | cut -d' ' -f2)
 settle
 before=$(dump 0) listed=$(ctl 0 member list)
 like "a running etcd is refused" '^73 .*etcd is still running' "$(refusal consens 0)"
+ctl 0 snapshot save early.db &>/dev/null
+like "and so is a restore into its directory" 'holds the files of etcd' "$("$consens" snapshot restore early.db --data-dir d0 2>&1)"
 stop
 files=$(fingerprint 0)
+go_back() { (cd "$1" && eval "$(grep '^cd member' "$here/../../include/consens/etcd.md")") 2>/dev/null; }
 python3 -uSc '
 import socket
 notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -41,7 +44,8 @@ flags=(--initial-cluster "m0=$(peer 0)" --initial-cluster-state existing)
 NOTIFY_SOCKET=$work/notify run_as consens 0
 until_true 20 grep -q Waiting told
 is "the first node of a rolling swap is not ready" '0 503' "$(grep -c READY told) $(code "$(url 0)/readyz")"
-is "and leaves etcd's files alone" "$files" "$(fingerprint 0)"
+go_back d0
+is "it leaves etcd's files alone, and so does the manual's way back" "$files" "$(fingerprint 0)"
 run_as consens 1 --name other
 run_as consens 2
 until_true 30 grep -q READY=1 told
@@ -60,6 +64,9 @@ stop
 flags=()
 like "etcd does not start on them" '^[12] .*not a directory' "$(refusal etcd 0)"
 like "consens server names the command" 'consens etcd' "$(PORT=${ports[3]} "$consens" server --data d0 2>&1)"
+go_back d0
+go_back d0
+is "the way back returns them, also if it is run twice" "$files" "$(fingerprint 0)"
 
 # ---- one member that was killed ----
 begin 1 --backend-batch-interval 1h

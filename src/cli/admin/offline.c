@@ -3,6 +3,8 @@
 #include "cli/commands.h"
 #include "config/as_etcd_given.h"
 #include "node/book_store.h"
+#include "node/engine.h"
+#include "node/takeover_files.h"
 #include "wal/restored.h"
 
 #include <string.h>
@@ -22,6 +24,15 @@ read_name(const char *data_dir, const char *within, char out_name[SETTINGS_NAME_
         memcpy(out_name, book.cards[book.own_seat].name, SETTINGS_NAME_BYTES);
     }
     files_close_directory(&files);
+}
+
+static bool has_files_of_etcd(const char *data_dir)
+{
+    char member[2 * SETTINGS_PATH_BYTES];
+    struct member_files files;
+    (void)snprintf(member, sizeof member, "%s/member", data_dir);
+    (void)takeover_files_look(member, &files); // the command reports an error
+    return files.has_snap || files.has_wal;
 }
 
 static bool give(struct as_etcd_given *given,
@@ -46,6 +57,14 @@ int offline_load(const struct settings_source *source,
                 "--data-dir needs a directory, and cannot be combined with --data or "
                 "--http");
             return CLI_USAGE;
+        }
+        if (has_files_of_etcd(data_dir)) {
+            (void)error_set(out_error,
+                            "%s holds the files of etcd. Nothing was changed. To restore "
+                            "a backup, stop etcd and move that directory aside. To "
+                            "recover the member, use etcd's --force-new-cluster",
+                            data_dir);
+            return ENGINE_EXIT_DIRECTORY;
         }
         char name[SETTINGS_NAME_BYTES] = "";
         read_name(data_dir, "", name);
