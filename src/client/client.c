@@ -355,10 +355,10 @@ consens_client_t *consens_client_new_user(const char *endpoints,
                                           char *out_error,
                                           size_t error_bytes)
 {
-    struct credential credential;
+    struct credential credential = {0};
     struct error error = {0};
     consens_client_t *client =
-        credential_from_password(name, password, &credential, &error)
+        credential_add_password(name, password, &credential, &error)
             ? new_from_text(endpoints, &credential, &error)
             : NULL;
     credential_fini(&credential);

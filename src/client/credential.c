@@ -125,17 +125,16 @@ bool credential_from_token(const char *token,
     return ca_file == NULL || load_ca_file(out_credential, ca_file, out_error);
 }
 
-bool credential_from_password(const char *name,
-                              const char *password,
-                              struct credential *out_credential,
-                              struct error *out_error)
+bool credential_add_password(const char *name,
+                             const char *password,
+                             struct credential *credential,
+                             struct error *out_error)
 {
-    *out_credential = (struct credential){0};
     if (name != NULL && password != NULL) {
-        out_credential->prefix_bytes = password_pack_prefix(
-            view_of_text(name), view_of_text(password), out_credential->prefix);
+        credential->prefix_bytes = password_pack_prefix(
+            view_of_text(name), view_of_text(password), credential->prefix);
     }
-    return out_credential->prefix_bytes > 0 ||
+    return credential->prefix_bytes > 0 ||
            error_set(out_error, "a user needs a name of 1 to %d bytes, and a password",
                      LIMIT_USER_NAME_BYTES);
 }

@@ -1,7 +1,7 @@
 /*
  * credential.h - the CURVE keys with which a client connects: its own, and those it expects of the
  * nodes. While a cluster's secret is rotated, its nodes have different keys, so there are several.
- * A client without keys may have the password of an account instead.
+ * A client may have the password of an account, with or without keys.
  *
  * Thread: any; one at a time. Loading and reloading read a small file.
  */
@@ -35,10 +35,11 @@ bool credential_from_token(const char *token,
                            const char *ca_file,
                            struct credential *out_credential,
                            struct error *out_error);
-bool credential_from_password(const char *name,
-                              const char *password,
-                              struct credential *out_credential,
-                              struct error *out_error);
+/* The credential has keys, or is all zero. */
+bool credential_add_password(const char *name,
+                             const char *password,
+                             struct credential *credential,
+                             struct error *out_error);
 /* False if it has only the empty server key of a token that was made without the cluster. */
 bool credential_check_server_key(const struct credential *credential,
                                  struct error *out_error);

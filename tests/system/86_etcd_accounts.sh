@@ -15,7 +15,7 @@ has_text() { grep -qs "$2" "$1"; }
 curl -sN -m 60 "$(url 1)/service/?watch" >anonymous &
 helpers+=($!)
 until_true 10 has_text anonymous .
-example=$(awk '/^```/ { inside = !inside; next } inside' "$here/../../config/etcd-auth.md")
+example=$(awk '/^```/ { fences++; next } fences == 1' "$here/../../config/etcd-auth.md")
 like 'the example of the manual runs' 'Authentication Enabled.OK$' \
     "$(ETCDCTL_ENDPOINTS=$(etcd_address 0) ETCDCTL_COMMAND_TIMEOUT=15s timeout 60 bash -ec "$example" 2>&1 | xargs)"
 until_true 10 has_text anonymous unauthorized
@@ -39,10 +39,11 @@ root 0 user revoke-role patroni patroni >/dev/null
 root 0 put /service/leader n2 >/dev/null
 until_true 10 has_text watched 'canceled.*permission denied'
 is 'a revoked role ends a watch before the next change' '0 0' "$? $(grep -c events watched)"
-etcdctl --endpoints "$(etcd_address 1)" --user 'root:first password' watch /service/leader --rev 1 >resumed 2>&1 &
+root 0 user add admin:same >/dev/null && root 0 user grant-role admin root >/dev/null
+etcdctl --endpoints "$(etcd_address 1)" --user admin:same watch /service/leader --rev 1 >resumed 2>&1 &
 helpers+=($!)
 until_true 20 has_text resumed n2
-root 0 user passwd root --interactive=false <<<'first password' >/dev/null
+root 0 user passwd admin --interactive=false <<<same >/dev/null
 root 0 put /service/leader n3 >/dev/null
 until_true 20 has_text resumed n3
 is 'a watcher that knows the new password resumes' 'n1 n2 n3' "$(grep -x 'n.' resumed | xargs)"

@@ -172,3 +172,9 @@ has_rebound() { [ "$(cat node-[12].log | grep -c 'event=peer_port transport=curv
 until_true 30 has_rebound
 is 'the peers follow a new secret' 0 $?
 soon 'and go on' 200 https node "$second/v3/kv/put" "${range[@]}"
+
+as_root() { ctl "$second" --cacert ca.crt --cert node.crt --key node.key "$@" >/dev/null; }
+as_root user add root:pw && as_root user grant-role root root && as_root auth enable
+like 'once auth is on, the secret alone does not suffice' 'name and password' "$(own get b)"
+is 'but with a password it does' 2 "$(own get b --user root:pw)"
+like 'a wrong one is refused' 'password' "$(own get b --user root:guess)"

@@ -347,27 +347,27 @@ static bool may_act_as_root(const struct settings *settings, const struct endpoi
            (security == SETTINGS_MIXED && offers_secure_port(settings, given));
 }
 
-/* Whoever writes https://, names a CA or has a secret expects encryption. */
+/* The secret encrypts the password. Whoever writes https:// or names a CA expects that. */
 static bool use_account(const struct sources *sources,
                         const struct settings *settings,
                         struct target *target,
                         struct error *out_error)
 {
-    bool expects_encryption =
-        sources->ca != NULL || settings_security(settings) == SETTINGS_SECURE;
+    bool has_secret = settings_security(settings) == SETTINGS_SECURE;
+    bool expects_encryption = sources->ca != NULL;
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
         expects_encryption =
             expects_encryption || url_is_https(&target->endpoints.items[i]);
     }
-    if (expects_encryption) {
+    if (expects_encryption && !has_secret) {
         return error_set(
             out_error,
-            "commands would send the password unencrypted, and the client port of a "
-            "cluster with a secret takes only tokens. Use a token or the secret "
+            "commands would send the password unencrypted. Add --secret, or use a token "
             "instead of a user, or the HTTPS port with curl -u, or etcdctl");
     }
-    return credential_from_password(sources->account->name, sources->account->password,
-                                    &target->credential, out_error);
+    return (!has_secret || act_as_root(settings, &target->credential, out_error)) &&
+           credential_add_password(sources->account->name, sources->account->password,
+                                   &target->credential, out_error);
 }
 
 static bool find_credential(const struct sources *sources,

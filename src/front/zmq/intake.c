@@ -259,7 +259,7 @@ static void cancel(struct router *router,
     }
 }
 
-/* On the plain port, a password may precede the message. */
+/* A password may precede the message. On a CURVE port it counts instead of the key. */
 static struct caller take_caller(const struct router *router,
                                  const struct client *client,
                                  struct cs_view *bytes)
@@ -268,7 +268,7 @@ static struct caller take_caller(const struct router *router,
         return caller_take(bytes);
     }
     struct caller caller = senders_caller_of(client);
-    if (!router_is_curve(router) && bytes->bytes > 0 && bytes->data[0] == PASSWORD_MARK) {
+    if (bytes->bytes > 0 && bytes->data[0] == PASSWORD_MARK) {
         caller.credential = password_take_prefix(bytes);
         caller.kind = caller.credential.bytes > 0 ? CREDENTIAL_PASSWORD : CREDENTIAL_NONE;
     }
