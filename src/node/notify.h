@@ -14,6 +14,8 @@
  * NOTIFY_STOPPING, after which systemd kills a process that does not exit.
  */
 #define NOTIFY_LOADING "STATUS=Loading the snapshot and replaying the log"
+/* Repeated meanwhile, because etcd's units allow a start only 90 s. */
+#define NOTIFY_BUSY "EXTEND_TIMEOUT_USEC=30000000"
 /* Ready needs no quorum: the first node of a cluster would wait for the others. */
 #define NOTIFY_READY "READY=1\nSTATUS=Running"
 /* During a takeover it needs all members, so that a rolling swap stops at its first node. */

@@ -154,6 +154,7 @@ static int wait_for_signal(struct run *run)
     const struct timespec pause = {.tv_nsec = KEYRING_POLL_MS * 1000L * 1000L};
     struct keyring *keyring = run->settings->keyring;
     int number = 0;
+    bool is_heard = true;
     while ((number = sigtimedwait(&run->signals, NULL, &pause)) < 0) {
         struct trim_usage usage = trim_measure();
         if (keyring != NULL) {
@@ -166,6 +167,8 @@ static int wait_for_signal(struct run *run)
         }
         if (atomic_load(&run->progress.is_over)) {
             founding_refresh(run->engine);
+        } else if (is_heard) {
+            is_heard = notify_send(NOTIFY_BUSY);
         }
         resources_tune_allocator();
         (void)trim_maybe(&run->trim, &usage, clock_now_ms());

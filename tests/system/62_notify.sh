@@ -63,6 +63,8 @@ rm "$data"/snapshot-*
 start_notifying
 until_true 30 is_live
 tells "while it reads its log it is not ready" "Loading"
+until_true 30 grep -q '^EXTEND_TIMEOUT_USEC=' "$work/told"
+is "and asks for more time" 0 $?
 kill "$holder"
 wait "$holder"
 
