@@ -9,6 +9,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <sys/time.h>
@@ -132,16 +133,21 @@ static enum fetch_outcome shake_hands(BIO **stream,
 static void send_request(BIO *stream, const struct fetch_request *request)
 {
     char host[ADDRESS_TEXT_BYTES];
-    char token[TOKEN_TEXT_BYTES] = "";
-    bool has_token = request->is_https && request->secret != NULL;
-    if (has_token) {
+    char credential[TOKEN_TEXT_BYTES + 2 * FETCH_LOGIN_BYTES] = "";
+    const char *field = NULL;
+    if (request->is_https && request->secret != NULL) {
         const struct token root = secret_root_token(request->secret);
-        token_format(&root, token);
+        token_format(&root, credential);
+        field = "Authorization: Bearer ";
+    } else if (request->login != NULL) {
+        (void)EVP_EncodeBlock((uint8_t *)credential, (const uint8_t *)request->login,
+                              (int)strnlen(request->login, FETCH_LOGIN_BYTES));
+        field = "Authorization: Basic ";
     }
     address_format("", &request->address, host, sizeof host);
     (void)BIO_printf(stream, "GET %s HTTP/1.0\r\n%s%s%sHost: %s\r\n\r\n", request->path,
-                     has_token ? "Authorization: Bearer " : "", token,
-                     has_token ? "\r\n" : "", host);
+                     field != NULL ? field : "", credential, field != NULL ? "\r\n" : "",
+                     host);
 }
 
 struct fetch_response fetch_parse(struct cs_view bytes)

@@ -11,7 +11,7 @@
 
 #include <jansson.h>
 
-enum { FETCH_PATIENCE_MS = 2000 };
+enum { FETCH_PATIENCE_MS = 2000, FETCH_LOGIN_BYTES = 192 };
 
 enum fetch_outcome {
     FETCH_OK,      // the response may have any status
@@ -27,6 +27,7 @@ struct fetch_request {
     // Only for HTTPS. The request carries this secret's root token, so the server must first show a
     // certificate from its CA. NULL: there is no token, and the certificate is not verified.
     const struct secret *secret;
+    const char *login;       // NAME:PASSWORD for HTTP Basic, instead of a token; or NULL
     const char *certificate; // the PEM file of a client certificate; or NULL
     const char *key;         // NULL: it is in that file
 };

@@ -9,6 +9,7 @@
 #include "wire/in_json.h"
 
 #include <openssl/crypto.h>
+#include <stdlib.h>
 
 enum { MESSAGE_BYTES = 400, ID_BYTES = 16 };
 
@@ -107,7 +108,8 @@ enum fetch_outcome join_read_listing(const struct fetch_response *response,
     if (message[0] != '\0') {
         (void)error_set(out_error,
                         "it responds: %s. Pass a member's HTTP port; a secure cluster "
-                        "needs https:// and --secret",
+                        "needs https:// and --secret, and one with etcd's users needs "
+                        "CONSENS_USER and CONSENS_PASSWORD",
                         message);
     } else {
         (void)error_set(out_error, "it does not respond like a consens node; pass a "
@@ -117,6 +119,18 @@ enum fetch_outcome join_read_listing(const struct fetch_response *response,
 }
 
 /* ---- the addresses of the URL ---- */
+
+/* As in the commands, the variables are read verbatim. No thread of a node changes them. */
+static void read_login(char out_login[FETCH_LOGIN_BYTES])
+{
+    const char *user = getenv("CONSENS_USER");         // NOLINT(concurrency-mt-unsafe)
+    const char *password = getenv("CONSENS_PASSWORD"); // NOLINT(concurrency-mt-unsafe)
+    if (user != NULL && user[0] != '\0') {
+        bool is_apart = strchr(user, ':') == NULL && password != NULL;
+        (void)snprintf(out_login, FETCH_LOGIN_BYTES, "%s%s%s", user, is_apart ? ":" : "",
+                       is_apart ? password : "");
+    }
+}
 
 void join_round_init(struct join_round *round, const struct settings *settings)
 {
@@ -128,6 +142,7 @@ void join_round_init(struct join_round *round, const struct settings *settings)
     CHECK(address_read(round->is_https ? "https://" : "http://", url, &round->url,
                        &unused));
     memcpy(round->realm, settings->realm, sizeof round->realm);
+    read_login(round->login);
     if (settings->keyring != NULL) {
         (void)keyring_refresh(settings->keyring, &generation, &round->secrets);
     }
@@ -136,6 +151,7 @@ void join_round_init(struct join_round *round, const struct settings *settings)
 void join_round_fini(struct join_round *round)
 {
     OPENSSL_cleanse(&round->secrets, sizeof round->secrets);
+    OPENSSL_cleanse(round->login, sizeof round->login);
 }
 
 bool join_round_advance(struct join_round *round, struct error *out_error)
@@ -167,7 +183,8 @@ enum fetch_outcome join_round_ask(struct join_round *round,
         .address = {.ip = round->asked, .port = round->url.port},
         .path = "/-/members",
         .patience_ms = FETCH_PATIENCE_MS,
-        .is_https = round->is_https};
+        .is_https = round->is_https,
+        .login = round->login[0] != '\0' ? round->login : NULL};
     enum fetch_outcome outcome =
         request.is_https ? FETCH_REFUSED : fetch_get(&request, &response, out_error);
     // During a rotation the server may use any of the secrets.

@@ -33,6 +33,7 @@ struct join_round { // through all addresses of the URL; it points to nothing
     bool is_https;
     char realm[SETTINGS_TEXT_BYTES]; // of this node
     struct secrets secrets;
+    char login[FETCH_LOGIN_BYTES]; // from CONSENS_USER and CONSENS_PASSWORD; or ""
     uint32_t lookup_count;
     struct address_list list;
     uint32_t asked_count;  // of the list

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # After `auth enable`, the native ports and the commands take etcd's users, and nobody else (U12).
+# needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 unset CONSENS_USER CONSENS_PASSWORD

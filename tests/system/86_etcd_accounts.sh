@@ -49,6 +49,17 @@ until_true 20 has_text resumed n3
 is 'a watcher that knows the new password resumes' 'n1 n2 n3' "$(grep -x 'n.' resumed | xargs)"
 root 0 user passwd patroni --interactive=false <<<third >/dev/null
 like 'a new password voids the token' 'invalid auth token' "$(call 1 kv/range "{\"key\":\"$key\"}")"
+member=$(url 0) own_ports=("${ports[@]}")
+free_ports 1
+joining=(env PORT="${ports[0]}" timeout 60 "$consens" server --join="$member")
+ports=("${own_ports[@]}")
+like 'a node cannot join without a password' 'CONSENS_USER' "$("${joining[@]}" 2>&1)"
+CONSENS_USER=root CONSENS_PASSWORD='first password' "${joining[@]}" >node-3.log 2>&1 &
+joiner=$!
+has_joined() { [ "$(ctl 0 member list | grep -o started | wc -l)" = 4 ]; }
+until_true 30 has_joined
+is 'but with one it can' 0 $?
+kill $joiner
 root 0 auth disable >/dev/null
 like 'while auth is off, it is ignored' '"count":"1"' "$(call 1 kv/range "{\"key\":\"$key\"}")"
 is 'no log has a password or a hash' 0 "$(cat node-*.log | grep -c 'first password\|second password\|third\|guess\|[$]2a')"
