@@ -9,10 +9,10 @@ run_packages='gcc libc6-dev libzmq3-dev libczmq-dev libmsgpack-c-dev|libmsgpack-
     libjansson-dev libxxhash-dev libbsd-dev libssl-dev libnghttp2-dev libprotobuf-c-dev
     libyaml-dev libcrypt-dev protobuf-c-compiler curl'
 deb_packages='build-essential debhelper'
-check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl'
+check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl jq'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
-    git systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
+    git systemd strace etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
     postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf nginx haproxy caddy
     python3-yaml dnsmasq-base'
 # On arm64 the native compiler has the cross compiler's name.

@@ -25,7 +25,7 @@ static struct kv *kv;
 static void import_sample(void)
 {
     static FILE *database;
-    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX, true};
+    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX};
     struct cs_digest digest;
     database = tmpfile();
     CHECK(database != NULL);
