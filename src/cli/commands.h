@@ -34,7 +34,7 @@ struct remote;
 
 struct cli_command {
     const char *name;
-    const char *about;                // one line
+    const char *about;                // one line, without an apostrophe
     const char *usage;                // the help before the options
     const char *notes;                // the help after them, or NULL
     const char *subcommands;          // for completion, each followed by a space; or NULL

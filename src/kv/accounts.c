@@ -315,10 +315,10 @@ static void copy_roles(const struct accounts *accounts,
         copy->role_names[i] = put_text(&copy->fields, account->roles[i]);
         if (view_is_text(account->roles[i], ROLE_ROOT_NAME)) {
             copy->user.is_admin = true;
-        } else {
-            copy->roles[i] = role_names_find(&accounts->roles, account->roles[i]);
-            CHECK(copy->roles[i] != NULL);
+            continue;
         }
+        copy->roles[i] = role_names_find(&accounts->roles, account->roles[i]);
+        CHECK(copy->roles[i] != NULL);
     }
 }
 

@@ -264,6 +264,20 @@ enum engine_exit membership_find_seat(struct engine *engine, struct error *out_e
 
 enum { OBSTACLE_SILENCE = PAXOS_OBSTACLE_UNREACHED + 1 }; // no member has replied
 
+static void explain_silence(const struct engine *engine, struct error *out)
+{
+    const struct address_book *book = replica_book(engine->replica);
+    error_add(out, "no member replies on its peer port (");
+    for (uint32_t seat = 0, count = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (seat != book->own_seat && book->dialed[seat][0] != '\0') {
+            error_add(out, "%s%s", count++ > 0 ? ", " : "", book->dialed[seat]);
+        }
+    }
+    error_add(out, "). Check the firewall, %s and the secret",
+              engine->settings->as_etcd.is_on ? "initial-cluster"
+                                              : "the members' peer-advertise");
+}
+
 static void
 explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *out)
 {
@@ -300,15 +314,7 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
             "--http) and the firewall",
             own->peer);
     } else {
-        error_add(out, "no member replies on its peer port (");
-        for (uint32_t seat = 0, count = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-            if (seat != book->own_seat && book->dialed[seat][0] != '\0') {
-                error_add(out, "%s%s", count++ > 0 ? ", " : "", book->dialed[seat]);
-            }
-        }
-        error_add(out, "). Check the firewall, %s and the secret",
-                  engine->settings->as_etcd.is_on ? "initial-cluster"
-                                                  : "the members' peer-advertise");
+        explain_silence(engine, out);
     }
 }
 

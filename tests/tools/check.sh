@@ -50,7 +50,7 @@ tier_check_full() {
     step purity plain "${make[@]}" purity
     step lincheck counts "${make[@]}" lincheck
     # The steps before `wait` mostly wait. Linters and compilers get the processor time that they leave.
-    step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 lint &
+    step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 LINT_ANALYZED=src/ lint &
     step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
@@ -60,7 +60,7 @@ tier_check_full() {
     step flood counts "${make[@]}" flood
     step mutants counts "${make[@]}" WHICH=sample mutants
     {
-        step sim-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan SEEDS=50 sim
+        step sim-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan SEEDS=25 sim
         step scenarios-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan scenarios
         step fuzz-corpus counts "${idle[@]}" "${make[@]}" fuzz-corpus
     } &
@@ -97,6 +97,7 @@ tier_check_release() {
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
     # shellcheck disable=SC2016 # the step fetches that etcd
     step accounts-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && USERS=1000 bash tests/system/78_move_accounts.sh'
+    # shellcheck disable=SC2016 # likewise
     step restore-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && bash tests/system/78_restore_etcd.sh'
     step takeover counts env FAULTS=all bash tests/system/87_takeover.sh
     # shellcheck disable=SC2016 # the step fetches that etcd

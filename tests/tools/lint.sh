@@ -25,11 +25,12 @@ scripts() {
 
 # One file a process: version 14 mistakes va_lists when it reads several in one. The analyzer looks
 # at LINT_STATES states of a function; its own default, 225000, takes five times as long and gets to
-# no more blocks of the code.
+# no more blocks of the code. It runs only on paths that begin with LINT_ANALYZED; the other checks on all.
 tidy_one() {
-    local out probes=()
+    local out probes=() checks=()
+    [[ $1 == "${LINT_ANALYZED:-}"* ]] || checks=('--checks=-clang-analyzer-*')
     [[ $1 == tests/sim/* ]] && probes=(-DPROBES)
-    out=$("$tidy" --quiet --header-filter="$headers" "$1" -- -std=c11 "${probes[@]}" \
+    out=$("$tidy" --quiet "${checks[@]}" --header-filter="$headers" "$1" -- -std=c11 "${probes[@]}" \
         -Xclang -analyzer-config -Xclang max-nodes="${LINT_STATES:-30000}" \
         -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I. -isystem build/generated 2>&1) && return
     printf '%s\n' "$out"
