@@ -398,7 +398,7 @@ read_file(const char *path, struct as_etcd_given *given, struct error *out_error
     }
     char *text = alloc_bytes(AS_ETCD_FILE_BYTES + 1);
     size_t bytes = fread(text, 1, AS_ETCD_FILE_BYTES + 1, file);
-    struct error why;
+    struct error why = {0};
     bool is_good = false;
     if (ferror(file)) {
         (void)error_set(&why, " cannot be read: %s", describe(errno, cause));

@@ -54,7 +54,7 @@ bool origin_is_takeover(struct paxos_id id)
 uint64_t origin_revision_near(struct paxos_id origin, uint64_t revision)
 {
     uint32_t ahead = (uint32_t)((origin.high >> 32) - revision);
-    uint32_t behind = 0 - ahead;
+    uint64_t behind = (UINT64_C(1) << 32) - ahead;
     return ahead < behind || behind > revision ? revision + ahead : revision - behind;
 }
 

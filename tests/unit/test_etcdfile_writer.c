@@ -530,7 +530,7 @@ static void add_accounts(void)
         change_auth(
             (struct auth_change){AUTH_USER_ADD, .user = name,
                                  .secret_kind = i % 3 == 0 ? SECRET_NONE : SECRET_STORED,
-                                 .secret = view_of(filler, i % 3 * 30)});
+                                 .secret = view_of(filler, (size_t)(i % 3) * 30)});
         change_auth((struct auth_change){AUTH_USER_GRANT, .user = name, .role = name});
     }
     change_auth((struct auth_change){AUTH_USER_ADD, .user = root});
