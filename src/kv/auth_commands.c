@@ -265,6 +265,24 @@ uint64_t auth_commands_growth(const struct operation *operation)
 
 /* ---- all writes ---- */
 
+/* As for keys, the branch that does not run counts too. */
+static bool may_name_leases(const struct kv *kv,
+                            const struct account *account,
+                            const struct branches *branches)
+{
+    uint64_t last = 0;
+    for (uint32_t i = 0; i < branches->total.operation_count; i++) {
+        uint64_t id = branches->operations[i].lease;
+        const struct lease *lease =
+            id != last ? leases_find(&kv->items.leases, id) : NULL;
+        if (lease != NULL && !account_covers_lease(account, lease, PERMISSION_WRITE)) {
+            return false;
+        }
+        last = id != 0 ? id : last;
+    }
+    return true;
+}
+
 enum cs_status kv_check_caller(const struct kv *kv, const struct command *command)
 {
     if (command->generation == 0) { // a token's user, or a caller without a credential
@@ -285,6 +303,9 @@ enum cs_status kv_check_caller(const struct kv *kv, const struct command *comman
     struct missing_right missing = {0};
     if (account->user->is_admin || !state_decode(kv, command, &branches)) {
         return CS_OK; // a malformed transaction has its own refusal
+    }
+    if (command->op.number == OP_TXN && !may_name_leases(kv, account, &branches)) {
+        return CS_FORBIDDEN;
     }
     return account_may_run(account, command, &branches, &missing) ? CS_OK : CS_FORBIDDEN;
 }

@@ -4,6 +4,7 @@
 #include "kv/save.h"
 #include "kv/state.h"
 #include "wire/auth_change.h"
+#include "wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -233,9 +234,23 @@ static void a_lease_needs_the_right_to_each_of_its_keys(void **state)
                 .op = {.number = OP_PUT, .key = view_of(key, 1), .lease = 1}}),
             CS_CREATED);
     }
+    struct cs_buffer packed = {0}; // its put is in a branch that does not run
+    const struct condition never = {.what = CONDITION_LEASE,
+                                    .relation = RELATION_EQUAL,
+                                    .key = TEXT("a"),
+                                    .number = 2};
+    const struct operation put = {.number = OP_PUT, .key = TEXT("a"), .lease = 1};
+    const struct branch_size sizes[] = {{1, 1}, {0, 0}};
+    branches_pack(&packed,
+                  &(struct branches){2, sizes, .conditions = &never, .operations = &put});
+    const struct command txn = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)};
+    permit(TEXT("y"), PERMISSION_READ, TEXT("a"), TEXT(""));
     assert_int_equal(apply_as_pg(renew), CS_OK);
+    assert_int_equal(apply_as_pg(txn), CS_OK);
     permit(TEXT("x"), PERMISSION_READ, TEXT("b"), TEXT(""));
     assert_int_equal(apply_as_pg(renew), CS_FORBIDDEN);
+    assert_int_equal(apply_as_pg(txn), CS_FORBIDDEN);
+    buffer_fini(&packed);
 }
 
 /* ---- the table ---- */
