@@ -38,6 +38,8 @@ def list_omitted_checks(trial, method, request):
     if method == "Txn" and not any(txn.compare or not all(step.HasField("request_txn") for step in [*txn.success, *txn.failure])
                                    for txn in list_txns(request)):
         yield "UserGet", pb.AuthUserGetRequest(name="nobody")  # without any key, etcd tells a stranger its revision
+    if method == "UserGet" and not request.name:  # etcd takes a stranger for the user of that name, who may ask about itself
+        yield "UserGet", pb.AuthUserGetRequest(name="nobody")
     # Later releases of etcd make the other checks themselves.
     if method == "Watch" and trial.release < (3, 6):  # only the first key of a range without an end is checked
         yield reading(request.key, request.range_end)
