@@ -293,7 +293,7 @@ THREADED = $(patsubst %.c,build/tsan/%,$(shell grep -lx '// also under: tsan' te
 tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system/tsan*.sh, under TSan
 	@$(MAKE) --no-print-directory VARIANT=tsan program $(THREADED)
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
-	    $(THREADED) $(sort $(wildcard tests/system/tsan*.sh))
+	    $(sort $(wildcard tests/system/tsan*.sh)) $(THREADED)
 
 sanitized: ## build all that check-full runs under ASan and TSan; ONLY as for `make unit`
 	@$(MAKE) --no-print-directory VARIANT=asan program $(REPLAYS) \

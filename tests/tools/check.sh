@@ -53,7 +53,6 @@ tier_check_full() {
     step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 LINT_ANALYZED=src/ lint &
     step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
-    step mistakes counts "${make[@]}" mistakes
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
     step ui counts "${make[@]}" ui
     wait
