@@ -156,9 +156,9 @@ restore own.db 0 && cp -r restored/member/wal d0/member
 like "restored files beside the node's are refused" '^65 .*also files of etcd' "$(refusal consens 0)"
 rm -r d0
 run_as consens 1 && run_as consens 2 && until_true 30 answers 1
-like "a wiped member does not begin empty" '^65 ' "$(refusal consens 0)"
+like "a wiped member does not begin empty" '^1 .*cluster exists already' "$(refusal consens 0)"
 rm -r d0
-like "nor if its flags name no other" '^65 ' "$(refusal consens 0 --initial-cluster "m0=$(peer 0)")"
+like "nor if its flags name no other" '^1 .*cluster exists already' "$(refusal consens 0 --initial-cluster "m0=$(peer 0)")"
 is "it has not begun to serve" 0 "$(grep -c event=started node-0.log)"
 is "the others go on" "$before" "$(dump 1)"
 
