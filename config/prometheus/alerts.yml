@@ -42,7 +42,7 @@ groups:
             has no working leader.
           description: >-
             No node can serve writes or linearizable reads. Start the stopped nodes, and check the network between
-            the peer ports. If a majority of the disks is lost, see "Recover from failures" in the operations manual.
+            the peer ports. If a majority of the disks is lost, see the manual recovery.md.
 
       # A cluster of one or two voters never tolerates a failure, so it does not alert.
       - alert: ConsensNoFailureTolerated

@@ -85,7 +85,7 @@ is "admin-api.md explains every field of the status" '' "$(lacks config/admin-ap
 
 mapfile -t settings < <("$consens" config show | sed -n 's/^ *\([a-z-]*\) = .*/\1/p' | sort -u)
 is "there are settings" yes "$([ ${#settings[@]} -gt 10 ] && echo yes)"
-is "config/README.md explains every setting" '' "$(lacks config/README.md "${settings[@]}")"
+is "config/settings.md explains every setting" '' "$(lacks config/settings.md "${settings[@]}")"
 mapfile -t options < <("$consens" help server | grep -oE -- '--[a-z-]+|\b(CONSENS_[A-Z]+|PORT|CLUSTER|JOIN)\b' | sort -u)
 is "there are options" yes "$([ ${#options[@]} -gt 10 ] && echo yes)"
-is "and every option and variable" '' "$(lacks config/README.md "${options[@]}")"
+is "and every option and variable" '' "$(lacks config/settings.md "${options[@]}")"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# The commands of config/README.md, "Back up" and "Restore", as they stand there: a backup of a cluster that
+# The commands of config/backup.md, as they stand there: a backup of a cluster that
 # is written to, and a new cluster that begins with it.
 . "$(dirname "$0")/lib.sh"
-page=$here/../../config/README.md
+page=$here/../../config/backup.md
 
 free_ports 3
 {

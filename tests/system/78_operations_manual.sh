@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Runs config/README.md as it is written: its file and every command, with the unit, on three machines that are namespaces.
+# Runs the operations manuals as they are written: the file and every command, with the unit, on three machines that are namespaces.
 # The cluster is secure: it is set up, and used by four clients, as config/security.md says.
-# systemctl.py stands in for systemd. A block or command of the page that is not run here is a failure.
+# systemctl.py stands in for systemd. A block or command of the pages that is not run here is a failure.
 # needs: root
 # shellcheck disable=SC2016 # the machines' shells expand these
 
@@ -9,13 +9,14 @@
 [ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mnpf --mount-proc --kill-child bash "$0"
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
-page=$here/../../config/README.md
+config=$here/../../config
+pages=("$config"/{README,network,capacity,monitoring,backup,members,recovery,settings}.md)
 cd "$work" || exit 1
 
-# ---- the page
+# ---- the pages
 mkdir blocks used
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "$page"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "${page%/*}/security.md"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$config/security.md"
 block() { # PATTERN [security]: prints the one block that matches
     local found
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
@@ -305,7 +306,7 @@ is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
-is "every block of the page was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
-is "and every command in its text" "" "$(grep -oP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "$page" |
+is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
+is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|snapshot (save|restore))' |
     grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|init --secret FILE --ca FILE)')"
