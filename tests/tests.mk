@@ -295,10 +295,9 @@ tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
 	    $(sort $(wildcard tests/system/tsan*.sh)) $(THREADED)
 
-sanitized: ## build all that check-full runs under ASan and TSan; ONLY as for `make unit`
+sanitized: ## build all that check-full runs under ASan; ONLY as for `make unit`
 	@$(MAKE) --no-print-directory VARIANT=asan program $(REPLAYS) \
-	    $(patsubst $(B)/%,build/asan/%,$(UNIT_TESTS) $(SIM) $(SCENARIOS))
-	@$(MAKE) --no-print-directory VARIANT=tsan program $(THREADED)
+	    $(patsubst $(B)/%,build/asan/%,$(UNIT_TESTS) $(SCENARIOS))
 
 ASAN_SYSTEM_TESTS := $(addprefix tests/system/,20_kill_nine.sh 10_first_minute.sh 56_rights.sh)
 asan-system: ## the first minute, kill -9 and rights with nodes under ASan and UBSan

@@ -66,8 +66,7 @@ bool as_etcd_parse_url(struct cs_view text,
     static const char *const SCHEMES[] = {"http://", "https://", "unix://", "unixs://"};
     char url[URL_BYTES];
     (void)snprintf(url, sizeof url, "%.*s", (int)text.bytes, (const char *)text.data);
-    struct error why;
-    (void)error_set(&why, "expected http://HOST:PORT or https://HOST:PORT");
+    struct error why = {.text = "expected http://HOST:PORT or https://HOST:PORT"};
     for (size_t i = 0; i < sizeof SCHEMES / sizeof SCHEMES[0]; i++) {
         if (strlen(url) == text.bytes && text_starts_any_case(text, SCHEMES[i])) {
             *out_url = (struct as_etcd_url){.is_tls = i % 2 == 1, .is_unix = i >= 2};

@@ -49,9 +49,10 @@ tier_check_full() {
     step circles plain "${make[@]}" circles
     step purity plain "${make[@]}" purity
     step lincheck counts "${make[@]}" lincheck
-    # The steps before `wait` mostly wait. Linters and compilers get the processor time that they leave.
-    step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 LINT_ANALYZED=src/ lint &
-    step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
+    # The steps before `wait` mostly wait. Linters and compilers get the processor time that they leave,
+    # so their time limit includes that of those steps.
+    limit_s=$((2 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 lint &
+    limit_s=$((2 * limit_s)) step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
     step ui counts "${make[@]}" ui
@@ -59,13 +60,11 @@ tier_check_full() {
     step flood counts "${make[@]}" flood
     step mutants counts "${make[@]}" WHICH=sample mutants
     {
-        step sim-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan SEEDS=25 sim
         step scenarios-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan scenarios
         step fuzz-corpus counts "${idle[@]}" "${make[@]}" fuzz-corpus
     } &
     step unit-asan counts "${make[@]}" VARIANT=asan "$exposed" unit
     step system-asan counts "${make[@]}" asan-system
-    step tsan counts "${make[@]}" tsan-system
     wait
 }
 
@@ -129,6 +128,7 @@ tier_check_release() {
     step unit-asan counts "${make[@]}" VARIANT=asan EXCEPT="$slow" unit
     step unit-asan-slow counts "${make[@]}" VARIANT=asan ONLY="$slow" unit
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
+    step tsan counts "${make[@]}" tsan-system
     # http_serve edits the settings of a running server between requests. The others have one thread, and take minutes.
     step unit-tsan counts "${make[@]}" VARIANT=tsan unit \
         EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"

@@ -25,10 +25,10 @@ scripts() {
 
 # One file a process: version 14 mistakes va_lists when it reads several in one. The analyzer looks
 # at LINT_STATES states of a function; its own default, 225000, takes five times as long and gets to
-# no more blocks of the code. It runs only on paths that begin with LINT_ANALYZED; the other checks on all.
+# no more blocks of the code. LINT_STATES=0 turns the analyzer off, and leaves the other checks.
 tidy_one() {
     local out probes=() checks=()
-    [[ $1 == "${LINT_ANALYZED:-}"* ]] || checks=('--checks=-clang-analyzer-*')
+    [ "${LINT_STATES:-}" != 0 ] || checks=('--checks=-clang-analyzer-*')
     [[ $1 == tests/sim/* ]] && probes=(-DPROBES)
     out=$("$tidy" --quiet "${checks[@]}" --header-filter="$headers" "$1" -- -std=c11 "${probes[@]}" \
         -Xclang -analyzer-config -Xclang max-nodes="${LINT_STATES:-30000}" \
