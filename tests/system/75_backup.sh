@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# The commands of config/backup.md, as they stand there: a backup of a cluster that
+# The commands of config/backup.md and members.md, as they stand there: a backup of a cluster that
 # is written to, and a new cluster that begins with it.
 . "$(dirname "$0")/lib.sh"
-page=$here/../../config/backup.md
+pages=("$here"/../../config/{backup,members}.md)
 
 free_ports 3
 {
@@ -11,10 +11,10 @@ free_ports 3
     printf 'server\n    http\n        threads = 8\n    log\n        segment = 40M\n'
 } >"$work/c.cfg"
 
-# command PATTERN [NODE]: the line of the page, for this cluster.
+# command PATTERN [NODE]: the line of the pages, for this cluster.
 command() {
     local line
-    line=$(sed -E 's/^([0-9*]+ ){5}consens //; s/^runuser -u consens -- //; s/\\%/%/g; s/ &&$//' "$page" |
+    line=$(sed -E 's/^([0-9*]+ ){5}consens //; s/^runuser -u consens -- //; s/\\%/%/g; s/ &&$//' "${pages[@]}" |
         grep -E "^consens $1")
     line=${line//\/etc\/consens\/consens.cfg/c.cfg}
     line=${line//\/var\/backups\/consens/.}
