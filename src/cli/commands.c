@@ -183,10 +183,11 @@ static const struct cli_command COMMANDS[] = {
      .usage = "usage: consens status [OPTIONS]\n",
      .notes =
       "\n"
-      "Shows the status of the first endpoint that responds. On a terminal it begins\n"
-      "with the cluster's health in one sentence, the members and the warnings. The\n"
+      "Shows the status of the first endpoint that responds. A terminal gets one\n"
+      "screen: the cluster's health in a sentence, the members and the warnings. The\n"
       "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
      .operation = OP_STATUS,
+     .options = cli_status_options,
      .run_client = cli_run_status},
     {.name = "ready",
      .about = "check whether a node can serve requests",

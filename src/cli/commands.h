@@ -59,6 +59,7 @@ void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
 extern const char cli_etcd_usage[];
 extern const struct cli_option cli_member_options[];
+extern const struct cli_option cli_status_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
     cli_server_options[], cli_snapshot_options[], cli_token_options[],

@@ -83,6 +83,9 @@ mistake "https://127.0.0.1:${ports[0]}" 'needs http://' --token-file <(printf 'c
 on_terminal() { /usr/bin/python3 -S "$here/terminal.py" show "$consens" "$@"; }
 like 'on a terminal, status begins with the summary and the members' \
     "^$(field 0 summary)\|\|NAME +ROLE [^|]*\|[^|]* leader [^|]*\|\|(warning: .*\|\|)?name: " \
+    "$(on_terminal status --all | tr '\n' '|')"
+like '... and without --all, two lines follow them' \
+    "^$(field 0 summary)\|\|NAME [^|]*\|[^|]* leader [^|]*\|\|(warning: .*\|\|)?node [^|]*, keys [^|]*\|--all [^|]*\|$" \
     "$(on_terminal status | tr '\n' '|')"
 like '... unless it prints JSON' '^\{"' "$(on_terminal status --json | head -n 1)"
 is '... or is piped' 0 "$("$consens" status | grep -c -e '^NAME' -e '^$')"

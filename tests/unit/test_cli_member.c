@@ -156,15 +156,16 @@ static int run_on_terminal(int argc, char **argv)
     return code;
 }
 
-static const char *show_status(const char *status, const char *members)
+static const char *
+show_status(const char *option, const char *status, const char *members)
 {
     static struct asking asking;
     struct fake_node node = {0};
     pthread_t thread;
     fake_node_open(&node);
-    asking =
-        (struct asking){.main_function = run_on_terminal,
-                        .words = {"consens", "status", "--endpoints", node.endpoint}};
+    asking = (struct asking){
+        .main_function = run_on_terminal,
+        .words = {"consens", "status", "--endpoints", node.endpoint, option}};
     assert_int_equal(pthread_create(&thread, NULL, ask, &asking), 0);
     respond(&node, status);
     respond(&node, members);
@@ -180,6 +181,7 @@ static void a_terminal_gets_the_summary_first_and_no_control_codes(void **state)
     (void)state;
     assert_string_equal(
         show_status(
+            "--all",
             "{\"node\":\"\xc2\x9b\",\"members\":[{\"name\":\"n1\"}],\"quorum\":1,"
             "\"warnings\":[\"a \\\"b\\\"\",\"c\\nd\"],\"summary\":\"\\u001b[2J.\"}",
             "{\"members\":[{\"name\":\"\\u0007\"}]}"),
@@ -194,8 +196,33 @@ static void a_terminal_needs_neither_the_summary_nor_the_table(void **state)
 {
     (void)state;
     assert_string_equal(
-        show_status("{\"members\":[{\"name\":\"n1\"}],\"warnings\":[]}", NULL),
+        show_status(NULL, "{\"members\":[{\"name\":\"n1\"}],\"warnings\":[]}", NULL),
         "members: \n  - name n1\n");
+}
+
+static void a_terminal_gets_one_screen_however_much_is_wrong(void **state)
+{
+    (void)state;
+    char status[2048] =
+        "{\"node\":\"n1\",\"version\":\"1.2\",\"revision\":7,\"quorum\":4,"
+        "\"summary\":\"Bad.\",\"warnings\":[\"first\"";
+    char members[2048] = "{\"members\":[{\"name\":\"n1\"}";
+    for (int i = 2; i <= 7; i++) {
+        size_t at = strlen(status);
+        (void)snprintf(status + at, sizeof status - at, ",\"%0151d\"%s", i,
+                       i == 7 ? "]}" : "");
+        at = strlen(members);
+        (void)snprintf(members + at, sizeof members - at,
+                       ",{\"name\":\"n%d\",\"address\":\"%070d\"}%s", i, i,
+                       i == 7 ? "]}" : "");
+    }
+    const char *out = show_status(NULL, status, members);
+    // 11 rows up to the warnings, 7 for four of them, 3 after them, and 3 for the prompt.
+    assert_ptr_equal(strstr(out, "Bad.\n\nNAME  ROLE  BEHIND  UNHEARD\nn1 "), out);
+    assert_string_equal(strstr(out, "004\n"),
+                        "004\n\nnode n1, version 1.2, revision 7\n"
+                        "--all shows 3 more warnings and all fields.\n");
+    assert_non_null(strstr(show_status("--all", status, members), "007\n\nnode: n1\n"));
 }
 
 int main(void)
@@ -206,6 +233,7 @@ int main(void)
         cmocka_unit_test(a_handover_prints_what_came_of_it),
         cmocka_unit_test(a_status_has_the_disk_in_one_line),
         cmocka_unit_test(a_terminal_gets_the_summary_first_and_no_control_codes),
+        cmocka_unit_test(a_terminal_gets_one_screen_however_much_is_wrong),
         cmocka_unit_test(a_terminal_needs_neither_the_summary_nor_the_table),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

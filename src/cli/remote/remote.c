@@ -131,6 +131,13 @@ static void write_error(struct json *json, const struct consens_answer *answer)
     }
 }
 
+void remote_print_line(const struct remote *remote, const struct consens_answer *answer)
+{
+    (void)remote;
+    console_write(answer->value, answer->value_bytes);
+    (void)putchar('\n');
+}
+
 void remote_print_json(const struct remote *remote, const struct consens_answer *answer)
 {
     struct cs_buffer line = {0};

@@ -46,6 +46,7 @@ struct remote {
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
     struct token_rights rights;
     struct keep_options keep;
+    bool shows_all; // status --all
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments
     char *const
@@ -83,6 +84,8 @@ typedef void remote_printer(const struct remote *remote,
                             const struct consens_answer *answer);
 /* Prints the outcome, such as "created". */
 void remote_print_word(const struct remote *remote, const struct consens_answer *answer);
+/* Prints the value and a newline. */
+void remote_print_line(const struct remote *remote, const struct consens_answer *answer);
 /* Prints one JSON object, with the key and the value if there are any. */
 void remote_print_json(const struct remote *remote, const struct consens_answer *answer);
 

@@ -1,0 +1,323 @@
+/*
+ * status.c - `consens status`: all fields for a pipe, and one screen for a terminal.
+ */
+#include "base/escape.h"
+#include "base/text.h"
+#include "cli/admin/member_rows.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/remote.h"
+#include "client/request.h"
+#include "wire/in_json.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+const struct cli_option cli_status_options[] = {
+    {"all", NULL, CLI_FIELD(struct remote, shows_all),
+     .help = "on a terminal, show all warnings and fields"},
+    {0},
+};
+
+/* ---- as indented lines ---- */
+
+enum { STEP = 2, INDENT_MAX = 64 };
+
+struct layout {
+    struct cs_buffer *out;
+    int indent;
+    bool has_output;
+    bool is_line_open; // the current line is not empty
+    int inner_depth;   // inside an object printed on one line; 0: outside
+};
+
+static void put_char(struct layout *layout, char byte)
+{
+    for (int i = 0; !layout->is_line_open && i < layout->indent; i++) {
+        buffer_append(layout->out, " ", 1);
+    }
+    layout->is_line_open = true;
+    layout->has_output = true;
+    buffer_append(layout->out, &byte, 1);
+}
+
+static void end_line(struct layout *layout)
+{
+    if (layout->is_line_open) {
+        buffer_append(layout->out, "\n", 1);
+        layout->is_line_open = false;
+    }
+}
+
+/* A nested object is printed on one line: "disk: log_bytes 41943040, saving false". */
+static void lay_out_inside(struct layout *layout, char byte)
+{
+    if (byte == '{' || byte == '[') {
+        layout->inner_depth++;
+    } else if (byte == '}' || byte == ']') {
+        layout->inner_depth--;
+    }
+    if (byte == ':') {
+        put_char(layout, ' ');
+    } else if ((unsigned char)byte > ' ' && layout->inner_depth > 0) {
+        put_char(layout, byte);
+    }
+    if (byte == ',') {
+        put_char(layout, ' ');
+    }
+}
+
+/* `{` and `[` indent by a step, `}` and `]` undo it, `,` ends the line. */
+static void lay_out(struct layout *layout, char byte)
+{
+    bool is_deeper = byte == '{' || byte == '[';
+    if (layout->inner_depth > 0) {
+        lay_out_inside(layout, byte);
+        return;
+    }
+    if (byte == '{' && layout->has_output) {
+        if (!layout->is_line_open) { // a list item
+            put_char(layout, '-');
+            put_char(layout, ' ');
+        }
+        layout->inner_depth = 1;
+        return;
+    }
+    if (is_deeper || byte == '}' || byte == ']') {
+        end_line(layout);
+        int indent = layout->indent + (is_deeper ? STEP : -STEP);
+        layout->indent = indent < -STEP        ? -STEP
+                         : indent > INDENT_MAX ? INDENT_MAX
+                                               : indent;
+    } else if (byte == ',') {
+        end_line(layout);
+    } else if (byte == ':') {
+        put_char(layout, ':');
+        put_char(layout, ' ');
+    } else if ((unsigned char)byte > ' ') {
+        put_char(layout, byte);
+    }
+}
+
+/* The JSON is reformatted without being interpreted, so fields of later releases appear too. */
+static void lay_out_status(const struct consens_answer *answer, struct cs_buffer *out)
+{
+    struct layout layout = {.out = out, .indent = -STEP};
+    const char *json = answer->value;
+    size_t bytes = answer->value_bytes;
+    bool is_in_string = false;
+    for (size_t i = 0; i < bytes; i++) {
+        unsigned char byte = (unsigned char)json[i];
+        bool is_escaped = is_in_string && byte == '\\' && i + 1 < bytes;
+        if (is_escaped) {
+            put_char(&layout, '\\');
+            byte = (unsigned char)json[++i];
+        } else if (byte == '"') {
+            is_in_string = !is_in_string;
+            continue;
+        }
+        if (!is_in_string) {
+            lay_out(&layout, (char)byte);
+        } else {
+            put_char(&layout, byte < 0x20 || byte == 0x7f ? '?' : (char)byte);
+        }
+    }
+    end_line(&layout);
+}
+
+static void print_status(const struct remote *remote, const struct consens_answer *answer)
+{
+    struct cs_buffer lines = {0};
+    (void)remote;
+    lay_out_status(answer, &lines);
+    console_write(lines.data, lines.bytes);
+    buffer_fini(&lines);
+}
+
+/* ---- on a terminal ---- */
+
+enum {
+    TABLE_TIMEOUT_MS = 1000,
+    FOOTER_ROWS = 5, // a blank line, the figures, the hint, and a prompt of two lines
+};
+
+struct screen {
+    struct cs_buffer lines;
+    size_t columns;
+    size_t rows;
+};
+
+static struct screen measure_screen(void)
+{
+    struct winsize size = {0};
+    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+    return (struct screen){.columns = size.ws_col > 0 ? size.ws_col : 80,
+                           .rows = size.ws_row > 0 ? size.ws_row : 24};
+}
+
+/* The rows that the lines take once the terminal has wrapped them. */
+static size_t rows_used(const struct screen *screen)
+{
+    size_t rows = 0;
+    size_t column = 0;
+    for (size_t i = 0; i < screen->lines.bytes; i++) {
+        bool is_end = screen->lines.data[i] == '\n';
+        rows += is_end || column == screen->columns;
+        column = is_end ? 0 : column % screen->columns + 1;
+    }
+    return rows;
+}
+
+static void put_text(const char *label, const json_t *value, struct cs_buffer *out)
+{
+    struct cs_view text = in_json_view(value);
+    text_append(out, label);
+    if (text.bytes > 0) {
+        buffer_append(out, text.data, text.bytes);
+        escape_mask(out->data + out->bytes - text.bytes, text.bytes);
+    }
+}
+
+/* False: the node is too old for the request, or has stopped responding. */
+static bool put_table(consens_client_t *client, struct screen *screen)
+{
+    struct member_rows rows = {0};
+    consens_request_t *request = request_of(OP_MEMBERS, NULL, 0, NULL, 0);
+    consens_request_set_timeout(request, TABLE_TIMEOUT_MS);
+    consens_future_t *future = consens_send(client, request);
+    consens_request_destroy(&request);
+    const struct consens_answer *answer = consens_future_get(future);
+    bool has_rows =
+        answer->code == CONSENS_OK &&
+        member_rows_read(view_of(answer->value, answer->value_bytes), &rows) &&
+        rows.count > 0;
+    consens_future_destroy(&future);
+    if (has_rows) {
+        member_rows_format(&rows, screen->columns, &screen->lines);
+        text_append(&screen->lines, "\n");
+    }
+    return has_rows;
+}
+
+/* Returns the number of warnings that do not fit. The first one is always shown. */
+static size_t put_warnings(const json_t *warnings, struct screen *screen)
+{
+    size_t count = 0;
+    for (; count < json_array_size(warnings); count++) {
+        size_t bytes = screen->lines.bytes;
+        put_text("warning: ", json_array_get(warnings, count), &screen->lines);
+        text_append(&screen->lines, "\n");
+        if (count > 0 && rows_used(screen) + FOOTER_ROWS > screen->rows) {
+            screen->lines.bytes = bytes;
+            break;
+        }
+    }
+    text_append(&screen->lines, count > 0 ? "\n" : "");
+    return json_array_size(warnings) - count;
+}
+
+static void print_footer(const json_t *status, size_t hidden_warnings)
+{
+    struct cs_buffer node = {0};
+    put_text("node ", json_object_get(status, "node"), &node);
+    put_text(", version ", json_object_get(status, "version"), &node);
+    console_write(node.data, node.bytes);
+    buffer_fini(&node);
+    static const char *const FIGURES[] = {"revision", "keys", "bytes"};
+    for (size_t i = 0; i < sizeof FIGURES / sizeof *FIGURES; i++) {
+        const json_t *figure = json_object_get(status, FIGURES[i]);
+        if (json_is_integer(figure)) {
+            (void)printf(", %s %lld", FIGURES[i], (long long)json_integer_value(figure));
+        }
+    }
+    (void)printf("\n--all shows ");
+    if (hidden_warnings > 0) {
+        (void)printf("%zu more warning%s and ", hidden_warnings,
+                     hidden_warnings > 1 ? "s" : "");
+    }
+    (void)puts("all fields.");
+}
+
+/* `omitted` has the beginnings of the fields to leave out with their items, and ends with NULL. */
+static void print_fields(const struct consens_answer *answer, const char *const *omitted)
+{
+    struct cs_buffer lines = {0};
+    bool is_omitted = false;
+    lay_out_status(answer, &lines);
+    for (size_t at = 0; at < lines.bytes;) {
+        uint8_t *line = lines.data + at;
+        const uint8_t *end = memchr(line, '\n', lines.bytes - at);
+        size_t bytes = (size_t)(end - line);
+        is_omitted = is_omitted && line[0] == ' ';
+        for (const char *const *field = omitted; *field != NULL; field++) {
+            is_omitted = is_omitted ||
+                         view_begins_with(view_of(line, bytes), view_of_text(*field));
+        }
+        escape_mask(line, bytes);
+        console_write(line, is_omitted ? 0 : bytes + 1);
+        at += bytes + 1;
+    }
+    buffer_fini(&lines);
+}
+
+/* The summary, the table and the warnings, and then the other fields or a footer. */
+static void print_overview(const struct remote *remote,
+                           consens_client_t *client,
+                           const struct consens_answer *answer)
+{
+    json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
+    const json_t *summary = json_object_get(status, "summary");
+    const char *omitted[4] = {"summary: ", "warnings: "};
+    struct screen screen = measure_screen();
+    // Earlier releases send no summary.
+    bool is_short = json_is_string(summary) && !remote->shows_all;
+    if (!is_short) {
+        screen.rows = SIZE_MAX;
+    }
+    if (json_is_string(summary)) {
+        put_text("", summary, &screen.lines);
+        text_append(&screen.lines, "\n\n");
+    }
+    if (put_table(client, &screen)) {
+        omitted[2] = "members: ";
+    }
+    size_t hidden = put_warnings(json_object_get(status, "warnings"), &screen);
+    console_write(screen.lines.data, screen.lines.bytes);
+    if (is_short) {
+        print_footer(status, hidden);
+    } else {
+        print_fields(answer, omitted);
+    }
+    buffer_fini(&screen.lines);
+    json_decref(status);
+}
+
+/* Both requests use one client, so that the table is from the same node. */
+static int run_overview(const struct remote *remote, consens_request_t *request)
+{
+    consens_client_t *client = NULL;
+    consens_future_t *future = NULL;
+    int code = remote_call(remote, request, &client, &future);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = remote_check(remote, consens_future_get(future));
+    if (code == CLI_OK) {
+        print_overview(remote, client, consens_future_get(future));
+        code = console_flush(code);
+    }
+    consens_future_destroy(&future);
+    consens_client_destroy(&client);
+    return code;
+}
+
+int cli_run_status(struct remote *remote)
+{
+    return !remote->is_json && isatty(STDOUT_FILENO) != 0
+               ? run_overview(remote, consens_request_status())
+               : remote_run(remote, consens_request_status(), print_status,
+                            remote_print_line);
+}
