@@ -62,7 +62,7 @@ rm -f "$root"/etc/apt/sources.list.d/*
 echo 'deb [trusted=yes] file:/root/fetched ./' >"$root/etc/apt/sources.list"
 echo 'APT::Get::Assume-Yes "true"; APT::Sandbox::User "root";' >"$root/etc/apt/apt.conf.d/test"
 succeeds "apt reads the downloaded packages" 'apt-get update'
-succeeds "the packages install as README says" "$(sed -n 's/^\$ make deb && sudo //p' README.md | grep . || echo false)"
+succeeds "the packages install as README says" "$(grep -oP 'make deb && sudo \K[^\x60]+' README.md | grep . || echo false)"
 is "the node listens when apt returns" 200 "$(code "$(url 0)/-/live")"
 is "the unit is enabled" enabled "$(inside 'systemctl is-enabled consens')"
 is "the node runs as its own user" "$(inside 'id -u consens')" "$(stat -c %u "/proc/$(node_pid)")"
@@ -71,10 +71,9 @@ is "only its user can read the data" "consens 700" "$(inside "stat -c '%U %a' /v
 until_true 60 is_ready 0
 
 # ---- README's first example, with every request sent to the only node
-awk '/^```/ { inside = !inside; next } /^\$ curl/ { found = 1 } found && !inside { exit } found' README.md |
-    sed -E 's/:[45]000/:3000/' >"$work/example"
+grep '^curl -X' README.md | sed -E 's/:[45]000/:3000/; s/ +# /#/' >"$work/example"
 count=0
-while read -r _ command && read -r expected; do
+while IFS='#' read -r command expected; do
     is "$command" "$expected" "$(as_consens "$command --no-progress-meter")"
     count=$((count + 1))
 done <"$work/example"
@@ -83,7 +82,7 @@ succeeds "a compiler installs" 'apt-get install gcc libc6-dev pkgconf'
 sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' \
     "$root/usr/include/consens/client.h" >"$root/root/example.c"
 is "the example in C works" $'created: created\nmydata, revision 3' \
-    "$(inside "$(sed -n 's/^\$ \(.*example.*\)/\1/p' README.md)")"
+    "$(inside "$(grep -oP 'Compile with .\K[^\x60]+' include/consens/client.h) && ./a.out")"
 is "the command line finds the node" mydata "$(as_consens 'consens get mykey')"
 as_consens 'consens snapshot save /var/backups/consens/keys.snapshot --config /etc/consens/consens.cfg'
 is "the user can save a backup" 0 $?

@@ -44,13 +44,13 @@ example() {
     is "$1" "$wanted" "$got"
 }
 
-# examples PAGE: what follows `$ ` in its blocks. Other tests start and remove nodes, run make and compile.
+# examples PAGE: what follows `$ ` in its blocks. Other tests start and remove nodes.
 examples() {
     local line command='' expected='' is_inside='' count=0
     while IFS= read -r line; do
         if [[ $line == '```'* || ($is_inside && $line == '$ '*) ]]; then
             case $command in
-            '' | make\ * | cc\ * | ./example\ * | *build/consens\ @(dev|server|member\ rm)*) ;;
+            '' | *build/consens\ @(dev|server|member\ rm)*) ;;
             *) example "$command" "${expected%$'\n'}" && count=$((count + 1)) ;;
             esac
             command='' expected=''
@@ -65,7 +65,6 @@ examples() {
 }
 examples include/consens/http.md # on a new cluster: it shows revisions
 examples config/admin-api.md
-examples README.md
 examples include/consens/recipes.md
 
 program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/include/consens/protocol.md")

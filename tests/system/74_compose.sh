@@ -34,6 +34,7 @@ docker() {
 voters() { inside n1 member ls --json | jq '[.members[] | select(.membership == "voter")] | length'; }
 has_three_voters() { [ "$(voters)" = 3 ]; }
 
+is "README's line" created "$(eval "$(grep '^docker compose' "$here/../../README.md")" 2>/dev/null)"
 follow 'token add app' || exit 1
 is 'curl and the command line work through published ports' $'created\nhello' "$(cat output)"
 is 'a request without a token is refused' 401 "$(code --cacert ca.pem https://localhost:3003/app/greeting)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# After `make install` README's commands work as shown: the example of client.h is built and run,
+# After `make install` everything works as shown: the example of client.h is built and run,
 # the man page and the completions are sound. `make install` takes what `make` has built, and
 # `make uninstall` removes it. All this happens to a /usr/local and /etc of this script's own.
 # needs: root
@@ -23,9 +23,9 @@ sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' \
     "$to/include/consens/client.h" >"$work/example.c"
 lines=$(wc -l <"$work/example.c")
 below 'the example is short' 36 "$lines"
-command=$(sed -n 's/^\$ \(cc example.c .*\)/\1/p' README.md)
+command=$(sed -n 's/.*Compile with `\(cc example.c .*\)`:$/\1 -o example/p' "$to/include/consens/client.h")
 (cd "$work" && eval "$command")
-is "it builds as README says: $command" 0 $?
+is "it builds as client.h says: $command" 0 $?
 read -ra flags < <(pkg-config --cflags consens)
 read -ra shared < <(pkg-config --libs consens)
 strict=(-std=c11 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror)
@@ -50,7 +50,7 @@ unset 'ports[1]'
 start_all
 until_true 20 all_ready
 endpoint=tcp://127.0.0.1:$((ports[0] + 20000))
-is 'it runs as README says' $'created: created\nmydata, revision 1' "$("$work/example" "$endpoint")"
+is 'it runs' $'created: created\nmydata, revision 1' "$("$work/example" "$endpoint")"
 is 'it runs, static' $'updated: updated\nmydata, revision 2' "$("$work/static" "$endpoint")"
 like 'a wrong endpoint is refused with a message' 'invalid endpoint' "$("$work/shared" localhost 2>&1)"
 
