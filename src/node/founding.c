@@ -33,9 +33,8 @@ static enum engine_exit refuse_etcd(const struct settings *settings,
         out_error,
         "%s holds etcd's data, which consens server does not read. A new cluster there "
         "would be empty, and clients would take all keys for deleted. To serve that "
-        "data, run consens etcd with etcd's flags (\"Swap the binary\" in etcd.md). "
-        "Choose another directory with --data or server/data to restore a snapshot "
-        "instead (\"Move from etcd\")",
+        "data, run consens etcd with etcd's flags. Choose another directory with --data "
+        "or server/data to restore a snapshot instead. move-from-etcd.md has both ways",
         neighbors_is_etcd(settings->data) ? settings->data : settings->data_directory);
     return ENGINE_EXIT_DAMAGED;
 }
@@ -86,8 +85,8 @@ static void explain_etcd(const struct settings *settings, struct error *out)
     (void)error_set(
         out,
         "the data directory %s also holds etcd's data, which %s does not serve. If "
-        "clients need those keys, copy them, or serve them with consens etcd (etcd.md). "
-        "Otherwise move etcd's files elsewhere",
+        "clients need those keys, copy them, or serve them with consens etcd "
+        "(move-from-etcd.md). Otherwise move etcd's files elsewhere",
         settings->data, own_name(settings));
 }
 

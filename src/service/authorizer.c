@@ -9,7 +9,7 @@
 enum { BEHIND_MS = 500 }; // a node that lags this much is catching up
 
 static const char NO_TOKENS[] =
-    "this cluster has no secret, so it has no tokens. security.md explains how to secure "
+    "this cluster has no secret, so it has no tokens. secret.md explains how to secure "
     "a running cluster";
 static const char NO_LOGIN[] =
     "this request needs the name and password of a user, because auth is enabled. "
@@ -25,7 +25,7 @@ static const char RIGHTS_UNDECIDED[] =
     "still so. Nothing was applied; retry, or use another node";
 static const char NO_SECRET[] =
     "this cluster has no secret, so it has no users or tokens and everybody has all "
-    "rights. consens init creates a secure cluster; security.md explains how to secure "
+    "rights. consens init creates a secure cluster; secret.md explains how to secure "
     "a running one";
 static const char NO_CREDENTIAL[] =
     "this request needs a token. An administrator creates one with consens token add";

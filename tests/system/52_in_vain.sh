@@ -12,7 +12,7 @@ is "a node is ready" 0 $?
 # follow HEADING [LINES]: runs the recipe's commands, or those that sed selects, with short waits. Prints each status.
 follow() {
     local command
-    sed -n "/^## $1\$/,/^\`\`\`c\$/s/^\\$ //p" "$recipes" | sed -n "${2:-}p" |
+    sed -n "/^## $1\$/,/^## /s/^\\$ //p" "$recipes" | sed -n "${2:-}p" |
         sed "s/:[34]000/:${ports[0]}/; s/wait=60s/wait=50ms/" | while read -r command; do
         (cd "$work" && eval "$command -s -m 20 -D head" >/dev/null </dev/null)
         cut -d' ' -f2 "$work/head" | head -n1

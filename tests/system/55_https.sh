@@ -1,22 +1,18 @@
 #!/usr/bin/env bash
 # HTTPS with curl, Python and openssl: what works, the words for what fails, the operator's own
-# certificates, and the commands of "Your own certificates" in config/security.md.
+# certificates, and the commands of config/certificates.md.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-manual=$here/../../config/security.md
+manual=$here/../../config/certificates.md
 export no_proxy='*' # all names lead to loopback
 cd "$work" || exit 1
 secure_init 1 || exit 1
 port=${ports[0]}
 cp consens.cfg initial.cfg
 
-block() { # number: that block of the manual's section
-    awk -v wanted="$1" '/^## / { is_own = $0 == "## Your own certificates" }
-        is_own && /^```/ { fences++; next }
-        is_own && fences == 2 * wanted - 1' "$manual"
-}
+block() { awk -v wanted="$1" '/^```/ { fences++; next } fences == 2 * wanted - 1' "$manual"; } # its number in the manual
 run_block() {
     block "$1" | sed "s/kv1.example.org:3000/localhost:$port/" | PATH=${consens%/*}:$PATH bash -e 2>&1
 }

@@ -16,7 +16,7 @@ cd "$work" || exit 1
 # ---- the pages
 mkdir blocks used
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$config/security.md"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$config"/{security,tokens}.md
 block() { # PATTERN [security]: prints the one block that matches
     local found
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)

@@ -55,7 +55,7 @@ is 'it runs, static' $'updated: updated\nmydata, revision 2' "$("$work/static" "
 like 'a wrong endpoint is refused with a message' 'invalid endpoint' "$("$work/shared" localhost 2>&1)"
 
 # ---- the recipes in C
-sed -n '/^```c$/,/^```$/{/^```/!p}' "$to/share/doc/consens/recipes.md" >"$work/recipes.h"
+sed -n '/^```c$/,/^```$/{/^```/!p}' "$to/share/doc/consens/recipes-c.md" >"$work/recipes.h"
 sed -n '/^ \*     txn = /,/^ \*\//s/^ \*     //p' "$to/include/consens/client.h" >"$work/txn_example.h"
 ${CC:-gcc} -std=c11 -Wall -Wextra -Werror "${flags[@]}" -I "$work" "$here/recipes.c" -o "$work/recipes" \
     "${shared[@]}"

@@ -1,6 +1,6 @@
 /*
- * recipes LIVE DEAD: uses each function of include/consens/recipes.md as its text says, then where
- * it cannot succeed, and at an endpoint without a node. Prints the first check that fails.
+ * recipes LIVE DEAD: uses each function of include/consens/recipes-c.md as recipes.md says, then
+ * where it cannot succeed, and at an endpoint without a node. Prints the first check that fails.
  */
 #include <consens/client.h>
 #include <stdlib.h>
