@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # write-secure.sh FILE: writes an archive with the directory of a secure node and with its backup, by build/consens
-# or $CONSENS. The node has applied every logged operation both before and after its snapshot. same/data.txt opens it.
+# or $CONSENS. The node has applied every logged operation both before and after its snapshot. README.md names
+# the scripts that open it.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../system/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
@@ -48,11 +49,25 @@ write_all() { # prefix, first lease
     must etcd "$user" kv/put "{\"key\": \"$key\", \"value\": \"MQ==\", \"lease\": $2}"
     must etcd "$user" lease/keepalive "{\"ID\": $2}"
     must etcd root lease/grant "{\"ID\": -$2, \"TTL\": 20000000}"
+
+    must cli root token new && cp out "$user-replaced"
+    must cli root token add "$1-replaced" --monitor
+    must cli root token add "$1-replaced" --from "$user-replaced" --read "$1/" --replace
+    must cli "$user" put "$1/$(printf 'long%.0s' {1..500})" value
+    must etcd "$user" kv/txn "{\"success\": [{\"request_txn\": {\"compare\": [{\"key\": \"$key\", \"target\": \"VERSION\", \"version\": 1}],
+        \"success\": [{\"request_put\": {\"key\": \"$(printf %s "$1/nested" | base64)\"}}]}}]}"
+    must etcd root auth/role/add "{\"name\": \"$1-role\"}"
+    must etcd root auth/role/grant "{\"name\": \"$1-role\", \"perm\": {\"permType\": \"READWRITE\", \"key\": \"$key\"}}"
+    must etcd root auth/user/add "{\"name\": \"$1-account\", \"password\": \"$1-password\"}"
+    must etcd root auth/user/grant "{\"user\": \"$1-account\", \"role\": \"$1-role\"}"
     must etcd root kv/compaction "{\"revision\": $(($(field 0 revision) - 3))}"
 }
 
 must begin
 write_all before 100
+must etcd root auth/user/add '{"name": "root", "password": "root-password"}'
+must etcd root auth/user/grant '{"user": "root", "role": "root"}'
+must etcd root auth/enable '{}'
 must cli root snapshot save unused.snapshot
 must until_true 10 compgen -G 'consens-data/n1/snapshot-[0-9]*'
 kill_nine 0
@@ -63,6 +78,9 @@ cp -r consens-data written
 
 must begin
 must cli root snapshot save backup.snapshot
-kill_nine 0
-tar --sparse --owner=0 --group=0 -cJf "$archive" written backup.snapshot secret root tokens
+must kill "${pids[0]}" # a stop saves the history
+must wait "${pids[0]}"
+pids[0]=
+mv consens-data stopped
+tar --sparse --owner=0 --group=0 -cJf "$archive" written stopped backup.snapshot secret root tokens
 is "$archive is written" 0 $?

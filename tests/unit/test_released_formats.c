@@ -33,8 +33,8 @@
 static const char PATH[] = "tests/released/formats.txt";
 
 enum {
-    SAMPLE_BYTES_MAX = 1024,
-    TEXT_BYTES_MAX = 64 * 1024,
+    SAMPLE_BYTES_MAX = 2048,
+    TEXT_BYTES_MAX = 128 * 1024,
     SLOT_MS = 7, // the log time between two samples
     HOUR_MS = 3600 * 1000,
     RELEASED_STATUSES = 36, // of release 0.5.0; stored responses contain these numbers
@@ -503,15 +503,47 @@ static void write_accounts(void)
           .user = kv_account_by_name(samples.kv, pg)->user->id, .generation = 2);
 }
 
+/* Older operations in the forms that level 6 allows. */
+static void write_level_6(void)
+{
+    static const char long_key[LIMIT_SHORT_KEY_BYTES + 1] = "long";
+    struct user user = {.is_monitor = true, .replaces = true};
+    struct cs_buffer value = {0};
+    memset(&user.digests, 'r', sizeof user.digests);
+    user_pack(&value, &user);
+    APPLY("token_add-replace", CS_UPDATED,
+          .op = {.number = OP_TOKEN_ADD,
+                 .key = TEXT("monitor"),
+                 .value = view_of_buffer(&value)},
+          .generation = GENERATION_ANY);
+    buffer_fini(&value);
+    APPLY("announce-inner", CS_OK,
+          .op = {.number = OP_ANNOUNCE,
+                 .key = TEXT("n2"),
+                 .value = TEXT("http://proxy:2379 http://b:2379 tcp://b:23000")},
+          .generation = GENERATION_ANY);
+    APPLY("put-long-key", CS_CREATED,
+          .op = {.number = OP_PUT,
+                 .key = view_of(long_key, sizeof long_key),
+                 .ttl_ms = HOUR_MS},
+          .generation = GENERATION_ANY);
+}
+
+static void
+print_numbers(uint32_t status, uint32_t statuses, uint32_t cause, uint32_t causes)
+{
+    for (; status < statuses; status++) {
+        print("status %u %s\n", status, status_word((enum cs_status)status));
+    }
+    for (; cause < causes; cause++) {
+        print("cause %u %s\n", cause, status_word(cause_status((enum kv_cause)cause)));
+    }
+}
+
 static int make_samples(void **state)
 {
     (void)state;
-    for (uint32_t status = 0; status < RELEASED_STATUSES; status++) {
-        print("status %u %s\n", status, status_word((enum cs_status)status));
-    }
-    for (uint32_t cause = 1; cause < RELEASED_CAUSES; cause++) {
-        print("cause %u %s\n", cause, status_word(cause_status((enum kv_cause)cause)));
-    }
+    print_numbers(0, RELEASED_STATUSES, 1, RELEASED_CAUSES);
     samples.kv = kv_new();
     samples.time_ms = 1000;
     write_plain();
@@ -529,6 +561,9 @@ static int make_samples(void **state)
     save();
     write_accounts();
     save();
+    write_level_6();
+    save();
+    print_numbers(RELEASED_STATUSES, CS_STATUS_COUNT, RELEASED_CAUSES, CAUSES);
     kv_destroy(&samples.kv);
     return 0;
 }
