@@ -3,10 +3,10 @@
 
 measure  runs the groups, saves the samples of each as build/bench/GROUP.json, and reports
 report   makes build/bench/results.md and the plots from the saved samples
-publish  reports, and replaces the measured sections of loadtest/README.md, without releases and targets
+publish  reports, and replaces the measured sections of loadtest/results.md, without releases and targets
 
 The settings of `measure` are environment variables: ROWS, RUNS and others.
-Exits with 1 if a measurement is invalid. loadtest/README.md describes them and the method."""
+Exits with 1 if a measurement is invalid. loadtest/README.md describes them."""
 import json
 import os
 import platform
@@ -99,7 +99,7 @@ def describe_conditions(records: list[Record]) -> str:
 
 
 def report() -> tuple[dict[str, str], list[str]]:
-    """Returns the sections of README.md whose groups all have samples, by their titles, and the problems."""
+    """Returns the sections of loadtest/results.md whose groups all have samples, by their titles, and the problems."""
     records = {name: json.loads(path.read_text()) for name in GROUPS if (path := OUT / f"{name}.json").exists()}
     if not records:
         sys.exit(f"bench: {OUT} has no samples. Run `make bench` first")
@@ -127,18 +127,18 @@ def report() -> tuple[dict[str, str], list[str]]:
 
 def publish(sections: dict[str, str]) -> None:
     """A section ends at the next heading or comment."""
-    readme = ROOT / "loadtest/README.md"
-    text = readme.read_text()
+    page = ROOT / "loadtest/results.md"
+    text = page.read_text()
     for title, section in sections.items():
         head, heading, rest = text.partition(f"### {title}\n\n")
         end = re.search(r"^(#|<!--)", rest, re.M)
         if end is None:
-            sys.exit(f"bench: {readme} has no section `{title}`. Add its heading")
+            sys.exit(f"bench: {page} has no section `{title}`. Add its heading")
         text = head + heading + section + rest[end.start():]
-    readme.write_text(text)
+    page.write_text(text)
     for table in tables.TABLES:
         if table.plot and table.title in sections:
-            shutil.copy(OUT / table.plot, readme.parent)
+            shutil.copy(OUT / table.plot, page.parent)
 
 
 def main() -> None:

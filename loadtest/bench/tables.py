@@ -198,7 +198,7 @@ def for_users(table: Table) -> Table:
 
 
 def format_projection(samples: Samples) -> str:
-    """The section "Larger machines" of README.md explains it."""
+    """The section "Larger machines" of results.md explains it."""
     lines = []
     for label, row, value_bytes in (("put, batched", "put_3", 100), ("put, single", "single_put", 100),
                                     ("get, single", "single_get", 100), ("HTTP PUT", "http_put", 100),
