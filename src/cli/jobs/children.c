@@ -148,6 +148,11 @@ pid_t child_start(const struct child *child)
     return pid;
 }
 
+void child_become(const struct child *child)
+{
+    exec_child(child, environment_with(child->variables), getppid());
+}
+
 int child_input(const void *data, size_t bytes)
 {
     int file = memfd_create("consens", MFD_CLOEXEC);

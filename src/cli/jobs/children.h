@@ -1,5 +1,5 @@
 /*
- * children.h - child processes of `lock`, `watch` and `edit`.
+ * children.h - child processes of jobs (job.h) and of `edit`.
  *
  * Thread: one at a time.
  */
@@ -24,6 +24,8 @@ struct child {
 /* Returns the pid, or prints an error and returns -1 if fork() fails. If exec fails, the child
  * prints the error and exits with 127 (not found) or 126, as in a shell. */
 pid_t child_start(const struct child *child);
+/* Replaces this process by the command, or fails as the child of child_start() does. */
+_Noreturn void child_become(const struct child *child);
 /* Returns an in-memory file with these bytes, for `input`, or -1. The caller closes it. */
 int child_input(const void *data, size_t bytes);
 /* Waits for the child. Returns its exit code, or 128 + the signal that killed it. */

@@ -1,5 +1,5 @@
 /*
- * guard.h - the process between `lock` or `watch` (the parent) and the user's command. It adopts
+ * guard.h - the process between a consens command (the parent) and the user's command. It adopts
  * the command's orphans, and terminates all descendants on request, at a deadline, or when the
  * parent dies. This works even if the parent is killed, stopped or blocked on stderr.
  *

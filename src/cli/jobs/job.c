@@ -36,7 +36,7 @@ void job_open(struct job *job)
 {
     struct sigaction action;
     sigset_t handled;
-    *job = (struct job){.socket = -1};
+    *job = (struct job){.socket = -1, .grace_ms = JOB_GRACE_MS};
     job_set_deadline(job, UINT64_MAX, UINT64_MAX);
     (void)signal(SIGCHLD, SIG_DFL); // an ignored SIGCHLD is never delivered
     (void)sigemptyset(&handled);
@@ -99,6 +99,7 @@ static void forward_signal(struct job *job, int number, bool is_from_terminal)
     }
     if (number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM) {
         job->is_interrupted = true;
+        job->stop_signal = number != SIGHUP ? number : job->stop_signal;
     }
 }
 
@@ -172,6 +173,8 @@ bool job_start(struct job *job, struct child *child)
     }
     (void)close(ends[1]);
     job->code = CLI_OS_ERROR;
+    job->killed_by = 0;
+    job->has_ended = false;
     job->is_interrupted = false;
     job->is_overdue = false;
     return job_is_running(job);
@@ -180,6 +183,17 @@ bool job_start(struct job *job, struct child *child)
 bool job_is_running(const struct job *job)
 {
     return job->socket >= 0;
+}
+
+void job_describe_failure(const struct job *job, struct error *out)
+{
+    if (job->is_overdue) {
+        error_add(out, "did not finish in time, and was terminated");
+    } else if (job->killed_by != 0) {
+        error_add(out, "was killed by signal %d", job->killed_by);
+    } else {
+        error_add(out, "exited with code %d", job->code);
+    }
 }
 
 void job_end(struct job *job, uint64_t grace_ms)
@@ -211,6 +225,7 @@ static void reap_guard(struct job *job)
     int code = child_wait(job->guard);
     if (code != CLI_OK && code != CLI_OS_ERROR) {
         job->code = code;
+        job->killed_by = SIGKILL;
         while (children_signal(SIGKILL)) {
             (void)poll(NULL, 0, KILL_INTERVAL_MS);
             while (waitpid(-1, NULL, WNOHANG) > 0) {
@@ -232,11 +247,13 @@ static void receive_report(struct job *job)
     }
     handle_signals(job); // a signal to the process group may have killed the command
     job->code = child_exit_code(report.status);
+    job->killed_by = WIFSIGNALED(report.status) ? WTERMSIG(report.status) : 0;
     job->is_overdue = report.is_overdue != 0;
+    job->has_ended = true;
     if (WIFEXITED(report.status) && !job->is_interrupted && !job->is_overdue) {
         dismiss_guard(job);
     } else {
-        job_end(job, JOB_GRACE_MS);
+        job_end(job, job->grace_ms);
     }
 }
 

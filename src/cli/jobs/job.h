@@ -1,28 +1,33 @@
 /*
- * job.h - a job is the user's command under `lock` or `watch`, with all its descendants. It runs
+ * job.h - a job is the user's command, such as that of `lock`, with all its descendants. It runs
  * below a guard (guard.h), and receives the signals that it would receive if run directly.
  *
  * A command ends normally if it exits and no SIGTERM, SIGINT, SIGQUIT or SIGHUP has arrived. Its
  * daemons then keep running. In every other case the job lasts until all its processes have exited:
- * they receive SIGTERM, and SIGKILL after JOB_GRACE_MS.
+ * they receive SIGTERM, and SIGKILL after `grace_ms`.
  *
  * Thread: main only, except for job_wake().
  */
 #ifndef CONSENS_CLI_JOBS_JOB_H
 #define CONSENS_CLI_JOBS_JOB_H
 
+#include "base/error.h"
 #include "cli/jobs/guard.h"
 
 enum { JOB_GRACE_MS = 5000 };
 
 struct job {
-    int signal;      // the last signal received, even between commands; 0: none
-    int code;        // exit code of the last command
-    bool is_overdue; // the command was terminated at its deadline
-    // Private:
+    int signal;        // the last signal received, even between commands; 0: none
+    int stop_signal;   // the last SIGTERM, SIGINT or SIGQUIT among them
+    int code;          // exit code of the last command
+    int killed_by;     // the signal that ended it; 0: it exited
+    uint64_t grace_ms; // JOB_GRACE_MS, unless the caller changes it
+    bool is_overdue;   // the command was terminated at its deadline
+    bool has_ended;    // the command has, although its descendants may still run
     sigset_t old_mask; // the signal mask before job_open()
-    int signals;       // signalfd
-    int socket;        // to the guard; -1: no job runs
+    // Private:
+    int signals; // signalfd
+    int socket;  // to the guard; -1: no job runs
     pid_t guard;
     bool is_interrupted; // the command cannot end normally
     struct guard_request deadline;
@@ -40,6 +45,8 @@ void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms);
 /* Sets child->mask and starts the command. False: an error was printed. */
 bool job_start(struct job *job, struct child *child);
 bool job_is_running(const struct job *job);
+/* Appends how the last command has failed, such as "exited with code 7". */
+void job_describe_failure(const struct job *job, struct error *out);
 /* Sends SIGTERM to the job now, and SIGKILL after `grace_ms` or at the deadline. */
 void job_end(struct job *job, uint64_t grace_ms);
 

@@ -52,6 +52,7 @@ struct watch {
     uint64_t silent_ms;      // when to warn of silence; UINT64_MAX: already warned
     char *const *child_argv; // NULL: changes are printed
     struct job job;
+    struct cs_buffer running; // names the change of the last command, until it is checked
 };
 
 /* ---- events, as bytes in the pipe ------------------------------------------------------- */
@@ -268,6 +269,34 @@ static void warn_skipped(struct watch *watch, const struct change *change)
     buffer_fini(&text);
 }
 
+/* A command that ends after a signal to this process is not expected to succeed. */
+static void check_command(struct watch *watch)
+{
+    const struct job *job = &watch->job;
+    if (watch->running.bytes == 0 || job_is_running(job)) {
+        return;
+    }
+    if (job->code != CLI_OK && job->signal == 0) {
+        struct error text = {0};
+        (void)error_set(&text, "\"%.*s\" ", SHOWN_BYTES, watch->child_argv[0]);
+        job_describe_failure(job, &text);
+        error_add(&text, ", and is not run again for %.*s", (int)watch->running.bytes,
+                  (const char *)watch->running.data);
+        warn(watch, text.text);
+    }
+    watch->running.bytes = 0;
+}
+
+static void name_change(struct cs_buffer *out, const struct change *change)
+{
+    text_append(out, "revision ");
+    text_append_u64(out, change->revision);
+    text_append(out, ": ");
+    text_append(out, event_name(change->reason));
+    text_append(out, " ");
+    put_key(out, change->key);
+}
+
 static void start(struct watch *watch, const struct change *change)
 {
     struct cs_buffer key = {0};
@@ -288,7 +317,9 @@ static void start(struct watch *watch, const struct change *change)
                           .argv = watch->child_argv,
                           .variables = variables,
                           .input = child_input(change->value.data, change->value.bytes)};
-    (void)job_start(&watch->job, &child);
+    if (job_start(&watch->job, &child)) {
+        name_change(&watch->running, change);
+    }
     if (child.input >= 0) {
         (void)close(child.input);
     }
@@ -371,6 +402,7 @@ static void follow_with_command(struct watch *watch)
             read_pipe(watch);
         }
         check_silence(watch, is_reading && !has_input);
+        check_command(watch);
         dispatch_changes(watch);
     }
     job_close(job, job->signal);
@@ -518,5 +550,6 @@ int cli_run_watch(struct remote *remote)
     watch_queue_fini(&watch.queue);
     buffer_fini(&watch.read);
     buffer_fini(&watch.line);
+    buffer_fini(&watch.running);
     return code;
 }
