@@ -112,10 +112,45 @@ static const struct cli_command COMMANDS[] = {
       "COMMAND runs for one change at a time, with the value on stdin and with\n"
       "CONSENS_KEY, CONSENS_REASON, CONSENS_REVISION and CONSENS_SINCE (the revision\n"
       "to resume from) in its environment. Without --every, a slow COMMAND may miss\n"
-      "intermediate values, but never the latest one. Signals are forwarded to it.\n",
+      "intermediate values, but never the latest one. Signals are forwarded to it.\n"
+      "A COMMAND that fails is reported on stderr and not repeated; sync repeats it.\n",
      .operation = OP_WATCH,
      .takes_job = true,
      .run_client = cli_run_watch},
+    {.name = "sync",
+     .about = "keep a directory equal to a prefix, and run a reload",
+     .usage = "usage: consens sync PREFIX DIR [OPTIONS] [-- RELOAD [ARGUMENT...]]\n",
+     .notes =
+      "\n"
+      "Each key becomes a file: with the prefix app/, app/tls/key.pem is\n"
+      "DIR/tls/key.pem. DIR must be missing or empty at first. It becomes a symbolic\n"
+      "link, which is switched atomically to each new revision. RELOAD runs after\n"
+      "each change of the files, until it has succeeded. Failures are reported and\n"
+      "retried, and DIR keeps its files meanwhile.\n"
+      "\n"
+      "Exit codes: 73 DIR has other files or is in use. With --once also: that of\n"
+      "RELOAD; 3 keys were skipped; 4 no node responded; 6 access denied; 74 the\n"
+      "files cannot be written.\n",
+     .options = cli_sync_options,
+     .takes_job = true,
+     .has_no_output = true,
+     .run_client = cli_run_sync},
+    {.name = "env",
+     .about = "run a program with a prefix as its environment",
+     .usage = "usage: consens env PREFIX [OPTIONS] -- PROGRAM [ARGUMENT...]\n",
+     .notes =
+      "\n"
+      "Each key becomes a variable, with _ for each of / - and . in its name: with\n"
+      "the prefix app/, app/DB/HOST is DB_HOST. Values are passed unchanged. Keys that\n"
+      "cannot be variables are named on stderr and skipped. PROGRAM starts once the\n"
+      "prefix has been read, and receives all signals.\n"
+      "\n"
+      "Exit codes: that of PROGRAM; 126, 127 it cannot be run. With --wait also: 4 no\n"
+      "node responded; 6 access denied.\n",
+     .options = cli_env_options,
+     .takes_job = true,
+     .has_no_output = true,
+     .run_client = cli_run_env},
     {.name = "txn",
      .about = "run a transaction",
      .usage = "usage: consens txn [FILE] [OPTIONS]\n",

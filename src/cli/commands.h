@@ -45,6 +45,7 @@ struct cli_command {
     uint32_t operation; // enum op, which determines a client's options and arguments
     uint32_t takes;     // enum op_takes, if it has no operation
     bool takes_job;     // the arguments after "--" are a command to run
+    bool has_no_output; // and therefore no --json
     bool takes_command; // its argument is the name of a command
 };
 
@@ -58,7 +59,8 @@ void cli_print_help(const struct cli_command *command);
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
 extern const char cli_etcd_usage[];
-extern const struct cli_option cli_member_options[];
+extern const struct cli_option cli_member_options[], cli_env_options[],
+    cli_sync_options[];
 extern const struct cli_option cli_status_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
@@ -81,6 +83,7 @@ int cli_run_version(int argc, char **argv);
 /* Parses the options and arguments of a client command, and runs it. */
 int cli_run_client(const struct cli_command *command, int argc, char **argv);
 int cli_run_edit(struct remote *remote);
+int cli_run_env(struct remote *remote);
 int cli_run_export(struct remote *remote);
 int cli_run_import(struct remote *remote);
 int cli_run_leader(struct remote *remote);
@@ -89,6 +92,7 @@ int cli_run_lock(struct remote *remote);
 int cli_run_member(struct remote *remote);
 int cli_run_operation(struct remote *remote);
 int cli_run_status(struct remote *remote);
+int cli_run_sync(struct remote *remote);
 int cli_run_token(struct remote *remote);
 int cli_run_txn(struct remote *remote);
 int cli_run_watch(struct remote *remote);

@@ -70,10 +70,12 @@ static void print_bash(void)
     (void)printf(
         "    esac\n"
         "    case \"${COMP_WORDS[1]} ${COMP_WORDS[*]:2:COMP_CWORD-2} \" in\n"
-        "    \"lock \"*\" -- \" | \"watch \"*\"-- \") # a command\n"
+        "    \"lock \"*\" -- \" | \"watch \"*\"-- \" | \"sync \"*\" -- \" | "
+        "\"env \"*\" -- \") # a command\n"
         "        _consens_quoted \"$current\" < <(compgen -c -- \"$current\")\n"
         "        return ;;\n"
-        "    \"lock \"*\" -- \"* | \"watch \"*\"-- \"*)\n"
+        "    \"lock \"*\" -- \"* | \"watch \"*\"-- \"* | \"sync \"*\" -- \"* | "
+        "\"env \"*\" -- \"*)\n"
         "        compopt -o default 2>/dev/null\n"
         "        return ;;\n"
         "    esac\n"
@@ -91,6 +93,7 @@ static void print_bash(void)
         "        return ;;\n"
         "    *) [[ \" $words \" != *\" $previous= \"* ]] || return ;;\n"
         "    esac\n"
+        "    [ \"${COMP_WORDS[1]}\" != sync ] || compopt -o dirnames 2>/dev/null\n"
         "    mapfile -t COMPREPLY < <(compgen -W \"${words//=/}\" -- \"$current\")\n"
         "}\n"
         "complete -F _consens consens\n");
@@ -122,7 +125,7 @@ static void print_zsh(void)
     (void)printf(
         "    esac\n"
         "    local at=$words[(i)--]\n"
-        "    if [[ $words[2] == (lock|watch) ]] && (( at < CURRENT )); then\n"
+        "    if [[ $words[2] == (lock|watch|sync|env) ]] && (( at < CURRENT )); then\n"
         "        shift $at words\n"
         "        (( CURRENT -= at ))\n"
         "        _normal\n"
@@ -199,7 +202,7 @@ static void print_fish(void)
     print_names();
     (void)printf("'\n"
                  "complete -c consens -F -n '__fish_seen_subcommand_from check save "
-                 "verify restore txn import lock watch'\n"
+                 "verify restore txn import lock watch sync env'\n"
                  "complete -c consens -n '__fish_seen_subcommand_from put; and "
                  "string match -q \"@*\" -- (commandline -ct)' \\\n"
                  "    -a '(string replace -r \"^\" @ -- (__fish_complete_path "

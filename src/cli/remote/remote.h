@@ -32,6 +32,18 @@ struct keep_options { // of `member keep`
     const char *wait;
 };
 
+struct delivery_options { // of `sync` and `env`
+    const char *wait;
+    bool is_once;
+    const char *mode;
+    const char *reload_timeout;
+    bool restarts;
+    bool is_upper_case;
+    struct cli_list allowed;
+    const char *kill_timeout;
+    const char *splay;
+};
+
 struct remote {
     const char *command; // argv[0]
     uint32_t operation;  // enum op; 0: the command has none
@@ -46,6 +58,7 @@ struct remote {
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
     struct token_rights rights;
     struct keep_options keep;
+    struct delivery_options delivery;
     bool shows_all; // status --all
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments

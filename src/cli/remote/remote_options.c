@@ -97,7 +97,8 @@ size_t remote_list_options(const struct cli_command *command,
     size_t count = 0;
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
         CHECK(count < OPTIONS_MAX || !is_offered(row, takes));
-        if (is_offered(row, takes)) {
+        bool is_json = offset_of(row) == offsetof(struct remote, is_json);
+        if (is_offered(row, takes) && !(is_json && command->has_no_output)) {
             out[count++] = (struct cli_option){
                 row->name, row->argument, offset_of(row),
                 row->argument != NULL ? CLI_VALUE : CLI_FLAG, .help = row->help};

@@ -1,0 +1,344 @@
+#include "cli/deliver/mirror.h"
+
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "cli/console.h"
+#include "cli/jobs/job.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+enum {
+    PAUSE_MIN_MS = 100, // between two listings, so that a burst of changes is coalesced
+    PAUSE_MAX_MS = 5000,
+    REFRESH_MIN_MS = 5000,
+    REFRESH_MAX_MS = 60 * 1000,
+    REFRESH_BYTES_PER_MS = 32, // a larger prefix is read less often
+    TIME_MAX_MS = 24 * 60 * 60 * 1000,
+};
+
+static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
+{
+    return left_ms < right_ms ? left_ms : right_ms;
+}
+
+/* ---- the client's thread ------------------------------------------------------------ */
+
+static void wake(consens_future_t *future, void *context)
+{
+    (void)future;
+    (void)context;
+    job_wake();
+}
+
+/* If the watch ends, the timer's next listing reports the reason or starts another. */
+static void note_event(const struct consens_event *event, void *context)
+{
+    struct mirror *mirror = context;
+    bool is_change = event->item_count > 0 || event->kind == CONSENS_EVENT_RESET;
+    if (is_change && !atomic_exchange(&mirror->is_stale, true)) {
+        job_wake();
+    }
+}
+
+/* ---- the end of a listing ----------------------------------------------------------- */
+
+static void forget_listing(struct mirror *mirror)
+{
+    consens_future_destroy(&mirror->future);
+    consens_request_destroy(&mirror->list);
+    copy_fini(&mirror->next);
+}
+
+static void fail(struct mirror *mirror, int code, const char *reason)
+{
+    struct error error = {0};
+    (void)error_set(&error, "cannot read \"%.300s\": %s", mirror->prefix, reason);
+    console_sanitize(error.text);
+    forget_listing(mirror);
+    consens_future_destroy(&mirror->watch); // the cluster may return with other revisions
+    if (code == CLI_DENIED) {
+        consens_client_destroy(&mirror->client); // the token may be replaced
+    }
+    if (!mirror->has_copy && clock_now_ms() >= mirror->give_up_ms) {
+        report_line(mirror->remote->command, "%s", error.text);
+        mirror->code = code;
+        return;
+    }
+    retry_fail(&mirror->retry, &error);
+    if (!mirror->has_copy) {
+        mirror->retry.due_ms = earlier(mirror->retry.due_ms, mirror->give_up_ms);
+    }
+    mirror->refresh_ms = 0;
+}
+
+static void keep_watching(struct mirror *mirror)
+{
+    if (mirror->watch != NULL && !consens_future_is_done(mirror->watch)) {
+        return;
+    }
+    consens_request_t *request =
+        consens_request_watch(mirror->prefix, strlen(mirror->prefix));
+    (void)remote_set_options(mirror->remote, request);
+    consens_request_set_since(request, mirror->copy.revision);
+    consens_request_set_keys_only(request);
+    consens_future_destroy(&mirror->watch);
+    mirror->watch = consens_watch(mirror->client, request, note_event, mirror);
+    consens_request_destroy(&request);
+}
+
+static void accept_listing(struct mirror *mirror)
+{
+    uint64_t now_ms = clock_now_ms();
+    retry_reset(&mirror->retry, "the prefix can be read again");
+    if (mirror->next.count == 0 && (!mirror->has_copy || mirror->copy.count > 0)) {
+        report_line(mirror->remote->command, "no key begins with \"%s\"", mirror->prefix);
+    }
+    copy_fini(&mirror->copy);
+    mirror->copy = mirror->next;
+    mirror->next = (struct copy){0};
+    mirror->has_copy = true;
+    forget_listing(mirror);
+    mirror->refresh_ms = UINT64_MAX;
+    if (mirror->follows) {
+        uint64_t size_ms = mirror->copy.pairs.bytes / REFRESH_BYTES_PER_MS;
+        mirror->refresh_ms = now_ms + earlier(REFRESH_MIN_MS + size_ms, REFRESH_MAX_MS);
+        // Constant changes keep the node busy for at most half of the time.
+        mirror->retry.due_ms =
+            now_ms + earlier(PAUSE_MIN_MS + now_ms - mirror->began_ms, PAUSE_MAX_MS);
+        keep_watching(mirror);
+    }
+}
+
+/* ---- listing ------------------------------------------------------------------------ */
+
+static void send_request(struct mirror *mirror, consens_request_t *request)
+{
+    (void)remote_set_options(mirror->remote, request); // mirror_open() has checked them
+    consens_future_destroy(&mirror->future);
+    mirror->future = consens_send(mirror->client, request);
+    consens_future_then(mirror->future, wake, NULL);
+}
+
+/* If no present key was written since the first page, the pages hold them all. If the counts are
+ * equal too, the pages hold no other key. */
+static void send_check(struct mirror *mirror)
+{
+    struct cs_buffer end = {0};
+    size_t bytes = strlen(mirror->prefix);
+    buffer_append(&end, mirror->prefix, bytes + 1);
+    end.bytes = bytes;
+    while (end.bytes > 0 && ++end.data[end.bytes - 1] == 0) {
+        end.bytes--;
+    }
+    // Without a successor, `end` is one zero byte: all following keys.
+    const struct consens_range range = {mirror->prefix, bytes > 0 ? bytes : 1, end.data,
+                                        end.bytes > 0 ? end.bytes : 1};
+    consens_request_t *txn = consens_request_txn();
+    consens_txn_if_range(txn, CONSENS_KEY_REVISION, &range, CONSENS_LESS,
+                         mirror->next.revision + 1);
+    consens_txn_if_range(txn, CONSENS_KEY_COUNT, &range, CONSENS_EQUAL,
+                         mirror->next.count);
+    mirror->is_checking = true;
+    send_request(mirror, txn);
+    consens_request_destroy(&txn);
+    buffer_fini(&end);
+}
+
+static void append_page(struct mirror *mirror, const struct consens_answer *page)
+{
+    size_t skip = strlen(mirror->prefix);
+    if (mirror->next.count == 0) {
+        mirror->next.revision = page->revision;
+    }
+    mirror->is_mixed = mirror->is_mixed || page->revision != mirror->next.revision;
+    for (uint32_t i = 0; i < page->item_count; i++) {
+        const struct consens_item *item = page->items[i];
+        const struct copy_pair pair = {
+            .name = view_of((const char *)item->key + skip, item->key_bytes - skip),
+            .value = view_of(item->value, item->value_bytes),
+            .created_revision = item->created_revision};
+        copy_append(&mirror->next, &pair);
+    }
+}
+
+/* True: the listing is complete. */
+static bool take_page(struct mirror *mirror, const struct consens_answer *page)
+{
+    append_page(mirror, page);
+    if (mirror->next.count > MIRROR_KEYS_MAX ||
+        mirror->next.pairs.bytes > MIRROR_BYTES_MAX) {
+        char text[128];
+        (void)snprintf(text, sizeof text,
+                       "it has more than %d keys or %d MiB; choose a longer prefix",
+                       MIRROR_KEYS_MAX, MIRROR_BYTES_MAX >> 20);
+        fail(mirror, CLI_USAGE, text);
+    } else if (consens_request_next_page(mirror->list, page)) {
+        send_request(mirror, mirror->list);
+    } else if (mirror->is_mixed) {
+        send_check(mirror);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+static bool take_response(struct mirror *mirror)
+{
+    const struct consens_answer *answer = consens_future_get(mirror->future);
+    if (answer->code == CONSENS_OK) {
+        return mirror->is_checking || take_page(mirror, answer);
+    }
+    if (answer->code == CONSENS_PRECONDITION_FAILED) {
+        fail(mirror, CLI_NOT_APPLIED,
+             "it changed during the listing, and the node's history does not reach back "
+             "to the first page; raise server/limits/history");
+        return false;
+    }
+    struct error reason = {0};
+    int code = remote_exit_code(answer);
+    (void)error_set(&reason, "%s: %s", answer->word, answer->detail);
+    fail(mirror, code == CLI_DENIED || code == CLI_USAGE ? code : CLI_NOT_APPLIED,
+         reason.text);
+    return false;
+}
+
+/* Reads the credential again after a failure, unless it came from a pipe. */
+static void connect_client(struct mirror *mirror)
+{
+    const char *command = mirror->remote->command;
+    struct target_options options = mirror->remote->target;
+    struct target target;
+    struct stat status;
+    if (mirror->retry.pause_ms != 0 && options.token_file != NULL &&
+        stat(options.token_file, &status) == 0 && S_ISREG(status.st_mode) &&
+        target_read_credential(command, &options) == CLI_OK &&
+        target_find(command, &options, &target) == CLI_OK) {
+        mirror->target = target;
+    }
+    mirror->client = target_connect(&mirror->target, TARGET_ANY_NODE);
+}
+
+static void begin_listing(struct mirror *mirror)
+{
+    if (mirror->client == NULL) {
+        connect_client(mirror);
+    }
+    if (mirror->client == NULL) {
+        fail(mirror, CLI_NOT_APPLIED, "no endpoint can be used");
+        return;
+    }
+    atomic_store(&mirror->is_stale, false);
+    mirror->is_mixed = false;
+    mirror->is_checking = false;
+    mirror->began_ms = clock_now_ms();
+    mirror->list = consens_request_list(mirror->prefix, strlen(mirror->prefix));
+    consens_request_set_limit(mirror->list, CONSENS_LIST_MAX);
+    send_request(mirror, mirror->list);
+}
+
+static uint64_t next_listing_ms(const struct mirror *mirror)
+{
+    if (mirror->future != NULL || mirror->code != CLI_OK) {
+        return UINT64_MAX;
+    }
+    return atomic_load(&mirror->is_stale) || mirror->refresh_ms < mirror->retry.due_ms
+               ? mirror->retry.due_ms
+               : mirror->refresh_ms;
+}
+
+bool mirror_step(struct mirror *mirror)
+{
+    if (clock_now_ms() >= next_listing_ms(mirror)) {
+        begin_listing(mirror);
+    }
+    bool is_complete = mirror->future != NULL && consens_future_is_done(mirror->future) &&
+                       take_response(mirror);
+    if (is_complete) {
+        accept_listing(mirror);
+    }
+    return is_complete;
+}
+
+int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms)
+{
+    uint64_t now_ms = clock_now_ms();
+    uint64_t next_ms = earlier(next_listing_ms(mirror), due_ms);
+    return next_ms <= now_ms ? 0 : (int)earlier(next_ms - now_ms, REFRESH_MAX_MS);
+}
+
+/* ---- opening ------------------------------------------------------------------------ */
+
+bool mirror_read_time(const struct remote *remote,
+                      const char *option,
+                      const char *text,
+                      uint64_t *time_ms)
+{
+    const struct value_rule rule = {VALUE_DURATION, .max = TIME_MAX_MS};
+    struct value value = {.number = *time_ms};
+    struct error error = {0};
+    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
+        log_message("consens %s: --%s: %s", remote->command, option, error.text);
+        return false;
+    }
+    *time_ms = value.number;
+    return true;
+}
+
+/* "app" means "app/", and does not include "apple/". "app." and "APP_" stay as they are. */
+static char *complete_prefix(const char *given)
+{
+    size_t bytes = strlen(given);
+    char *prefix = alloc_zeroed(bytes + 2, 1);
+    memcpy(prefix, given, bytes + 1);
+    if (bytes > 0 && strchr("/._-:", given[bytes - 1]) == NULL) {
+        prefix[bytes] = '/';
+    }
+    return prefix;
+}
+
+static bool check_request(const struct remote *remote, const char *prefix)
+{
+    consens_request_t *request = consens_request_list(prefix, strlen(prefix));
+    bool is_valid = remote_set_options(remote, request);
+    if (is_valid && consens_request_check(request) != CONSENS_OK) {
+        log_message("consens %s: the prefix is longer than any key", remote->command);
+        is_valid = false;
+    }
+    consens_request_destroy(&request);
+    return is_valid;
+}
+
+int mirror_open(struct mirror *mirror,
+                const struct remote *remote,
+                bool follows,
+                uint64_t wait_ms)
+{
+    *mirror = (struct mirror){
+        .prefix = complete_prefix(remote->arguments.values[0]),
+        .remote = remote,
+        .follows = follows,
+        .retry = {.command = remote->command, .pause_max_ms = PAUSE_MAX_MS},
+    };
+    int code = mirror_read_time(remote, "wait", remote->delivery.wait, &wait_ms) &&
+                       check_request(remote, mirror->prefix)
+                   ? target_find(remote->command, &remote->target, &mirror->target)
+                   : CLI_USAGE;
+    mirror->give_up_ms = wait_ms == UINT64_MAX ? wait_ms : clock_now_ms() + wait_ms;
+    if (code != CLI_OK) {
+        mirror_close(mirror);
+    }
+    return code;
+}
+
+void mirror_close(struct mirror *mirror)
+{
+    forget_listing(mirror);
+    consens_future_destroy(&mirror->watch);
+    consens_client_destroy(&mirror->client);
+    copy_fini(&mirror->copy);
+    free(mirror->prefix);
+    mirror->prefix = NULL;
+}

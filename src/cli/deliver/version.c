@@ -1,0 +1,251 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syncfs
+
+#include "cli/deliver/version.h"
+
+#include "cli/output.h"
+
+#include <consens/client.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    PERMISSIONS = 0777,
+    FSYNCS_MAX = 64, // one syncfs() replaces further ones
+};
+
+int version_open(int parent, const char *name)
+{
+    return openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/* A reader of the files may list and enter the directory. Only its owner may write to it. */
+static mode_t directory_mode_of(mode_t file_mode)
+{
+    mode_t readers = file_mode & (S_IRGRP | S_IROTH);
+    return S_IRWXU | readers | readers >> 2;
+}
+
+int version_set_directory_mode(int directory, mode_t file_mode)
+{
+    struct stat status;
+    mode_t mode = directory_mode_of(file_mode);
+    bool is_set = fstat(directory, &status) == 0 &&
+                  ((status.st_mode & PERMISSIONS) == mode ||
+                   fchmod(directory, mode | (status.st_mode & S_ISGID)) == 0);
+    return is_set ? 0 : errno;
+}
+
+bool version_read_file(int parent,
+                       const char *name,
+                       size_t bytes_max,
+                       struct cs_buffer *out)
+{
+    struct stat status;
+    int file = openat(parent, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (file < 0) {
+        return false;
+    }
+    bool is_read = fstat(file, &status) == 0 && S_ISREG(status.st_mode) &&
+                   (uint64_t)status.st_size <= bytes_max;
+    if (is_read) {
+        size_t bytes = (size_t)status.st_size;
+        is_read = read(file, buffer_reserve(out, bytes + 1), bytes + 1) == (ssize_t)bytes;
+        out->bytes += is_read ? bytes : 0;
+    }
+    (void)close(file);
+    return is_read;
+}
+
+/* ---- writing ------------------------------------------------------------------------ */
+
+struct writer {
+    int root;
+    mode_t file_mode;
+    size_t sync_count;
+    char path[TREE_PATH_BYTES_MAX + 1]; // of the present node
+};
+
+static void set_path(struct writer *writer, const struct tree_node *node)
+{
+    memcpy(writer->path, node->path.data, node->path.bytes);
+    writer->path[node->path.bytes] = '\0';
+}
+
+/* Returns `error`, or else that of the sync or of close(). */
+static int sync_and_close(struct writer *writer, int file, int error)
+{
+    if (error == 0 && ++writer->sync_count <= FSYNCS_MAX && fsync(file) != 0) {
+        error = errno;
+    }
+    return close(file) != 0 && error == 0 ? errno : error;
+}
+
+static int write_file(struct writer *writer, struct cs_view content)
+{
+    int file = openat(writer->root, writer->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                      writer->file_mode);
+    if (file < 0) {
+        return errno;
+    }
+    int error = fchmod(file, writer->file_mode) == 0 // regardless of the umask
+                    ? output_write_all(file, content.data, content.bytes)
+                    : errno;
+    return sync_and_close(writer, file, error);
+}
+
+static int create_node(struct writer *writer,
+                       const struct tree_node *node,
+                       const struct version_base *base)
+{
+    set_path(writer, node);
+    if (node->is_directory) {
+        mode_t mode = directory_mode_of(writer->file_mode);
+        return mkdirat(writer->root, writer->path, mode) == 0 ? 0 : errno;
+    }
+    bool is_shared = tree_manifest_has(base->manifest, node->digest) &&
+                     linkat(base->root, writer->path, writer->root, writer->path, 0) == 0;
+    return is_shared ? 0 : write_file(writer, node->content);
+}
+
+static int finish_directory(struct writer *writer, const char *path)
+{
+    int directory = version_open(writer->root, path);
+    if (directory < 0) {
+        return errno;
+    }
+    return sync_and_close(writer, directory,
+                          version_set_directory_mode(directory, writer->file_mode));
+}
+
+int version_write(int root,
+                  const struct tree *tree,
+                  mode_t file_mode,
+                  const struct version_base *base)
+{
+    struct writer writer = {.root = root, .file_mode = file_mode};
+    int error = 0;
+    for (size_t i = 0; i < tree->count && error == 0; i++) {
+        error = create_node(&writer, &tree->nodes[i], base);
+    }
+    for (size_t i = 0; i < tree->count && error == 0; i++) {
+        if (tree->nodes[i].is_directory) {
+            set_path(&writer, &tree->nodes[i]);
+            error = finish_directory(&writer, writer.path);
+        }
+    }
+    error = error == 0 ? finish_directory(&writer, ".") : error;
+    if (error == 0 && writer.sync_count > FSYNCS_MAX && syncfs(root) != 0) {
+        error = errno;
+    }
+    return error;
+}
+
+/* ---- walking ------------------------------------------------------------------------ */
+
+enum action { INSPECT, REMOVE, DISCARD };
+
+struct walk {
+    enum action action;
+    struct cs_view manifest;
+    mode_t file_mode;
+    size_t own_count;
+    struct version_survey survey;
+    struct cs_buffer path;
+    struct cs_buffer content;
+};
+
+static bool is_own(struct walk *walk, int parent, const char *name, mode_t mode)
+{
+    struct cs_view path = view_of_buffer(&walk->path);
+    if (walk->action == DISCARD) {
+        return true;
+    }
+    if (S_ISDIR(mode)) {
+        return tree_manifest_has(walk->manifest, tree_digest_directory(path));
+    }
+    walk->content.bytes = 0;
+    return S_ISREG(mode) &&
+           version_read_file(parent, name, CONSENS_VALUE_BYTES_MAX, &walk->content) &&
+           tree_manifest_has(walk->manifest,
+                             tree_digest_file(path, view_of_buffer(&walk->content)));
+}
+
+static void note_mode(struct walk *walk, mode_t mode)
+{
+    mode_t wanted = S_ISDIR(mode) ? directory_mode_of(walk->file_mode) : walk->file_mode;
+    if ((mode & PERMISSIONS) != wanted) {
+        walk->survey.has_other_mode = true;
+    }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): at most TREE_DEPTH_MAX levels
+static void walk_directory(struct walk *walk, int parent, const char *name, int depth)
+{
+    size_t path_bytes = walk->path.bytes;
+    int directory = version_open(parent, name);
+    DIR *listing = directory >= 0 ? fdopendir(directory) : NULL;
+    if (listing == NULL) {
+        (void)close(directory);
+        return;
+    }
+    const struct dirent *entry = NULL;
+    // No other thread uses this DIR, so readdir() is safe.
+    // cppcheck-suppress readdirCalled
+    while ((entry = readdir(listing)) != NULL) { // NOLINT(concurrency-mt-unsafe)
+        struct stat status;
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+            fstatat(directory, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0) {
+            continue;
+        }
+        walk->path.bytes = path_bytes;
+        buffer_append(&walk->path, entry->d_name, strlen(entry->d_name));
+        if (!is_own(walk, directory, entry->d_name, status.st_mode)) {
+            walk->survey.has_foreign = true;
+            continue;
+        }
+        walk->own_count++;
+        note_mode(walk, status.st_mode);
+        if (S_ISDIR(status.st_mode) && depth < TREE_DEPTH_MAX) {
+            buffer_append(&walk->path, "/", 1);
+            walk_directory(walk, directory, entry->d_name, depth + 1);
+        }
+        if (walk->action != INSPECT) {
+            (void)unlinkat(directory, entry->d_name,
+                           S_ISDIR(status.st_mode) ? AT_REMOVEDIR : 0);
+        }
+    }
+    (void)closedir(listing);
+}
+
+static void walk_version(struct walk *walk, int root)
+{
+    walk_directory(walk, root, ".", 0);
+    buffer_fini(&walk->path);
+    buffer_fini(&walk->content);
+}
+
+struct version_survey version_inspect(int root, struct cs_view manifest, mode_t file_mode)
+{
+    struct walk walk = {.action = INSPECT, .manifest = manifest, .file_mode = file_mode};
+    struct stat status;
+    if (fstat(root, &status) == 0) {
+        note_mode(&walk, status.st_mode);
+        walk_version(&walk, root);
+        walk.survey.is_intact = walk.own_count * TREE_DIGEST_BYTES == manifest.bytes;
+    }
+    return walk.survey;
+}
+
+void version_remove(int root, struct cs_view manifest)
+{
+    walk_version(&(struct walk){.action = REMOVE, .manifest = manifest}, root);
+}
+
+void version_discard(int root)
+{
+    walk_version(&(struct walk){.action = DISCARD}, root);
+}
