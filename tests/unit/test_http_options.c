@@ -416,6 +416,9 @@ static void pages_of_folders(void **state)
     assert_false(read_query("prefix-hex=2"));
     assert_false(read_query("prefix-hex=%2f"));
     assert_false(read_query("prefix-hex=61&prefix=a"));
+    assert_true(read_query("after-hex=2f25"));
+    assert_true(view_is_text(options.request.command.op.listing.after, "/%"));
+    assert_false(read_query("after-hex=61&after=a"));
     assert_false(read_query("owner-hex=61"));
     assert_false(read_query("wait=1s&consistency=local"));
     assert_false(read_query("end="));

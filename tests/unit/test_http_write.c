@@ -149,7 +149,7 @@ static void folders_are_listed_in_three_forms(void **state)
            "/d/%FF\n/d/e/\n");
     expect_field("Consens-Lost-Revision", "7");
     expect_field("Link", "</d/?limit=2&after=d/e/>; rel=\"next\"");
-    rig_ask(&rig, "GET /d//?prefix-hex=61" HOST "\r\n", &response);
+    rig_ask(&rig, "GET /d//?prefix-hex=61&after-hex=62" HOST "\r\n", &response);
     expect_field("Link", "</?prefix=d//a&after=d/e/>; rel=\"next\"");
     atomic_store(&rig.progress.level, LEVEL_RANGES);
     rig_ask(&rig, "GET /d/?prefer-revision=7" HOST "\r\n", &response);

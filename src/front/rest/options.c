@@ -39,6 +39,7 @@ static const struct parameter {
 // The same parameters in hexadecimal, for clients behind a proxy that decodes the query.
 static const char *const HEX_NAMES[PARAMETERS] = {
     [OPTION_OWNER] = "owner-hex",
+    [OPTION_AFTER] = "after-hex",
     [PARAMETER_PREFIX] = "prefix-hex",
 };
 

@@ -108,8 +108,8 @@ static bool count_keys(struct exchange *exchange, struct request *request)
 
 static bool is_for_one_page(struct cs_view option)
 {
-    return text_has_option(option, "after") || text_has_option(option, "wait") ||
-           text_has_option(option, "prefer-revision");
+    return text_has_option(option, "after") || text_has_option(option, "after-hex") ||
+           text_has_option(option, "wait") || text_has_option(option, "prefer-revision");
 }
 
 // Behind a load balancer the next page may come from a node that rejects unknown options.
