@@ -38,6 +38,13 @@ done
 export CONSENS_HTTP=127.0.0.1:${ports[0]}
 like 'ready fails with one line' '^consens ready: .*refused \(1\)$' "$(said "$consens" ready | tr '\n' ' ' | sed 's/ $//')"
 is 'also on a usage error' '(1)' "$(said "$consens" ready --wait soon | tail -n 1)"
+is 'and if the port closes the connection in the TLS handshake' 1 "$(/usr/bin/python3 -c 'import socket, subprocess, sys
+port = socket.create_server(("127.0.0.1", 0))
+port.settimeout(30)
+ready = subprocess.Popen([sys.argv[1], "ready", "--endpoints", "https://127.0.0.1:%d" % port.getsockname()[1]])
+port.accept()[0].shutdown(socket.SHUT_RDWR)
+port.close()
+print(ready.wait())' "$consens" 2>/dev/null)"
 serve 0 CONSENS_LOG_LEVLE=debug CONSENS_PORT=tcp://10.0.0.1:3000
 is 'ready waits, and needs no readable secret' '(0)' "$(CONSENS_SECRET=none said "$consens" ready --wait 15s)"
 is 'nor any' '(0)' "$(CONSENS_SECRET='' said "$consens" ready)"

@@ -13,6 +13,7 @@
 #include "config/value.h"
 
 #include <poll.h>
+#include <signal.h>
 #include <string.h>
 
 enum {
@@ -271,6 +272,8 @@ int cli_run_ready(int argc, char **argv)
     if (!cli_allow_arguments(argv[0], &arguments, 0, "pass URLs with --endpoints")) {
         return NOT_READY;
     }
+    // A node that starts or stops may close the connection.
+    (void)signal(SIGPIPE, SIG_IGN);
     own_certificate = given.certificate;
     own_key = given.key;
     struct endpoints endpoints;
