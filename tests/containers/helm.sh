@@ -16,7 +16,7 @@ ip link set lo up
 cd "$work" || exit 1
 export KUBECONFIG=$work/kubeconfig HOME=$work
 ln -s "$source_root/config" config
-block 'registry.example.org' >values.yaml
+{ block antiAffinity && block claimName; } >values.yaml
 
 # ---- Kubernetes, which stores its objects in a node of its own
 
@@ -98,7 +98,8 @@ install_chart() {
 render() { helm template consens config/chart --kube-version 1.34.0 "$@" 2>&1; }
 part_files() {
     is 'the compose file is valid' '' "$(docker-compose -f config/compose.yaml config -q 2>&1)"
-    like 'so is the chart' '0 chart.s. failed' "$(helm lint --strict config/chart -f values.yaml --set serviceMonitor.enabled=true 2>&1)"
+    like 'the manual pushes the image that the chart names' "image: \"?$(block 'docker push' | sed -n 's/^docker push //p')" "$(render -f values.yaml)"
+    like 'the chart is valid' '0 chart.s. failed' "$(helm lint --strict config/chart -f values.yaml --set serviceMonitor.enabled=true 2>&1)"
     is 'its version is that of the program' "$("$consens" version | awk '{ print $2; exit }')" \
         "$(awk '/^(appV|v)ersion:/ { print $2 }' config/chart/Chart.yaml | uniq)"
     local wrong

@@ -1,6 +1,11 @@
 #!/usr/bin/env bash
 # All disks suddenly become slow. The leader stays, clients are served, and a dead leader is replaced in 15 sync times.
 # SYNC_MS sets how slow. FAULTS=all also freezes and stops a leader, restarts the nodes, and lets all disks hang.
+# With it, one run each on a busy two-core machine gave these seconds from the signal to the next acknowledged write:
+#   sync time  100 ms  250 ms  600 ms  1 s  2 s
+#   SIGKILL    0.9     2.6     3.9     8.5  18
+#   SIGSTOP    1.3     3.1     6.7     9.2  20
+#   SIGTERM    0.9     2.0     5.0     9.1  24
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 

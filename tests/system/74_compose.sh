@@ -36,7 +36,10 @@ has_three_voters() { [ "$(voters)" = 3 ]; }
 
 is "README's line" created "$(eval "$(grep '^docker compose' "$here/../../README.md")" 2>/dev/null)"
 follow 'token add app' || exit 1
-is 'curl and the command line work through published ports' $'created\nhello' "$(cat output)"
+is 'curl works through published ports' $'created\nhello' "$(cat output)"
+follow 'CONSENS_TOKEN='
+is 'and so does the command line' hello "$(cat output)"
+follow 'n1 consens status'
 is 'a request without a token is refused' 401 "$(code --cacert ca.pem https://localhost:3003/app/greeting)"
 is 'so is plain HTTP' '' "$(curl -sf -m 5 --oauth2-bearer "$TOKEN" http://localhost:3003/app/greeting)"
 is 'the volume for clients has the CA file, and not the secret' 'ca.pem' "$(ls -A volumes/ca)"

@@ -17,20 +17,23 @@ cd "$work" || exit 1
 mkdir blocks used
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$config"/{security,tokens}.md
-block() { # PATTERN [security]: prints the one block that matches
-    local found
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$config/upgrading.md"
+block() { # PATTERN [security|upgrading]: prints the one block that matches
+    local found name
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
-    [ ${#found[@]} = 1 ] || { echo "echo '${#found[@]} blocks match'; false" && return; }
-    touch "$work/used/${found[0]##*/}"
+    # Two pages may show the same block.
+    [ "$(for name in "${found[@]}"; do md5sum <"$name"; done | sort -u | wc -l)" = 1 ] ||
+        { echo "echo '${#found[@]} blocks match'; false" && return; }
+    for name in "${found[@]}"; do touch "$work/used/${name##*/}"; done
     cat "${found[0]}"
 }
 
 # ---- the machines: 1 to 3 share /usr/local/bin and most of /etc, and have their own network, /var and /run
 declare -a machines=()
 on() { nsenter -t "${machines[$1]}" -m -n bash -ec "unset CURL_HOME; cd /root; $2"; } # MACHINE COMMANDS
-follow() {                                                           # MACHINE PATTERN
+follow() {                                                           # MACHINE PATTERN [PAGE]
     local commands
-    commands=$(block "$2")
+    commands=$(block "${@:2}")
     on "$1" "${commands//n1/n$1}" >>"node-$1.log" 2>&1
 }
 follow_on_all() { # WHAT PATTERN
@@ -194,21 +197,24 @@ until_true 60 all_ready
 put_until 1 order paid >out
 serves "the cluster forms" paid
 is "without the single node's data, which stays" "not found n1 single" "$(get_until 1 alone) $(on 1 'cd /var/lib/consens; echo *')"
-follow 3 'daemon-reload'
+follow 3 'daemon-reload' upgrading
 is "machine 3 switches to the installed unit" 0 $?
 serves "and keeps its data" paid
 
 # ---- Restart and upgrade; Monitor
 follow 2 '\Asystemctl restart'
-serves "a node is restarted" paid
+is "a node is restarted, and reported ready" 0 $?
+serves "with its data" paid
 follow 3 '\Aconsens leader'
 is "leadership is handed over" "0 leader" "$? $(field 3 role)"
-like "the members are listed" 'n3 .*leader' "$(on 2 'consens member ls --config /etc/consens/consens.cfg')"
-like "the status sums up the cluster" '^summary' "$(on 2 'consens status --config /etc/consens/consens.cfg')"
+like "the members are listed" 'n3 .*leader' "$(on 2 "$(block '\Aconsens member ls')")"
+like "the status sums up the cluster" '^summary' "$(on 2 "$(block '\Aconsens status .*\n\z')")"
+like "also before the log is read" '^summary' "$(on 2 "journalctl() { :; }; $(block journalctl)")"
+like "the release is shown" '^consens [0-9]' "$(on 2 'consens version')"
 like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
 scrape=$(block '\Ascrape_configs')
 targets=0
-token=$(on 1 'consens token add prometheus --monitor --config /etc/consens/consens.cfg')
+token=$(on 1 "$(block 'token add prometheus')")
 while read -r target; do
     curl -sf -m 5 --oauth2-bearer "$token" "$(sed -n 's/.*scheme: //p' <<<"$scrape")://$target$(sed -n 's/.*metrics_path: //p' <<<"$scrape")" | grep -q '^consens_ready 1' &&
         targets=$((targets + 1))
@@ -303,10 +309,20 @@ is "a backup of root is not taken for damage" "2 chown" "$? $(grep -o chown out)
 on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/backup'
 on 1 'consens snapshot save small/backup --config /etc/consens/consens.cfg' 2>out
 is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1 'cd small; cat $(ls -A)')"
+
+# ---- Remove a node, and add one: n3 stands for n4
+on 1 "$(block '\Aconsens member rm' | sed s/n4/n3/)" >>node-1.log 2>&1
+is "a member is removed" 0 $?
+until_true 60 is_stopped 3
+is "its node ends, and is not started again" 0 "$(tail -n 1 m3/run/unit/exits)"
+rm -r m3/var/lib/consens/n3
+on 3 "$(block JOIN=true | sed s/n4/n3/)" >>node-3.log 2>&1
+is "a node is added" 0 $?
+serves "and serves" recovered
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
-    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|snapshot (save|restore))' |
+    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|version|snapshot (save|restore))' |
     grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|init --secret FILE --ca FILE)')"
