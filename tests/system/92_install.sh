@@ -79,20 +79,7 @@ is 'the header names no other library' '' \
     "$(grep -niE '\bzmq_|msgpack_|include <(zmq|msgpack)' "$to/include/consens/client.h")"
 
 # ---- the links of the manuals
-broken_links() { # PAGE...: prints each link whose file or heading is missing
-    local page file heading
-    for page; do
-        grep -oP '\]\(\K[^)]+' "$page" | while IFS='#' read -r file heading; do
-            file=$(dirname "$page")/${file:-${page##*/}}
-            [ -f "$file" ] && { [ -z "$heading" ] ||
-                sed -n 's/^##* //p' "$file" | tr -d , | tr 'A-Z ' a-z- | grep -qx -- "$heading"; } ||
-                echo "$page: $file#$heading"
-        done
-    done
-}
-is 'the links work in the repository' '' \
-    "$(broken_links README.md config/*.md include/consens/*.md loadtest/README.md)"
-is 'and when installed' '' "$(broken_links "$to"/share/doc/consens/*.md)"
+is 'the links between the installed manuals resolve' '' "$(tests/tools/docs.py "$to"/share/doc/consens/*.md 2>&1)"
 
 # ---- man page and completions
 share=$to/share

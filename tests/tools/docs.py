@@ -1,0 +1,91 @@
+#!/usr/bin/python3
+"""docs.py: checks the links of all Markdown files, and the size and the content of the manuals.
+docs.py PAGE...: checks only the links of these pages, such as the installed ones.
+
+Prints each fault, and then exits with 1."""
+
+import functools
+import os
+import re
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+README_LINES_MAX = 130
+MANUAL_LINES_MAX = 300
+REFERENCES = {"admin-api.md", "etcd.md", "http.md", "protocol.md", "settings.md"}  # of any length
+COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
+
+
+def read_prose(page):
+    """Yields the number and the text of each line outside code blocks."""
+    is_code = False
+    for number, line in enumerate(page.read_text(encoding="utf-8").splitlines(), 1):
+        if line.lstrip().startswith("```"):
+            is_code = not is_code
+        elif not is_code:
+            yield number, line
+
+
+@functools.cache
+def find_anchors(page):
+    """Returns the anchors that GitHub gives to the headings."""
+    anchors = set()
+    for _, line in read_prose(page):
+        if heading := re.match(r"#+ +(.*)", line):
+            text = re.sub(r"\]\([^)]*\)", "", heading[1]).strip().lower()
+            anchor = first = re.sub(r"[^\w -]", "", text).replace(" ", "-")
+            count = 0
+            while anchor in anchors:
+                count += 1
+                anchor = f"{first}-{count}"
+            anchors.add(anchor)
+    return anchors
+
+
+def check_links(page):
+    for number, line in read_prose(page):
+        for link in re.findall(r"\]\(([^)\s]+)", re.sub(r"`[^`]*`", "", line)):
+            if re.match(r"[a-z]+:", link):
+                continue
+            path, _, anchor = link.partition("#")
+            target = page.parent / path if path else page
+            if not target.exists():
+                yield f"{page}:{number}: {link}: no such file"
+            elif anchor and (target.suffix != ".md" or anchor not in find_anchors(target)):
+                yield f"{page}:{number}: {link}: no such heading"
+
+
+def check_manual(page, lines_max):
+    lines = page.read_bytes().count(b"\n")
+    if lines > lines_max and page.name not in REFERENCES:
+        yield f"{page}: {lines} lines, at most {lines_max}: shorten it, or give a topic its own page"
+    if page.name != "upgrading.md":
+        for number, line in read_prose(page):
+            for commit in COMMIT.findall(line):
+                yield f"{page}:{number}: only upgrading.md names commits, such as {commit}"
+
+
+def check_tree():
+    os.chdir(ROOT)
+    yield from check_links(Path("README.md"))
+    yield from check_manual(Path("README.md"), README_LINES_MAX)
+    for top in ("config", "include", "loadtest", "src", "tests"):
+        for directory, folders, files in os.walk(top):
+            folders[:] = sorted(set(folders) - {"node_modules"})
+            for page in (Path(directory, name) for name in sorted(files) if name.endswith(".md")):
+                yield from check_links(page)
+                if top in ("config", "include"):
+                    yield from check_manual(page, MANUAL_LINES_MAX)
+
+
+def main():
+    pages = [Path(name) for name in sys.argv[1:]]
+    faults = [fault for page in pages for fault in check_links(page)] if pages else list(check_tree())
+    for fault in faults:
+        print(fault)
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
