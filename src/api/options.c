@@ -279,9 +279,10 @@ struct option_hint option_hint(enum option_id id, bool is_text)
     } else if (row->form == FORM_DURATION && is_text) {
         bool is_long = row->max >= HOUR_MS;
         (void)snprintf(hint.text, sizeof hint.text,
-                       "a duration from 1ms to %" PRIu64 "%s, such as 30s (a whole "
-                       "number and one unit)",
-                       row->max / (is_long ? HOUR_MS : 1000), is_long ? "h" : "s");
+                       "a duration from %" PRIu64 "ms to %" PRIu64 "%s, such as %s (a "
+                       "whole number and one unit)",
+                       row->min > 1 ? row->min : 1, row->max / (is_long ? HOUR_MS : 1000),
+                       is_long ? "h" : "s", id == OPTION_HEARTBEAT ? "1s" : "30s");
     } else {
         bool is_string = row->form == FORM_TEXT;
         (void)snprintf(hint.text, sizeof hint.text, "%s %" PRIu64 " to %" PRIu64 "%s",

@@ -20,6 +20,8 @@
 enum {
     CLIENT_TIMEOUT_DEFAULT_MS = 5 * 1000,
     CLIENT_TIMEOUT_MAX_MS = 60 * 1000,
+    CLIENT_HEARTBEAT_MIN_MS = 500,
+    CLIENT_HEARTBEAT_MAX_MS = 15 * 1000,
     CLIENT_LIST_DEFAULT_KEYS = 1000,
     CLIENT_PART_ALIGN_BYTES = 4096, // parts of a snapshot begin at multiples of this
 };
@@ -97,6 +99,7 @@ struct watching {   // the options of a watch
     bool is_exact;  // it watches one key, not a prefix
     bool is_every;  // it ends rather than skip changes
     bool is_quiet;  // with `is_etcd`: it gets no sync after its first
+    uint64_t heartbeat_ms; // it gets a sync this often, even without changes; 0: rarely
 };
 
 struct request {

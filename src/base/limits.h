@@ -131,6 +131,8 @@ enum {
     LIMIT_WATCH_BYTES = 960,
     // Watches that wait for the node to be up to date. Further ones are sent elsewhere at once.
     LIMIT_WATCHES_PENDING = 32768,
+    // With heartbeats: at the shortest interval, they take 20,000 messages a second.
+    LIMIT_HEARTBEAT_WATCHES = 10000,
     // Buffered output for slow clients. Beyond it such a client loses its stream.
     LIMIT_HTTP_STREAM_BYTES = 64 * 1024 * 1024,
     LIMIT_HTTP_STREAM_UNREAD_MS = 60 * 1000, // then the client is disconnected

@@ -255,6 +255,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"http_partial_bytes", memory_scale(LIMIT_HTTP_PARTIAL_BYTES)},
         {"watches", memory_watches_max()},
         {"watches_pending", LIMIT_WATCHES_PENDING},
+        {"heartbeat_watches", LIMIT_HEARTBEAT_WATCHES},
         {"http_handshakes", memory_scale(LIMIT_HTTP_HANDSHAKES)},
         {"http_streams", descriptors_max(DESCRIPTORS_STREAMS)},
         {"http_stream_bytes", LIMIT_HTTP_STREAM_BYTES},

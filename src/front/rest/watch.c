@@ -192,6 +192,8 @@ bool watch_serve(struct exchange *exchange)
     }
     size_t key_bytes = exchange->route.key_bytes;
     struct cs_view end = exchange->options.request.command.op.end;
+    // The stream thread sends its comments even while the engine hangs.
+    bool has_comments = is_events && exchange->options.request.watching.heartbeat_ms == 0;
     struct watch *watch = alloc_zeroed(1, sizeof *watch + key_bytes + end.bytes);
     watch->stream = (struct http_stream){.begin = begin,
                                          .read = read_events,
@@ -199,7 +201,7 @@ bool watch_serve(struct exchange *exchange)
                                          .refuse = take_refusal,
                                          .bytes = sizeof *watch + key_bytes + end.bytes +
                                                   BUFFER_BYTES,
-                                         .heartbeat = is_events ? ":\n\n" : NULL};
+                                         .heartbeat = has_comments ? ":\n\n" : NULL};
     watch->rest = exchange->shared;
     watch->is_stopping = exchange->request->is_stopping;
     watch->format.is_events = is_events;

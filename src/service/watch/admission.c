@@ -148,6 +148,15 @@ static enum cs_status find_refusal(const struct admission *admission,
         error_add(out_why, "exact watches one key, so it cannot be combined with end");
         return CS_MALFORMED;
     }
+    // Later heartbeats would make all clients take this node for hung.
+    if (request->watching.heartbeat_ms > 0 &&
+        admission->watches->heartbeat_count >= LIMIT_HEARTBEAT_WATCHES) {
+        error_add(out_why,
+                  "%s has %d watches with heartbeats, the limit. Use another node, or "
+                  "watch without heartbeats",
+                  replica_own_name(admission->replica), LIMIT_HEARTBEAT_WATCHES);
+        return CS_OVERLOADED;
+    }
     // A stream waits for its `progress`, so these are few, and its watches depend on them.
     bool is_own_progress = request->command.op.number == OP_PROGRESS &&
                            request->is_etcd &&

@@ -20,6 +20,7 @@ void watches_init(struct watches *watches, struct responder *responder)
     TAILQ_INIT(&watches->slow.list);
     TAILQ_INIT(&watches->idle.list);
     TAILQ_INIT(&watches->quiet.list);
+    TAILQ_INIT(&watches->beating.list);
     TAILQ_INIT(&watches->asking.list);
     subscriptions_init(&watches->connections);
     subscriptions_init(&watches->subscriptions);
@@ -124,6 +125,7 @@ static void forget(struct watches *watches, struct watcher *watcher)
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     subscriptions_remove(&watches->names, &watcher->name);
     watches->anonymous_count -= identity_is_anonymous(&watcher->identity);
+    watches->heartbeat_count -= watcher->watching.heartbeat_ms > 0;
     subscriptions_remove(&watches->connections, &watcher->membership);
     recovery_end(watches, watcher);
     buffer_fini(&watcher->cursor);
@@ -138,9 +140,9 @@ static void forget(struct watches *watches, struct watcher *watcher)
 
 struct watcher *watches_find_served(const struct watches *watches)
 {
-    const struct watcher_queue *const queues[] = {&watches->due,   &watches->resyncing,
-                                                  &watches->slow,  &watches->idle,
-                                                  &watches->quiet, &watches->asking};
+    const struct watcher_queue *const queues[] = {
+        &watches->due,   &watches->resyncing, &watches->slow,  &watches->idle,
+        &watches->quiet, &watches->beating,   &watches->asking};
     struct watcher *watcher = NULL;
     for (size_t i = 0; i < sizeof queues / sizeof queues[0] && watcher == NULL; i++) {
         watcher = watcher_queue_first(queues[i]);
@@ -216,6 +218,7 @@ struct watcher *watches_add(struct watches *watches,
     memory_count(MEMORY_WATCHES, &watches->counted_bytes,
                  watches->counted_bytes + count_bytes(watcher));
     watches->anonymous_count += identity_is_anonymous(&watcher->identity);
+    watches->heartbeat_count += watcher->watching.heartbeat_ms > 0;
     return watcher;
 }
 

@@ -27,6 +27,8 @@ enum {
     SLOW_CHECKS = 256,       // watchers per check, at least
     SLOW_ROUND_CHECKS = 100, // visit them all
     SYNCS_PER_MS = 20,       // with more watchers, their syncs are further apart
+    BEAT_CHECK_MS = 250,     // between visits of an idle watcher with heartbeats
+    BEAT_LAG_MS = 2000,      // a node whose state is older sends no heartbeats
     TURN_SYNCS = 32,         // even in a turn whose work is spent on events
 };
 
@@ -52,7 +54,8 @@ static void wake(struct watches *watches,
         }
         TAILQ_REMOVE(list, &watcher->subscription, links);
         TAILQ_INSERT_TAIL(list, &watcher->subscription, links);
-        if (watcher->queue == &watches->idle || watcher->queue == &watches->quiet) {
+        if (watcher->queue == &watches->idle || watcher->queue == &watches->quiet ||
+            watcher->queue == &watches->beating) {
             watches_move(watches, watcher, &watches->due);
         }
         watcher = TAILQ_FIRST(list)->owner;
@@ -249,11 +252,33 @@ static uint64_t idle_ms_of(const struct watches *watches)
     return idle_ms < QUIET_SYNC_MS ? idle_ms : QUIET_SYNC_MS;
 }
 
+/* A node that hears a quorum may still be cut off from the leader, or unable to apply. */
+static bool is_fresh(const struct watches *watches)
+{
+    const struct replica *replica = watches->replica;
+    uint64_t round_ms = replica_settings_of(replica)->core.heartbeat_ms;
+    return replica_hears_quorum(replica) &&
+           replica_lag_ms(replica) <= BEAT_LAG_MS + round_ms;
+}
+
+/* True from the visit that is nearest to the end of the interval. */
+static bool is_time_for_heartbeat(const struct watches *watches,
+                                  const struct watcher *watcher)
+{
+    uint64_t age_ms = replica_now_ms(watches->replica) - watcher->synced_ms;
+    return watcher->watching.heartbeat_ms > 0 &&
+           age_ms + BEAT_CHECK_MS / 2 >= watcher->watching.heartbeat_ms &&
+           is_fresh(watches);
+}
+
 static bool is_time_for_sync(const struct watches *watches,
                              const struct watcher *watcher,
                              uint64_t revision)
 {
     uint64_t age_ms = replica_now_ms(watches->replica) - watcher->synced_ms;
+    if (watcher->watching.heartbeat_ms > 0) {
+        return is_time_for_heartbeat(watches, watcher);
+    }
     if (watcher->is_etcd && watches->etcd_sync_ms > 0) {
         return age_ms >= watches->etcd_sync_ms;
     }
@@ -282,6 +307,16 @@ static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
     return true;
 }
 
+/* A scan may find nothing for long, and a sync would end it. So its heartbeat is an empty event. */
+static bool maybe_send_empty(struct watches *watches, struct watcher *watcher)
+{
+    if (!is_time_for_heartbeat(watches, watcher)) {
+        return true;
+    }
+    watcher->synced_ms = replica_now_ms(watches->replica);
+    return watches_send(watches, watcher, WATCH_EVENT_CHANGES, watcher->since);
+}
+
 /* ---- serving ---- */
 
 /* Its first event is a sync with the revision after which it starts, at most the current one. */
@@ -293,7 +328,6 @@ static void begin_etcd(const struct watches *watches, struct watcher *watcher)
     watcher->since = watcher->sent_revision < kv_revision(kv) ? watcher->sent_revision
                                                               : kv_revision(kv);
     watcher->synced = watcher->since;
-    watcher->synced_ms = replica_now_ms(watches->replica);
     watcher->bare_revision = mark; // etcd has discarded the items before it
     watcher->is_lost = mark > 0 && watcher->sent_revision < mark - 1;
 }
@@ -303,6 +337,7 @@ static void begin(struct watches *watches, struct watcher *watcher)
     const struct history *history = history_of(watches);
     uint64_t revision = kv_revision(replica_state(watches->replica));
     watcher->has_begun = true;
+    watcher->synced_ms = replica_now_ms(watches->replica);
     watcher->owes_sync = !watcher->is_etcd;
     if (!watcher->watching.has_since) {
         watcher->sent_revision = revision;
@@ -362,7 +397,8 @@ static bool send_due(struct watches *watches, struct watcher *watcher)
         return recovery_continue(watches, watcher);
     }
     return resync_continue(watches, watcher) &&
-           (watcher->is_resyncing || maybe_send_sync(watches, watcher));
+           (watcher->is_resyncing ? maybe_send_empty(watches, watcher)
+                                  : maybe_send_sync(watches, watcher));
 }
 
 static void serve(struct watches *watches, struct watcher *watcher)
@@ -383,21 +419,32 @@ static void serve(struct watches *watches, struct watcher *watcher)
         watches_move(watches, watcher, &watches->due);
     } else if (watcher->is_resyncing) {
         watches_move(watches, watcher, &watches->resyncing);
+    } else if (watcher->watching.heartbeat_ms > 0) {
+        watches_move(watches, watcher, &watches->beating);
     } else {
         watches_move(watches, watcher,
                      watcher->watching.is_quiet ? &watches->quiet : &watches->idle);
     }
 }
 
+/* The time at which the queue's first watcher has rested that long; UINT64_MAX: it is empty. */
+static uint64_t rested_ms(const struct watcher_queue *queue, uint64_t rest_ms)
+{
+    const struct watcher *watcher = watcher_queue_first(queue);
+    return watcher == NULL ? UINT64_MAX : watcher->at_ms + rest_ms;
+}
+
 /* An idle watcher becomes due when it may need a sync. False: none does. */
 static bool wake_idle(struct watches *watches)
 {
-    struct watcher *watcher = watcher_queue_first(&watches->idle);
-    if (watcher == NULL ||
-        replica_now_ms(watches->replica) < watcher->at_ms + idle_ms_of(watches)) {
+    uint64_t now_ms = replica_now_ms(watches->replica);
+    bool needs_beat = now_ms >= rested_ms(&watches->beating, BEAT_CHECK_MS);
+    if (!needs_beat && now_ms < rested_ms(&watches->idle, idle_ms_of(watches))) {
         return false;
     }
-    watches_move(watches, watcher, &watches->due);
+    watches_move(watches,
+                 watcher_queue_first(needs_beat ? &watches->beating : &watches->idle),
+                 &watches->due);
     return true;
 }
 
@@ -487,7 +534,6 @@ void watches_flush(struct watches *watches)
 
 uint64_t watches_next_ms(const struct watches *watches)
 {
-    const struct watcher *idle = watcher_queue_first(&watches->idle);
     if (watches->count == 0 || !watches_can_serve(watches)) {
         return UINT64_MAX;
     }
@@ -503,6 +549,8 @@ uint64_t watches_next_ms(const struct watches *watches)
     }
     bool has_checks = watches->slow.count > 0 || watches->asking.count > 0;
     uint64_t slow_ms = !has_checks ? UINT64_MAX : watches->check_ms;
-    uint64_t idle_ms = idle == NULL ? UINT64_MAX : idle->at_ms + idle_ms_of(watches);
+    uint64_t idle_ms = rested_ms(&watches->idle, idle_ms_of(watches));
+    uint64_t beat_ms = rested_ms(&watches->beating, BEAT_CHECK_MS);
+    idle_ms = beat_ms < idle_ms ? beat_ms : idle_ms;
     return slow_ms < idle_ms ? slow_ms : idle_ms;
 }

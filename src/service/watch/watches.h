@@ -85,6 +85,7 @@ struct watches {
         etcd_sync_ms; // a fixed interval between the syncs of etcd's watches; 0: none
     uint32_t count;
     uint32_t anonymous_count; // of those, the ones without a credential
+    uint32_t heartbeat_count; // of those, the ones that asked for heartbeats
     struct watcher_list all;  // by all_links, the newest last; revocation.c rotates it
     uint64_t counted_bytes;   // in MEMORY_WATCHES
     struct watcher_queue pending;   // not admitted yet
@@ -94,6 +95,7 @@ struct watches {
     uint64_t check_ms;              // next check of the slow watchers
     struct watcher_queue idle;      // up to date
     struct watcher_queue quiet;     // likewise, and they need no syncs
+    struct watcher_queue beating;   // likewise, and they need heartbeats
     struct watcher_queue asking;    // `progress` requests
     struct subscriptions subscriptions;
     struct subscriptions names;
