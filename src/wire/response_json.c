@@ -37,11 +37,11 @@ static void put_item(struct json *json, const struct response_item *item)
     json_close_object(json);
 }
 
-static void put_items(struct json *json, const char *name, struct cs_view rest)
+void response_json_put_items(struct json *json, const char *name, struct cs_view items)
 {
     struct response_item item;
     json_open_array(json, name);
-    while (response_item_take(&rest, &item)) {
+    while (response_item_take(&items, &item)) {
         put_item(json, &item);
     }
     json_close_array(json);
@@ -64,6 +64,16 @@ void response_json_put_lines(struct cs_buffer *out, const struct key_result *res
     text_append(out, key_result_is_dropped(result) ? "{\"dropped\":true}\n" : "");
 }
 
+void response_json_put_state(struct json *json, const struct key_result *result)
+{
+    json_put_text(json, "status", status_word(result->status));
+    if (result->item_revision > 0) {
+        json_put_u64(json, "revision", result->item_revision);
+        json_put_u64(json, "created", result->created_revision);
+        json_put_u64(json, "version", result->version);
+    }
+}
+
 void response_json_put_details(struct json *json, const struct key_result *result)
 {
     if (result->ttl_ms > 0) {
@@ -79,7 +89,7 @@ void response_json_put_details(struct json *json, const struct key_result *resul
         json_put_u64(json, "count", result->count);
     }
     if (result->item_count > 0) {
-        put_items(json, "items", result->items);
+        response_json_put_items(json, "items", result->items);
     }
     if (result->has_more_items) {
         json_put_bool(json, key_result_is_dropped(result) ? "dropped" : "more", true);
@@ -89,7 +99,7 @@ void response_json_put_details(struct json *json, const struct key_result *resul
 static void put_changes(struct json *json, const struct response *response)
 {
     json_put_u64(json, "revision", response->revision);
-    put_items(json, "changes", response->result.value);
+    response_json_put_items(json, "changes", response->result.value);
     if (response->has_more) {
         json_put_bool(json, "more", true);
     }

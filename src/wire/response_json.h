@@ -19,6 +19,12 @@ void response_json_put_item(struct cs_buffer *out, const struct response_item *i
 /* Appends a line for each item of the result, or the line {"dropped":true}. */
 void response_json_put_lines(struct cs_buffer *out, const struct key_result *result);
 
+/* Adds the packed items as an array. */
+void response_json_put_items(struct json *json, const char *name, struct cs_view items);
+
+/* Adds "status" to an open object, and "revision", "created" and "version" if the key exists. */
+void response_json_put_state(struct json *json, const struct key_result *result);
+
 /*
  * Adds these members to an open object, each only if the result has it: "ttl_ms", "ttl_left_ms",
  * "owner", "count", "items", "more" and "dropped".

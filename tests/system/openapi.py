@@ -60,8 +60,10 @@ def differences(value, schema, where):
 
 def compare(operation, response, content, where):
     responses = operation["responses"]
-    described = resolve(responses.get(str(response.status), responses["default"]))
+    described = resolve(responses.get(str(response.status), responses[f"{max(response.status // 100, 4)}XX"]))
     names = [name.lower() for name in described.get("headers", {})]
+    if " /-/json/" in where:
+        names += [name.lower() for name in document["components"]["headers"]]
     for name in response.headers:
         if not GENERAL.fullmatch(name) and name.lower() not in names:
             yield f"{where}: the header {name} is not described"
@@ -133,6 +135,30 @@ def check_prefixes():
     check(410, "GET", "/{prefix}/", f"?watch=&every=&since={revision + 1000}")
 
 
+def check_json_form():
+    def call(status, verb, query="", headers=(), **body):
+        check(status, "POST", "/-/json/" + verb, query, body, {"Accept": "*/*", **dict(headers)})
+
+    key, once = "openapi/k", {"Idempotency-Key": "openapi-json"}
+    call(404, "get", key=key)
+    call(200, "lock", "?wait=1s", once, key=key, ttl_ms=60000)
+    call(200, "lock", "?wait=1s", once, key=key, ttl_ms=60000)
+    call(412, "lock", key=key, ttl_ms=60000)
+    created = int(check(200, "HEAD", "/{key}").headers["Consens-Created"])
+    call(200, "renew", key=key, token=created)
+    call(200, "put", key="openapi/b", value={"base64": "/w=="}, owner=key, fence={"key": key, "token": created})
+    call(200, "get", key="openapi/b", consistency="local")
+    call(200, "get", key=key, unless_revision=created)
+    call(200, "touch", key=key, ttl_ms=70000)
+    call(200, "incr", key="openapi/n", by=-2)
+    call(200, "add", prefix="openapi/d/", value="")
+    call(200, "list", prefix="openapi/", delimiter="/", limit=2, count=True)
+    call(200, "unlock", key=key, token=created)
+    call(412, "lock", "?wait=1s", once, key=key, ttl_ms=60000)
+    call(200, "delete", key="openapi/n", prev_item=True)
+    call(200, "clear", prefix="openapi/")
+
+
 def check_pages():
     for page in "live ready status members metrics version limits whoami snapshot openapi.json ui/".split():
         check(200, "GET", "/-/" + page)
@@ -142,7 +168,7 @@ def check_pages():
     check(200, "POST", "/-/members/{member}/promote", name=json.load(send("GET", "/-/members"))["leader"])
     check(404, "POST", "/-/members/{member}/demote", name="none")
     check(404, "DELETE", "/-/members/{member}", name="none")
-    check(400, "GET", "/{key}", "?none", None, {"Accept": "text/plain"})
+    check(400, "GET", "/{key}", "?none")
     check(414, "GET", "/{key}", name="k" * 1025)
 
 
@@ -155,6 +181,7 @@ def check_tokens():
 
 
 document = json.load(send("GET", "/-/openapi.json"))
+document["paths"].update(document["x-raw-paths"])
 for title, described_schema in document["components"]["schemas"].items():
     if "example" in described_schema:
         for difference in differences(described_schema["example"], described_schema, "the example of " + title):
@@ -163,6 +190,7 @@ check_keys("/{key}")
 check_keys("/-/kv/{key}")
 check_keys("/-/hex/{hex}")
 check_prefixes()
+check_json_form()
 check_pages()
 check_tokens()
 for item in document["paths"].values():

@@ -3,7 +3,7 @@
 #include "api/options.h"
 #include "base/level.h"
 #include "base/text.h"
-#include "front/rest/options.h"
+#include "front/rest/json_request.h"
 
 #include <jansson.h>
 #include <setjmp.h>
@@ -144,6 +144,9 @@ static struct text least_query(void)
 {
     struct text out = {""};
     const char *selector = route_selector(route.operation);
+    if (route.kind == ROUTE_JSON) {
+        return out;
+    }
     (void)snprintf(out.text, TEXT_BYTES, "%s%s%s", selector != NULL ? selector : "",
                    op_takes(route.operation, TAKES_AMOUNT) ? "=1" : "",
                    route.kind == ROUTE_LEADER ? "to=n1" : "");
@@ -201,7 +204,7 @@ static void expect_each_named(const char *after, void (*expect)(const char *))
 
 /* ---- paths and operations ---- */
 
-// The router writes a variable part in capitals, and the document in braces.
+// The router writes a variable part in capitals, and the document in braces or with each value.
 static void expect_page(const char *page)
 {
     size_t bytes = strcspn(page, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
@@ -210,7 +213,7 @@ static void expect_page(const char *page)
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
         if (strncmp(path, page, bytes) == 0 &&
-            path[bytes] == (page[bytes] != '\0' ? '{' : '\0')) {
+            (path[bytes] != '\0') == (page[bytes] != '\0')) {
             return;
         }
     }
@@ -252,7 +255,7 @@ static void expect_known_statuses(const json_t *operation)
         // Only the redirect to the web page has no row.
         bool is_known = text_parse_u64(view_of_text(code), &http)
                             ? http == 302
-                            : strcmp(code, "default") == 0;
+                            : strcmp(code, "4XX") == 0 || strcmp(code, "5XX") == 0;
         for (enum cs_status status = 0; status < CS_STATUS_COUNT; status++) {
             is_known = is_known || (uint64_t)status_http(status) == http;
         }
@@ -421,6 +424,65 @@ static void the_options_of_a_step_are_described(void **state)
     assert_int_equal(json_object_size(described), count);
 }
 
+/* ---- the JSON form ---- */
+
+static const char *request_schema_of(const json_t *item)
+{
+    const json_t *body = json_object_get(json_object_get(item, "post"), "requestBody");
+    const json_t *type =
+        json_object_get(json_object_get(body, "content"), "application/json");
+    return strrchr(text_of(json_object_get(type, "schema"), "$ref"), '/') + 1;
+}
+
+// The refusal of an unknown field lists all that the verb has.
+static void expect_fields(const char *path, const json_t *described)
+{
+    struct cs_buffer storage = {0};
+    struct cs_view name = {0};
+    size_t count = 0;
+    assert_false(json_request_read(view_of_text("{\"none\":1}"), &storage, &route,
+                                   &options, &refusal));
+    buffer_fini(&storage);
+    struct cs_view names = view_of_text(strstr(refusal.detail, " are ") + strlen(" are"));
+    for (; text_take_part(&names, ',', &name); count++) {
+        struct text field;
+        (void)snprintf(field.text, TEXT_BYTES, "%.*s", (int)name.bytes - 1,
+                       (const char *)name.data + 1);
+        if (json_object_get(described, field.text) == NULL) {
+            fail_msg("the schema of %s lacks %s", path, field.text);
+        }
+    }
+    assert_int_equal(json_object_size(described), count);
+}
+
+static void each_verb_has_the_fields_that_it_takes(void **state)
+{
+    (void)state;
+    const char *path = NULL;
+    json_t *item = NULL;
+    json_object_foreach(json_object_get(document, "paths"), path, item)
+    {
+        if (find_route("POST", path, "") && route.kind == ROUTE_JSON) {
+            expect_fields(path, properties(request_schema_of(item)));
+        }
+    }
+}
+
+// README.md gives the reasons.
+static void generators_see_nothing_that_their_defaults_get_wrong(void **state)
+{
+    (void)state;
+    const char *path = NULL;
+    json_t *item = NULL;
+    json_object_foreach(json_object_get(document, "paths"), path, item)
+    {
+        assert_true(route_is_server(view_of_text(path)) ||
+                    json_object_get(json_object_get(document, "x-raw-paths"), path));
+    }
+    assert_null(json_object_get(document, "servers"));
+    assert_int_equal(json_object_size(components("securitySchemes")), 1);
+}
+
 /* ---- errors and the version ---- */
 
 static bool has_text(const json_t *array, const char *text)
@@ -486,6 +548,8 @@ int main(void)
         cmocka_unit_test(every_parameter_is_used),
         cmocka_unit_test(every_header_is_described_with_its_query_form),
         cmocka_unit_test(the_options_of_a_step_are_described),
+        cmocka_unit_test(each_verb_has_the_fields_that_it_takes),
+        cmocka_unit_test(generators_see_nothing_that_their_defaults_get_wrong),
         cmocka_unit_test(every_error_code_is_described_with_its_http_status),
         cmocka_unit_test(the_version_is_the_release),
     };
@@ -495,6 +559,8 @@ int main(void)
         (void)fprintf(stderr, "%s:%d: %s\n", DOCUMENT, error.line, error.text);
         return 1;
     }
+    (void)json_object_update(json_object_get(document, "paths"),
+                             json_object_get(document, "x-raw-paths"));
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     json_decref(document);
     return failed;

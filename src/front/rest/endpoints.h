@@ -14,6 +14,15 @@ bool read_serve_list(struct exchange *exchange);
 bool write_serve(struct exchange *exchange);
 bool txn_serve(struct exchange *exchange);
 bool watch_serve(struct exchange *exchange);
+bool json_form_serve(struct exchange *exchange);
+
+/* As serve_call(), but they label the reply, and are false also if the response is an error. */
+bool read_call(struct exchange *exchange,
+               struct request *request,
+               struct response *out_response);
+bool write_call(struct exchange *exchange,
+                struct request *request,
+                struct response *out_response);
 
 bool admin_serve_status(struct exchange *exchange);
 bool admin_serve_live(struct exchange *exchange);

@@ -239,6 +239,34 @@ static bool read_option(struct parser *parser, enum option_id id)
 
 /* ---- the parameters that only HTTP has ---- */
 
+bool options_parse_amount(struct cs_view text, int64_t *out_amount)
+{
+    size_t sign_bytes = text.bytes > 0 && text.data[0] == '-' ? 1 : 0;
+    uint64_t size = 0;
+    if (!text_parse_u64(view_of(text.data + sign_bytes, text.bytes - sign_bytes),
+                        &size) ||
+        size > INT64_MAX) {
+        return false;
+    }
+    *out_amount = sign_bytes > 0 ? -(int64_t)size : (int64_t)size;
+    return true;
+}
+
+/* A request in the JSON form has each option in one place. */
+static bool check_json_form(const struct parser *parser)
+{
+    for (int id = 0; id < PARAMETERS && parser->route->kind == ROUTE_JSON; id++) {
+        if (parser->values[id].data != NULL && id != OPTION_TIMEOUT &&
+            id != OPTION_WAIT && id != OPTION_ONCE) {
+            return refuse(parser->refusal, CS_MALFORMED,
+                          "the option %s belongs in the JSON body: only timeout, wait "
+                          "and the idempotency key go into the query or the headers",
+                          name_of(parser, id));
+        }
+    }
+    return true;
+}
+
 /* The selector's value is the amount, if the operation takes one. */
 static bool read_selector(const struct parser *parser)
 {
@@ -250,16 +278,8 @@ static bool read_selector(const struct parser *parser)
         return text.bytes == 0 ||
                refuse_value(parser, PARAMETER_SELECTOR, "given without a value");
     }
-    size_t sign_bytes = text.bytes > 0 && text.data[0] == '-' ? 1 : 0;
-    uint64_t size = 0;
-    if (!text_parse_u64(view_of(text.data + sign_bytes, text.bytes - sign_bytes),
-                        &size) ||
-        size > INT64_MAX) {
-        return refuse_value(parser, PARAMETER_SELECTOR, "an integer, such as 1 or -5");
-    }
-    parser->options->request.command.op.amount =
-        sign_bytes > 0 ? -(int64_t)size : (int64_t)size;
-    return true;
+    return options_parse_amount(text, &parser->options->request.command.op.amount) ||
+           refuse_value(parser, PARAMETER_SELECTOR, "an integer, such as 1 or -5");
 }
 
 static bool read_prefix(const struct parser *parser)
@@ -337,7 +357,7 @@ static bool set_write_condition(const struct parser *parser)
     return true;
 }
 
-static bool check_combinations(const struct options *options, struct refusal *refusal)
+bool options_check_combinations(const struct options *options, struct refusal *refusal)
 {
     const struct request *request = &options->request;
     // A command has one revision, so write.c sends one command for each revision that it tries.
@@ -393,7 +413,7 @@ bool options_read(const struct route *route,
         route->kind == ROUTE_SNAPSHOT ? OPTIONS_SNAPSHOT_MS : CLIENT_TIMEOUT_DEFAULT_MS;
     request->command.op.listing.limit =
         op_takes(route->operation, TAKES_PAGE) ? LIMIT_LIST_KEYS : 0;
-    if (!collect(&parser, head, query)) {
+    if (!collect(&parser, head, query) || !check_json_form(&parser)) {
         return false;
     }
     if (head->fields[HEAD_CONTENT_RANGE].data != NULL &&
@@ -409,5 +429,5 @@ bool options_read(const struct route *route,
     out_options->has_limit = parser.values[OPTION_LIMIT].data != NULL;
     return read_selector(&parser) && read_prefix(&parser) && read_to(&parser) &&
            read_last_event(&parser, head->fields[HEAD_LAST_EVENT_ID]) &&
-           read_conditions(&parser) && check_combinations(out_options, refusal);
+           read_conditions(&parser) && options_check_combinations(out_options, refusal);
 }

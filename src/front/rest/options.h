@@ -23,7 +23,7 @@ enum {
 };
 
 struct options { // views point into the head or into `text`
-    // Without the key and the value. A write's condition has the highest revision of if_match.
+    // Without the key and a raw value. A write's condition has the highest revision of if_match.
     struct request request;
     struct tags if_match;
     struct tags if_none_match;
@@ -40,5 +40,11 @@ bool options_read(const struct route *route,
                   struct cs_view query,
                   struct options *out_options,
                   struct refusal *refusal);
+
+/* For options that were added after options_read(). Returns false for 400. */
+bool options_check_combinations(const struct options *options, struct refusal *refusal);
+
+/* The amount of an incr: decimal digits, after an optional '-'. */
+bool options_parse_amount(struct cs_view text, int64_t *out_amount);
 
 #endif

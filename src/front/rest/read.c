@@ -38,14 +38,18 @@ bool read_serve_key(struct exchange *exchange)
     return true;
 }
 
-static bool
-fetch_page(struct exchange *exchange, struct request *request, struct response *out)
+bool read_call(struct exchange *exchange,
+               struct request *request,
+               struct response *out_response)
 {
-    if (!serve_call(exchange, request, out)) {
+    if (!serve_call(exchange, request, out_response)) {
         return false;
     }
-    serve_label(exchange, out);
-    return out->result.status == CS_OK || serve_refuse(exchange, out);
+    enum cs_status status = out_response->result.status;
+    serve_label(exchange, out_response);
+    return status == CS_OK ||
+           (status == CS_NOT_MODIFIED && request->has_unless_revision) ||
+           serve_refuse(exchange, out_response);
 }
 
 static struct cs_view find_last_key(struct cs_view items)
@@ -69,7 +73,7 @@ static bool count_items(struct exchange *exchange, struct request *request)
     listing->counts = listing->delimiter == 0 && !options->has_limit;
     listing->limit = listing->counts ? 1 : listing->limit;
     do {
-        if (!fetch_page(exchange, request, &response)) {
+        if (!read_call(exchange, request, &response)) {
             return false;
         }
         exchange->labels.count +=
@@ -94,7 +98,7 @@ static bool count_keys(struct exchange *exchange, struct request *request)
     struct response response;
     request->command.op.listing.keys_only = true;
     request->command.op.listing.limit = 1;
-    if (!fetch_page(exchange, request, &response)) {
+    if (!read_call(exchange, request, &response)) {
         return false;
     }
     exchange->labels.has_count = true;
@@ -196,7 +200,7 @@ bool read_serve_list(struct exchange *exchange)
     if (exchange->request->is_head) {
         return count_items(exchange, &request);
     }
-    if (!fetch_page(exchange, &request, &response)) {
+    if (!read_call(exchange, &request, &response)) {
         return false;
     }
     if (response.has_more) {

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "front/rest/auth.h"
 #include "front/rest/endpoints.h"
+#include "front/rest/json_request.h"
 #include "front/rest/rest_session.h"
 #include "front/rest/survey.h"
 
@@ -29,24 +30,6 @@ void rest_destroy(struct rest **rest)
     *rest = NULL;
 }
 
-/* The engine would refuse it too, but only after the body has been read. */
-static bool check_stored_key(struct exchange *exchange)
-{
-    const struct route *route = &exchange->route;
-    size_t bytes = route->key_bytes + op_suffix_bytes(route->operation);
-    uint64_t limit = exchange->shared->settings->limit_key_bytes;
-    if (bytes <= LIMIT_SHORT_KEY_BYTES || bytes <= limit ||
-        !op_stores_key(route->operation)) {
-        return true;
-    }
-    exchange->refusal.limit = limit;
-    exchange->refusal.actual = bytes;
-    return refuse(
-        &exchange->refusal, CS_KEY_TOO_LONG,
-        "the key has %zu bytes, more than the limit of %llu (server/limits/key)", bytes,
-        (unsigned long long)limit);
-}
-
 static bool check_request(struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
@@ -65,7 +48,7 @@ static bool check_request(struct exchange *exchange)
         route->operation = OP_STATUS;
     }
     bool needs_own_origin = view_is_text(request->method, "POST");
-    return check_stored_key(exchange) &&
+    return serve_check_stored_key(exchange) &&
            options_read(route, head, request->query, &exchange->options, refusal) &&
            (!needs_own_origin || host_check_origin(&head->host, refusal));
 }
@@ -99,7 +82,11 @@ static enum http_step plan(void *state, struct http_plan *out)
         out->pool = exchange->options.request.wait_ms > 0 ? HTTP_POOL_LONG_POLL
                                                           : HTTP_POOL_REGULAR;
     }
-    if (route->operation == OP_TXN) {
+    if (route->kind == ROUTE_JSON) {
+        out->body_name = "JSON body";
+        out->body_bytes_max = json_request_bytes_max(
+            route->operation, exchange->shared->settings->limit_value_bytes);
+    } else if (route->operation == OP_TXN) {
         out->body_name = "txn";
         out->body_bytes_max = LIMIT_VALUE_BYTES;
     } else if (route->operation == OP_TOKEN_ADD) {
@@ -124,6 +111,8 @@ static bool dispatch(struct exchange *exchange)
                                        : read_serve_key(exchange);
     case ROUTE_TXN:
         return txn_serve(exchange);
+    case ROUTE_JSON:
+        return json_form_serve(exchange);
     case ROUTE_STATUS:
         return admin_serve_status(exchange);
     case ROUTE_LIVE:

@@ -1,6 +1,7 @@
 #include "front/rest/route.h"
 
 #include "base/check.h"
+#include "base/error.h"
 #include "base/hex.h"
 #include "base/text.h"
 
@@ -16,6 +17,7 @@
 #define SERVER_PREFIX  "/-/"
 #define KEY_PREFIX     "/-/kv/"
 #define HEX_PREFIX     "/-/hex/"
+#define JSON_PREFIX    "/-/json/"
 #define TOKENS_PREFIX  "/-/tokens/"
 #define UI_PREFIX      "/-/ui/"
 
@@ -52,7 +54,21 @@ static const struct {
     {"/-/ui", ROUTE_REDIRECT, OP_STATUS},
 };
 
+static const struct {
+    const char *word;
+    enum op operation;
+    enum route_lock lock;
+} VERBS[] = {
+    {"get", OP_GET, ROUTE_NO_LOCK},          {"put", OP_PUT, ROUTE_NO_LOCK},
+    {"delete", OP_DELETE, ROUTE_NO_LOCK},    {"touch", OP_TOUCH, ROUTE_NO_LOCK},
+    {"incr", OP_INCR, ROUTE_NO_LOCK},        {"list", OP_LIST, ROUTE_NO_LOCK},
+    {"add", OP_ADD, ROUTE_NO_LOCK},          {"clear", OP_CLEAR, ROUTE_NO_LOCK},
+    {"lock", OP_PUT, ROUTE_TAKES_LOCK},      {"renew", OP_TOUCH, ROUTE_HOLDS_LOCK},
+    {"unlock", OP_DELETE, ROUTE_HOLDS_LOCK},
+};
+
 enum {
+    VERB_COUNT = sizeof VERBS / sizeof VERBS[0],
     PAGE_COUNT = sizeof PAGES / sizeof PAGES[0],
     NAMES_BYTES = 200, // for the names of all pages, or of all selectors
 };
@@ -83,7 +99,8 @@ static bool refuse_page(struct cs_view path, struct refusal *refusal)
     }
     return refuse(refusal, CS_NOT_FOUND,
                   "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX
-                  "NAME, " MEMBERS_PREFIX "NAME, " HEX_PREFIX "KEY, /-/openapi.json",
+                  "NAME, " MEMBERS_PREFIX "NAME, " HEX_PREFIX "KEY, " JSON_PREFIX
+                  "VERB, /-/openapi.json",
                   shown, pages);
 }
 
@@ -157,6 +174,29 @@ find_hex_key(struct cs_view path, struct route *route, struct refusal *refusal)
                    ", each byte of the key is two hexadecimal digits"));
 }
 
+static bool find_verb(struct cs_view path, struct route *route, struct refusal *refusal)
+{
+    size_t skipped = strlen(JSON_PREFIX);
+    struct error words = {0};
+    for (size_t i = 0; i < VERB_COUNT; i++) {
+        if (view_is_text(view_of(path.data + skipped, path.bytes - skipped),
+                         VERBS[i].word)) {
+            route->kind = ROUTE_JSON;
+            route->allow = POST_METHODS;
+            route->operation = VERBS[i].operation;
+            route->lock = VERBS[i].lock;
+            return true;
+        }
+    }
+    for (size_t i = 0; i < VERB_COUNT; i++) {
+        error_add(&words, ", %s", VERBS[i].word);
+    }
+    // Not 404, which a client would take for a missing key.
+    return refuse(refusal, CS_MALFORMED,
+                  "send the key in the body of POST " JSON_PREFIX "VERB: the verbs are%s",
+                  words.text + 1);
+}
+
 static bool find_token(struct cs_view path, struct route *route, struct refusal *refusal)
 {
     size_t skipped = strlen(TOKENS_PREFIX);
@@ -193,6 +233,9 @@ static bool find_path(struct cs_view path, struct route *route, struct refusal *
     bool is_any_key = has_prefix(path, KEY_PREFIX);
     if (has_prefix(path, HEX_PREFIX)) {
         return find_hex_key(path, route, refusal);
+    }
+    if (has_prefix(path, JSON_PREFIX)) {
+        return find_verb(path, route, refusal);
     }
     if (has_prefix(path, TOKENS_PREFIX)) {
         return find_token(path, route, refusal);
@@ -358,6 +401,7 @@ bool route_find(struct cs_view method,
                 struct refusal *refusal)
 {
     out_route->operation = OP_STATUS;
+    out_route->lock = ROUTE_NO_LOCK;
     out_route->key_bytes = 0;
     if (!find_path(path, out_route, refusal)) {
         return false;
@@ -376,14 +420,30 @@ bool route_find(struct cs_view method,
     if (out_route->kind == ROUTE_TOKEN) {
         return choose_token_operation(method, out_route, refusal);
     }
+    if (out_route->kind == ROUTE_JSON) {
+        return view_is_text(method, "POST") || refuse_method(out_route, method, refusal);
+    }
     return has_method(&RULES[out_route->operation], method) ||
            refuse_method(out_route, method, refusal);
+}
+
+bool route_set_key(struct route *route, struct cs_view key, struct refusal *refusal)
+{
+    route->key_bytes = key.bytes;
+    if (!check_key(route, refusal) || !check_suffix(route, refusal)) {
+        route->key_bytes = 0;
+        return false;
+    }
+    if (key.bytes > 0) {
+        memcpy(route->key, key.data, key.bytes);
+    }
+    return true;
 }
 
 bool route_is_data(const struct route *route)
 {
     return route->kind == ROUTE_KEY || route->kind == ROUTE_PREFIX ||
-           route->kind == ROUTE_TXN;
+           route->kind == ROUTE_TXN || route->kind == ROUTE_JSON;
 }
 
 bool route_is_static(const struct route *route)

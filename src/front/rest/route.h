@@ -4,7 +4,8 @@
  * A key is the percent-decoded path after '/', byte for byte: "//" and ".." are kept. A raw
  * path that ends in '/' names a key prefix. One that ends in %2F names a key.
  * Paths under "/-/" are pages of the server, except "/-/kv/KEY" and "/-/hex/KEY", which reach every
- * key. The second has the key in hexadecimal, which no proxy rewrites.
+ * key. The second has the key in hexadecimal, which no proxy rewrites. "/-/json/VERB" has it in
+ * the body.
  *
  * Thread: any.
  */
@@ -20,6 +21,7 @@ enum route_kind {
     ROUTE_KEY,
     ROUTE_PREFIX,
     ROUTE_TXN,
+    ROUTE_JSON, // the body has the key
     ROUTE_STATUS,
     ROUTE_LIVE,
     ROUTE_READY,
@@ -36,8 +38,15 @@ enum route_kind {
     ROUTE_METHODS,  // OPTIONS, for any path
 };
 
+enum route_lock { // of ROUTE_JSON
+    ROUTE_NO_LOCK,
+    ROUTE_TAKES_LOCK, // the key must be absent
+    ROUTE_HOLDS_LOCK, // the key is its own fence
+};
+
 struct route {
     enum route_kind kind;
+    enum route_lock lock;
     const char *allow;  // the methods of this path
     uint32_t operation; // enum op; OP_STATUS if the front responds without a request
     const struct asset *asset; // of ROUTE_ASSET
@@ -51,6 +60,9 @@ bool route_find(struct cs_view method,
                 struct cs_view query,
                 struct route *out_route,
                 struct refusal *refusal);
+
+/* Copies the key that the body of a ROUTE_JSON names. Returns false for 414. */
+bool route_set_key(struct route *route, struct cs_view key, struct refusal *refusal);
 
 /* The query parameter that selects the operation (enum op), or NULL. */
 const char *route_selector(uint32_t operation);

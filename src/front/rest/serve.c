@@ -25,6 +25,24 @@ bool serve_add_prefix(struct exchange *exchange)
     return true;
 }
 
+/* The engine would refuse it too, but only after the body has been read. */
+bool serve_check_stored_key(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    size_t bytes = route->key_bytes + op_suffix_bytes(route->operation);
+    uint64_t limit = exchange->shared->settings->limit_key_bytes;
+    if (bytes <= LIMIT_SHORT_KEY_BYTES || bytes <= limit ||
+        !op_stores_key(route->operation)) {
+        return true;
+    }
+    exchange->refusal.limit = limit;
+    exchange->refusal.actual = bytes;
+    return refuse(
+        &exchange->refusal, CS_KEY_TOO_LONG,
+        "the key has %zu bytes, more than the limit of %llu (server/limits/key)", bytes,
+        (unsigned long long)limit);
+}
+
 struct request serve_request_of(const struct exchange *exchange)
 {
     const struct route *route = &exchange->route;

@@ -68,6 +68,7 @@ struct exchange { // one request and its reply
     bool is_waiting;       // the current step must run again later
     bool is_in_whoami;     // and counts in rest.whoami_count
     bool has_added_prefix;
+    bool has_arguments;   // json_form.c has read the body into `notes`
     uint64_t deadline_ms; // see serve_deadline(); or 0
     struct call call;
     struct token token;    // that tokens.c has generated
@@ -90,7 +91,10 @@ struct exchange { // one request and its reply
 /* Appends ?prefix= to the route's key, once. False: the result is too long. */
 bool serve_add_prefix(struct exchange *exchange);
 
-/* The request for the engine that route and options describe, without a value. */
+/* False: the request would store a key above server/limits/key. */
+bool serve_check_stored_key(struct exchange *exchange);
+
+/* The request for the engine that route and options describe, without a raw body. */
 struct request serve_request_of(const struct exchange *exchange);
 
 /* False: the node is still replaying its log, and the refusal tells a known caller how far. */

@@ -45,12 +45,7 @@ static void put_results(struct exchange *exchange,
     json_open_array(&json, "results");
     for (uint32_t i = 0; key_result_take(&rest, &result); i++) {
         json_open_object(&json, NULL);
-        json_put_text(&json, "status", status_word(result.status));
-        if (result.item_revision > 0) {
-            json_put_u64(&json, "revision", result.item_revision);
-            json_put_u64(&json, "created", result.created_revision);
-            json_put_u64(&json, "version", result.version);
-        }
+        response_json_put_state(&json, &result);
         if (result.has_value) {
             json_put_bytes(&json, "value", result.value);
         }

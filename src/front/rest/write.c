@@ -74,6 +74,27 @@ static void put_result(struct exchange *exchange, const struct response *respons
     serve_put_body(exchange, CONTENT_TEXT, view_of_buffer(body));
 }
 
+bool write_call(struct exchange *exchange,
+                struct request *request,
+                struct response *out_response)
+{
+    bool is_answered = exchange->options.if_match.count > 1
+                           ? write_at_one_of(exchange, request, out_response)
+                           : serve_call(exchange, request, out_response);
+    if (!is_answered) {
+        return false;
+    }
+    serve_label(exchange, out_response);
+    if (out_response->applied == CS_APPLIED_YES) {
+        return true;
+    }
+    // With prev-item, the limit may also be that on the size of the items.
+    bool has_items = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;
+    return out_response->result.status == CS_TOO_MANY && !has_items
+               ? refuse_with_limit(exchange, out_response)
+               : serve_refuse(exchange, out_response);
+}
+
 bool write_serve(struct exchange *exchange)
 {
     if (!serve_add_prefix(exchange)) {
@@ -84,19 +105,8 @@ bool write_serve(struct exchange *exchange)
         request.command.op.value = exchange->request->body;
     }
     struct response response;
-    bool is_answered = exchange->options.if_match.count > 1
-                           ? write_at_one_of(exchange, &request, &response)
-                           : serve_call(exchange, &request, &response);
-    if (!is_answered) {
+    if (!write_call(exchange, &request, &response)) {
         return false;
-    }
-    serve_label(exchange, &response);
-    if (response.applied != CS_APPLIED_YES) {
-        // With prev-item, the limit may also be that on the size of the items.
-        bool has_items = (request.command.op.flags & OPERATION_PREV_ITEM) != 0;
-        return response.result.status == CS_TOO_MANY && !has_items
-                   ? refuse_with_limit(exchange, &response)
-                   : serve_refuse(exchange, &response);
     }
     put_result(exchange, &response);
     exchange->reply.status = status_http(response.result.status);
