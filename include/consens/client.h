@@ -73,8 +73,7 @@
  *   - A blocking write, or one that returns a value, gets an automatic idempotency key instead.
  *     The nodes keep one such response per concurrent request, separately from users' idempotency
  *     keys. If a large result was dropped before the retry, the result is SESSION_STALE, applied
- *     UNKNOWN. Until all nodes run release 0.2.0, they keep each response for 5 minutes and return
- *     OVERLOADED beyond about 1000 such writes per second.
+ *     UNKNOWN.
  *   - A write with CONSENS_AT_MOST_ONCE uses neither, which saves the round trip that opens the
  *     session. It is retried only if it was certainly not applied. If its response is lost, the
  *     result is OUTCOME_UNKNOWN.
@@ -272,7 +271,7 @@ struct consens_answer {
     const struct consens_result *const *results; // txn: per operation or condition
     uint32_t result_count;
     // The branch that a txn executed: "then", "else", or "else.else" and so on for a txn nested in
-    // an else branch. May be NULL while any node runs a release before 0.2.0.
+    // an else branch.
     const char *branch;
     uint64_t ttl_ms;      // get, head: the key's TTL; 0: none
     uint64_t ttl_left_ms; // get, head: until the key or its owner expires; 0: never
@@ -353,9 +352,9 @@ CONSENS_API consens_request_t *consens_request_list(const void *prefix,
                                                     size_t prefix_bytes);
 /*
  * Changes a list so that it asks for the page after `page`, or returns false if that was the last.
- * The pages show one revision while the history (server/limits/history) has it. After that, and on
- * nodes before release 0.4.0, the list continues at the current one: `revision` then differs from
- * that of the page before. With consens_request_set_revision() it fails instead.
+ * The pages show one revision while the history (server/limits/history) has it. After that, the
+ * list continues at the current one: `revision` then differs from that of the page before. With
+ * consens_request_set_revision() it fails instead.
  */
 CONSENS_API bool consens_request_next_page(consens_request_t *list,
                                            const struct consens_answer *page);
@@ -588,7 +587,7 @@ CONSENS_API consens_client_t *consens_client_new_secure(const char *endpoints,
 /*
  * The same for a cluster without a secret after `etcdctl auth enable`: every message carries the
  * name and the password of one of etcd's users, unencrypted. If they are wrong, requests and
- * watches end with UNAUTHORIZED. Needs nodes of release 0.6.0 or later.
+ * watches end with UNAUTHORIZED.
  */
 CONSENS_API consens_client_t *consens_client_new_user(const char *endpoints,
                                                       const char *name,
