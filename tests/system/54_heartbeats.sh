@@ -17,7 +17,7 @@ helpers+=($!)
 curl -sN -m 60 -H 'Accept: text/event-stream' "$(url "$hung")/a/?watch&heartbeat=500ms" >events &
 helpers+=($!)
 "$consens" watch a/ --since 0 --json --timeout 2s \
-    --endpoints "tcp://127.0.0.1:$((ports[hung] + 20000)),tcp://127.0.0.1:$((ports[other] + 20000))" >command 2>&1 &
+    --endpoints "tcp://127.0.0.1:$((ports[hung] + 20000)),tcp://127.0.0.1:$((ports[other] + 20000))" >changes 2>&1 &
 helpers+=($!)
 
 has() { [ "$(grep -c "$2" "$1")" -ge "${3:-1}" ]; } # file, pattern, count
@@ -30,7 +30,7 @@ kill -STOP "${pids[hung]}"
 put_until "$other" a/k later >/dev/null
 until_true 10 has lines silent
 is "the loop of the manual ends when the node hangs" 0 $?
-until_true 10 has command later
+until_true 10 has changes later
 is "consens watch continues on another node" 0 $?
 kill -CONT "${pids[hung]}"
 

@@ -60,7 +60,7 @@ def differences(value, schema, where):
 
 def compare(operation, response, content, where):
     responses = operation["responses"]
-    described = resolve(responses.get(str(response.status), responses[f"{max(response.status // 100, 4)}XX"]))
+    described = resolve(responses.get(str(response.status)) or responses["default"])
     names = [name.lower() for name in described.get("headers", {})]
     if " /-/json/" in where:
         names += [name.lower() for name in document["components"]["headers"]]

@@ -255,7 +255,7 @@ static void expect_known_statuses(const json_t *operation)
         // Only the redirect to the web page has no row.
         bool is_known = text_parse_u64(view_of_text(code), &http)
                             ? http == 302
-                            : strcmp(code, "4XX") == 0 || strcmp(code, "5XX") == 0;
+                            : strcmp(code, "default") == 0;
         for (enum cs_status status = 0; status < CS_STATUS_COUNT; status++) {
             is_known = is_known || (uint64_t)status_http(status) == http;
         }

@@ -128,6 +128,41 @@ static void a_node_that_hears_a_quorum_but_lags_sends_none(void **state)
     assert_true(lagging_ms > 1000);
 }
 
+static uint32_t empty_count;
+static uint64_t reads_from_ms;
+
+static bool take_late(void *context, uint32_t seat, const struct response *event)
+{
+    if (nodes->now_ms < reads_from_ms) {
+        return false;
+    }
+    if (event->event == WATCH_EVENT_CHANGES && event->list_count == 0) {
+        assert_int_equal(event->revision, 0); // the client does not have all keys yet
+        assert_int_equal(events[WATCH_EVENT_SYNC], 0);
+        empty_count++;
+    }
+    return take_event(context, seat, event);
+}
+
+static void the_heartbeat_of_a_scan_is_no_sync(void **state)
+{
+    (void)state;
+    static char value[70000]; // a slice of the scan
+    memset(value, 'v', sizeof value - 1);
+    (void)nodes_await(nodes, nodes_put(nodes, leader, "a1", value), 1000);
+    (void)nodes_await(nodes, nodes_put(nodes, leader, "a2", value), 1000);
+    const struct request request = {.ticket = ++nodes->last_ticket,
+                                    .command = {.op.number = OP_WATCH},
+                                    .timeout_ms = 3000,
+                                    .watching = {.has_since = true, .heartbeat_ms = 500}};
+    nodes->tell = take_late;
+    reads_from_ms = nodes->now_ms + 600;
+    nodes_request(nodes, leader, &request);
+    nodes_run(nodes, 700);
+    assert_int_equal(empty_count, 1);
+    assert_int_equal(events[WATCH_EVENT_SYNC], 1);
+}
+
 static void the_number_of_watches_with_heartbeats_is_limited(void **state)
 {
     (void)state;
@@ -156,6 +191,7 @@ int main(void)
         ON_NODES(a_follower_that_is_cut_off_sends_none),
         ON_NODES(a_leader_that_is_cut_off_sends_none),
         ON_NODES(a_node_that_hears_a_quorum_but_lags_sends_none),
+        ON_NODES(the_heartbeat_of_a_scan_is_no_sync),
         ON_NODES(the_number_of_watches_with_heartbeats_is_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -146,8 +146,8 @@ static bool read_option(struct parser *parser, enum option_id id)
     bool is_fence = row->form == FORM_FENCE;
     struct option_value value =
         is_fence ? take_fence(reader) : arguments_take_option(reader, id);
-    bool is_unset =
-        !is_fence && row->min > 0 && value.number == 0 && value.text.bytes == 0;
+    bool is_unset = !is_fence && (row->min > 0 || row->form == FORM_TEXT) &&
+                    value.number == 0 && value.text.bytes == 0;
     reader->has_failed =
         reader->has_failed || !(is_unset || option_set(id, value, parser->request));
     return !reader->has_failed || expect(parser, (int)id,

@@ -310,7 +310,7 @@ static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
 /* A scan may find nothing for long, and a sync would end it. So its heartbeat is an empty event. */
 static bool maybe_send_empty(struct watches *watches, struct watcher *watcher)
 {
-    if (!is_time_for_heartbeat(watches, watcher)) {
+    if (watcher_has_unsent(watcher) || !is_time_for_heartbeat(watches, watcher)) {
         return true;
     }
     watcher->synced_ms = replica_now_ms(watches->replica);
