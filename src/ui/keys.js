@@ -3,13 +3,16 @@
 import { display, fromJson, startsWith } from './bytes.js';
 import { curlBox } from './curl.js';
 import { emptyState, fill, h, icon } from './dom.js';
+import { openClear } from './keys_clear.js';
 import { Detail } from './keys_detail.js';
 import { openEditor } from './keys_editor.js';
+import { openExport } from './keys_export.js';
 import { Feed } from './keys_feed.js';
 import { PAGE_ENTRIES } from './keys_listing.js';
 import { address, folderOf, foldersOf, isSame, keyName, parseKey, rootsOf } from './keys_names.js';
 import { listRequest } from './keys_requests.js';
 import { Tree } from './keys_tree.js';
+import { unsavedList } from './keys_unsaved.js';
 import { watch } from './keys_watch.js';
 import { currentRoute, navigate, onRoute } from './router.js';
 import { covers } from './session.js';
@@ -53,6 +56,7 @@ class KeysView {
     spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off',
   });
   #crumbs = h('ol');
+  #prefixActions = h('div', { class: 'row keys-prefix-actions' });
   #browser = h('div', { class: 'keys-browser' });
   #pane = h('section', { class: 'card keys-pane live', 'aria-label': 'Selected key' });
   #feed = h('div', { class: 'keys-wide live' });
@@ -81,7 +85,9 @@ class KeysView {
     this.element = h('div', { class: 'keys' },
       h('h1', { class: 'visually-hidden' }, 'Keys'),
       h('div', { class: 'keys-bar keys-wide' },
-        h('nav', { class: 'crumbs', 'aria-label': 'Prefix' }, this.#crumbs), this.#back, create),
+        h('nav', { class: 'crumbs', 'aria-label': 'Prefix' }, this.#crumbs), this.#back,
+        h('div', { class: 'row' }, this.#prefixActions, create)),
+      unsavedList(context),
       h('section', { class: 'card keys-list live', 'aria-label': 'List of keys' },
         h('div', { class: 'card-head keys-search', role: 'search' }, icon('search'), this.#search), this.#browser),
       this.#pane,
@@ -156,8 +162,15 @@ class KeysView {
       this.#tree = null;
       fill(this.#browser, rootChooser(this.#roots, prefix));
       fill(this.#feed);
+      fill(this.#prefixActions);
       return;
     }
+    // Like the HTTP API's DELETE, the page does not delete the whole store.
+    const mayClear = prefix.length > 0 && covers(this.#context.rights.write, prefix);
+    const clear = () => openClear(prefix, this.#context);
+    fill(this.#prefixActions,
+      h('button', { class: 'button', onclick: () => openExport(prefix) }, icon('download'), 'Export'),
+      mayClear && h('button', { class: 'button danger', onclick: clear }, icon('trash'), 'Delete prefix'));
     const tree = new Tree(prefix, signal);
     const feed = new Feed(prefix);
     this.#tree = tree;

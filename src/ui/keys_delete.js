@@ -4,7 +4,7 @@ import { explain } from './api.js';
 import { fill, h, notice, toast } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { keyName, rootsOf } from './keys_names.js';
-import { deleteRequest, readOwned } from './keys_requests.js';
+import { deleteRequest, readKey, readOwned } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
 import { WriteDialog } from './keys_write.js';
 
@@ -34,9 +34,8 @@ export function openDelete(item, { rights, signal }) {
   const consequence = h('div', { class: 'stack', role: 'status' });
   const write = new WriteDialog('Delete this key?', {
     request: (idempotencyKey) => deleteRequest(base, idempotencyKey),
-    key: () => item.key,
     check,
-    onConflict,
+    onConflict: async () => onConflict(await readKey(item.key, null, signal)),
     onDone: () => toast('Key deleted'),
   }, signal);
 

@@ -6,6 +6,7 @@ import { emptyState, fill, h, icon, notice, update } from './dom.js';
 import { formatDuration, plural } from './format.js';
 import { openDelete, ownedList } from './keys_delete.js';
 import { openEditor } from './keys_editor.js';
+import { openHistory } from './keys_history.js';
 import { describeLock, hasEtcdLease, isQueued, readQueue } from './keys_locks.js';
 import { folderOf, keyLink, keyName, rootsOf } from './keys_names.js';
 import { durationText, ownedRequest, readKey, readOwned, readRequest } from './keys_requests.js';
@@ -169,7 +170,7 @@ export class Detail {
 
   #describeAbsence() {
     if (this.#item === null) {
-      const text = h('p', {}, 'It appears here as soon as it is written.');
+      const text = h('p', {}, 'It appears here as soon as it is written. Its history may have earlier values.');
       return emptyState('key', `This key ${this.#removal || 'does not exist'}`, text);
     }
     if (this.#error) return emptyState('error', 'The key could not be read', h('p', {}, explain(this.#error)));
@@ -190,15 +191,17 @@ export class Detail {
     const remove = () => this.#afterSave(() => {
       if (this.#item) openDelete(this.#item, this.#context).addEventListener('close', keepFocus);
     });
+    const showHistory = () => openHistory(key, this.#context, onSaved).addEventListener('close', keepFocus);
+    const history = h('button', { class: 'button small', onclick: showHistory }, icon('clock'), 'History');
     const hadFocus = this.#actions.contains(document.activeElement);
     if (this.#item === undefined) {
       update(this.#actions);
     } else if (!covers(this.#context.rights.write, key)) {
-      update(this.#actions, h('span', { class: 'badge' }, 'read-only'));
+      update(this.#actions, h('span', { class: 'badge' }, 'read-only'), history);
     } else if (this.#item === null) {
-      update(this.#actions, h('button', { class: 'button small', onclick: edit }, icon('plus'), 'Create'));
+      update(this.#actions, history, h('button', { class: 'button small', onclick: edit }, icon('plus'), 'Create'));
     } else {
-      update(this.#actions,
+      update(this.#actions, history,
         h('button', { class: 'button small', onclick: edit }, icon('edit'), 'Edit'),
         h('button', { class: 'button small danger', onclick: remove }, icon('trash'), 'Delete'));
     }

@@ -1,17 +1,31 @@
 // The field for a value. It offers text only for bytes that a textarea returns unchanged, and otherwise hex or a file.
+// It indents JSON, and says where JSON is broken.
 
 import { explain } from './api.js';
-import { fromText, hex, toText } from './bytes.js';
-import { fill, h } from './dom.js';
+import { fromBase64, fromText, hex, toBase64, toText } from './bytes.js';
+import { fill, h, notice, update } from './dom.js';
 import { formatBytes } from './format.js';
+import { compactJson, findJsonError, indentJson, looksLikeJson } from './keys_json.js';
+import { isSame } from './keys_names.js';
+import { download, downloadButton } from './keys_value.js';
 
 /** @typedef {'Text' | 'Hex' | 'File'} Mode */
+/** @typedef {{mode: Mode, text: string, mark: string, isCrlf: boolean}} InputState a file's `text` is base64 */
+
+/**
+ * @typedef {object} Owner
+ * @property {() => void} onInput
+ * @property {() => Uint8Array} key
+ * @property {() => boolean} wasJson whether the value replaces JSON
+ */
 
 // A textarea gets slow beyond these sizes.
 const TEXT_BYTES_MAX = 256 * 1024;
 const HEX_BYTES_MAX = 64 * 1024;
-// Far above what a node accepts. It keeps a wrong choice out of the tab's memory.
-const FILE_BYTES_MAX = 16 * 1024 * 1024;
+// Above what a node accepts. It keeps a wrong choice out of the tab's memory.
+const FILE_BYTES_MAX = 2 * 1024 * 1024;
+// A replacement that Ctrl+Z can undo takes time for each line.
+const UNDONE_LINES_MAX = 500;
 
 /**
  * A textarea turns each CR and CRLF into LF. That can be undone only if all lines end alike.
@@ -51,25 +65,142 @@ export class ValueInput {
   #buttons = /** @type {Mode[]} */ (['Text', 'Hex', 'File']).map((mode) => {
     return { mode, button: h('button', { type: 'button', onclick: () => this.#switchTo(mode) }, mode) };
   });
-  /** The value in the mode File. */
-  #bytes;
+  #indent = h('button', { type: 'button', class: 'button small', onclick: () => this.#reformat(indentJson) },
+    'Indent JSON');
+  #compact = h('button', { type: 'button', class: 'button small', onclick: () => this.#reformat(compactJson) },
+    'Compact');
+  #json = h('div', { role: 'status' });
+  /** @type {Uint8Array} the value in the mode File */
+  #bytes = new Uint8Array();
+  /** @type {string | null} the same in base64, once a draft has needed it */
+  #base64 = null;
+  /** @type {Uint8Array | null} null if it continues a draft */
+  #initial = null;
+  #owner;
 
   /**
-   * @param {Uint8Array} bytes
-   * @param {() => void} onInput
+   * @param {Uint8Array | InputState} start
+   * @param {Owner} owner
    */
-  constructor(bytes, onInput) {
-    this.#bytes = bytes;
+  constructor(start, owner) {
+    this.#owner = owner;
     const modes = this.#buttons.map(({ button }) => button);
-    this.element = h('div', { class: 'value-view' },
+    this.element = h('div', { class: 'value-view value-input' },
       h('div', { class: 'row' }, this.title, h('span', { class: 'spacer' }),
-        h('div', { class: 'segmented', role: 'group', 'aria-label': 'Enter the value as' }, ...modes)),
-      this.area, this.#endings, this.#file, this.#hint);
+        h('div', { class: 'segmented', role: 'group', 'aria-label': 'Enter the value as' }, ...modes),
+        downloadButton(() => this.#download())),
+      this.area,
+      h('div', { class: 'row' }, this.#endings, h('span', { class: 'spacer' }),
+        h('div', { class: 'row' }, this.#indent, this.#compact)),
+      this.#file, this.#hint, this.#json);
+    const onInput = () => {
+      this.checkJson();
+      owner.onInput();
+    };
     this.#crlf.addEventListener('change', onInput);
     this.area.addEventListener('input', onInput);
     this.#file.addEventListener('change', () => void this.#readFile().then(onInput));
-    if (asEditableText(bytes)) this.#switchTo('Text');
-    else this.#switchTo(bytes.length <= HEX_BYTES_MAX ? 'Hex' : 'File');
+    if (start instanceof Uint8Array) {
+      this.#bytes = this.#initial = start;
+      if (asEditableText(start)) this.#switchTo('Text');
+      else this.#switchTo(start.length <= HEX_BYTES_MAX ? 'Hex' : 'File');
+    } else {
+      this.#restore(start);
+    }
+  }
+
+  /** @returns {InputState} also of invalid input */
+  state() {
+    const text = this.#mode === 'File' ? (this.#base64 ??= toBase64(this.#bytes)) : this.area.value;
+    return { mode: this.#mode, text, mark: this.#mark, isCrlf: this.#crlf.checked };
+  }
+
+  /** @param {InputState} state */
+  #restore({ mode, text, mark, isCrlf }) {
+    this.#mode = mode;
+    this.#mark = mark;
+    this.#crlf.checked = isCrlf;
+    if (mode === 'File') fill(this.#hint, this.#convert(fromBase64(text), mode));
+    else this.area.value = text;
+    this.#drawMode();
+  }
+
+  /** @param {Uint8Array} other */
+  equals(other) {
+    try {
+      return isSame(this.bytes(), other);
+    } catch {
+      return false;
+    }
+  }
+
+  isEdited() {
+    return !this.#initial || !this.equals(this.#initial);
+  }
+
+  /** Null for input that is not UTF-8. */
+  #text() {
+    try {
+      return this.#mode === 'Text' ? this.area.value : toText(this.bytes());
+    } catch {
+      return null;
+    }
+  }
+
+  /** A sentence if the value replaces JSON or begins like it, but is not valid JSON. Otherwise it is empty. */
+  jsonProblem() {
+    const text = this.#text();
+    if (!this.#owner.wasJson() && !looksLikeJson(text ?? '')) return '';
+    if (text === null) return 'The value is not valid JSON: it is not UTF-8 text.';
+    const error = findJsonError(text);
+    return error ? `The value is not valid JSON at line ${error.line}, column ${error.column}: ${error.reason}.` : '';
+  }
+
+  checkJson() {
+    const problem = this.jsonProblem();
+    const isContainer = this.#mode === 'Text' && /^\s*[{[]/.test(this.area.value);
+    const isValid = isContainer && !findJsonError(this.area.value);
+    this.#indent.hidden = this.#compact.hidden = !isValid && !(isContainer && problem);
+    this.#indent.disabled = this.#compact.disabled = !isValid;
+    this.area.setAttribute('aria-invalid', String(problem !== ''));
+    update(this.#json, problem && notice('warning', problem));
+  }
+
+  showJsonError() {
+    this.focus();
+    const error = this.#mode === 'Text' ? findJsonError(this.area.value) : null;
+    if (!error) return;
+    // A browser scrolls to the caret when the field gets the focus, but not to a selection.
+    this.area.setSelectionRange(error.offset, error.offset);
+    this.area.blur();
+    this.area.focus();
+    this.area.setSelectionRange(error.offset, error.offset + 1);
+  }
+
+  /** @param {(text: string, lengthMax: number) => string | null} format */
+  #reformat(format) {
+    const text = format(this.area.value, TEXT_BYTES_MAX);
+    if (text === null || fromText(text).length > TEXT_BYTES_MAX) {
+      fill(this.#hint, `The result would exceed the ${formatBytes(TEXT_BYTES_MAX)} of this editor.`);
+      return;
+    }
+    this.area.focus();
+    if (text === this.area.value) return;
+    this.area.select();
+    if (text.split('\n').length > UNDONE_LINES_MAX || !document.execCommand('insertText', false, text)) {
+      this.area.value = text;
+      this.area.dispatchEvent(new Event('input'));
+    }
+    this.area.setSelectionRange(0, 0);
+    this.area.scrollTop = 0;
+  }
+
+  #download() {
+    try {
+      download(this.#owner.key(), this.bytes());
+    } catch (error) {
+      fill(this.#hint, explain(error));
+    }
   }
 
   /** Throws if the input is invalid. */
@@ -89,6 +220,7 @@ export class ValueInput {
       if (!file) return;
       if (file.size > FILE_BYTES_MAX) throw new Error(`A file of ${formatBytes(file.size)} is too large for a value.`);
       this.#bytes = new Uint8Array(await file.arrayBuffer());
+      this.#base64 = null;
       fill(this.#hint, `The value is the content of this file: ${formatBytes(this.#bytes.length)}.`);
     } catch (error) {
       this.#file.value = '';
@@ -104,6 +236,11 @@ export class ValueInput {
     } catch (error) {
       fill(this.#hint, explain(error));
     }
+    this.#drawMode();
+  }
+
+  #drawMode() {
+    this.checkJson();
     this.area.hidden = this.#mode === 'File';
     this.#endings.hidden = this.#mode !== 'Text';
     this.#file.hidden = this.#mode !== 'File';
@@ -119,8 +256,9 @@ export class ValueInput {
   #convert(bytes, mode) {
     if (mode === 'File') {
       this.#bytes = bytes;
+      this.#base64 = null;
       this.#file.value = '';
-      return `Choose a file to replace the value of ${formatBytes(bytes.length)}.`;
+      return `This value has ${formatBytes(bytes.length)}. Choose a file only to replace it.`;
     }
     if (bytes.length > (mode === 'Hex' ? HEX_BYTES_MAX : TEXT_BYTES_MAX)) {
       throw new Error('The value is too large for this editor. Download it, edit it, and choose the file.');

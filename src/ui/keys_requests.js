@@ -38,6 +38,7 @@ import { fromJson, hex, percentDecode, toJson, toText } from './bytes.js';
 /** @typedef {{keys: Uint8Array[], count: number}} Owned The first keys of an owner, and the number of all. */
 
 const OWNED_KEYS_SHOWN = 20;
+const EXPORT_PAGE_KEYS = 10_000;
 
 /** @param {Uint8Array} bytes */
 function toHex(bytes) {
@@ -103,10 +104,68 @@ export function listRequest(pages) {
 /**
  * @param {Uint8Array} owner
  * @param {Uint8Array[]} roots the readable prefixes, which do not overlap
+ * @param {number} limit
  */
-export function ownedRequest(owner, roots) {
-  const options = { owned_by: toJson(owner), keys: true, count: true, limit: OWNED_KEYS_SHOWN };
-  return transaction({ then: roots.map((root) => ['list', toJson(root), options]) });
+function ownedLists(owner, roots, limit) {
+  return roots.map((root) => ['list', toJson(root), { owned_by: toJson(owner), keys: true, count: true, limit }]);
+}
+
+/**
+ * @param {Uint8Array} owner
+ * @param {Uint8Array[]} roots
+ */
+export function ownedRequest(owner, roots, limit = OWNED_KEYS_SHOWN) {
+  return transaction({ then: ownedLists(owner, roots, limit) });
+}
+
+/**
+ * Each owner has a result for each root.
+ * @param {Uint8Array[]} owners
+ * @param {Uint8Array[]} roots
+ */
+export function ownedCountsRequest(owners, roots) {
+  return transaction({ then: owners.flatMap((owner) => ownedLists(owner, roots, 1)) });
+}
+
+/**
+ * Lists all keys with the prefix, without folders and without values.
+ * @param {Uint8Array} prefix
+ * @param {{after?: Uint8Array, limit: number, count?: boolean}} page
+ */
+export function keysRequest(prefix, { after, limit, count }) {
+  return transaction({ then: [['list', toJson(prefix), { keys: true, limit, count, after: after && toJson(after) }]] });
+}
+
+/**
+ * @param {Uint8Array} prefix
+ * @param {number} revision 0 for the latest
+ * @param {Uint8Array | null} after
+ * @returns {ApiRequest}
+ */
+export function exportRequest(prefix, revision, after) {
+  /** @type {(string | [string, Uint8Array])[]} */
+  const options = [`limit=${EXPORT_PAGE_KEYS}`];
+  if (prefix.length > 0) options.push(['prefix', prefix]);
+  if (revision > 0) options.push(`revision=${revision}`);
+  if (after) options.push(['after', after]);
+  return { ...target(null, options), headers: { Accept: 'application/x-ndjson, application/problem+json' } };
+}
+
+/**
+ * Deletes the keys with the prefix, unless that field of any of them is above `revision`.
+ * @param {Uint8Array} prefix not empty
+ * @param {'revision' | 'created'} field
+ * @param {number} revision
+ * @param {string} idempotencyKey
+ * @returns {ApiRequest}
+ */
+export function clearRequest(prefix, field, revision, idempotencyKey) {
+  const last = prefix.findLastIndex((byte) => byte < 0xff);
+  // A range that ends at a zero byte has no end.
+  const end = last < 0 ? Uint8Array.of(0) : Uint8Array.of(...prefix.subarray(0, last), prefix[last] + 1);
+  const condition = [field, toJson(prefix), '<', revision + 1, { end: toJson(end) }];
+  const request = transaction({ if: [condition], then: [['clear', toJson(prefix)]] });
+  return { ...request, headers: { 'Idempotency-Key': idempotencyKey } };
 }
 
 /**
@@ -115,9 +174,9 @@ export function ownedRequest(owner, roots) {
  * @param {AbortSignal} signal
  * @returns {Promise<Owned>}
  */
-export async function readOwned(owner, roots, signal) {
-  const results = await resultsOf(ownedRequest(owner, roots), signal);
-  const items = results.flatMap((result) => result.items ?? []).slice(0, OWNED_KEYS_SHOWN);
+export async function readOwned(owner, roots, signal, limit = OWNED_KEYS_SHOWN) {
+  const results = await resultsOf(ownedRequest(owner, roots, limit), signal);
+  const items = results.flatMap((result) => result.items ?? []).slice(0, limit);
   return {
     keys: items.map((item) => fromJson(item.key ?? '')),
     count: results.reduce((sum, result) => sum + (result.count ?? 0), 0),
@@ -126,10 +185,11 @@ export async function readOwned(owner, roots, signal) {
 
 /**
  * @param {Uint8Array} key
+ * @param {number | null} [revision] null for the latest
  * @returns {ApiRequest}
  */
-export function readRequest(key) {
-  return target(key);
+export function readRequest(key, revision = null) {
+  return target(key, revision === null ? [] : [`revision=${revision}`]);
 }
 
 /**
@@ -173,6 +233,32 @@ export async function readKey(key, known, signal) {
     const { ttlMs, expiresAt } = itemOfHeaders(key, known.value, error.headers);
     return { ...known, ttlMs, expiresAt };
   }
+}
+
+/**
+ * @param {Uint8Array} key
+ * @param {number | null} revision null for the latest
+ * @param {AbortSignal} signal
+ * @returns {Promise<{item: Item | null, revision: number}>} with the store's revision that was read
+ */
+export async function readKeyAt(key, revision, signal) {
+  try {
+    const { body, headers } = await send(readRequest(key, revision), { signal });
+    return { item: itemOfHeaders(key, body, headers), revision: Number(headers.get('Consens-Revision')) };
+  } catch (error) {
+    if (!(error instanceof ApiError && error.status === 404 && error.headers.has('Consens-Revision'))) throw error;
+    return { item: null, revision: Number(error.headers.get('Consens-Revision')) };
+  }
+}
+
+/**
+ * Streams each change of the key after `since`, without values.
+ * @param {Uint8Array} key
+ * @param {number} since
+ * @returns {ApiRequest}
+ */
+export function replayRequest(key, since) {
+  return target(key, ['watch', 'keys', 'every', `since=${since}`]);
 }
 
 /**

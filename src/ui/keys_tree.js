@@ -118,7 +118,8 @@ export class Tree {
     } else if (isBare && !root.hasMore) {
       message = this.#prefix.length === 0
         ? emptyState('folder', 'No keys yet', h('p', {}, 'Keys appear here as soon as they are written.'))
-        : emptyState('search', 'No key has this prefix', h('p', {}, 'The search matches the start of a key.'));
+        : emptyState('search', 'No key has this prefix', h('p', {}, 'The search matches the start of a key.'),
+          h('a', { href: address(this.#prefix, this.#prefix) }, 'Look for a deleted key of this name'));
     }
     update(this.#message, message);
     this.element.classList.toggle('bare', isBare && message !== null);

@@ -3,6 +3,7 @@
 import { display, hex, toText, visible } from './bytes.js';
 import { fill, h, icon } from './dom.js';
 import { formatBytes } from './format.js';
+import { findJsonError, indentedTokens } from './keys_json.js';
 
 /** @typedef {{parts: (Node | string)[], isCut: boolean}} Rendered */
 /** @typedef {'Text' | 'JSON' | 'Hex'} Format */
@@ -13,13 +14,12 @@ const SHOWN_HEX_BYTES = 4096;
 const NARROW = matchMedia('(max-width: 1100px)');
 const FILE_NAME_CHARACTERS = 100;
 const DOWNLOAD_MS = 60_000;
-const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s{}[\],:]+/g;
 
 /**
  * Invisible characters become marked escapes, so that they differ from text that looks like one.
  * @param {string} text
  */
-function marked(text) {
+export function marked(text) {
   return text.split(/([^\t\n -~]+)/).flatMap((run, index) => {
     if (index % 2 === 0 || visible(run) === run) return run;
     return [...run].map((each) => (visible(each) === each ? each : h('span', { class: 'escape' }, visible(each))));
@@ -35,7 +35,6 @@ function renderText(text) {
 }
 
 /**
- * Indents the tokens as they are. Parsing would round large numbers and drop duplicate names.
  * @param {string} text valid JSON
  * @returns {Rendered}
  */
@@ -43,23 +42,10 @@ function renderJson(text) {
   /** @type {(Node | string)[]} */
   const parts = [];
   let left = SHOWN_CHARACTERS;
-  let depth = 0;
-  const newline = () => `\n${'  '.repeat(depth)}`;
-  for (const { 0: token, index } of text.matchAll(JSON_TOKEN)) {
+  for (const { token, shown, end } of indentedTokens(text)) {
     if (left <= 0) return { parts, isCut: true };
-    let shown = token;
-    let kind = '';
-    if (token === '{' || token === '[') {
-      depth++;
-      shown += newline();
-    } else if (token === '}' || token === ']') {
-      depth--;
-      shown = newline() + token;
-    } else if (token === ',') shown += newline();
-    else if (token === ':') shown += ' ';
-    else if (/^[{[]/.test(token)) shown = token.replace(/\s/g, '');
-    else if (!token.startsWith('"')) kind = 'json-literal';
-    else kind = /^\s*:/.test(text.slice(index + token.length)) ? 'json-name' : 'json-string';
+    let kind = /^[{}[\],:]/.test(token) ? '' : 'json-literal';
+    if (token.startsWith('"')) kind = /^\s*:/.test(text.slice(end)) ? 'json-name' : 'json-string';
     parts.push(kind ? h('span', { class: kind }, ...marked(shown.slice(0, left))) : shown);
     left -= shown.length;
   }
@@ -85,25 +71,28 @@ function renderHex(bytes) {
   return { parts, isCut: bytes.length > SHOWN_HEX_BYTES };
 }
 
-/** @param {string} text */
-function isJson(text) {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+/**
+ * @param {string} name
+ * @param {(Uint8Array | Blob)[]} parts
+ */
+export function saveFile(name, parts) {
+  const url = URL.createObjectURL(new Blob(/** @type {BlobPart[]} */ (parts), { type: 'application/octet-stream' }));
+  h('a', { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), DOWNLOAD_MS);
 }
 
 /**
  * @param {Uint8Array} key
  * @param {Uint8Array} value
  */
-function download(key, value) {
-  const url = URL.createObjectURL(new Blob([/** @type {BlobPart} */ (value)], { type: 'application/octet-stream' }));
-  const name = display(key).split('/').findLast(Boolean) ?? 'value';
-  h('a', { href: url, download: name.slice(0, FILE_NAME_CHARACTERS) }).click();
-  setTimeout(() => URL.revokeObjectURL(url), DOWNLOAD_MS);
+export function download(key, value) {
+  saveFile((display(key).split('/').findLast(Boolean) ?? 'value').slice(0, FILE_NAME_CHARACTERS), [value]);
+}
+
+/** @param {() => void} onclick */
+export function downloadButton(onclick) {
+  return h('button', { type: 'button', class: 'button small quiet', title: 'Download', onclick },
+    icon('download'), h('span', { class: 'visually-hidden' }, 'Download'));
 }
 
 export class ValueView {
@@ -131,8 +120,7 @@ export class ValueView {
       h('div', { class: 'row' },
         h('h3', {}, title), this.#size, h('span', { class: 'spacer' }),
         h('div', { class: 'segmented', role: 'group', 'aria-label': 'Format' }, ...formats),
-        h('button', { type: 'button', class: 'button small quiet', title: 'Download', onclick: save },
-          icon('download'), h('span', { class: 'visually-hidden' }, 'Download'))),
+        downloadButton(save)),
       this.#content,
       this.#note);
   }
@@ -148,7 +136,7 @@ export class ValueView {
   #draw() {
     const value = this.#item?.value ?? new Uint8Array();
     const text = toText(value);
-    const possible = { Text: text !== null, JSON: text !== null && isJson(text), Hex: true };
+    const possible = { Text: text !== null, JSON: text !== null && !findJsonError(text), Hex: true };
     /** @type {Format} */
     let format = text === null || text.includes('\0') ? 'Hex' : 'Text';
     if (possible.JSON && /^\s*[{[]/.test(text ?? '')) format = 'JSON';

@@ -4,36 +4,34 @@ import { ApiError, explain, send } from './api.js';
 import { hex } from './bytes.js';
 import { curlBox } from './curl.js';
 import { fill, h, notice, openDialog } from './dom.js';
-import { readKey } from './keys_requests.js';
-
-/** @typedef {import('./keys_requests.js').Item} Item */
 
 /**
  * @typedef {object} Form
  * @property {(idempotencyKey: string) => import('./api.js').ApiRequest} request throws if the input is invalid
- * @property {() => Uint8Array} key
- * @property {(current: Item | null) => void} onConflict nothing was written, because the key is now as given
+ * @property {() => Promise<void>} onConflict nothing was written, because the condition was false; may throw
  * @property {() => Promise<boolean>} [check] runs before a new attempt; false leaves the user to confirm again
- * @property {() => void} onDone
+ * @property {() => void} [onRefused] none of this dialog's attempts was applied
+ * @property {() => void} [onApplied] runs even if the view has gone meanwhile, unlike onDone
+ * @property {(reply: import('./api.js').Reply) => void} onDone
+ * @property {(cause: 'button' | 'escape') => boolean} [mayClose] a browser may ignore it at a second Escape
  */
 
-const IDEMPOTENCY_KEY_BYTES = 8;
+const ID_BYTES = 8;
 
 // crypto.randomUUID() does not exist over plain HTTP.
-function newIdempotencyKey() {
-  return `ui-${Array.from(crypto.getRandomValues(new Uint8Array(IDEMPOTENCY_KEY_BYTES)), hex).join('')}`;
+export function randomId() {
+  return `ui-${Array.from(crypto.getRandomValues(new Uint8Array(ID_BYTES)), hex).join('')}`;
 }
 
 export class WriteDialog {
   fields = h('fieldset', { class: 'stack' });
   submit = h('button', { type: 'submit', class: 'button primary' });
-  cancel = h('button', { type: 'button', class: 'button', onclick: () => this.dialog.close() }, 'Cancel');
-  /** Escape does not discard what the user has typed. */
-  isEdited = false;
+  cancel = h('button', { type: 'button', class: 'button', onclick: () => this.#onCancel() }, 'Cancel');
 
   #message = h('div', { role: 'alert' });
+  #question = h('div', { role: 'alert', tabindex: -1 });
   #curl = h('div', { class: 'value-view' });
-  #idempotencyKey = newIdempotencyKey();
+  #idempotencyKey = randomId();
   #isBusy = false;
   /** @type {string | null} the submit button's usual label, while an attempt may have been applied */
   #unsettledLabel = null;
@@ -53,25 +51,29 @@ export class WriteDialog {
       void this.#send();
     };
     this.dialog = openDialog(title, h('form', { class: 'stack write', novalidate: true, onsubmit },
-      this.#message, this.fields, this.#curl, h('div', { class: 'actions' }, this.cancel, this.submit)));
+      this.#message, this.fields, this.#curl,
+      h('div', { class: 'actions' }, this.#question, this.cancel, this.submit)));
     this.dialog.addEventListener('cancel', (event) => {
-      if (!event.cancelable || !(this.#isBusy || this.isEdited)) return;
-      event.preventDefault();
-      this.cancel.focus();
+      if (event.cancelable && (this.#isBusy || form.mayClose?.('escape') === false)) event.preventDefault();
     });
     const open = new AbortController();
     this.dialog.addEventListener('close', () => open.abort());
     signal.addEventListener('abort', () => this.dialog.close(), { signal: open.signal });
-    const askFirst = (/** @type {Event} */ event) => {
-      if (this.isEdited) event.preventDefault();
-    };
-    window.addEventListener('beforeunload', askFirst, { signal: open.signal });
+  }
+
+  #onCancel() {
+    if (this.#form.mayClose?.('button') !== false) this.dialog.close();
+  }
+
+  /** True while the dialog is open, and no attempt is under way or has an unknown outcome. */
+  isIdle() {
+    return this.dialog.open && !this.fields.disabled;
   }
 
   /** Shows the request as it would be sent now. A different request needs a new idempotency key. */
   refresh() {
     if (this.fields.disabled) return;
-    this.#idempotencyKey = newIdempotencyKey();
+    this.#idempotencyKey = randomId();
     try {
       const box = curlBox(this.#form.request(this.#idempotencyKey));
       const needsFile = box.querySelector('code')?.textContent?.endsWith('@FILE');
@@ -92,8 +94,30 @@ export class WriteDialog {
     this.#message.scrollIntoView({ block: 'nearest' });
   }
 
+  /**
+   * The answers are buttons of their own, so that neither a double click nor a second Enter gives one.
+   * @param {string} headline
+   * @param {string} text
+   * @param {...HTMLElement} answers
+   */
+  ask(headline, text, ...answers) {
+    fill(this.#question,
+      notice('warning', h('p', {}, h('strong', {}, headline), ' ', text), h('div', { class: 'row' }, ...answers)));
+    this.#question.focus();
+    this.#question.scrollIntoView({ block: 'nearest' });
+  }
+
+  isAsking() {
+    return this.#question.hasChildNodes();
+  }
+
+  withdrawQuestion() {
+    fill(this.#question);
+  }
+
   async #send() {
     if (this.#isBusy) return;
+    this.withdrawQuestion();
     let request;
     try {
       request = this.#form.request(this.#idempotencyKey);
@@ -105,19 +129,22 @@ export class WriteDialog {
     this.#setBusy(true);
     if (this.#unsettledLabel === null && this.#form.check && !(await this.#form.check())) {
       this.#setBusy(false);
-      this.#focusMessage();
+      this.refresh();
+      if (!this.isAsking()) this.#focusMessage();
       return;
     }
+    let reply;
     try {
-      await send(request);
+      reply = await send(request);
     } catch (error) {
       await this.#onFailure(error);
       this.#setBusy(false);
       this.refresh();
       return;
     }
+    this.#form.onApplied?.();
     this.dialog.close();
-    if (!this.#signal.aborted) this.#form.onDone();
+    if (!this.#signal.aborted) this.#form.onDone(reply);
   }
 
   /** A second press of Enter must not confirm what the user has not seen yet. */
@@ -150,12 +177,13 @@ export class WriteDialog {
     }
     if (this.#unsettledLabel !== null) fill(this.submit, this.#unsettledLabel);
     this.#unsettledLabel = null;
+    this.#form.onRefused?.();
     if (!isConflict) {
       this.say('error', 'Nothing was changed.', explain(error));
       return;
     }
     try {
-      this.#form.onConflict(await readKey(this.#form.key(), null, this.#signal));
+      await this.#form.onConflict();
       this.#focusMessage();
     } catch (readError) {
       this.say('error', 'Nothing was changed: the key is not as expected, and cannot be read.', explain(readError));

@@ -5,6 +5,7 @@ import * as cluster from './cluster.js';
 import { emptyState, fill, h } from './dom.js';
 import { createFrame } from './frame.js';
 import * as keys from './keys.js';
+import { logOutWithoutDrafts } from './keys_drafts.js';
 import { showLogin } from './login.js';
 import { PROBE, monitor } from './monitor.js';
 import { currentRoute, navigate } from './router.js';
@@ -31,7 +32,7 @@ let node = '';
 let failure = null;
 let wake = () => {};
 
-const frame = createFrame(() => logOut(''));
+const frame = createFrame(() => logOutWithoutDrafts(() => logOut('')));
 
 function allowedViews() {
   return VIEWS.filter((view) => typeof rights === 'object' && view.allows(rights));

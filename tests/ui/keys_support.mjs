@@ -5,6 +5,17 @@ import { promisify } from 'node:util';
 export const pane = (page) => page.getByRole('region', { name: 'Selected key' });
 export const row = (page, name) => page.getByRole('treeitem', { name, exact: true });
 export const button = (scope, name) => scope.getByRole('button', { name, exact: true });
+export const dialog = (page) => page.getByRole('dialog').last();
+export const area = (page) => dialog(page).getByRole('textbox', { name: 'Value' });
+export const hexPathOf = (key) => `/-/hex/${Buffer.from(key).toString('hex')}`;
+export const text = async (node, key) => (await stored(node, key))?.toString();
+export const transact = (node, then) => node.must('POST', '/-/txn', { body: JSON.stringify({ then }) });
+
+/** Presses the dialog's button, and waits until no dialog is left. */
+export async function confirm(page, name) {
+    await button(dialog(page), name).click();
+    await dialog(page).waitFor({ state: 'detached' });
+}
 
 export async function sharedNode(rig) {
     return (await rig.sharedCluster({ nodes: 1 })).nodes[0];

@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import net from 'node:net';
-import { button, pane, row, runCurl, sharedNode, stored } from './keys_support.mjs';
+import { button, pane, row, runCurl, sharedNode, stored, transact } from './keys_support.mjs';
 import { screenshot, test, until } from './rig.mjs';
 
 const labels = (page) => page.locator('.tree-label').allTextContents();
 const hasLabels = (page, expected) => until(async () => assert.deepEqual(await labels(page), expected));
-const transact = (node, then) => node.must('POST', '/-/txn', { body: JSON.stringify({ then }) });
 const activeLabel = (page) => page.getByRole('tree').evaluate(
     (tree) => document.getElementById(tree.getAttribute('aria-activedescendant')).textContent);
 const setHidden = (page, hidden) => page.evaluate((value) => {
@@ -214,6 +213,7 @@ test('keys: a token sees only its prefixes, and may write only where it has the 
     await button(page, 'Edit').waitFor();
     await page.getByRole('link', { name: 'Back to the list' }).click();
     await hasLabels(page, ['a', 'b']);
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 360));
 });
 
 test('keys: more pages than the browser has connections all stay current', async (rig) => {

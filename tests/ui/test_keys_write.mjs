@@ -1,18 +1,9 @@
 // The keys view's writes: exact bytes, conflicts, unknown outcomes and deletion.
 import assert from 'node:assert/strict';
-import { button, pane, pathOf, runCurl, sharedNode, stored } from './keys_support.mjs';
+import {
+    area, button, confirm, dialog, hexPathOf, pane, pathOf, runCurl, sharedNode, stored, text,
+} from './keys_support.mjs';
 import { screenshot, test, until } from './rig.mjs';
-
-const dialog = (page) => page.getByRole('dialog');
-const area = (page) => dialog(page).getByRole('textbox', { name: 'Value' });
-const hexPathOf = (key) => `/-/hex/${Buffer.from(key).toString('hex')}`;
-const text = async (node, key) => (await stored(node, key))?.toString();
-
-/** Presses the dialog's button, and waits until the write is done. */
-async function confirm(page, name) {
-    await button(dialog(page), name).click();
-    await dialog(page).waitFor({ state: 'detached' });
-}
 
 test('keys: any key can be created, read and deleted, also with the curl lines shown', async (rig) => {
     const node = await sharedNode(rig);

@@ -1,0 +1,219 @@
+// Deletes all keys with a prefix, after saying how many they are, and which other keys are deleted with them.
+
+import { explain, json, send } from './api.js';
+import { fromJson, startsWith } from './bytes.js';
+import { fill, h, notice, toast } from './dom.js';
+import { formatCount, plural } from './format.js';
+import { ownedList } from './keys_delete.js';
+import { openExport } from './keys_export.js';
+import { folderOf, idOf, keyName, rootsOf } from './keys_names.js';
+import { clearRequest, keysRequest, ownedCountsRequest, readOwned, resultsOf } from './keys_requests.js';
+import { WriteDialog } from './keys_write.js';
+
+/** @typedef {import('./keys_requests.js').Owned} Owned */
+/** @typedef {import('./keys_requests.js').Result} Result */
+/** @typedef {{revision: number, inside: Owned, outside: Owned}} Survey `outside`: other keys that those inside own */
+
+// The node's limits on one transaction.
+const DELETED_KEYS_MAX = 100_000;
+const OPERATIONS_MAX = 1024;
+const OPERATIONS_BYTES_MAX = 512 * 1024;
+const KEYS_SHOWN = 20;
+const OWNED_KEYS_SEARCHED = 500;
+const PAGE_BYTES = 4 * 1024 * 1024;
+const FIRST_PAGE_KEYS = 400; // of 8 KiB with owners of 8 KiB, they still fit into a transaction's result
+const PAGE_KEYS_MAX = 10_000;
+
+/**
+ * Yields the keys of the first page, and then those of each further one.
+ * @param {Uint8Array} prefix
+ * @param {Result} first
+ * @param {AbortSignal} signal
+ */
+async function* pagesOf(prefix, first, signal) {
+  let limit = PAGE_KEYS_MAX;
+  for (let page = first; ;) {
+    const items = (page.items ?? []).map(({ key, owner }) => {
+      return { key: fromJson(key ?? ''), owner: owner === undefined ? null : fromJson(owner) };
+    });
+    yield items;
+    if (!page.more) return;
+    const longest = Math.max(...items.map(({ key, owner }) => key.length + (owner?.length ?? 0)));
+    limit = Math.min(limit, Math.ceil(PAGE_BYTES / (2 * longest + 100)));
+    [page] = await resultsOf(keysRequest(prefix, { after: items.at(-1)?.key, limit }), signal);
+  }
+}
+
+/**
+ * No request lists the keys that a prefix owns, so this asks for those of each key that could be an owner.
+ * @param {Uint8Array} prefix
+ * @param {Result} first
+ * @param {Uint8Array[]} roots
+ * @param {AbortSignal} signal
+ * @returns {Promise<Owned>}
+ */
+async function findOutside(prefix, first, roots, signal) {
+  /** @type {Map<string, number>} the number of keys with the prefix, by their owner */
+  const insideCounts = new Map();
+  /** @type {{key: Uint8Array, count: number}[]} */
+  const owners = [];
+  const rootBytes = Math.max(...roots.map((root) => root.length));
+  for await (const items of pagesOf(prefix, first, signal)) {
+    for (const { owner } of items) if (owner) insideCounts.set(idOf(owner), (insideCounts.get(idOf(owner)) ?? 0) + 1);
+    // Ownership does not nest.
+    const candidates = items.flatMap(({ key, owner }) => (owner ? [] : [key]));
+    const longest = Math.max(1, ...candidates.map((key) => key.length)) + rootBytes;
+    const size = Math.max(1, Math.floor(Math.min(OPERATIONS_MAX, OPERATIONS_BYTES_MAX / longest) / roots.length));
+    for (let at = 0; at < candidates.length; at += size) {
+      const batch = candidates.slice(at, at + size);
+      const results = await resultsOf(ownedCountsRequest(batch, roots), signal);
+      for (const key of batch) {
+        const count = results.splice(0, roots.length).reduce((sum, result) => sum + (result.count ?? 0), 0);
+        if (count > 0) owners.push({ key, count });
+      }
+    }
+  }
+  /** @type {Owned} */
+  const outside = { keys: [], count: 0 };
+  let searches = 0;
+  for (const { key, count } of owners) {
+    const outsideCount = count - (insideCounts.get(idOf(key)) ?? 0);
+    if (outsideCount <= 0) continue;
+    outside.count += outsideCount;
+    if (outside.keys.length === KEYS_SHOWN || searches++ >= KEYS_SHOWN) continue;
+    const { keys } = await readOwned(key, roots, signal, OWNED_KEYS_SEARCHED);
+    outside.keys = [...outside.keys, ...keys.filter((each) => !startsWith(each, prefix))].slice(0, KEYS_SHOWN);
+  }
+  return outside;
+}
+
+/**
+ * @param {Uint8Array} prefix
+ * @param {Uint8Array[]} roots
+ * @param {(inside: Owned) => void} onCount
+ * @param {AbortSignal} signal
+ * @returns {Promise<Survey>}
+ */
+async function survey(prefix, roots, onCount, signal) {
+  const reply = await send(keysRequest(prefix, { limit: FIRST_PAGE_KEYS, count: true }), { signal });
+  const { revision, results: [first] } = /** @type {{revision: number, results: Result[]}} */ (json(reply));
+  const keys = (first.items ?? []).slice(0, KEYS_SHOWN).map(({ key }) => fromJson(key ?? ''));
+  const inside = { keys, count: first.count ?? 0 };
+  onCount(inside);
+  if (inside.count > DELETED_KEYS_MAX) return { revision, inside, outside: { keys: [], count: 0 } };
+  return { revision, inside, outside: await findOutside(prefix, first, roots, signal) };
+}
+
+/** @param {Owned} owned */
+function signatureOf({ count, keys }) {
+  return [count, ...keys.map(idOf)].join(' ');
+}
+
+/**
+ * @param {Uint8Array} prefix not empty
+ * @param {import('./session.js').Context} context
+ */
+export function openClear(prefix, { rights, signal }) {
+  /** @type {Survey | null} */
+  let shown = null;
+  // Each of these asks only once, or a busy prefix could never be deleted. A new key always asks again.
+  let mayValuesChange = false;
+  let mayOwnedChange = false;
+  const roots = rootsOf(rights.read);
+  const life = new AbortController();
+  const keys = h('div', { class: 'value-view', role: 'status' });
+  const consequence = h('div', { class: 'stack', role: 'status' });
+  const write = new WriteDialog('Delete all keys with this prefix?', { request, check, onConflict, onDone }, signal);
+  write.dialog.addEventListener('close', () => life.abort());
+
+  /** @param {string} idempotencyKey */
+  function request(idempotencyKey) {
+    if (!shown) throw new Error('The keys have not been counted.');
+    return clearRequest(prefix, mayValuesChange ? 'created' : 'revision', shown.revision, idempotencyKey);
+  }
+
+  /** @param {Owned} inside */
+  function drawCount(inside) {
+    const verb = inside.count === 1 ? 'starts' : 'start';
+    fill(keys, h('p', {}, h('strong', {}, plural(inside.count, 'key')), ` ${verb} with `, keyName(prefix)),
+      inside.count > 0 && ownedList(inside, keyName));
+  }
+
+  /** @param {Survey} next */
+  function draw(next) {
+    const { inside, outside } = next;
+    const total = inside.count + outside.count;
+    const isPossible = total > 0 && total <= DELETED_KEYS_MAX;
+    shown = isPossible ? next : null;
+    drawCount(inside);
+    const headline = `This also deletes ${plural(outside.count, 'key')} that they own outside the prefix:`;
+    const isPartial = roots.every((root) => root.length > 0);
+    fill(consequence,
+      total > DELETED_KEYS_MAX && notice('error',
+        `One request deletes at most ${formatCount(DELETED_KEYS_MAX)} keys. Choose a longer prefix.`),
+      isPossible && folderOf(prefix).length < prefix.length
+        && notice('warning', 'The prefix does not end in a slash, so it also matches longer names.'),
+      outside.count > 0 && notice('warning', h('strong', {}, headline), ownedList(outside, keyName),
+        h('p', { class: 'hint' }, 'An export of the prefix does not include these.')),
+      isPossible && isPartial
+        && h('p', { class: 'hint' }, 'If they own keys that this token cannot read, those are deleted too.'));
+    fill(write.submit, isPossible ? `Delete ${plural(total, 'key')}` : 'Delete');
+    write.submit.disabled = !isPossible;
+    write.refresh();
+  }
+
+  async function count() {
+    shown = null;
+    write.submit.disabled = true;
+    fill(write.submit, 'Delete');
+    fill(consequence, h('p', { class: 'muted' }, 'Looking for keys that would be deleted with them…'));
+    try {
+      draw(await survey(prefix, roots, drawCount, life.signal));
+    } catch (error) {
+      fill(consequence, notice('error', 'The keys could not be counted. ', explain(error), ' ',
+        h('button', { type: 'button', class: 'button small', onclick: count }, 'Try again')));
+    }
+  }
+
+  /** The condition of the request covers only the prefix, not the keys that it owns. */
+  async function check() {
+    if (mayOwnedChange || !shown) return true;
+    const before = signatureOf(shown.outside);
+    let now;
+    try {
+      now = await survey(prefix, roots, () => {}, life.signal);
+    } catch (error) {
+      write.say('error', 'Nothing was deleted: the keys could not be counted again.', explain(error));
+      return false;
+    }
+    if (signatureOf(now.outside) === before) return true;
+    mayOwnedChange = true;
+    draw(now);
+    write.say('warning', 'The keys that they own have changed.',
+      'Nothing was deleted. If you confirm again, all keys that they own by then are deleted too.');
+    return false;
+  }
+
+  async function onConflict() {
+    mayValuesChange = true;
+    await count();
+    write.say('warning', 'Keys were added or changed after they were counted.',
+      'Nothing was deleted. If you confirm again, the keys below are deleted even if their values change.');
+  }
+
+  /** @param {import('./api.js').Reply} reply */
+  function onDone(reply) {
+    const { results } = /** @type {{results: {value?: string}[]}} */ (json(reply));
+    const owned = shown?.outside.count ? ', and the keys that they owned' : '';
+    toast(`Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`);
+  }
+
+  write.submit.classList.add('danger');
+  write.cancel.before(
+    h('button', { type: 'button', class: 'button', onclick: () => openExport(prefix) }, 'Export first'));
+  fill(keys, h('p', { class: 'muted' }, 'Counting…'));
+  fill(write.fields, keys, consequence);
+  write.cancel.focus();
+  void count();
+  return write.dialog;
+}

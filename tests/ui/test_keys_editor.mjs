@@ -1,0 +1,204 @@
+// The editor: JSON, and edits that outlast everything but a save or the user's word.
+import assert from 'node:assert/strict';
+import { area, button, confirm, dialog, hexPathOf, pane, sharedNode, text } from './keys_support.mjs';
+import { test, until } from './rig.mjs';
+
+const hasValue = (page, expected) => until(async () => assert.equal(await area(page).inputValue(), expected));
+const unsaved = (page) => page.getByRole('region', { name: 'Unsaved edits' });
+const storage = (page) => page.evaluate(() => JSON.stringify([sessionStorage, localStorage]));
+
+test('editor: JSON is indented token by token, and broken only on confirmation', async (rig) => {
+    const node = await sharedNode(rig);
+    const compact = '{"2":12345678901234567890,"1":[1.0,1e400,-0,{}],"1":"\\u00e9\\/ \\", {\u2028"}\n';
+    const indented = '{\n  "2": 12345678901234567890,\n  "1": [\n    1.0,\n    1e400,\n    -0,\n    {}\n  ],\n'
+        + '  "1": "\\u00e9\\/ \\", {\u2028"\n}\n';
+    await node.must('PUT', '/json/k', { body: compact });
+    const page = await rig.open(node, '#/keys?prefix=json/&key=json/k');
+    await button(page, 'Edit').click();
+    await button(page, 'Indent JSON').click();
+    await hasValue(page, indented);
+    await page.keyboard.press('Control+z');
+    await hasValue(page, compact);
+    await button(page, 'Indent JSON').click();
+    await button(page, 'Compact').click();
+    await hasValue(page, compact);
+
+    const broken = indented.replace('-0,', '-0');
+    await area(page).fill(broken);
+    await page.getByText('not valid JSON at line 7, column 5: expected "," or "]"').waitFor();
+    await button(page, 'Save').dblclick();
+    await page.keyboard.press('Enter');
+    await button(page, 'Go to the error').click();
+    assert.equal(await area(page).evaluate((field) => field.selectionStart), broken.indexOf('{}'));
+    await page.keyboard.press('Control+Enter');
+    await button(page, 'Save anyway').waitFor();
+    assert.equal(await text(node, 'json/k'), compact);
+    await confirm(page, 'Save anyway');
+    assert.equal(await text(node, 'json/k'), broken);
+
+    // A value that was not JSON needs no confirmation.
+    await button(page, 'Edit').click();
+    await area(page).fill('[section]');
+    await confirm(page, 'Save');
+});
+
+test('editor: the JSON check agrees with JSON.parse, and a diff is a shortest one', async (rig) => {
+    const page = await rig.open(await sharedNode(rig), '#/keys?prefix=none/');
+    const failures = await page.evaluate(async () => {
+        const { compactJson, findJsonError, indentJson } = await import('./keys_json.js');
+        const { diffLines } = await import('./keys_diff.js');
+        let seed = 1;
+        const below = (count) => (seed = (seed * 48271) % 2147483647) % count;
+        const pick = (items, most) => Array.from({ length: below(most + 1) }, () => items[below(items.length)]);
+        const parses = (json) => {
+            try {
+                return JSON.stringify([JSON.parse(json)]);
+            } catch {
+                return null;
+            }
+        };
+        const failed = [];
+        const sample = '{"a": [0, -1.5e+3, true, null, {}, [ ]], "b\\"\\u00e9": {"c": "x, y"}}';
+        for (let i = 0; i < 5000; i++) {
+            const at = below(sample.length);
+            const inserted = pick([...'{}[],:"\\ \t\n\u00a001.e-u'], 2).join('');
+            const json = sample.slice(0, at) + inserted + sample.slice(at + below(3));
+            const meaning = parses(json);
+            const isKept = !meaning || parses(compactJson(indentJson(json, 1000))) === meaning;
+            if (!meaning !== Boolean(findJsonError(json)) || !isKept) failed.push(json);
+        }
+        const deep = '['.repeat(5e5) + ']'.repeat(5e5);
+        if (findJsonError(deep) || indentJson(deep, 2e6)) failed.push('deep');
+
+        for (let i = 0; i < 2000; i++) {
+            const [a, b] = [pick([...'abc'], 9), pick([...'abc'], 9)];
+            let common = Array(b.length + 1).fill(0);
+            for (const line of a) {
+                common = b.reduce((row, other, j) => {
+                    return [...row, line === other ? common[j] + 1 : Math.max(common[j + 1], row[j])];
+                }, [0]);
+            }
+            const { rows } = diffLines(a, b);
+            const without = (sign) => rows.filter((row) => row.sign !== sign).map((row) => row.text).join();
+            const isShortest = rows.length === a.length + b.length - common.at(-1);
+            if (without('+') !== a.join() || without('-') !== b.join() || !isShortest) failed.push([a, b]);
+        }
+        return failed;
+    });
+    assert.deepEqual(failures, []);
+});
+
+test('editor: an edit outlasts Escape, Cancel, other views, a reload and a conflict', async (rig) => {
+    const node = await sharedNode(rig);
+    await node.must('PUT', '/draft/k?ttl=1h', { body: 'old' });
+    const page = await rig.open(node, '#/');
+    rig.allow(/status of (404|412)/);
+    const prompts = [];
+    page.on('dialog', (prompt) => (prompts.push(prompt.type()), prompt.accept()));
+    await page.goto(`${node.url}/-/ui/#/keys?prefix=draft/&key=draft/k`);
+    await button(page, 'Edit').click();
+    await area(page).fill('mine');
+    await page.mouse.click(2, 2);
+    await page.keyboard.press('Escape');
+    await page.getByText('Your edit is not saved.').waitFor();
+    await page.keyboard.press('Escape');
+    await dialog(page).waitFor({ state: 'detached' });
+    await button(page, 'Edit').click();
+    await hasValue(page, 'mine');
+    await page.goBack();
+    await dialog(page).waitFor({ state: 'detached' });
+    await page.goForward();
+    await hasValue(page, 'mine');
+    await button(page, 'Cancel').click();
+    await confirm(page, 'Keep as a draft');
+
+    await node.must('PUT', '/draft/k?keep', { body: 'theirs' });
+    await page.reload();
+    assert.deepEqual(prompts, ['beforeunload']);
+    await button(unsaved(page), 'Continue').click();
+    await dialog(page).getByText('The key has changed').waitFor();
+    await dialog(page).locator('del', { hasText: 'theirs' }).waitFor();
+    await node.must('DELETE', '/draft/k');
+    await page.reload();
+    await dialog(page).getByText('The key no longer exists').waitFor();
+    await confirm(page, 'Create');
+    const { text: value, headers } = await node.must('GET', '/draft/k');
+    assert.deepEqual([value, headers['consens-ttl-ms']], ['mine', '3600000']);
+    assert.doesNotMatch(await storage(page), /mine/);
+
+    await button(page, 'Edit').click();
+    await area(page).fill('unwanted');
+    await button(page, 'Cancel').click();
+    await confirm(page, 'Discard');
+    await page.reload();
+    await pane(page).getByText('mine').waitFor();
+    assert.ok(await unsaved(page).isHidden());
+    assert.equal(prompts.length, 2);
+});
+
+test('editor: an edit outlasts an unknown outcome, a dead node and a full storage', async (rig) => {
+    const { nodes: [node] } = await rig.cluster({ nodes: 1 });
+    await node.must('PUT', '/k', { body: 'old' });
+    const page = await rig.open(node, '#/keys?key=k');
+    rig.allow(/net::ERR_/, /status of 503/);
+    await page.route(`**${hexPathOf('k')}?keep`, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await button(page, 'Edit').click();
+    await area(page).fill('first');
+    await button(page, 'Save').click();
+    await page.getByText('The outcome is unknown').waitFor();
+    await page.reload();
+    await page.getByText('The key has your value already').waitFor();
+    await confirm(page, 'Keep the stored value');
+
+    await button(page, 'Edit').click();
+    await page.evaluate(() => {
+        for (let size = 1 << 23; size > 0; size >>= 1) {
+            try {
+                sessionStorage.setItem(`filler ${size}`, 'x'.repeat(size));
+            } catch {
+                // A smaller one may fit.
+            }
+        }
+    });
+    await area(page).fill('second');
+    await page.getByText('a reload would lose it').waitFor();
+    await node.kill();
+    await button(page, 'Save').click();
+    await button(dialog(page), 'Close').click();
+    await confirm(page, 'Keep as a draft');
+    await button(unsaved(page), 'Continue').click();
+    await hasValue(page, 'second');
+    node.start();
+    await node.ready();
+    await confirm(page, 'Save');
+    assert.equal(await text(node, 'k'), 'second');
+});
+
+test('editor: an edit outlasts a revoked token, hides from other rights, and ends at a logout', async (rig) => {
+    const cluster = await rig.sharedCluster({ nodes: 1, secure: true });
+    const [node] = cluster.nodes;
+    await node.must('PUT', '/e-mine/k', { body: 'old' });
+    const page = await rig.open(node, '#/keys?key=e-mine/k');
+    rig.allow(/status of 401/);
+    const logIn = async (name, prefix) => {
+        await page.getByLabel('Token').fill(await cluster.addToken(name, '--write', prefix));
+        await page.keyboard.press('Enter');
+    };
+    await logIn('e-first', 'e-mine/');
+    await button(page, 'Edit').click();
+    await area(page).fill('hunter2');
+    await cluster.command('token', 'rm', 'e-first');
+    await logIn('e-other', 'e-other/');
+    await page.getByText('1 unsaved edit of keys that you may not read').waitFor();
+    assert.equal(await dialog(page).count(), 0);
+    await cluster.command('token', 'rm', 'e-other');
+    await logIn('e-second', 'e-mine/');
+    await hasValue(page, 'hunter2');
+    assert.doesNotMatch(await page.evaluate(() => JSON.stringify(localStorage)), /hunter2/);
+    await button(page, 'Cancel').click();
+    await confirm(page, 'Keep as a draft');
+    await button(page, 'Log out').click();
+    await confirm(page, 'Discard and log out');
+    await page.getByLabel('Token').waitFor();
+    assert.doesNotMatch(await storage(page), /hunter2/);
+});

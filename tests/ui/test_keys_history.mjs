@@ -1,0 +1,77 @@
+// A key's history: its changes, their differences, its end, and restoring.
+import assert from 'node:assert/strict';
+import { button, confirm, dialog, sharedNode, stored, text } from './keys_support.mjs';
+import { test, until } from './rig.mjs';
+
+const options = (page) => page.getByRole('option');
+const hasTexts = (locator, expected) => until(async () => assert.deepEqual(await locator.allTextContents(), expected));
+
+test('history: it lists values and deletions, compares them, and restores one by compare-and-swap', async (rig) => {
+    const node = await sharedNode(rig);
+    const first = '{"pool":5,"id":12345678901234567890,"hosts":["a","b"]}';
+    await node.must('PUT', '/past/k', { body: first });
+    await node.must('PUT', '/past/k', { body: first.replace(':5', ':50') });
+    await node.must('DELETE', '/past/k');
+    await node.must('PUT', '/past/owner');
+    await node.must('PUT', '/past/k?owner=past/owner', { body: Buffer.from([0xff, 1, 2]) });
+    await node.must('DELETE', '/past/owner');
+    await node.must('PUT', '/past/k?ttl=1h', { body: Buffer.from([0xff, 0, 1, 2]) });
+    await node.must('DELETE', '/past/k');
+    const page = await rig.open(node, '#/keys?prefix=past/k');
+    rig.allow(/status of (404|412)/);
+    await page.getByRole('link', { name: 'Look for a deleted key' }).click();
+    await button(page, 'History').click();
+    await page.getByText('This is the whole history').waitFor();
+    await hasTexts(options(page).locator('.badge'),
+        ['deleted', 'created', 'deleted with its owner', 'created', 'deleted', 'updated', 'created']);
+    await page.getByRole('button', { name: /^Restore revision/ }).click();
+    await confirm(page, 'Restore');
+    assert.deepEqual(await stored(node, 'past/k'), Buffer.from([0xff, 0, 1, 2]));
+    assert.equal((await node.must('GET', '/past/k')).headers['consens-ttl-ms'], '3600000');
+
+    await button(page, 'History').click();
+    await options(page).nth(4).click();
+    await button(page, 'Since then').click();
+    await hasTexts(page.locator('del, ins'), ['ff', 'ff 00']);
+    await button(page, 'Change').click();
+    await page.getByRole('listbox').press('End');
+    await page.keyboard.press('ArrowUp');
+    await hasTexts(page.locator('del, ins'), ['  "pool": 5,', '  "pool": 50,']);
+    await page.keyboard.press('ArrowDown');
+    await page.getByRole('button', { name: /^Restore revision/ }).click();
+    await node.must('PUT', '/past/k', { body: 'theirs' });
+    await button(dialog(page), 'Restore').click();
+    await dialog(page).getByText('The key has changed').waitFor();
+    assert.equal(await text(node, 'past/k'), 'theirs');
+    await confirm(page, 'Overwrite with mine');
+    assert.equal(await text(node, 'past/k'), first);
+});
+
+test('history: it loads page by page, bounds a diff, and says where it ends', async (rig) => {
+    const { nodes: [node] } = await rig.cluster({ nodes: 1, settings: 'server\n    limits\n        history = 8M' });
+    await node.must('PUT', '/gone');
+    await node.must('DELETE', '/gone');
+    const large = (i) => Array.from({ length: 80_000 }, (_, line) => `${i} ${line}\n`).join('').padEnd(1 << 20, '.');
+    for (let i = 0; i < 12; i++) await node.must('PUT', '/k', { body: large(i) });
+    for (let i = 0; i < 19; i++) await node.must('PUT', '/k', { body: `small ${i}` });
+    const page = await rig.open(node, '#/keys?key=k');
+    rig.allow(/status of (404|410)/);
+    await button(page, 'History').click();
+    await button(page, 'Show older').waitFor();
+    assert.equal(await options(page).count(), 20);
+    await button(page, 'Show older').click();
+    const { headers } = await node.request('GET', '/k?revision=1');
+    const begins = `history begins at revision ${headers['consens-oldest-revision']}. `;
+    await page.getByText(begins).waitFor();
+    await page.getByText(`The key had ${31 - await options(page).count()} earlier values`).waitFor();
+    await options(page).nth(19).click();
+    await page.getByText('Not all differences are shown').waitFor();
+    const rows = [await page.locator('del').count(), await page.locator('ins').count()];
+    assert.ok(rows.every((count) => count > 400 && count <= 500));
+    await confirm(page, 'Close');
+
+    await page.goto(`${node.url}/-/ui/#/keys?key=gone`);
+    await page.getByText('This key does not exist').waitFor();
+    await button(page, 'History').click();
+    await page.getByText(`${begins}The key has not existed since then.`).waitFor();
+});

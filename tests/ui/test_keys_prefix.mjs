@@ -1,0 +1,100 @@
+// Exporting and deleting a prefix. PREFIX_KEYS sets the size of the large one.
+import assert from 'node:assert/strict';
+import { button, confirm, dialog, pathOf, sharedNode, stored, transact } from './keys_support.mjs';
+import { test } from './rig.mjs';
+
+const PREFIX_KEYS = Number(process.env.PREFIX_KEYS ?? 1500);
+const count = async (node, prefix) => Number((await node.must('GET', `/${prefix}?count`)).text);
+
+test('prefix: an export has one revision, and consens import restores every byte', async (rig) => {
+    const cluster = await rig.sharedCluster({ nodes: 1 });
+    const [node] = cluster.nodes;
+    const bytes = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
+    await node.must('PUT', '/out/z?ttl=1h', { body: '{"n":1.0}\r\n' });
+    await node.must('PUT', '/out/a?owner=out/z');
+    await node.must('PUT', '/out/dir%2F', { body: '\ufeff\0\u2028' });
+    for (const last of [1, 2, 3]) {
+        const key = Buffer.from(`out/m//../%2f&\xff\n${last}`, 'latin1');
+        await node.must('PUT', pathOf(key), { body: Buffer.alloc(700_000, bytes) });
+    }
+    await node.must('PUT', '/outside');
+    const contents = async () => (await cluster.command('ls', 'out/', '--json', '--keys')).trim().split('\n')
+        .map((line) => JSON.parse(line)).map(({ key, ttl_ms, owner }) => ({ key, ttl_ms, owner }));
+    const values = async (items) => Promise.all(
+        items.map(({ key }) => stored(node, key.base64 ? Buffer.from(key.base64, 'base64') : key)));
+    const before = await contents();
+    const valuesBefore = await values(before);
+
+    const page = await rig.open(node, '#/keys?prefix=out/');
+    await page.route(/after-hex/, async (route) => {
+        await transact(node, [['put', 'out/y', 'late'], ['put', 'out/z', 'late']]);
+        await route.continue();
+    }, { times: 1 });
+    const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export').click()]);
+    await page.getByText('Exported 6 keys').waitFor();
+    assert.equal(await count(node, 'out/'), 7);
+    await node.must('DELETE', '/out/?recurse');
+    await cluster.command('import', await download.path());
+    assert.deepEqual(await contents(), before);
+    assert.deepEqual(await values(before), valuesBefore);
+
+    rig.allow(/status of 410/);
+    await confirm(page, 'Close');
+    const lost = { status: 410, json: {}, headers: { 'Consens-Node': 'n1' } };
+    await page.route(/after-hex/, (route) => route.fulfill(lost));
+    await button(page, 'Export').click();
+    await page.getByText('No file was saved. The node dropped the revision').waitFor();
+});
+
+test('prefix: a deletion counts first, and takes no key that it has not announced', async (rig) => {
+    const node = await sharedNode(rig);
+    for (let at = 0; at < PREFIX_KEYS - 4; at += 1000) {
+        const length = Math.min(1000, PREFIX_KEYS - 4 - at);
+        await transact(node, Array.from({ length }, (_, i) => ['put', `wipe/${at + i}`, '']));
+    }
+    await node.must('PUT', '/wipe/a?owner=wipe/999');
+    await node.must('PUT', '/wiped-too/1?owner=wipe/999');
+    await node.must('PUT', '/wipe0');
+    const label = (less) => `Delete ${(PREFIX_KEYS - less).toLocaleString('en')} keys`;
+    const page = await rig.open(node, '#/keys');
+    rig.allow(/status of 412/);
+    await button(page, 'Export').waitFor();
+    assert.equal(await button(page, 'Delete prefix').count(), 0);
+    await page.getByRole('searchbox').fill('wipe/');
+    await button(page, 'Delete prefix').click();
+    await dialog(page).getByText(/also deletes 1 key that they own outside.*wiped-too\/1/).waitFor();
+
+    await node.must('PUT', '/wipe/late');
+    await button(page, label(2)).click();
+    await page.getByText('Keys were added or changed').waitFor();
+    await node.must('PUT', '/wiped-too/2?owner=wipe/7');
+    await button(page, label(1)).click();
+    await page.getByText('The keys that they own have changed').waitFor();
+    await dialog(page).getByText('wiped-too/2').waitFor();
+    assert.equal(await count(node, 'wipe/'), PREFIX_KEYS - 2);
+
+    await node.must('PUT', '/wipe/0', { body: 'a new value no longer stops it' });
+    await confirm(page, label(0));
+    assert.deepEqual([await count(node, 'wipe/'), await count(node, 'wiped-too/')], [0, 0]);
+    assert.notEqual(await stored(node, 'wipe0'), null);
+});
+
+test('prefix: a token exports what it may read, and deletes only what it may write', async (rig) => {
+    const cluster = await rig.sharedCluster({ nodes: 1, secure: true });
+    const [node] = cluster.nodes;
+    for (const key of ['p-ro/a', 'p-ro/%FF%FFa', 'p-ro0']) await node.must('PUT', `/${key}`);
+    const page = await rig.open(node, '#/keys?prefix=p-ro/');
+    rig.allow(/status of 401/);
+    await page.getByLabel('Token').fill(await cluster.addToken('prefix', '--read', 'p-ro/', '--write', 'p-ro/a'));
+    await page.keyboard.press('Enter');
+    await button(page, 'Export').click();
+    await page.getByText('Exported 2 keys').waitFor();
+    await confirm(page, 'Close');
+    assert.equal(await button(page, 'Delete prefix').count(), 0);
+    await page.getByRole('searchbox').fill('p-ro/a');
+    await button(page, 'Delete prefix').click();
+    await page.getByText('it also matches longer names').waitFor();
+    await page.getByText('keys that this token cannot read').waitFor();
+    await confirm(page, 'Delete 1 key');
+    assert.equal(await count(node, 'p-ro/'), 1);
+});
