@@ -13,14 +13,14 @@ check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-util
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
     git systemd strace etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
-    postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf nginx haproxy caddy
+    postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf haproxy
     python3-yaml dnsmasq-base'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.
 node_packages=
 command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs npm'
-ui_packages='chromium fonts-dejavu-core'
+ui_packages='chromium fonts-dejavu-core nginx caddy openssl'
 release_packages='spin tcc gcovr debootstrap lintian'
 soak_packages='libclang-rt-14-dev|libclang-rt-dev'
 bench_packages='etcd-server redis-server redis-tools python3 python3-grpcio xz-utils' # measured beside us, in the same run

@@ -15,6 +15,10 @@ struct host_head host_head_of(const struct http_request *request)
             head.origin = field->value;
         } else if (text_equals_any_case(field->name, "Sec-Fetch-Site")) {
             head.site = field->value;
+        } else if (text_equals_any_case(field->name, "Referer")) {
+            head.referer = field->value;
+        } else if (text_equals_any_case(field->name, "X-Consens-Page")) {
+            head.is_page = true;
         }
     }
     return head;
@@ -110,6 +114,35 @@ static bool is_trusted(struct cs_view name, const char *names)
     return is_found;
 }
 
+static bool
+check_name(struct cs_view host, const struct settings *settings, struct refusal *refusal)
+{
+    struct cs_view name = without_port(host);
+    if (is_trusted(name, settings->http_names) ||
+        is_trusted(name, settings->advertised_hosts)) {
+        return true;
+    }
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(name, shown);
+    return refuse(
+        refusal, CS_FORBIDDEN,
+        "web pages cannot use this node as \"%s\": use its address or localhost, or "
+        "add the name to the setting server/http/names",
+        shown);
+}
+
+// The URL of the requesting page, if the browser may take that page for the node's own.
+static struct cs_view find_own_page(const struct host_head *head)
+{
+    if (head->site.data == NULL) {
+        return head->origin;
+    }
+    if (!view_is_text(head->site, "same-origin")) {
+        return view_of(NULL, 0);
+    }
+    return head->origin.data != NULL ? head->origin : head->referer;
+}
+
 bool host_check(const struct host_head *head,
                 const struct settings *settings,
                 struct refusal *refusal)
@@ -119,18 +152,25 @@ bool host_check(const struct host_head *head,
     if (!is_well_formed(host)) {
         return refuse(refusal, CS_MALFORMED, "the header Host is malformed");
     }
-    if (!is_from_browser(head) || head->is_tls ||
-        is_trusted(without_port(host), settings->http_names) ||
-        is_trusted(without_port(host), settings->advertised_hosts)) {
+    if (!is_from_browser(head)) {
         return true;
     }
-    char shown[TEXT_SHOWN_BYTES];
-    text_show(without_port(host), shown);
-    return refuse(
-        refusal, CS_FORBIDDEN,
-        "web pages cannot use this node as \"%s\": use its address or localhost, or "
-        "add the name to the setting server/http/names",
-        shown);
+    struct cs_view page = find_own_page(head);
+    if (text_starts_any_case(page, "http://")) {
+        page = view_of(page.data + strlen("http://"), page.bytes - strlen("http://"));
+        struct cs_view authority = page;
+        (void)text_take_part(&page, '/', &authority);
+        return check_name(authority, settings, refusal);
+    }
+    // A page with the policy no-referrer hides its name from its own origin, too.
+    if (head->site.data == NULL && view_is_text(page, "null")) {
+        return refuse(refusal, CS_FORBIDDEN,
+                      "the web page hides its origin (Origin: null): serve it with "
+                      "Referrer-Policy: same-origin");
+    }
+    bool has_tls_proxy =
+        head->site.data != NULL && text_starts_any_case(page, "https://");
+    return head->is_tls || has_tls_proxy || check_name(host, settings, refusal);
 }
 
 static bool is_same_origin(const struct host_head *head)
@@ -140,6 +180,10 @@ static bool is_same_origin(const struct host_head *head)
     struct cs_view host = head->host;
     if (site.data != NULL) {
         return view_is_text(site, "same-origin") || view_is_text(site, "none");
+    }
+    // Over plain HTTP there is no Sec-Fetch-Site, and a proxy may have rewritten Host.
+    if (head->is_page) {
+        return true;
     }
     // A proxy may have ended TLS, but a page that came without it is never this node's over TLS.
     bool is_https = text_starts_any_case(origin, "https://");
@@ -155,7 +199,8 @@ bool host_check_origin(const struct host_head *head, struct refusal *refusal)
         return true;
     }
     return refuse(refusal, CS_FORBIDDEN,
-                  "cross-site POST requests from web pages are not allowed");
+                  "cross-site POST requests from web pages are not allowed; behind a "
+                  "proxy, a page of the same origin sends the header X-Consens-Page");
 }
 
 bool host_check_ambient(const struct host_head *head, struct refusal *refusal)

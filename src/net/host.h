@@ -3,7 +3,10 @@
  *
  * In DNS rebinding, a page points its own domain at this node, and the browser then treats the node
  * as part of that site. So browsers are served only under host names that no third party can own.
- * Over TLS any name is safe, because the browser has found it in the node's certificate.
+ * Over TLS any name is safe, because the browser has found it in a certificate.
+ *
+ * A proxy may rewrite Host and end TLS, so the checks prefer the fields that only the browser can
+ * set: Origin, Referer and Sec-Fetch-Site. They never read X-Forwarded-*, which a page can forge.
  *
  * Thread: any.
  */
@@ -18,7 +21,9 @@ struct host_head {         // data is NULL if a field is absent
     struct cs_view target; // the host of an absolute target
     struct cs_view host;
     struct cs_view origin;
+    struct cs_view referer;
     struct cs_view site; // Sec-Fetch-Site
+    bool is_page; // X-Consens-Page: another origin would need a CORS preflight to send it
     bool is_tls;
 };
 

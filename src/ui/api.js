@@ -1,6 +1,7 @@
 // Requests to the node that served the page, through its public HTTP API.
 
 import { fromText, toBase64 } from './bytes.js';
+import { isProxied, proxyProblem } from './proxy.js';
 
 /**
  * @typedef {object} ApiRequest Describes a request once, both to send it and to show it as a curl line.
@@ -27,11 +28,11 @@ const TIMEOUT_MS = 10_000;
 const STREAM_TIMEOUT_MS = 40_000;
 
 /** The URL of the API, without a final slash. The page is at ROOT/-/ui/, also behind a proxy's path prefix. */
-export const ROOT = new URL('../..', location.href).href.slice(0, -1);
+export const ROOT = new URL('../..', location.origin + location.pathname).href.slice(0, -1);
 
 export class ApiError extends Error {
   /**
-   * @param {number} status 0 if the node did not answer
+   * @param {number} status 0 if the node did not answer, also if a proxy did in its place
    * @param {Problem} problem
    * @param {Headers} headers
    */
@@ -62,6 +63,8 @@ export function explain(error) {
 /** Emits "change" when `online` changes, and "unauthorized" when the node rejects the current credential. */
 class Connection extends EventTarget {
   online = true;
+  /** Whether the node's last response came through a proxy. */
+  isProxied = false;
   #period = new AbortController();
 
   /** Aborts at the next change of `online`. A request that is under way then may wait on a dead connection. */
@@ -117,9 +120,6 @@ export function setCredential(next) {
  */
 async function readProblem(response) {
   const text = await response.text();
-  if (!response.headers.has('Consens-Node')) {
-    return { code: 'unreachable', detail: `A proxy answered with status ${response.status}.`, retryable: true };
-  }
   if (text && response.headers.get('Content-Type')?.includes('json')) return JSON.parse(text);
   return { detail: text.trim() || response.statusText, applied: response.status === 504 ? 'unknown' : 'no' };
 }
@@ -134,8 +134,10 @@ async function readProblem(response) {
 export async function receive(request, onChunk, { signal, timeoutMs = TIMEOUT_MS } = {}) {
   const used = credential;
   const headers = new Headers({ Accept: 'application/json', ...request.headers });
-  if (used.token) headers.set('Authorization', `Bearer ${used.token}`);
-  if (used.user) headers.set('Authorization', `Basic ${toBase64(fromText(`${used.user}:${used.password}`))}`);
+  // The header proves the request's origin. Authorization is left to a login proxy.
+  headers.set('X-Consens-Page', '1');
+  const password = used.user && `Basic ${toBase64(fromText(`${used.user}:${used.password}`))}`;
+  if (password || used.token) headers.set('X-Consens-Authorization', password || `Bearer ${used.token}`);
   const stop = new AbortController();
 
   /**
@@ -161,16 +163,25 @@ export async function receive(request, onChunk, { signal, timeoutMs = TIMEOUT_MS
       method: request.method ?? 'GET',
       headers,
       body: /** @type {BodyInit | undefined} */ (request.body) ?? null,
-      // With credentials, a browser answers 401 with its own password dialog. A client certificate needs them.
-      credentials: used.certificate ? 'same-origin' : 'omit',
-      redirect: 'error',
+      redirect: 'manual',
+      // The node finds the page's address in Referer, whichever policy a proxy has added.
+      referrerPolicy: 'same-origin',
       signal: signal ? AbortSignal.any([signal, stop.signal]) : stop.signal,
     }),
   );
-  connection.report(response.ok || response.headers.has('Consens-Node'));
+  // A proxy's log-in form may come with any status, also with 200.
+  if (!response.headers.has('Consens-Node')) {
+    const problem = proxyProblem(response);
+    stop.abort();
+    if (problem.code !== 'proxy_limit') connection.report(false);
+    throw new ApiError(0, problem);
+  }
+  connection.isProxied = isProxied(response);
+  connection.report(true);
   if (!response.ok) {
     const error = new ApiError(response.status, await inTime(readProblem(response)), response.headers);
-    if (error.status === 401 && used === credential) connection.dispatchEvent(new Event('unauthorized'));
+    const isRejected = error.status === 401 || error.code === 'unauthorized';
+    if (isRejected && used === credential) connection.dispatchEvent(new Event('unauthorized'));
     throw error;
   }
   const reader = response.body?.getReader();

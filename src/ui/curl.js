@@ -1,6 +1,6 @@
 // Shows a request as a curl command for a POSIX shell.
 
-import { ROOT, getCredential } from './api.js';
+import { ROOT, connection, getCredential } from './api.js';
 import { fromText, toBase64, toText, visible } from './bytes.js';
 import { fill, h, icon } from './dom.js';
 
@@ -43,7 +43,8 @@ export function curlLine({ method = 'GET', path, readablePath = path, headers = 
   const words = [
     content?.pipe,
     'curl',
-    ROOT.startsWith('https:') && '--cacert "${CONSENS_CA:-ca.pem}"',
+    // A proxy's certificate does not come from the cluster's CA.
+    ROOT.startsWith('https:') && !connection.isProxied && '--cacert "${CONSENS_CA:-ca.pem}"',
     token && '--oauth2-bearer "$CONSENS_TOKEN"',
     user && `-u ${quote(user)}`,
     certificate && '--cert client.pem --key client.key',

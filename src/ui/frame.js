@@ -1,6 +1,6 @@
 // The header, the theme, and the banner that reports a node that does not answer.
 
-import { ApiError, explain } from './api.js';
+import { ApiError, ROOT, explain } from './api.js';
 import { visible } from './bytes.js';
 import { h, icon, notice, patch, segmented } from './dom.js';
 import { monitor, pageOf } from './monitor.js';
@@ -39,7 +39,15 @@ function themeSwitch() {
 /** @param {FrameState} state */
 function outage({ node, failure }) {
   const name = visible(node) || 'The node';
-  const isSilent = failure instanceof ApiError && failure.code === 'unreachable';
+  const code = failure instanceof ApiError ? failure.code : '';
+  // A reload would discard an unsaved edit.
+  if (code === 'proxy_login') {
+    return notice('warning',
+      h('div', { class: 'row' },
+        h('p', { class: 'outage-text' }, h('strong', {}, 'Log in at the proxy. '), explain(failure)),
+        h('a', { class: 'button small', href: `${ROOT}/-/ui/`, target: '_blank' }, 'Log in again')));
+  }
+  const isSilent = code === 'unreachable' || code === 'proxy';
   const links = monitor.members.flatMap((member) => {
     const page = member.name === node ? null : pageOf(member);
     return page ? h('a', { class: 'button small', href: page }, `Open ${visible(member.name)}`) : [];
@@ -48,7 +56,7 @@ function outage({ node, failure }) {
     h('div', { class: 'row' },
       h('p', { class: 'outage-text' },
         h('strong', {}, isSilent ? `${name} is not answering. ` : `${name} cannot serve this page now. `),
-        !isSilent && `${explain(failure)} `,
+        code !== 'unreachable' && `${explain(failure)} `,
         'The page continues by itself when the node is back.'),
       h('div', { class: 'row' }, ...links)));
 }

@@ -103,7 +103,7 @@ function hasCredential() {
 
 /** @param {unknown} error */
 function isForbidden(error) {
-  return error instanceof ApiError && error.status === 403;
+  return error instanceof ApiError && error.code === 'forbidden';
 }
 
 /** Asks /-/whoami only if the node knows the caller: without a secret, it would answer 403. */

@@ -36,6 +36,13 @@ export async function until(check, deadlineMs = DEADLINE_MS) {
     }
 }
 
+/** Ports that no other test takes while this process runs. */
+export function reservePorts(count) {
+    const script = path.join(root, 'tests/system/ports.py');
+    const ports = execFileSync('/usr/bin/python3', ['-S', script, `${process.pid}`, `${count}`], { encoding: 'utf8' });
+    return ports.trim().split('\n').map(Number);
+}
+
 class Node {
     #cluster;
     #child = null;
@@ -114,9 +121,7 @@ export class Cluster {
     constructor({ nodes = 3, secure = false, settings = '' } = {}) {
         this.secure = secure;
         this.directory = fs.mkdtempSync(path.join(os.tmpdir(), 'consens-ui.'));
-        const ports = execFileSync('/usr/bin/python3',
-            ['-S', path.join(root, 'tests/system/ports.py'), `${process.pid}`, `${nodes}`], { encoding: 'utf8' });
-        this.nodes = ports.trim().split('\n').map((port, i) => new Node(this, `n${i + 1}`, Number(port)));
+        this.nodes = reservePorts(nodes).map((port, i) => new Node(this, `n${i + 1}`, port));
         running.add(this);
         const file = path.join(this.directory, 'consens.cfg');
         if (secure) {

@@ -10,10 +10,11 @@ export { until } from './cluster.mjs';
 
 const TEST_TIMEOUT_MS = 90_000;
 
-// The resolver rule leaves the browser only loopback.
+// The resolver rule leaves the browser only loopback, which also has all names under .test.
 const CHROMIUM_FLAGS = [
     '--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run',
-    '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
+    '--no-proxy-server',
+    '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
 ];
 
 const tests = [];
@@ -42,7 +43,7 @@ async function observe(page, report) {
     page.on('request', (request) => {
         const url = new URL(request.url());
         const isOwn = request.isNavigationRequest() && request.frame() === page.mainFrame()
-            ? ['127.0.0.1', 'localhost'].includes(url.hostname)
+            ? /^(127\.0\.0\.1|localhost|.*\.test)$/.test(url.hostname)
             : url.origin === new URL(page.url()).origin;
         if (!isOwn) report(`foreign request: ${url}`);
     });
@@ -58,6 +59,7 @@ class Rig {
     #usedClusters = new Set();
     #problems = [];
     #allowed = [];
+    #deferred = [];
 
     /** Starts a cluster for this test alone: {nodes = 3, secure = false, settings = ''}. */
     cluster(options) {
@@ -68,9 +70,9 @@ class Rig {
     }
 
     /** The cluster of all tests that pass the same options. Keep to your own key prefix, and end no node. */
-    async sharedCluster({ nodes = 3, secure = false } = {}) {
-        const name = `${nodes} ${secure}`;
-        if (!sharedClusters.has(name)) sharedClusters.set(name, new Cluster({ nodes, secure }).start());
+    async sharedCluster({ nodes = 3, secure = false, settings = '' } = {}) {
+        const name = `${nodes} ${secure} ${settings}`;
+        if (!sharedClusters.has(name)) sharedClusters.set(name, new Cluster({ nodes, secure, settings }).start());
         const cluster = await sharedClusters.get(name);
         this.#usedClusters.add(cluster);
         return cluster;
@@ -121,8 +123,14 @@ class Rig {
         ];
     }
 
+    /** Calls `release` when the test has ended and its pages are closed. */
+    defer(release) {
+        this.#deferred.push(release);
+    }
+
     async release() {
         await Promise.all(this.#pages.map((page) => page.context().close()));
+        this.#deferred.forEach((release) => release());
         this.#ownClusters.forEach((cluster) => cluster.destroy());
     }
 }

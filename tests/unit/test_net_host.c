@@ -7,6 +7,8 @@
 
 #include <cmocka.h>
 
+static const struct settings SETTINGS = {.http_names = "kv.example kv.",
+                                         .advertised_hosts = "Other:80"};
 static struct refusal refusal;
 
 static bool check(const char *host, const char *absolute, const char *field)
@@ -18,8 +20,6 @@ static bool check(const char *host, const char *absolute, const char *field)
                                          .field_count = 2};
     const struct host_head head = host_head_of(&request);
     memset(&refusal, 0, sizeof refusal);
-    static const struct settings SETTINGS = {.http_names = "kv.example kv.",
-                                             .advertised_hosts = "Other:80"};
     return host_check(&head, &SETTINGS, &refusal);
 }
 
@@ -77,12 +77,54 @@ static void a_malformed_host_is_refused_to_all(void **state)
     assert_true(check("my_service.default.svc:3000", NULL, "Accept"));
 }
 
+static void behind_a_proxy_the_name_of_the_page_counts(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *host, *origin, *referer, *site;
+        bool is_served;
+    } rows[] = {
+        {"upstream", "http://kv.example:8080", NULL, NULL, true},
+        {"upstream", NULL, "http://localhost:8080/-/ui/", "same-origin", true},
+        {"any.example", "https://any.example", NULL, "same-origin", true},
+        {"any.example", NULL, "https://any.example/kv/-/ui/", "same-origin", true},
+        {"localhost", NULL, "http://wiki.example/", "cross-site", true}, // a link
+        {"127.0.0.1", "http://evil.example", "http://kv.example/", NULL, false},
+        {"127.0.0.1", "http://", NULL, NULL, false},
+        {"127.0.0.1", "null", NULL, NULL, false},
+        {"evil.example", "https://evil.example", NULL, NULL, false},
+        {"evil.example", NULL, "https://evil.example/", "cross-site", false},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        const struct host_head head = {.host = view_of_text(rows[i].host),
+                                       .origin = view_of_text(rows[i].origin),
+                                       .referer = view_of_text(rows[i].referer),
+                                       .site = view_of_text(rows[i].site),
+                                       .is_page = true};
+        assert_int_equal(host_check(&head, &SETTINGS, &refusal), rows[i].is_served);
+    }
+}
+
+static void the_pages_header_stands_in_for_sec_fetch_site(void **state)
+{
+    (void)state;
+    struct host_head head = {.host = view_of_text("127.0.0.1:3000"),
+                             .origin = view_of_text("http://kv.example")};
+    assert_false(host_check_origin(&head, &refusal));
+    head.is_page = true;
+    assert_true(host_check_origin(&head, &refusal));
+    head.site = view_of_text("same-site");
+    assert_false(host_check_origin(&head, &refusal));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(web_pages_are_served_under_hosts_that_nobody_else_can_have),
         cmocka_unit_test(the_host_of_an_absolute_target_counts),
         cmocka_unit_test(a_malformed_host_is_refused_to_all),
+        cmocka_unit_test(behind_a_proxy_the_name_of_the_page_counts),
+        cmocka_unit_test(the_pages_header_stands_in_for_sec_fetch_site),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -312,6 +312,28 @@ static void only_a_navigation_to_the_root_leads_to_the_page(void **state)
     }
 }
 
+static void the_redirect_keeps_a_proxys_prefix_and_its_host(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"/tools/kv", "Location: /tools/kv/-/ui/\r"},
+        {"/kv/", "Location: /kv/-/ui/\r"},
+        {"/", "Location: -/ui/\r"},
+        {"//evil.example", "Location: /evil.example/-/ui/\r"},
+        {"/\\evil.example", "Location: /%5Cevil.example/-/ui/\r"},
+    };
+    next.is_tls = false;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        next.field_count = 0;
+        add_field("Host", "unlisted.example");
+        add_field("Sec-Fetch-Site", "none");
+        add_field("Sec-Fetch-Mode", "navigate");
+        add_field("X-Forwarded-Prefix", rows[i][0]);
+        assert_int_equal(ask("GET", "/"), 302);
+        assert_true(has(reply->fields, rows[i][1]));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +350,7 @@ int main(void)
         TEST(a_watch_keeps_its_caller_and_ends_with_the_revocation),
         TEST(other_sites_cannot_use_what_a_browser_attaches_by_itself),
         TEST(only_the_own_origin_transfers_leadership),
+        TEST(the_redirect_keeps_a_proxys_prefix_and_its_host),
         TEST(every_built_in_file_is_open_to_strangers_while_the_node_starts),
         TEST(only_the_files_load_under_a_name_that_is_not_listed),
         TEST(only_a_navigation_to_the_root_leads_to_the_page),

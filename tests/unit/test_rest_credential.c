@@ -111,6 +111,35 @@ static void no_caller_survives_its_request(void **state)
     expect_served_as(CREDENTIAL_NONE);
 }
 
+static void a_login_proxy_may_keep_authorization_and_long_cookies(void **state)
+{
+    (void)state;
+    static char session[HTTP_FIELDS_BYTES_MAX + 2];
+    memset(session, 'x', sizeof session - 1);
+    authorize(session);
+    add_field("Cookie", session);
+    add_field("X-Consens-Authorization", "Bearer " ANN);
+    expect_served_as(CREDENTIAL_HASH);
+    next.is_tls = false;
+    expect_401("GET", "/k", "plain HTTP");
+    next.is_tls = true;
+    authorize("Bearer " ANN);
+    add_field("X-Consens-Authorization", "Bearer " WRONG);
+    expect_401("GET", "/k", "unknown");
+}
+
+static void the_page_gets_no_challenge_that_the_browser_would_act_on(void **state)
+{
+    (void)state;
+    add_field("X-Consens-Page", "1");
+    assert_int_equal(ask("GET", "/-/status"), 401);
+    assert_true(view_is_text(reply->fields, ONLY_NODE BEARER));
+    authorize_basic("proxy:password");
+    add_field("X-Consens-Page", "1");
+    assert_int_equal(ask("GET", "/-/status"), 403);
+    assert_true(has(reply->body, "\"code\":\"unauthorized\""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -120,6 +149,8 @@ int main(void)
         TEST(an_open_node_ignores_authorization),
         TEST(a_mixed_node_checks_only_its_own_tokens),
         TEST(no_caller_survives_its_request),
+        TEST(a_login_proxy_may_keep_authorization_and_long_cookies),
+        TEST(the_page_gets_no_challenge_that_the_browser_would_act_on),
     };
     return cmocka_run_group_tests(tests, open_node, close_node);
 }

@@ -222,6 +222,14 @@ void auth_review_reply(struct exchange *exchange)
         *labels = (struct labels){.node = labels->node, .allow = labels->allow};
     }
     exchange->reply.is_stranger = auth_is_stranger(exchange);
+    // The web page has a form of its own, which the browser's password dialog would cover.
+    bool is_page = exchange->head.host.is_page;
     labels->offers_basic =
-        exchange->request->is_tls || security_of(exchange) == SETTINGS_OPEN;
+        !is_page && (exchange->request->is_tls || security_of(exchange) == SETTINGS_OPEN);
+    // The page never sends Authorization. After a 401, the browser would forget the password that
+    // it has sent there for a proxy.
+    if (is_page && exchange->reply.status == status_http(CS_UNAUTHORIZED) &&
+        exchange->head.fields[HEAD_AUTHORIZATION].data != NULL) {
+        exchange->reply.status = status_http(CS_FORBIDDEN);
+    }
 }

@@ -11,6 +11,17 @@ struct authorization { // one header field
     const char *problem; // why `token` could not be found; or NULL
 };
 
+// A login proxy may need Authorization for itself, or overwrite it.
+static const char *find_field_name(const struct http_request *request)
+{
+    for (size_t i = 0; i < request->field_count; i++) {
+        if (text_equals_any_case(request->fields[i].name, "X-Consens-Authorization")) {
+            return "X-Consens-Authorization";
+        }
+    }
+    return "Authorization";
+}
+
 // The token points into `decoded`.
 static struct authorization split_basic(struct cs_view digits, struct cs_buffer *decoded)
 {
@@ -84,11 +95,12 @@ bool credential_read(const struct http_request *request,
                      struct credential *out,
                      struct refusal *refusal)
 {
+    const char *name = find_field_name(request);
     const struct http_field *found = NULL;
     size_t count = 0;
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
-        if (text_equals_any_case(field->name, "Authorization")) {
+        if (text_equals_any_case(field->name, name)) {
             count++;
             found = security == SETTINGS_SECURE || is_ours(field->value) ? field : found;
         }
@@ -103,7 +115,7 @@ bool credential_read(const struct http_request *request,
                       "it: replace it");
     }
     if (count > 1) {
-        return refuse(refusal, CS_MALFORMED, "the header Authorization is given twice");
+        return refuse(refusal, CS_MALFORMED, "the header %s is given twice", name);
     }
     return read_token(found->value, out, refusal);
 }
@@ -129,11 +141,12 @@ static bool read_password(struct cs_view digits, struct credential *out)
 
 bool credential_read_account(const struct http_request *request, struct credential *out)
 {
+    const char *name = find_field_name(request);
     struct cs_view value = {0};
     struct cs_view scheme = {0};
     size_t count = 0;
     for (size_t i = 0; i < request->field_count; i++) {
-        if (text_equals_any_case(request->fields[i].name, "Authorization")) {
+        if (text_equals_any_case(request->fields[i].name, name)) {
             value = request->fields[i].value;
             count++;
         }

@@ -7,6 +7,7 @@
  *   Authorization: Bearer LOGIN_TOKEN, or Basic BASE64(NAME:PASSWORD), of an account
  *   the CN of a verified client certificate
  *
+ * X-Consens-Authorization, if present, takes the place of Authorization.
  * No error message quotes any part of a credential.
  *
  * Thread: any.

@@ -36,6 +36,8 @@ bool metrics_serve(struct exchange *exchange);
 
 /* Whether a person has opened `/` in a browser, as opposed to a program that lists all keys. */
 bool ui_is_entry(const struct exchange *exchange);
+/* True for the web page's files and the redirects to it. It needs no route yet. */
+bool ui_is_page(const struct exchange *exchange);
 bool ui_serve_redirect(struct exchange *exchange);
 bool ui_serve_asset(struct exchange *exchange);
 

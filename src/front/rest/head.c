@@ -8,6 +8,8 @@ static const struct {
     const char *name;
     size_t name_bytes;
     bool may_repeat;
+    bool
+        may_be_long; // it holds a key or a login proxy's session: only the head's limit applies
 } rules[HEAD_FIELDS] = {
     [HEAD_HOST] = {NAME("Host")},
     [HEAD_ACCEPT] = {NAME("Accept"), .may_repeat = true},
@@ -18,8 +20,12 @@ static const struct {
     [HEAD_LAST_EVENT_ID] = {NAME("Last-Event-ID")},
     [HEAD_SEC_FETCH_MODE] = {NAME("Sec-Fetch-Mode"), .may_repeat = true},
     [HEAD_CONSENS_CONSISTENCY] = {NAME("Consens-Consistency")},
-    [HEAD_CONSENS_FENCE] = {NAME("Consens-Fence")},
+    [HEAD_CONSENS_FENCE] = {NAME("Consens-Fence"), .may_be_long = true},
     [HEAD_CONSENS_MIN_REVISION] = {NAME("Consens-Min-Revision")},
+    [HEAD_X_FORWARDED_PREFIX] = {NAME("X-Forwarded-Prefix"), .may_repeat = true},
+    [HEAD_AUTHORIZATION] = {NAME("Authorization"), .may_repeat = true,
+                            .may_be_long = true},
+    [HEAD_COOKIE] = {NAME("Cookie"), .may_repeat = true, .may_be_long = true},
 };
 
 // Returns HEAD_FIELDS for an unknown name.
@@ -38,12 +44,14 @@ bool head_read(const struct http_request *request,
                struct refusal *refusal)
 {
     struct cs_view unknown = {0};
-    size_t bytes = 0; // of the fields, without the one that holds a key
+    size_t bytes = 0; // of the fields, without those that may be long
     head->host = host_head_of(request);
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
         int rule = find_rule(field->name);
-        bytes += rule == HEAD_CONSENS_FENCE ? 0 : field->name.bytes + field->value.bytes;
+        if (rule == HEAD_FIELDS || !rules[rule].may_be_long) {
+            bytes += field->name.bytes + field->value.bytes;
+        }
         if (rule == HEAD_FIELDS) {
             // Unknown fields are ignored, unless they may ask for a guarantee that we lack.
             unknown =

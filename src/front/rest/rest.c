@@ -37,9 +37,8 @@ static bool check_request(struct exchange *exchange)
     struct head *head = &exchange->head;
     struct route *route = &exchange->route;
     const struct settings *settings = exchange->shared->settings;
-    // The page loads under any name, so that it can show why its requests are refused.
     if (!head_read(request, head, refusal) ||
-        (!route_is_ui(request->path) && !host_check(&head->host, settings, refusal)) ||
+        (!ui_is_page(exchange) && !host_check(&head->host, settings, refusal)) ||
         !route_find(request->method, request->path, request->query, route, refusal)) {
         return false;
     }

@@ -453,7 +453,7 @@ bool route_is_static(const struct route *route)
 
 bool route_is_ui(struct cs_view path)
 {
-    return has_prefix(path, UI_PREFIX);
+    return has_prefix(path, UI_PREFIX) || view_is_text(path, "/-/ui");
 }
 
 bool route_refuse_method(struct cs_view method, struct refusal *refusal)

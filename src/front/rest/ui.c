@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
+#include "front/rest/paths.h"
 
 // With the policy no-referrer, a browser may send "Origin: null" with the page's own POST.
 #define FIELDS(type)                                                                     \
@@ -45,8 +46,9 @@ bool ui_is_entry(const struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
     struct cs_view mode = exchange->head.fields[HEAD_SEC_FETCH_MODE];
-    if (exchange->route.operation != OP_LIST || !view_is_text(request->path, "/") ||
-        request->query.bytes > 0) {
+    if (!view_is_text(request->path, "/") || request->query.bytes > 0 ||
+        !(view_is_text(request->method, "GET") ||
+          view_is_text(request->method, "HEAD"))) {
         return false;
     }
     // Over plain HTTP, browsers send Sec-Fetch-Mode only to localhost. The second type is needed,
@@ -56,7 +58,31 @@ bool ui_is_entry(const struct exchange *exchange)
                                                     "text/html,application/xhtml+xml");
 }
 
-// The location is relative, so that it also holds behind a proxy that adds a path prefix.
+// The page loads under any name, so that it can show why its requests are refused.
+bool ui_is_page(const struct exchange *exchange)
+{
+    return route_is_ui(exchange->request->path) || ui_is_entry(exchange);
+}
+
+// A proxy that strips /kv sends both /kv and /kv/ as /, so no relative path fits both. The prefix
+// is escaped and loses its empty segments, so the location cannot name another host.
+static struct cs_view locate_from_root(struct exchange *exchange)
+{
+    struct cs_view prefix = exchange->head.fields[HEAD_X_FORWARDED_PREFIX];
+    struct cs_buffer *location = &exchange->notes;
+    struct cs_view segment = {0};
+    location->bytes = 0;
+    while (text_take_part(&prefix, '/', &segment)) {
+        if (segment.bytes > 0) {
+            text_append(location, "/");
+            paths_put_value(location, segment);
+        }
+    }
+    text_append(location, location->bytes > 0 ? "/-/ui/" : "-/ui/");
+    return view_of_buffer(location);
+}
+
+// Unless a proxy names its path prefix, the location is relative, and so holds under any prefix.
 bool ui_serve_redirect(struct exchange *exchange)
 {
     bool is_root = view_is_text(exchange->request->path, "/");
@@ -64,7 +90,7 @@ bool ui_serve_redirect(struct exchange *exchange)
     exchange->reply.status = 302;
     exchange->labels = (struct labels){
         .node = exchange->labels.node,
-        .location = view_of_text(is_root ? "-/ui/" : "ui/"),
+        .location = is_root ? locate_from_root(exchange) : view_of_text("ui/"),
         .vary = is_root ? "Accept, Sec-Fetch-Mode" : NULL,
     };
     return true;
