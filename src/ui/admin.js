@@ -3,7 +3,7 @@
 import { ApiError, explain, receive, send } from './api.js';
 import { visible } from './bytes.js';
 import { curlBox } from './curl.js';
-import { fill, h, notice, openDialog, toast } from './dom.js';
+import { fill, h, notice, openDialog, toast, update } from './dom.js';
 import { formatBytes } from './format.js';
 import { monitor } from './monitor.js';
 
@@ -17,10 +17,11 @@ const BLOB_URL_MS = 60_000;
  * @typedef {object} Action
  * @property {string} title
  * @property {string} verb the label of the button that confirms
+ * @property {boolean} [isDangerous]
  * @property {import('./dom.js').Child[]} content
- * @property {() => import('./curl.js').CurlRequest} request as the content's fields stand
- * @property {(request: import('./api.js').ApiRequest, signal: AbortSignal, progress: HTMLElement) => Promise<string>}
- *   run resolves to the message of success
+ * @property {() => import('./curl.js').CurlRequest} request as the content's fields stand; throws if they are invalid
+ * @property {(request: import('./api.js').ApiRequest, signal: AbortSignal, progress: HTMLElement) =>
+ *   Promise<string | (() => void)>} run resolves to the message of success, or to a function that shows the result
  * @property {(error: unknown) => string} consequence what a failure leaves behind
  */
 
@@ -28,13 +29,23 @@ const BLOB_URL_MS = 60_000;
  * Asks for confirmation, runs the action, and stays open if it fails. Closing the dialog aborts the request.
  * @param {Action} action
  */
-function confirmAction({ title, verb, content, request, run, consequence }) {
+export function confirmAction({ title, verb, isDangerous, content, request, run, consequence }) {
   const closed = new AbortController();
-  const curl = h('div', {}, curlBox(request()));
+  const curl = h('div', {});
   const progress = h('span', { class: 'muted number spacer' });
   const failure = h('div', { role: 'alert', hidden: true });
-  const fields = h('fieldset', { class: 'stack', onchange: () => fill(curl, curlBox(request())) }, ...content);
-  const confirm = h('button', { class: 'button primary' }, verb);
+  const fields = h('fieldset', { class: 'stack', oninput: showCurl, onchange: showCurl }, ...content);
+  const confirm = h('button', { class: `button primary${isDangerous ? ' danger' : ''}` }, verb);
+
+  function showCurl() {
+    try {
+      update(curl, curlBox(request()));
+    } catch {
+      // The message appears when the form is submitted.
+      fill(curl);
+    }
+    curl.hidden = !curl.firstChild;
+  }
 
   /** @param {boolean} isBusy */
   function setBusy(isBusy) {
@@ -51,13 +62,17 @@ function confirmAction({ title, verb, content, request, run, consequence }) {
     confirm.focus();
     failure.hidden = true;
     setBusy(true);
+    let isSent = false;
     try {
-      const message = await run(request(), closed.signal, progress);
+      const built = request();
+      isSent = true;
+      const result = await run(built, closed.signal, progress);
       dialog.close();
-      toast(message);
+      if (typeof result === 'string') toast(result);
+      else result();
     } catch (error) {
       failure.hidden = false;
-      const [cause, result] = [explain(error), consequence(error)];
+      const [cause, result] = [explain(error), isSent ? consequence(error) : 'Nothing was sent.'];
       fill(failure, notice('error', cause, !cause.endsWith(result) && ` ${result}`));
       setBusy(false);
     }
@@ -68,6 +83,16 @@ function confirmAction({ title, verb, content, request, run, consequence }) {
     h('form', { class: 'stack', onsubmit: submit },
       fields, curl, failure, h('div', { class: 'actions' }, progress, cancel, confirm)));
   dialog.addEventListener('close', () => closed.abort());
+  showCurl();
+  return dialog;
+}
+
+/**
+ * Whether a failed request has certainly changed nothing.
+ * @param {unknown} error
+ */
+export function isRefused(error) {
+  return error instanceof ApiError && error.applied === 'no';
 }
 
 /** The members that can become the leader. */
@@ -91,8 +116,7 @@ export function openHandOver() {
       await send(request, { signal });
       return `${visible(target)} is now the leader.`;
     },
-    consequence: (error) =>
-      error instanceof ApiError && error.applied === 'no' ? 'Nothing was changed.' : 'The leader may still change.',
+    consequence: (error) => (isRefused(error) ? 'Nothing was changed.' : 'The leader may still change.'),
   });
 }
 
@@ -121,23 +145,32 @@ export function openMemberChange() {
   const names = monitor.members.map(({ name }) => name);
   let [target] = names;
   let [change] = CHANGES;
+  const own = monitor.status?.node ?? '';
+  const consent = h('input', { type: 'checkbox' });
+  const guard = h('label', { class: 'choice', hidden: true }, consent,
+    `${visible(own)} serves this page, which stops working when it exits. Remove it anyway.`);
+  const updateGuard = () => {
+    consent.required = target === own && change.method === 'DELETE';
+    guard.hidden = !consent.required;
+  };
   confirmAction({
     title: 'Change members',
     verb: 'Apply',
     content: [
       h('p', { class: 'muted' },
         'A replica serves requests, but has no vote. A removed node exits. A change that could stop the cluster is ',
-        'refused. To add a node, start it with ', h('span', { class: 'mono' }, 'consens server --join=URL'), '.'),
-      radioGroup('Member', names, visible, (name) => (target = name)),
-      radioGroup('Change', CHANGES, ({ label }) => label, (chosen) => (change = chosen)),
+        'refused.'),
+      h('div', { class: 'stack', onchange: updateGuard },
+        radioGroup('Member', names, visible, (name) => (target = name)),
+        radioGroup('Change', CHANGES, ({ label }) => label, (chosen) => (change = chosen))),
+      guard,
     ],
     request: () => ({ method: change.method, path: `/-/members/${encodeURIComponent(target)}${change.suffix}` }),
     run: async (request, signal) => {
       await send(request, { signal });
       return `${visible(target)} ${change.result}.`;
     },
-    consequence: (error) =>
-      error instanceof ApiError && error.applied === 'no' ? 'Nothing was changed.' : 'The change may still happen.',
+    consequence: (error) => (isRefused(error) ? 'Nothing was changed.' : 'The change may still happen.'),
   });
 }
 

@@ -5,6 +5,7 @@ import { explain } from './api.js';
 import { visible } from './bytes.js';
 import { fill, h, icon, notice, patch, segmented } from './dom.js';
 import { formatBytes, formatCount, formatDuration, formatRounded, plural } from './format.js';
+import { openJoin } from './join.js';
 import { HISTORY_MS, monitor, pageOf } from './monitor.js';
 import { createPlot } from './plot.js';
 
@@ -151,6 +152,7 @@ export function mount(root, { rights }) {
   const plotsTitle = h('h2', { class: 'spacer' });
   const plots = PLOTS.map(createPlot);
   const handOver = actionButton('swap', 'Hand over leadership', openHandOver);
+  const add = actionButton('plus', 'Add member', openJoin);
   const change = actionButton('edit', 'Change members', openMemberChange);
   const backup = actionButton('download', 'Download backup', openBackup);
 
@@ -165,6 +167,7 @@ export function mount(root, { rights }) {
     patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` on ${visible(status.node)}`));
     for (const plot of plots) plot.draw(points, performance.now(), spanMs);
     handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));
+    add.setAttribute('aria-disabled', String(isStale || !status?.leader));
     change.setAttribute('aria-disabled', String(isStale || !status?.leader || members.length < 2));
     backup.setAttribute('aria-disabled', String(isStale));
   }
@@ -179,7 +182,8 @@ export function mount(root, { rights }) {
       warnings,
       h('section', {},
         h('div', { class: 'row section-head' },
-          h('h2', { class: 'spacer' }, 'Nodes'), rights.admin && h('div', { class: 'row' }, handOver, change, backup)),
+          h('h2', { class: 'spacer' }, 'Nodes'),
+          rights.admin && h('div', { class: 'row' }, handOver, add, change, backup)),
         nodes),
       h('section', {},
         h('div', { class: 'row section-head' }, plotsTitle, spans),

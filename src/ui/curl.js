@@ -75,16 +75,22 @@ async function copyText(element) {
 }
 
 /**
- * The curl line with a button that copies it.
- * @param {CurlRequest} request
+ * A text with a button that copies it.
+ * @param {string} text
+ * @param {string} title for screen readers
  */
-export function curlBox(request) {
-  const code = h('code', { translate: 'no' }, curlLine(request));
+export function copyBox(text, title) {
+  const code = h('code', { translate: 'no' }, text);
   const label = h('span', { 'aria-live': 'polite' }, 'Copy');
   const copy = async () => {
     fill(label, (await copyText(code)) ? 'Copied' : 'Press Ctrl+C');
     setTimeout(() => fill(label, 'Copy'), COPIED_MS);
   };
   const button = h('button', { type: 'button', class: 'button small quiet', onclick: copy }, icon('copy'), label);
-  return h('div', { class: 'curl', role: 'group', 'aria-label': 'The same request with curl' }, code, button);
+  return h('div', { class: 'curl', role: 'group', 'aria-label': title }, code, button);
+}
+
+/** @param {CurlRequest} request */
+export function curlBox(request) {
+  return copyBox(curlLine(request), 'The same request with curl');
 }

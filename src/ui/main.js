@@ -10,6 +10,7 @@ import { showLogin } from './login.js';
 import { PROBE, monitor } from './monitor.js';
 import { currentRoute, navigate } from './router.js';
 import { ALL_RIGHTS, fetchRights, restoreCredential, storeCredential } from './session.js';
+import * as tokens from './tokens.js';
 
 /** @typedef {import('./session.js').Rights} Rights */
 /** @typedef {Rights | 'unknown' | 'logged out'} Access */
@@ -19,6 +20,10 @@ const POLL_MS = 1000;
 const VIEWS = [
   { path: '/', title: 'Cluster', mount: cluster.mount, allows: (/** @type {Rights} */ { monitor }) => monitor },
   { path: '/keys', title: 'Keys', mount: keys.mount, allows: (/** @type {Rights} */ { read }) => read.length > 0 },
+  {
+    path: '/tokens', title: 'Tokens', mount: tokens.mount,
+    allows: (/** @type {Rights} */ { admin, name }) => admin && name !== null,
+  },
 ];
 
 /** @type {Access} */

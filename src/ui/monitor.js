@@ -11,6 +11,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {string} summary
  * @property {string[]} warnings
  * @property {string} [name]
+ * @property {string} [security]
  * @property {number} [quorum]
  * @property {number} [failures_tolerated]
  * @property {number} [revision]

@@ -14,7 +14,7 @@ export const DEADLINE_MS = 15_000;
 const POLL_MS = 50;
 const LOG_LINES = 15;
 
-const program = path.resolve(root, process.env.CONSENS ?? 'build/consens');
+export const program = path.resolve(root, process.env.CONSENS ?? 'build/consens');
 const environment = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^(CONSENS_.*|CLUSTER|PORT|JOIN)$/.test(name)));
 

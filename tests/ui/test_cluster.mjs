@@ -115,6 +115,7 @@ test('a member is demoted and removed, and a refusal is explained', async (rig) 
         await page.getByRole('button', { name: 'Change members' }).click();
         await page.getByRole('radio', { name: node.name }).check();
         await page.getByRole('radio', { name: label }).check();
+        if (node === n1) await page.getByLabel('n1 serves this page').check();
         await page.getByRole('button', { name: 'Apply' }).click();
     };
     await heading(page, /^All 3 nodes/);

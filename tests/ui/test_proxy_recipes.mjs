@@ -7,7 +7,8 @@ import { screenshot, test } from './rig.mjs';
 
 const KINDS = process.env.PROXIES?.split(' ') ?? ['nginx', 'caddy'];
 const LISTED = { nodes: 1, settings: `server\n    http\n        names = "${NAME}"` };
-const ENDED = /net::ERR_/;
+// Chromium ignores that policy over plain HTTP, and says so.
+const ENDED = /net::ERR_|Cross-Origin-Opener-Policy/;
 
 const dialog = (page) => page.getByRole('dialog');
 const withHost = (recipe) => recipe.replace('proxy_next_upstream', 'proxy_set_header Host $host; $&');
@@ -93,7 +94,7 @@ for (const kind of KINDS) {
         await screenshot(page, 'proxy-expired');
 
         const tab = await page.context().newPage();
-        await tab.goto(await page.getByText('Log in again', { exact: true }).getAttribute('href'));
+        await tab.goto(await page.getByText('Log in again', { exact: true }).evaluate((link) => link.href));
         await tab.close();
         await button(dialog(page), 'Send again').click();
         await dialog(page).waitFor({ state: 'detached' });
@@ -103,7 +104,7 @@ for (const kind of KINDS) {
 }
 
 test('recipes: other sites cannot write through nginx or to the node, also by DNS rebinding', async (rig) => {
-    rig.allow(ENDED, /status of 403/, /CORS/, /^foreign request: /);
+    rig.allow(ENDED, /status of 40[34]/, /CORS|Fetch API cannot load/, /^foreign request: /);
     const cluster = await rig.sharedCluster(LISTED);
     const [node] = cluster.nodes;
     // A page without the node's Content-Security-Policy, under any name and on the proxy's port.
