@@ -73,7 +73,7 @@ function openCreate() {
     ],
     request: () => {
       if (!NAME.test(name.value.trim())) {
-        throw new Error('A name has up to 64 letters, digits and characters of ._@-, and begins with a letter or digit.');
+        throw new Error('A name has up to 64 letters, digits and ._@-, and begins with a letter or digit.');
       }
       const body = JSON.stringify({
         read: parsePrefixes(read.value),

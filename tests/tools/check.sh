@@ -115,6 +115,7 @@ tier_check_release() {
     step restore-setting counts env FAULTS=all bash tests/system/79_restore_setting.sh
     step recover-setting counts env FAULTS=all bash tests/system/79_recover_setting.sh
     step mistakes counts "${make[@]}" TRIES=10 mistakes
+    step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
 
     step build-arm64 counts tests/tools/cross.sh

@@ -86,9 +86,10 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'consens-ui.'));
     const [port] = reservePorts(1);
     const login = await startLogin();
+    const ports = { 3000: cluster.nodes[0].port, 4180: login.server.address().port };
     const recipe = edit(recipes[index][1])
         .replaceAll('kv.example.org', NAME)
-        .replace(/:(3000|4180)\b/g, (old) => `:${old === ':3000' ? cluster.nodes[0].port : login.server.address().port}`)
+        .replace(/:(3000|4180)\b/g, (_, old) => `:${ports[old]}`)
         .replace('/etc/consens/ca.pem', path.join(cluster.directory, 'ca.pem'))
         .replace(/\/etc\/(ssl|consens)/g, directory)
         .replace('HASH', () => PASSWORD_HASH);
@@ -96,7 +97,8 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
         fs.writeFileSync(path.join(directory, name), text);
     }
     execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'group:P-256', '-noenc', '-subj', '/CN=proxy',
-        '-addext', `subjectAltName=DNS:${NAME}`, '-keyout', 'kv.key', '-out', 'kv.pem'], { cwd: directory, stdio: 'pipe' });
+        '-addext', `subjectAltName=DNS:${NAME}`, '-keyout', 'kv.key', '-out', 'kv.pem'],
+    { cwd: directory, stdio: 'pipe' });
 
     const [program, ...words] = command(directory, port);
     const child = spawn(program, words, { cwd: directory, env: { PATH: process.env.PATH, HOME: directory } });
@@ -113,5 +115,6 @@ export async function startProxy(rig, kind, index, cluster, edit = (recipe) => r
     process.on('exit', stop);
     rig.defer(stop);
     await until(async () => (await isListening(port)) && isReady(log)).catch(() => assert.fail(`${kind}: ${output}`));
-    return { url: `${/listen 80;/.test(recipe) ? 'http' : 'https'}://${NAME}:${port}`, port, log, expire: login.expire };
+    const scheme = recipe.includes('listen 80;') ? 'http' : 'https';
+    return { url: `${scheme}://${NAME}:${port}`, port, log, expire: login.expire };
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh tsc|eslint|openapi|test [FILE...]: one of the linters, or the browser tests. README.md has the details.
+# run.sh tsc|eslint|openapi|proxies|test [FILE...]: one of the linters, or the browser tests. README.md has the details.
 set -eu
 cd "$(dirname "$0")/../.."
 [ -n "${UI_MODULES:-}" ] || tests/tools/npm.sh tests/ui build/ui
@@ -13,6 +13,10 @@ eslint)
     exec "$bin/eslint" --config tests/ui/eslint.config.mjs --max-warnings 0 "${files[@]}"
     ;;
 openapi) exec node tests/ui/validate_openapi.mjs ;;
+proxies)
+    tests/kubernetes/tools.sh traefik
+    PATH=$PATH:$PWD/build/kubernetes/bin PROXIES='nginx caddy traefik' exec tests/ui/run.sh test tests/ui/test_proxy_recipes.mjs
+    ;;
 test) exec node --test-reporter=./tests/ui/reporter.mjs tests/ui/run.mjs "${files[@]}" ;;
-*) echo "usage: run.sh tsc|eslint|openapi|test [FILE...]" >&2 && exit 2 ;;
+*) echo "usage: run.sh tsc|eslint|openapi|proxies|test [FILE...]" >&2 && exit 2 ;;
 esac

@@ -25,13 +25,13 @@ test('admin: a token is created with its rights, shown once, and revoked', async
     assert.equal(await button(page, 'Revoke admin').count(), 0);
 
     await button(page, 'New token').click();
-    await page.getByLabel('Name').fill('../x');
+    await dialog(page).getByLabel('Name').fill('../x');
     await button(page, 'Create').click();
     await page.getByText(/A name has up to 64.*Nothing was sent/).waitFor();
-    await page.getByLabel('Name').fill('web@shop');
+    await dialog(page).getByLabel('Name').fill('web@shop');
     await page.getByLabel('Read', { exact: true }).fill('shared/\n\n\\xff/\n');
     await page.getByLabel('Read and write').fill('web/');
-    await page.getByLabel('Monitor').check();
+    await dialog(page).getByLabel('Monitor').check();
     await screenshot(page, 'token-new');
     await button(page, 'Create').click();
     const token = await page.getByRole('group', { name: 'The new token' }).locator('code').textContent();
@@ -58,7 +58,7 @@ test('admin: a lost response to a token is an unknown outcome, and the curl line
         await button(dialog(page), verb).click();
     };
     await button(page, 'New token').click();
-    await page.getByLabel('Name').fill('lost');
+    await dialog(page).getByLabel('Name').fill('lost');
     await loseResponse('Create');
     await page.getByText('The token may exist').waitFor();
     await button(page, 'Create').click();
@@ -78,9 +78,9 @@ test("admin: the page's command adds a member, and removing the page's own node 
     await page.getByRole('listitem', { name: 'n1' }).waitFor();
     await button(page, 'Add member').click();
     await page.getByLabel('Address').fill(`127.0.0.1:${reservePorts(1)[0]}`);
-    await page.getByLabel('Name').fill('n1');
+    await dialog(page).getByLabel('Name').fill('n1');
     await page.getByText('n1 is a member already').waitFor();
-    await page.getByLabel('Name').fill('n2');
+    await dialog(page).getByLabel('Name').fill('n2');
     await page.getByLabel('A replica').check();
     const line = await dialog(page).locator('code').textContent();
     const cwd = path.join(cluster.directory, 'new');

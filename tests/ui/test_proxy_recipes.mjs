@@ -11,7 +11,9 @@ const LISTED = { nodes: 1, settings: `server\n    http\n        names = "${NAME}
 const ENDED = /net::ERR_|Cross-Origin-Opener-Policy/;
 
 const dialog = (page) => page.getByRole('dialog');
-const withHost = (recipe) => recipe.replace('proxy_next_upstream', 'proxy_set_header Host $host; $&');
+const withHostAndPassword = (recipe) => recipe.replace('proxy_next_upstream',
+    'proxy_set_header Host $host; auth_basic kv; auth_basic_user_file /etc/consens/htpasswd; $&');
+const withPassword = (url) => url.replace('//', `//${PASSWORD}@`);
 let keyCount = 0;
 
 async function beginKey(page, key, value) {
@@ -44,10 +46,10 @@ for (const kind of KINDS) {
     test(`recipes: ${kind}, the shortest`, async (rig) => {
         rig.allow(ENDED);
         const cluster = await rig.sharedCluster(kind === 'nginx' ? LISTED : { nodes: 1 });
-        for (const edit of kind === 'nginx' ? [undefined, withHost] : [undefined]) {
+        for (const edit of kind === 'nginx' ? [undefined, withHostAndPassword] : [undefined]) {
             const { url } = await startProxy(rig, kind, 0, cluster, edit);
             const page = await rig.page();
-            await page.goto(url);
+            await page.goto(edit ? withPassword(url) : url);
             await useEverything(page, cluster.nodes[0]);
         }
     });
@@ -58,7 +60,7 @@ for (const kind of KINDS) {
         const { url, log } = await startProxy(rig, kind, 1, cluster);
         const page = await rig.page();
         // The browser gets the password only once, as from a person.
-        await page.goto(`${url.replace('//', `//${PASSWORD}@`)}/kv/`);
+        await page.goto(`${withPassword(url)}/kv/`);
         await page.getByRole('heading', { name: 'Log in' }).waitFor();
         for (const entry of ['/kv/-/ui', '/kv']) {
             await page.goto(url + entry);
