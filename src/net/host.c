@@ -162,15 +162,18 @@ bool host_check(const struct host_head *head,
         (void)text_take_part(&page, '/', &authority);
         return check_name(authority, settings, refusal);
     }
+    bool has_tls_proxy =
+        head->site.data != NULL && text_starts_any_case(page, "https://");
+    if (!head->is_tls && !has_tls_proxy && !check_name(host, settings, refusal)) {
+        return false;
+    }
     // A page with the policy no-referrer hides its name from its own origin, too.
     if (head->site.data == NULL && view_is_text(page, "null")) {
         return refuse(refusal, CS_FORBIDDEN,
                       "the web page hides its origin (Origin: null): serve it with "
                       "Referrer-Policy: same-origin");
     }
-    bool has_tls_proxy =
-        head->site.data != NULL && text_starts_any_case(page, "https://");
-    return head->is_tls || has_tls_proxy || check_name(host, settings, refusal);
+    return true;
 }
 
 static bool is_same_origin(const struct host_head *head)
