@@ -45,7 +45,7 @@ export function openJoin() {
     const [node, http] = [name.value.trim(), address.value.trim()];
     const problem = findProblem();
     const words = ['consens server --node', quote(node), '--http', quote(http), `--join=${quote(url)}`,
-      hasSecret && '--secret secret', replica.checked && '--replica'];
+      hasSecret && '--secret ./secret', replica.checked && '--replica'];
     if (problem) {
       update(command, h('p', { class: 'hint' }, problem));
       fill(state);
@@ -57,10 +57,10 @@ export function openJoin() {
       fill(command,
         h('p', { class: 'muted' }, 'Run this on the new machine, in an empty directory',
           hasSecret && ' with a copy of the cluster’s secret',
-          '. Give the node the same limits as the others, and keep --join for later starts.'),
+          '. Give the node the same limits as the others, and use the same command for later starts.'),
         copyBox(line, 'The command for the new node'),
         LOOPBACK.test(url) && !LOOPBACK.test(http) &&
-          notice('warning', 'This node has a loopback address, which other machines cannot reach.'));
+          notice('warning', 'The URL in this command is a loopback address, which other machines cannot reach.'));
     }
     update(state, progress(monitor.members.find((member) => member.name === node)));
   }

@@ -183,8 +183,8 @@ export function mount(root, { rights, signal }) {
       update(failure, notice('error', h('strong', {}, 'The tokens could not be listed. '), explain(error)));
       if (!list.querySelector('table')) fill(list);
     }
-    const timer = setTimeout(refresh, REFRESH_MS);
-    either.addEventListener('abort', () => clearTimeout(timer));
+    const timer = setInterval(() => document.hidden || refresh(), REFRESH_MS);
+    either.addEventListener('abort', () => clearInterval(timer));
   }
 
   const create = h('button', { type: 'button', class: 'button primary', onclick: () => refreshAfter(openCreate()) },
