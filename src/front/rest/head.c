@@ -8,8 +8,7 @@ static const struct {
     const char *name;
     size_t name_bytes;
     bool may_repeat;
-    bool
-        may_be_long; // it holds a key or a login proxy's session: only the head's limit applies
+    bool may_be_long; // it holds a key, or the session of a login proxy
 } rules[HEAD_FIELDS] = {
     [HEAD_HOST] = {NAME("Host")},
     [HEAD_ACCEPT] = {NAME("Accept"), .may_repeat = true},
