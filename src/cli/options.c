@@ -26,12 +26,17 @@ void cli_append_option_help(struct cs_buffer *out, const struct cli_option *opti
             text_append(out, row->help);
             continue;
         }
-        char head[HELP_COLUMN];
+        char head[NAME_BYTES];
         struct cs_view rest = view_of_text(row->help);
         struct cs_view line;
         (void)snprintf(head, sizeof head, "  --%s%s%s", row->name,
                        row->kind == CLI_OPTIONAL ? "=" : " ",
                        row->argument != NULL ? row->argument : "");
+        if (row->help != NULL && strlen(head) >= HELP_COLUMN) {
+            text_append(out, head);
+            text_append(out, "\n");
+            head[0] = '\0';
+        }
         while (row->help != NULL && text_take_part(&rest, '\n', &line)) {
             size_t padding = HELP_COLUMN - strlen(head);
             text_append(out, head);

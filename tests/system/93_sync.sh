@@ -47,6 +47,8 @@ like 'a second sync is refused' '^73 .*in use' "$? $(cat err)"
 touch broken
 set_key app/a 4
 soon 'a failed reload is reported' has log 'exited with code 1; retrying'
+set_key app/other 1
+soon '... also for the next change' has_lines log 2
 rm broken
 soon '... and retried' has log 'reload has succeeded'
 end_job KILL

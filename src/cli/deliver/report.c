@@ -50,6 +50,12 @@ void retry_fail(struct retry *retry, const struct error *failure)
     retry->due_ms = now_ms + retry->pause_ms - entropy_draw_u64() % (retry->pause_ms / 4);
 }
 
+void retry_hasten(struct retry *retry)
+{
+    retry->due_ms = 0;
+    retry->reported_digest = 0;
+}
+
 void retry_reset(struct retry *retry, const char *recovery)
 {
     if (retry->pause_ms != 0 && recovery != NULL) {

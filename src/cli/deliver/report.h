@@ -26,6 +26,8 @@ struct retry { // of one kind of work. Times are of clock_now_ms().
 
 /* Doubles the pause. Reports the failure, but the same text only once a minute. */
 void retry_fail(struct retry *retry, const struct error *failure);
+/* The input has changed: the next attempt is due now, and its failure is reported. */
+void retry_hasten(struct retry *retry);
 /* Ends the back-off. Reports `recovery`, unless it is NULL, if the last attempt had failed. */
 void retry_reset(struct retry *retry, const char *recovery);
 

@@ -63,7 +63,7 @@ static void update(struct sync *sync)
     retry_reset(&sync->update, "the directory is up to date again");
     sync->needs_reload = target_dir_needs_reload(&sync->dir);
     if (is_changed) {
-        sync->reload.due_ms = 0; // the change may be the cure
+        retry_hasten(&sync->reload);
     }
 }
 
