@@ -1,6 +1,6 @@
 // Deletes all keys with a prefix, after saying how many they are, and which other keys are deleted with them.
 
-import { explain, json, send } from './api.js';
+import { ApiError, explain, json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
 import { fill, h, notice, toast } from './dom.js';
 import { formatCount, plural } from './format.js';
@@ -20,9 +20,8 @@ const OPERATIONS_MAX = 1024;
 const OPERATIONS_BYTES_MAX = 512 * 1024;
 const KEYS_SHOWN = 20;
 const OWNED_KEYS_SEARCHED = 500;
-const PAGE_BYTES = 4 * 1024 * 1024;
-const FIRST_PAGE_KEYS = 400; // of 8 KiB with owners of 8 KiB, they still fit into a transaction's result
-const PAGE_KEYS_MAX = 10_000;
+const PAGE_KEYS = 10_000;
+const SAFE_PAGE_KEYS = 400; // of 8 KiB with owners of 8 KiB, they still fit into a transaction's result
 
 /**
  * Yields the keys of the first page, and then those of each further one.
@@ -31,16 +30,21 @@ const PAGE_KEYS_MAX = 10_000;
  * @param {AbortSignal} signal
  */
 async function* pagesOf(prefix, first, signal) {
-  let limit = PAGE_KEYS_MAX;
+  let limit = PAGE_KEYS;
   for (let page = first; ;) {
     const items = (page.items ?? []).map(({ key, owner }) => {
       return { key: fromJson(key ?? ''), owner: owner === undefined ? null : fromJson(owner) };
     });
     yield items;
     if (!page.more) return;
-    const longest = Math.max(...items.map(({ key, owner }) => key.length + (owner?.length ?? 0)));
-    limit = Math.min(limit, Math.ceil(PAGE_BYTES / (2 * longest + 100)));
-    [page] = await resultsOf(keysRequest(prefix, { after: items.at(-1)?.key, limit }), signal);
+    const readNext = () => resultsOf(keysRequest(prefix, { after: items.at(-1)?.key, limit }), signal);
+    try {
+      [page] = await readNext();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === 'too_many')) throw error;
+      limit = SAFE_PAGE_KEYS;
+      [page] = await readNext();
+    }
   }
 }
 
@@ -95,7 +99,7 @@ async function findOutside(prefix, first, roots, signal) {
  * @returns {Promise<Survey>}
  */
 async function survey(prefix, roots, onCount, signal) {
-  const reply = await send(keysRequest(prefix, { limit: FIRST_PAGE_KEYS, count: true }), { signal });
+  const reply = await send(keysRequest(prefix, { limit: SAFE_PAGE_KEYS, count: true }), { signal });
   const { revision, results: [first] } = /** @type {{revision: number, results: Result[]}} */ (json(reply));
   const keys = (first.items ?? []).slice(0, KEYS_SHOWN).map(({ key }) => fromJson(key ?? ''));
   const inside = { keys, count: first.count ?? 0 };
@@ -196,6 +200,7 @@ export function openClear(prefix, { rights, signal }) {
 
   async function onConflict() {
     mayValuesChange = true;
+    mayOwnedChange = false;
     await count();
     write.say('warning', 'Keys were added or changed after they were counted.',
       'Nothing was deleted. If you confirm again, the keys below are deleted even if their values change.');
