@@ -136,7 +136,7 @@ test('editor: an edit outlasts Escape, Cancel, other views, a reload and a confl
     assert.equal(prompts.length, 2);
 });
 
-test('editor: an edit outlasts an unknown outcome, a dead node and a full storage', async (rig) => {
+test('editor: an edit outlasts an unknown outcome, a full storage, a dead node and closing the tab', async (rig) => {
     const { nodes: [node] } = await rig.cluster({ nodes: 1 });
     await node.must('PUT', '/k', { body: 'old' });
     const page = await rig.open(node, '#/keys?key=k');
@@ -166,6 +166,8 @@ test('editor: an edit outlasts an unknown outcome, a dead node and a full storag
     await button(page, 'Save').click();
     await button(dialog(page), 'Close').click();
     await confirm(page, 'Keep as a draft');
+    const [prompt] = await Promise.all([page.waitForEvent('dialog'), page.close({ runBeforeUnload: true })]);
+    await prompt.dismiss();
     await button(unsaved(page), 'Continue').click();
     await hasValue(page, 'second');
     node.start();
