@@ -15,9 +15,10 @@ test('generated clients put, get, list and lock with their defaults', async (rig
     const cwd = cluster.directory;
     const env = { ...process.env, NODE_EXTRA_CA_CERTS: path.join(cwd, 'ca.pem') };
     const run = (...words) => promisify(execFile)(process.execPath, words, { cwd, env }).catch((error) => {
-        throw new Error(`${words[0]}: ${error.stdout}${error.stderr}`);
+        throw new Error(`${words.join(' ')}: ${error.stdout}${error.stderr}`);
     });
-    const tool = (name, ...words) => run(path.join(modules, '.bin', name), ...words);
+    // The tools end before optimized code pays off.
+    const tool = (name, ...words) => run('--no-opt', path.join(modules, '.bin', name), ...words);
 
     fs.symlinkSync(modules, path.join(cwd, 'node_modules'));
     fs.copyFileSync(path.join(root, 'tests/ui/generated_clients.ts'), path.join(cwd, 'main.ts'));
