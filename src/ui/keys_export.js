@@ -29,7 +29,6 @@ async function readPages(prefix, onProgress, signal) {
   let after = null;
   for (;;) {
     const { body, headers } = await send(exportRequest(prefix, progress.revision, after), { signal });
-    if (!headers.has('Consens-Revision')) throw new Error('A proxy answered instead of the node.');
     progress.revision = Number(headers.get('Consens-Revision'));
     progress.bytes += body.length;
     for (let at = body.indexOf(NEWLINE); at >= 0; at = body.indexOf(NEWLINE, at + 1)) progress.count++;
