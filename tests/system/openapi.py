@@ -181,7 +181,6 @@ def check_tokens():
 
 
 document = json.load(send("GET", "/-/openapi.json"))
-document["paths"].update(document["x-raw-paths"])
 for title, described_schema in document["components"]["schemas"].items():
     if "example" in described_schema:
         for difference in differences(described_schema["example"], described_schema, "the example of " + title):

@@ -237,7 +237,9 @@ static void expect_parameters(const char *path,
     json_object_foreach(components("parameters"), component, parameter)
     {
         bool is_listed = lists(item, component) || lists(operation, component);
-        if (!is_in(parameter, "path") &&
+        // Generated clients cannot have two arguments with one name.
+        bool is_shadowed = strcmp(component, "prefix") == 0 && lists(item, "path-prefix");
+        if (!is_in(parameter, "path") && !is_shadowed &&
             is_listed != is_served(method, path, parameter)) {
             fail_msg("%s %s: %s %s", method, path, component,
                      is_listed ? "is described, but refused" : "is not described");
@@ -472,15 +474,21 @@ static void each_verb_has_the_fields_that_it_takes(void **state)
 }
 
 // README.md gives the reasons.
-static void generators_see_nothing_that_their_defaults_get_wrong(void **state)
+static void generators_are_led_to_the_json_form(void **state)
 {
     (void)state;
     const char *path = NULL;
     json_t *item = NULL;
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
-        assert_true(route_is_server(view_of_text(path)) ||
-                    json_object_get(json_object_get(document, "x-raw-paths"), path));
+        const char *method = NULL;
+        json_t *operation = NULL;
+        json_object_foreach(item, method, operation)
+        {
+            const json_t *tag = json_array_get(json_object_get(operation, "tags"), 0);
+            assert_true(tag == NULL || route_is_server(view_of_text(path)) ||
+                        strcmp(json_string_value(tag), "raw") == 0);
+        }
     }
     assert_null(json_object_get(document, "servers"));
     assert_int_equal(json_object_size(components("securitySchemes")), 1);
@@ -552,7 +560,7 @@ int main(void)
         cmocka_unit_test(every_header_is_described_with_its_query_form),
         cmocka_unit_test(the_options_of_a_step_are_described),
         cmocka_unit_test(each_verb_has_the_fields_that_it_takes),
-        cmocka_unit_test(generators_see_nothing_that_their_defaults_get_wrong),
+        cmocka_unit_test(generators_are_led_to_the_json_form),
         cmocka_unit_test(every_error_code_is_described_with_its_http_status),
         cmocka_unit_test(the_version_is_the_release),
     };
@@ -562,8 +570,6 @@ int main(void)
         (void)fprintf(stderr, "%s:%d: %s\n", DOCUMENT, error.line, error.text);
         return 1;
     }
-    (void)json_object_update(json_object_get(document, "paths"),
-                             json_object_get(document, "x-raw-paths"));
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     json_decref(document);
     return failed;
