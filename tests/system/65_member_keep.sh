@@ -65,7 +65,7 @@ kill_nine 3
 kill_nine 4
 until_true 20 warns
 like 'the status names the command once no tolerance is left' \
-    'cannot lose another voter.*member keep --remove( 127.0.0.1:[0-9]+){3}`' "$(field 0 warnings)"
+    'cannot lose another voter.*member keep( 127.0.0.1:[0-9]+){3} --remove`' "$(field 0 warnings)"
 kill_nine 1
 keep 0 1 2 -- --remove --wait 30s >"$work/first" &
 first=$!

@@ -184,10 +184,10 @@ static void a_terminal_gets_the_summary_first_and_no_control_codes(void **state)
             "--all",
             "{\"node\":\"\xc2\x9b\",\"members\":[{\"name\":\"n1\"}],\"quorum\":1,"
             "\"warnings\":[\"a \\\"b\\\"\",\"c\\nd\"],\"summary\":\"\\u001b[2J.\"}",
-            "{\"members\":[{\"name\":\"\\u0007\"}]}"),
+            "{\"members\":[{\"name\":\"\\u0007\",\"unheard_ms\":9}]}"),
         "?[2J.\n\n"
         "NAME  ROLE  ADDRESS  DURABLE  DECIDED  BEHIND  UNHEARD\n"
-        "?     -     -        -        -        -       -\n\n"
+        "?     -     -        -        -        -       9 ms\n\n"
         "warning: a \"b\"\nwarning: c?d\n\n"
         "node: ??\nquorum: 1\n");
 }

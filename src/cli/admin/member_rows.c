@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { GAP = 2, MEMBERSHIP = MEMBER_COLUMNS - 1 };
+enum { GAP = 2, UNHEARD = 6, MEMBERSHIP = 7 };
 
 static const struct {
     const char *field;
@@ -51,6 +51,16 @@ bool member_rows_read(struct cs_view json, struct member_rows *out)
     }
     json_decref(body);
     return is_read;
+}
+
+void member_rows_add_units(struct member_rows *rows)
+{
+    for (uint32_t row = 0; row < rows->count; row++) {
+        char *cell = rows->cells[row][UNHEARD];
+        size_t bytes = strlen(cell);
+        (void)snprintf(cell + bytes, MEMBER_CELL_BYTES - bytes, "%s",
+                       bytes > 0 ? " ms" : "");
+    }
 }
 
 /* Line 0 is the header. */

@@ -18,6 +18,9 @@ struct member_rows {
 /* Parses the response to `members` into zeroed rows. False: the JSON is malformed. */
 bool member_rows_read(struct cs_view json, struct member_rows *out);
 
+/* For a terminal; the output to a pipe has plain numbers. */
+void member_rows_add_units(struct member_rows *rows);
+
 /* Appends the table. If it is wider than `width_max`, the columns with details are left out. */
 void member_rows_format(const struct member_rows *rows,
                         size_t width_max,

@@ -165,8 +165,11 @@ static size_t rows_used(const struct screen *screen)
     size_t column = 0;
     for (size_t i = 0; i < screen->lines.bytes; i++) {
         bool is_end = screen->lines.data[i] == '\n';
-        rows += is_end || column == screen->columns;
-        column = is_end ? 0 : column % screen->columns + 1;
+        if (is_end || column == screen->columns) {
+            rows++;
+            column = 0;
+        }
+        column += !is_end;
     }
     return rows;
 }
@@ -196,6 +199,7 @@ static bool put_table(consens_client_t *client, struct screen *screen)
         rows.count > 0;
     consens_future_destroy(&future);
     if (has_rows) {
+        member_rows_add_units(&rows);
         member_rows_format(&rows, screen->columns, &screen->lines);
         text_append(&screen->lines, "\n");
     }

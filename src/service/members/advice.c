@@ -258,10 +258,10 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     error_add(
         out,
         ". To recover from this node without a shell, restart all nodes with "
-        "CONSENS_RECOVER=%s:%016llx%016llx (server/recover). It has accepted ballot "
-        "%u.%u.%u, length %llu and decided %llu. Of several survivors, choose the "
-        "highest ballot and then the greatest length, unless another one has decided "
-        "more than that length",
+        "CONSENS_RECOVER=%s:%016llx%016llx (server/recover). This node has accepted "
+        "ballot %u.%u.%u, length %llu and decided %llu. Of several survivors, choose "
+        "the highest ballot and then the greatest length, unless another one has "
+        "decided more than that length",
         replica_own_name(replica), (unsigned long long)config->cluster_id.high,
         (unsigned long long)config->cluster_id.low, view->accepted.epoch,
         view->accepted.round, view->accepted.node, (unsigned long long)view->length,

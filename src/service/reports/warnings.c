@@ -30,12 +30,12 @@ static void add_keep_advice(const struct replica *replica, struct error *out)
         return;
     }
     error_add(out, ". The cluster cannot lose another voter; if it is meant to be "
-                   "smaller, run `consens member keep --remove");
+                   "smaller, run `consens member keep");
     SEATS_FOREACH(seat, seats_of_members(replica) & ~unheard)
     {
         error_add(out, " %s", replica_name(replica, seat));
     }
-    error_add(out, "`");
+    error_add(out, " --remove`");
 }
 
 static bool add_unreachable(const struct replica *replica, struct error *out)
