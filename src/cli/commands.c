@@ -143,7 +143,7 @@ static const struct cli_command COMMANDS[] = {
       "Each key becomes a variable, with _ for each of / - and . in its name: with\n"
       "the prefix app/, app/DB/HOST is DB_HOST. Values are passed unchanged. Keys that\n"
       "cannot be variables are named on stderr and skipped. PROGRAM starts once the\n"
-      "prefix has been read, and receives all signals.\n"
+      "prefix has been read, and signals are forwarded to it.\n"
       "\n"
       "Exit codes: that of PROGRAM; 126, 127 it cannot be run. With --wait also: 4 no\n"
       "node responded; 6 access denied.\n",

@@ -42,6 +42,18 @@ end_job TERM
 is 'only changed variables restart the program, even if it ignores SIGTERM' \
     '5 start 1 hup stop 1 start 2 stop 2 start 3 stop 3' "$code $(xargs <events)"
 
+set_key t/N 1
+is 'a restart restores the modes of the terminal' echo "$(python3 "$here/typist.py" "$consens" env t/ --restart -- sh -c \
+    '[ "$N" = 1 ] || exec stty -a; stty -echo; consens put t/N 2; exec sleep 30' </dev/null | grep -oE -- '-?\becho\b')"
+background log env t/ --restart -- sh -c 'trap "touch told" TERM; touch up; until [ -e enough ]; do sleep 0.1; done'
+until_true 30 test -e up
+kill -TERM "$job"
+until_true 30 test -e told
+set_key t/N 3
+soon 'a program that survives its stop signal is said to be outdated' has log 'not restarted'
+touch enough
+wait "$job"
+
 : >events
 background log env e/ --restart --timeout 500ms -- sh program
 until_true 30 has events 'start 3'

@@ -209,10 +209,10 @@ static void modes_follow_the_option_without_a_reload(void **state)
     assert_true(update());
     run("chmod 644 up/d/s/a");
     assert_false(update());
-    assert_prints(SHOW, "700 700 700 600\n");
+    assert_prints(SHOW, "755 700 700 600\n");
     dir.file_mode = 0660;
     assert_false(update());
-    assert_prints(SHOW, "750 750 750 660\n");
+    assert_prints(SHOW, "755 750 750 660\n");
 }
 
 static void assert_variables(const struct variable_rules *rules, const char *expected)

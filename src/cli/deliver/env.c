@@ -10,6 +10,7 @@
 #include "cli/jobs/job.h"
 
 #include <stdlib.h>
+#include <termios.h>
 #include <unistd.h>
 
 enum {
@@ -95,10 +96,18 @@ static void start(struct env *env)
 static bool wait_for_change(struct env *env)
 {
     uint64_t restart_ms = UINT64_MAX;
+    bool has_warned = false;
     while (job_is_running(&env->job)) {
-        if (env->job.stop_signal != 0 || env->job.has_ended ||
-            view_compare(view_of_buffer(&env->wanted), view_of_buffer(&env->running)) ==
-                0) {
+        bool is_outdated = view_compare(view_of_buffer(&env->wanted),
+                                        view_of_buffer(&env->running)) != 0;
+        if (is_outdated && env->job.stop_signal != 0 && !has_warned) {
+            has_warned = true;
+            report_line("env",
+                        "the variables have changed, but \"%s\" is not restarted, "
+                        "because it was told to stop",
+                        env->remote->child_argv[0]);
+        }
+        if (!is_outdated || env->job.stop_signal != 0 || env->job.has_ended) {
             restart_ms = UINT64_MAX;
         } else if (restart_ms == UINT64_MAX) {
             restart_ms = clock_now_ms() + entropy_draw_u64() % (env->splay_ms + 1);
@@ -111,10 +120,17 @@ static bool wait_for_change(struct env *env)
     return false;
 }
 
+static bool is_in_foreground(void)
+{
+    return tcgetpgrp(STDIN_FILENO) == getpgrp();
+}
+
 /* Returns the exit code of the last program. */
 static int supervise(struct env *env)
 {
     struct job *job = &env->job;
+    struct termios terminal;
+    bool has_terminal = is_in_foreground() && tcgetattr(STDIN_FILENO, &terminal) == 0;
     start(env);
     while (wait_for_change(env)) {
         report_line("env", "the variables have changed; restarting \"%s\"",
@@ -124,6 +140,10 @@ static int supervise(struct env *env)
             wait_and_step(env, UINT64_MAX);
         }
         (void)job_wait(job, -1, 0, 0);
+        if (has_terminal &&
+            is_in_foreground()) { // the program may have turned the echo off
+            (void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
+        }
         if (job->stop_signal == 0) {
             start(env);
         }

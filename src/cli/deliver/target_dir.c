@@ -23,6 +23,8 @@ enum {
     MANIFEST_BYTES_MAX = 64 * 1024 * 1024,
     LOCK_TRIES = 20, // a killed predecessor may still be exiting
     LOCK_PAUSE_MS = 50,
+    ANYONE =
+        0644, // may pass the directories above a version, whose own mode then decides
 };
 
 struct name {
@@ -138,7 +140,8 @@ static int open_parent(const struct target_dir *dir)
         if (path[i] != '/' || access(path, F_OK) == 0) {
             continue;
         }
-        if (mkdir(path, 0755) != 0 && errno != EEXIST) {
+        errno = version_make_directory(AT_FDCWD, path, ANYONE);
+        if (errno != 0 && errno != EEXIST) {
             return -1;
         }
         memcpy(path + i + 1, "..", sizeof "..");
@@ -214,8 +217,9 @@ static bool open_store(struct target_dir *dir, struct error *out_error)
     if (!find_current(dir, &current, out_error)) {
         return false;
     }
-    if (mkdirat(dir->parent, dir->store_name, 0700) != 0 && errno != EEXIST) {
-        return fail(dir, errno, out_error);
+    int error = version_make_directory(dir->parent, dir->store_name, ANYONE);
+    if (error != 0 && error != EEXIST) {
+        return fail(dir, error, out_error);
     }
     if (fstatat(dir->parent, dir->store_name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
         (!S_ISDIR(status.st_mode) || status.st_uid != geteuid())) {
@@ -358,12 +362,12 @@ static int write_version(const struct target_dir *dir,
     char link[NAME_MAX + 1 + sizeof(struct name)];
     struct name name = name_of(number, "");
     (void)snprintf(link, sizeof link, "%s/%s", dir->store_name, name.text);
-    int root =
-        mkdirat(dir->store, "new", 0700) == 0 ? version_open(dir->store, "new") : -1;
+    int error = version_make_directory(dir->store, "new", dir->file_mode);
+    int root = error == 0 ? version_open(dir->store, "new") : -1;
     if (root < 0) {
-        return errno;
+        return error != 0 ? error : errno;
     }
-    int error = version_write(root, tree, dir->file_mode, base);
+    error = version_write(root, tree, dir->file_mode, base);
     (void)close(root);
     if (error == 0) {
         error = write_note(dir, name_of(number, MANIFEST).text,
@@ -424,7 +428,7 @@ report_repair(const struct target_dir *dir, uint64_t number, struct version_surv
                     dir->parent_path, dir->name, dir->parent_path, dir->store_name,
                     name_of(number, "").text);
     } else if (!survey.is_intact || survey.has_other_mode) {
-        report_line("sync", "%s%s had missing files or other modes, and is restored",
+        report_line("sync", "%s%s had missing files or other modes, and is written anew",
                     dir->parent_path, dir->name);
     }
 }
@@ -470,8 +474,7 @@ bool target_dir_update(struct target_dir *dir,
         return false;
     }
     discard_unfinished(dir);
-    int error = version_set_directory_mode(dir->store, dir->file_mode);
-    error = error == 0 ? make_equal(dir, tree, &number, out_is_changed) : error;
+    int error = make_equal(dir, tree, &number, out_is_changed);
     if ((error == ENOSPC || error == EDQUOT) && prune(dir, number, 0) == 0) {
         error = make_equal(dir, tree, &number, out_is_changed);
     }

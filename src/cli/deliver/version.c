@@ -29,14 +29,13 @@ static mode_t directory_mode_of(mode_t file_mode)
     return S_IRWXU | readers | readers >> 2;
 }
 
-int version_set_directory_mode(int directory, mode_t file_mode)
+/* A later chmod() would clear the setgid bit, unless the user is in the directory's group. */
+int version_make_directory(int parent, const char *name, mode_t file_mode)
 {
-    struct stat status;
-    mode_t mode = directory_mode_of(file_mode);
-    bool is_set = fstat(directory, &status) == 0 &&
-                  ((status.st_mode & PERMISSIONS) == mode ||
-                   fchmod(directory, mode | (status.st_mode & S_ISGID)) == 0);
-    return is_set ? 0 : errno;
+    mode_t mask = umask(0); // no other thread creates files
+    int error = mkdirat(parent, name, directory_mode_of(file_mode)) == 0 ? 0 : errno;
+    (void)umask(mask);
+    return error;
 }
 
 bool version_read_file(int parent,
@@ -103,8 +102,7 @@ static int create_node(struct writer *writer,
 {
     set_path(writer, node);
     if (node->is_directory) {
-        mode_t mode = directory_mode_of(writer->file_mode);
-        return mkdirat(writer->root, writer->path, mode) == 0 ? 0 : errno;
+        return version_make_directory(writer->root, writer->path, writer->file_mode);
     }
     bool is_shared = tree_manifest_has(base->manifest, node->digest) &&
                      linkat(base->root, writer->path, writer->root, writer->path, 0) == 0;
@@ -117,8 +115,7 @@ static int finish_directory(struct writer *writer, const char *path)
     if (directory < 0) {
         return errno;
     }
-    return sync_and_close(writer, directory,
-                          version_set_directory_mode(directory, writer->file_mode));
+    return sync_and_close(writer, directory, 0);
 }
 
 int version_write(int root,

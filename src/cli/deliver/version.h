@@ -13,8 +13,9 @@
 
 /* -1 with errno set if `name` is no directory, also if it is a link to one. */
 int version_open(int parent, const char *name);
-/* Gives a directory the mode that goes with files of `file_mode`. 0 or an errno. */
-int version_set_directory_mode(int directory, mode_t file_mode);
+/* Creates a directory for the readers of files with `file_mode`, regardless of the umask. 0 or an
+ * errno. */
+int version_make_directory(int parent, const char *name, mode_t file_mode);
 
 struct version_base { // an intact version, whose files a new one shares by hard links
     int root;
