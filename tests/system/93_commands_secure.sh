@@ -84,7 +84,7 @@ gives 0 'edited' with web consens get web/k --endpoints "${urls[1]}/"
 gives 0 'node: n3' root status --endpoints "${urls[2]}"
 gives 0 "local state of ${urls[0]}" root snapshot save backup --local --endpoints "${urls[0]}"
 gives 0 'NAME .*n1 .*n2 .*n3 .*security: secure' \
-    with ops /usr/bin/python3 -S "$here/terminal.py" show consens status --endpoints "${urls[*]}"
+    with ops /usr/bin/python3 -S "$here/terminal.py" show consens status --all --endpoints "${urls[*]}"
 gives 2 'write https://' with web consens get web/k --endpoints "${urls[0]/https/http}"
 gives 2 'has a user name' consens get web/k --endpoints "https://web:$(cat web.token)@${urls[0]#*//}"
 gives 2 "port of etcd's API" with web consens get web/k --endpoints "https://$(etcd_address 0)"

@@ -16,8 +16,8 @@ is '... and may be allowed' /nowhere "$(consens env e/ --allow PATH -- /usr/bin/
 consens del e/PATH --quiet
 consens env e/ -- no-such-program 2>err
 like 'a missing program is reported' '^127 .*cannot be run' "$? $(cat err)"
-is 'the program has the signals of its caller' "$(grep '^Sig[BI]' /proc/self/status)" \
-    "$(consens env e/ -- grep '^Sig[BI]' /proc/self/status)"
+signals=(sed -nE 's/^(Sig[BI]..:).*(.{7})$/\1\2/p' /proc/self/status) # 1 to 28; libc keeps 32 and 33 for itself
+is 'the program has the signals of its caller' "$("${signals[@]}")" "$(consens env e/ -- "${signals[@]}")"
 
 # ---- --restart
 cat >program <<'END'
