@@ -89,10 +89,11 @@ int spare_threads(uint32_t count, size_t stack_bytes, uint32_t *out_count)
     return error;
 }
 
-static bool is_limited(int resource)
+static bool is_memory_limited(void)
 {
     struct rlimit limit;
-    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+    return (getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) ||
+           (getrlimit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY);
 }
 
 /* A stack that cannot be mapped gives the same error as too many threads. */
@@ -103,7 +104,7 @@ void thread_error_format(const char *what, int error, char *out_text, size_t tex
         "this node cannot start %s (%s): raise the limit of processes and threads "
         "(ulimit -u, TasksMax= of systemd, pids.max of the control group)%s",
         what, zmq_strerror(error),
-        is_limited(RLIMIT_AS) || is_limited(RLIMIT_DATA)
+        is_memory_limited()
             ? ". It may also be out of memory: raise ulimit -v or ulimit -d"
             : "");
 }

@@ -125,8 +125,8 @@ static uint64_t look_up(struct links *links, uint64_t now_ms)
         }
         name->must_look_up = false;
         name->is_resolving = true;
-        name->due_ms =
-            now_ms + (LOOKUP_PAUSE_MS << earlier(name->miss_count, MISS_DOUBLINGS_MAX));
+        name->due_ms = now_ms + ((uint64_t)LOOKUP_PAUSE_MS
+                                 << earlier(name->miss_count, MISS_DOUBLINGS_MAX));
         task_start(name->task);
     }
     return again_ms;

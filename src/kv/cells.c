@@ -18,9 +18,9 @@
 #include <string.h>
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-enum { USES_CELLS = false }; // the sanitizers check only malloc()
+static const bool USES_CELLS = false; // the sanitizers check only malloc()
 #else
-enum { USES_CELLS = true };
+static const bool USES_CELLS = true;
 #endif
 
 struct cell { // a free one
