@@ -198,6 +198,22 @@ static void judge_synced(struct monitor *monitor)
 
 /* ---- the Configs of others ---- */
 
+/* Z10: an empty directory keeps a Config with a member that its settings lack. */
+static bool may_keep_latest(const struct monitor *monitor)
+{
+    const struct paxos_config *latest = monitor->step->latest;
+    const struct paxos_id own = monitor->step->config->cluster_id;
+    bool has_unknown = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        bool is_known = latest->name[seat] == 0;
+        for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+            is_known = is_known || latest->name[seat] == monitor->settings.names[i];
+        }
+        has_unknown = has_unknown || !is_known;
+    }
+    return has_unknown && own.high == 0 && own.low == 0;
+}
+
 /* Z5: a node follows its own Config, or one of a later ballot for as long as it hears of it. */
 static void judge_latest(struct monitor *monitor)
 {
@@ -226,8 +242,9 @@ static void judge_latest(struct monitor *monitor)
            "follows a Config of generation %u that nobody sent",
            step->latest->generation);
     EXPECT(monitor, RULE_Z5,
-           step->event->now_ms <=
-               model->heard_ms + HEARSAY_MS + monitor->settings.resend_ms,
+           may_keep_latest(monitor) ||
+               step->event->now_ms <=
+                   model->heard_ms + HEARSAY_MS + monitor->settings.resend_ms,
            "follows a Config that was last heard %llu ms ago",
            ull(step->event->now_ms - model->heard_ms));
 }
