@@ -22,6 +22,7 @@ ip link set lan up
 config/image.sh "$consens" "$work/image" || exit 1
 image_path=$(sed -n '/^FROM .* AS etcd$/,/^$/s/^ENV //p' config/Dockerfile)
 version=$(kubeadm version -o short)
+etcd_version=$(etcd --version | sed -n 's/^etcd Version: //p') # kubeadm chooses the flags by it
 declare -a machines=() stores=()
 
 # ---- machines: cpN has the address 192.0.2.N, and its own /etc and /var/lib
@@ -129,6 +130,7 @@ nodeRegistration: {criSocket: "unix:///run/none.sock"}
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 kubernetesVersion: $version
+$([ "$store" != etcd ] || echo "etcd: {local: {imageTag: $etcd_version-0}}")
 controlPlaneEndpoint: 192.0.2.1:6443
 encryptionAlgorithm: $1
 SETTINGS
