@@ -32,6 +32,8 @@ finish() {
     for pid in "${helpers[@]}" "${pids[@]}"; do
         [ -n "$pid" ] && is_own "$pid" && kill -KILL "$pid" 2>/dev/null
     done
+    # The first process of a pid namespace inherits the orphans, and bash's `wait` may wait for them.
+    [ $$ != 1 ] || kill -KILL -1 2>/dev/null
     wait 2>/dev/null
     # Nodes may be built with sanitizers (CONSENS=build/asan/consens): a report is a failure even
     # where the cluster went on without its node.
