@@ -58,7 +58,12 @@ function end_mutant(    path, folder) {
     }
     has_edits = 0
 }
-function begin_mutant() {
+function exists(path,    row, has_row) {
+    has_row = (getline row <path) > 0
+    close(path)
+    return has_row
+}
+function begin_mutant(    i) {
     end_mutant()
     table = FILENAME
     line = FNR
@@ -66,6 +71,11 @@ function begin_mutant() {
     is_passed_by = mutant != "" && mutant != number
     if (NF < 5 || $3 !~ /^(safety|liveness|api|storage|decoder)$/) {
         say("not `number name kind rule killer...`")
+    }
+    for (i = 5; i <= NF && !is_passed_by; i++) {
+        if ($i ~ /^test_/ && !exists("tests/unit/" $i ".c") && !exists("tests/crash/" $i ".c")) {
+            say("mutant " number ": there is no " $i)
+        }
     }
     if (number in seen) {
         say("mutant " number " is also in " seen[number])
@@ -79,7 +89,7 @@ function begin_mutant() {
 /^(#|$)/ || is_passed_by {
     next
 }
-/^src\// {
+/^src\/.*\.c$/ {
     end_edit()
     file = $0
     old = new = "\n"
@@ -98,7 +108,7 @@ function begin_mutant() {
 {
     table = FILENAME
     line = FNR
-    say("neither a mutant, a file of src, nor a line that begins with -, + or a space")
+    say("neither a mutant, a .c file of src, nor a line that begins with -, + or a space")
 }
 END {
     end_mutant()

@@ -36,6 +36,11 @@ static Pb__KeyValue *take_pair(struct cs_view *items, struct arena *arena)
     return pair;
 }
 
+struct failure writes_check(const struct key_result *result)
+{
+    return key_result_is_dropped(result) ? FAILURE_RESULTS_DROPPED : FAILURE_NONE;
+}
+
 void writes_finish_put(const struct key_result *result,
                        struct arena *arena,
                        Pb__PutResponse *out)

@@ -17,11 +17,7 @@ struct operation writes_delete_operation(const Pb__DeleteRequest *deletion,
                                          struct arena *arena);
 
 /* Fails if the router has dropped the result's keys, because too many responses were unread. */
-static inline struct failure writes_check(const struct key_result *result)
-{
-    return result->has_more_items && result->item_count == 0 ? FAILURE_RESULTS_DROPPED
-                                                             : FAILURE_NONE;
-}
+struct failure writes_check(const struct key_result *result);
 
 /* These set all but the header. The response points into the result and the arena. */
 void writes_finish_put(const struct key_result *result,
