@@ -184,14 +184,19 @@ static void a_watch_keeps_its_caller_and_ends_with_the_revocation(void **state)
 
 /* ---- browsers ---------------------------------------------------------------------- */
 
-static int ask_from(const char *name, const char *value)
+static int ask_host(const char *host, const char *name, const char *value)
 {
     size_t count = next.field_count;
-    add_field("Host", "kv.example:3000");
+    add_field("Host", host);
     add_field(name, value);
     int status = ask("GET", "/k");
     next.field_count = count;
     return status;
+}
+
+static int ask_from(const char *name, const char *value)
+{
+    return ask_host("kv.example:3000", name, value);
 }
 
 static void expect_only_own_pages(void)
@@ -200,6 +205,7 @@ static void expect_only_own_pages(void)
     assert_int_equal(ask_from("Sec-Fetch-Site", "same-origin"), 200);
     assert_int_equal(ask_from("Origin", "https://kv.example:3000"), 200);
     assert_int_equal(ask_from("Origin", "http://kv.example:3000"), 403);
+    assert_int_equal(ask_host("localhost:3000", "Origin", "http://localhost:3000"), 403);
     assert_int_equal(ask_from("Origin", "https://other.example"), 403);
     assert_int_equal(ask_from("Sec-Fetch-Site", "same-site"), 403);
     assert_int_equal(engine.count, 0);
