@@ -480,6 +480,8 @@ static void a_large_call_is_counted_or_refused(void **state)
 static void pages_of_other_sites_make_no_call(void **state)
 {
     (void)state;
+    set_field("Origin", "https://other.example");
+    assert_int_equal(ask("/v3/put", "{}", succeed)->status, 403);
     set_field("Origin", "http://other.example");
     assert_int_equal(ask("/v3/put", "{}", succeed)->status, 403);
     fields[0].value = view_of_text("other.example"); // DNS rebinding

@@ -228,6 +228,7 @@ static void broken_chunks_are_refused(void **state)
         "ffffffffffffffffff\r\nabc\r\n",
         "3\r9\r\nabc\r\n0\r\n\r\n",
         "3;a\nabc\r\n0\r\n\r\n",
+        "3;a\nb\r\nabc\r\n0\r\n\r\n",
         "0\r\nX: 1\n\r\n",
     };
     for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
