@@ -202,14 +202,14 @@ static void route_follows_only_a_newer_card_of_the_member(void **state)
     (void)snprintf(card.peer, sizeof card.peer, "moved");
     show_card(&card); // it is not newer
     card.boot++;
+    show_card(&card); // the member still answers at its address
+    assert_string_equal(route, "n3");
+    fall_silent(1u << 2);
     card.incarnation.high++;
     show_card(&card); // it is of a copy, or of a namesake in another cluster
     assert_string_equal(route, "n3");
     assert_int_equal(nodes->node[0].books_stored, stored);
     card.incarnation.high--;
-    show_card(&card); // the member still answers at its address
-    assert_string_equal(route, "n3");
-    fall_silent(1u << 2);
     card.boot -= 2;
     show_card(&card);
     assert_string_equal(route, "n3");
