@@ -518,7 +518,7 @@ static void change_auth(struct auth_change change)
 /* The longest names, and enough of them for branches of several pages. */
 static void add_accounts(void)
 {
-    char text[LIMIT_ACCOUNT_NAME_BYTES + 1];
+    char text[LIMIT_ACCOUNT_NAME_BYTES + 1] = "";
     const struct cs_view name = view_of(text, LIMIT_ACCOUNT_NAME_BYTES);
     const struct cs_view root = view_of_text("root");
     for (uint32_t i = 0; i < 1500; i++) {
