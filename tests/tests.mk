@@ -254,9 +254,9 @@ FLOOD_SECONDS ?= 6
 flood: program ## strangers flood all ports of a secure cluster for FLOOD_SECONDS=6: clients are served
 	@FLOOD_SECONDS=$(FLOOD_SECONDS) tests/flood/run.sh
 
-MISTAKES := $(filter-out %/lib.sh,$(sort $(wildcard tests/mistakes/*.sh)))
+MISTAKES := $(filter-out %/lib.sh,$(sort $(wildcard tests/mistakes/$(or $(ONLY),*).sh)))
 TRIES ?= 1
-mistakes: program ## what operators do to one machine: nothing is lost, the node comes back; TRIES=1
+mistakes: program ## what operators do to one machine: nothing is lost, the node comes back; TRIES=1 ONLY=GLOB
 	@TRIES=$(TRIES) TEST_TIMEOUT=$$((300 * $(TRIES))) EACH_JOBS=$$((2 * $(JOBS))) \
 	    tests/tools/each.sh $(MISTAKES) # they mostly wait
 
