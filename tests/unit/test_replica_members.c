@@ -460,6 +460,24 @@ static void small_node_without_a_vote_stops_no_write(void **state)
     assert_string_equal((const char *)nodes_await(nodes, read, 100)->value.data, "3");
 }
 
+static void small_replica_between_voters_stops_no_write(void **state)
+{
+    (void)state;
+    begin(3);
+    uint32_t leader = nodes_run_until_led(nodes);
+    uint64_t bytes_max = nodes->state_bytes_max;
+    nodes->state_bytes_max = 1;
+    nodes->is_replica = true;
+    nodes_join(nodes, 3, 1);
+    await_members(3, 0xf, 0x7);
+    nodes->state_bytes_max = bytes_max;
+    nodes->is_replica = false;
+    nodes_join(nodes, 4, 1);
+    await_members(4, 0x1f, 0x17);
+    nodes_run(nodes, 1500); // until every node has told its limit
+    assert_int_equal(put(leader, "a", "1"), CS_CREATED);
+}
+
 static void replace(uint32_t seat, uint64_t boot)
 {
     nodes_kill(nodes, seat);
@@ -540,6 +558,7 @@ int main(void)
         cmocka_unit_test_teardown(applicant_that_is_not_reached_leaves_no_trace, end),
         cmocka_unit_test_teardown(new_member_never_has_the_name_of_its_predecessor, end),
         cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),
+        cmocka_unit_test_teardown(small_replica_between_voters_stops_no_write, end),
         cmocka_unit_test_teardown(
             forward_is_not_judged_again_after_the_seat_changed_hands, end),
         cmocka_unit_test_teardown(an_empty_node_keeps_its_addresses_when_a_cluster_ends,
