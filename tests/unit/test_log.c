@@ -86,12 +86,12 @@ static bool read_until(const char *text)
     return true;
 }
 
+/* A sanitizer's strstr() reads the whole rest at each call. */
 static uint32_t count_of(const char *text)
 {
     uint32_t count = 0;
-    for (const char *at = strstr(reader.said, text); at != NULL;
-         at = strstr(at + 1, text)) {
-        count++;
+    for (const char *at = reader.said; *at != '\0'; at++) {
+        count += *at == *text && strncmp(at, text, strlen(text)) == 0;
     }
     return count;
 }
