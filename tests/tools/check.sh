@@ -132,7 +132,7 @@ tier_check_release() {
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
     step tsan counts "${make[@]}" tsan-system
     # http_serve edits the settings of a running server between requests. The others have one thread, and take minutes.
-    step unit-tsan counts "${make[@]}" VARIANT=tsan unit \
+    step unit-tsan counts env TEST_TIMEOUT=900 "${make[@]}" VARIANT=tsan unit \
         EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"
     step cov plain "${make[@]}" cov
 
