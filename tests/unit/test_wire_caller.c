@@ -70,6 +70,32 @@ static void an_undo_step_travels_without_a_credential(void **state)
     buffer_fini(&out);
 }
 
+static void a_scan_or_a_source_travels_alone_and_whole(void **state)
+{
+    (void)state;
+    const struct caller rows[] = {
+        {.scan = {.id = 3, .revision = 9}},
+        {.source = UINT32_MAX - 1},
+        {.scan = {.flags = SCAN_WANTS_LAST}, .source = 5},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct cs_buffer out = {0};
+        caller_pack(&out, &rows[i]);
+        for (size_t bytes = 0; bytes < out.bytes; bytes++) {
+            struct cs_view cut = view_of(out.data, bytes);
+            struct caller none = caller_take(&cut);
+            assert_true(none.scan.id == 0 && none.scan.flags == 0 && none.source == 0);
+            assert_int_equal(cut.bytes, bytes);
+        }
+        struct cs_view message = view_of_buffer(&out);
+        struct caller taken = caller_take(&message);
+        assert_memory_equal(&taken.scan, &rows[i].scan, sizeof taken.scan);
+        assert_int_equal(taken.source, rows[i].source);
+        assert_int_equal(message.bytes, 0);
+        buffer_fini(&out);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -77,6 +103,7 @@ int main(void)
         cmocka_unit_test(an_undo_step_travels_without_a_credential),
         cmocka_unit_test(an_empty_caller_takes_no_bytes),
         cmocka_unit_test(a_long_name_stays_longer_than_any_users),
+        cmocka_unit_test(a_scan_or_a_source_travels_alone_and_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
  */
 #include "wire/client_response.h"
 
+#include "base/limits.h"
 #include "unit/support/draw.h"
 
 #include <setjmp.h>
@@ -331,6 +332,43 @@ static void random_bytes_do_no_harm(void **state)
     assert_true(taken > 0);
 }
 
+/* The lengths are those of the second item's key and owner, and of its earlier owner. */
+static size_t find_long_key(size_t key_bytes, size_t owner_bytes, size_t earlier_bytes)
+{
+    static const char zeros[LIMIT_KEY_BYTES];
+    struct cs_buffer previous = {0};
+    struct cs_buffer items = {0};
+    struct response_item item = {.key = TEXT("k"),
+                                 .has_value = true,
+                                 .value = view_of(zeros, sizeof zeros)};
+    response_item_pack(&items, &item);
+    item.key = view_of(zeros, key_bytes);
+    item.owner = view_of(zeros, earlier_bytes);
+    response_item_pack(&previous, &item);
+    item.owner = view_of(zeros, owner_bytes);
+    item.previous = view_of_buffer(&previous);
+    response_item_pack(&items, &item);
+    size_t found = response_items_find_long_key(view_of_buffer(&items));
+    buffer_fini(&previous);
+    buffer_fini(&items);
+    return found;
+}
+
+static void a_long_key_is_found_as_key_owner_or_earlier_owner(void **state)
+{
+    (void)state;
+    const size_t limit = LIMIT_SHORT_KEY_BYTES;
+    assert_int_equal(find_long_key(limit, limit, limit), 0);
+    assert_int_equal(find_long_key(limit + 1, 0, 0), limit + 1);
+    assert_int_equal(find_long_key(1, limit + 2, limit + 1), limit + 2);
+    assert_int_equal(find_long_key(1, 0, limit + 3), limit + 3);
+    struct response refusal = {0};
+    response_refuse_long_key(&refusal, limit + 3);
+    assert_int_equal(refusal.result.status, CS_KEY_TOO_LONG);
+    assert_int_equal(refusal.limit, limit);
+    assert_int_equal(refusal.actual, limit + 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -344,6 +382,7 @@ int main(void)
         cmocka_unit_test(codes_and_keys_of_later_releases_are_lived_with),
         cmocka_unit_test(what_is_no_answer_is_refused),
         cmocka_unit_test(random_bytes_do_no_harm),
+        cmocka_unit_test(a_long_key_is_found_as_key_owner_or_earlier_owner),
     };
     return cmocka_run_group_tests(tests, NULL, tear_down);
 }

@@ -342,6 +342,34 @@ static void a_node_reads_each_question_as_it_was_meant(void **state)
     }
 }
 
+static void options_that_exclude_each_other_are_refused(void **state)
+{
+    (void)state;
+    assert_refused(TEXT("\x95\x01\xa3put\xa1k\xa1v\x82\xa5lease\x01\xa6ttl_ms\x01"),
+                   "lease excludes");
+    assert_refused(
+        TEXT("\x95\x01\xa3put\xa1k\xa1v\x82\xa7session\x93\x09\x02\x01\xa4prev\xc3"),
+        "neither prev nor once");
+}
+
+#define GET   "\x93\x01\xa3get\xa1k"
+#define WAIT  "\x94\x02\xa3get\xa1k\x82\xafunless_revision\x03\xa7wait_ms\x05"
+#define WATCH "\x93\x02\xa5watch\xa1k"
+#define CANCEL                                                                           \
+    "\x92\x02\xa6"                                                                       \
+    "cancel"
+
+static void a_batch_holds_nothing_that_waits_streams_or_gets_no_response(void **state)
+{
+    (void)state;
+    assert_int_equal(take_one(TEXT(WAIT)).wait_ms, 5);
+    assert_refused(TEXT("\x92" WAIT GET), "cannot be in a batch");
+    assert_refused(TEXT("\x92" GET WAIT), "cannot be in a batch");
+    assert_refused(TEXT("\x93" GET WATCH GET), "cannot be in a batch");
+    assert_refused(TEXT("\x91" CANCEL), "cannot be in a batch");
+    assert_refused(TEXT("\x92" GET GET GET), "bytes follow");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -354,6 +382,8 @@ int main(void)
         cmocka_unit_test(damage_is_survived),
         cmocka_unit_test(a_node_reads_each_write_as_it_was_meant),
         cmocka_unit_test(a_node_reads_each_question_as_it_was_meant),
+        cmocka_unit_test(options_that_exclude_each_other_are_refused),
+        cmocka_unit_test(a_batch_holds_nothing_that_waits_streams_or_gets_no_response),
     };
     return cmocka_run_group_tests(tests, NULL, tear_down);
 }

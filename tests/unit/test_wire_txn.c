@@ -122,6 +122,9 @@ static void what_is_wrong_is_said(void **state)
         {"{\"if\":[[\"revision\",\"k\",\"=\"]]}", "a condition is ["},
         {"{\"if\":[[\"exists\",\"\"]]}", "the key is empty"},
         {"{\"if\":[[\"exists\",7]]}", "a key is a string"},
+        {"{\"if\":[[\"value\",7,\"=\",\"v\"]]}", "a key is a string"},
+        {"{\"if\":[[\"count\",\"k\",\"=\",1,\"l\"]]}", "the fifth element"},
+        {"{\"then\":[[\"delete\"]]}", "[\"delete\", key], and one map"},
         {"{\"if\":[[\"exists\",\"k\",\"=\",true]]}", "[\"exists\" or \"absent\", key]"},
         {"{\"if\":[[\"value\",\"k\",\"=\",7]]}", "a value is a string"},
         {"{\"if\":[[\"version\",\"k\",\"=\",\"7\"]]}", "compared with an integer"},
@@ -224,6 +227,26 @@ static void cases_have_a_limit(void **state)
     assert_non_null(strstr(reason, "at most 16 branches"));
 }
 
+static void values_and_generated_keys_have_limits(void **state)
+{
+    (void)state;
+    const char *put = "{\"then\":[[\"put\",\"k\",\"";
+    assert_true(read_many(put, "v", LIMIT_VALUE_BYTES, "\"]]}"));
+    assert_false(read_many(put, "v", LIMIT_VALUE_BYTES + 1, "\"]]}"));
+    assert_non_null(strstr(reason, "the value is too large"));
+    assert_false(read_many("{\"then\":[[\"add\",\"", "k", LIMIT_KEY_BYTES, "\",\"\"]]}"));
+    assert_non_null(strstr(reason, "the generated key"));
+}
+
+static void a_section_is_given_once(void **state)
+{
+    (void)state;
+    const struct cs_view twice =
+        view_of_text("\x82\xa2if\x90\xa2if\x90"); // not from JSON
+    assert_false(txn_unpack(twice, &room, &branches, reason));
+    assert_non_null(strstr(reason, "each at most once"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +258,8 @@ int main(void)
         cmocka_unit_test(a_long_key_is_named_as_the_cause),
         cmocka_unit_test(branches_are_named_by_their_path),
         cmocka_unit_test(cases_have_a_limit),
+        cmocka_unit_test(values_and_generated_keys_have_limits),
+        cmocka_unit_test(a_section_is_given_once),
     };
     return cmocka_run_group_tests(tests, NULL, drop_bytes);
 }

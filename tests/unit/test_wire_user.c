@@ -91,6 +91,8 @@ static void bad_json_is_refused_with_the_reason(void **state)
         {"{\"write\":[null]}", "\"write\" must be an array"},
         {"{\"admin\":\"false\"}", "\"admin\" must be true or false"},
         {"{\"admin\":false,\"admin\":true}", "duplicate"},
+        {"{\"token\":\"\"}", "\"token\" must be a string"},
+        {"{\"token\":7}", "\"token\" must be a string"},
     };
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         assert_false(read_json(ROWS[i][0]));
@@ -226,6 +228,13 @@ static void a_command_has_one_user_that_is_not_zero(void **state)
     assert_false(unpack(BYTES("\x92\x92" DELETE "\x07\x07"), &command));
 }
 
+static void json_may_bring_the_text_of_its_token(void **state)
+{
+    (void)state;
+    assert_true(read_json("{\"token\":\"text\"}"));
+    assert_true(view_is_text(user.token_text, "text"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +247,7 @@ int main(void)
         cmocka_unit_test(the_client_protocol_explains_a_bad_token_request),
         cmocka_unit_test(every_form_of_a_command_is_wrapped_with_its_user),
         cmocka_unit_test(a_command_has_one_user_that_is_not_zero),
+        cmocka_unit_test(json_may_bring_the_text_of_its_token),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
