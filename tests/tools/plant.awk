@@ -58,10 +58,8 @@ function end_mutant(    path, folder) {
     }
     has_edits = 0
 }
-function exists(path,    row, has_row) {
-    has_row = (getline row <path) > 0
-    close(path)
-    return has_row
+function exists(path) {
+    return text_of(path) != "\n"
 }
 function begin_mutant(    i) {
     end_mutant()
