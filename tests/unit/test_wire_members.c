@@ -111,9 +111,10 @@ static bool replace(const void *context,
 static void only_the_addresses_of_a_member_list_are_edited(void **state)
 {
     (void)state;
-    const struct cs_view list = view_of_text(
-        "{\"members\":[{\"name\":\"x\",\"url\":\"x\",\"client\":\"y\"},"
-        "{\"url\":null,\"client\":\"\",\"client_secure\":\"x\",\"id\":7}],\"url\":\"x\"}");
+    const struct cs_view list =
+        view_of_text("{\"members\":[{\"name\":\"x\",\"url\":\"x\",\"client\":\"y\"},"
+                     "{\"url\":null,\"client\":\"\",\"client_secure\":\"x\","
+                     "\"id\":7}],\"url\":\"x\"}");
     struct cs_buffer out = {0};
     assert_false(member_list_edit(list, replace, "z", &out));
     assert_false(member_list_edit(view_of_text("{\"members\":"), replace, "x", &out));
