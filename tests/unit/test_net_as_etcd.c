@@ -18,7 +18,8 @@
 
 #define SET(field, text) (void)snprintf(field, sizeof(field), "%s", text)
 
-enum { STEPS_MAX = 8, RIG_SERIAL = 0, OTHER_SERIAL = 7 };
+enum { STEPS_MAX = 32 }; // OpenSSL 3.5 needs two for each record of a handshake
+enum { RIG_SERIAL = 0, OTHER_SERIAL = 7 };
 
 static struct settings settings;
 static struct certificates *certificates;
