@@ -78,10 +78,12 @@ tier_check_release() {
     step client-sim counts build/release/tests/unit/test_client_simulation 1 2000
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
-    step judge counts env REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+    step judge counts env REQUESTS=50000 bash tests/system/94_etcd_judge.sh
+    step judge-more counts env SEED=3 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
     step judge-auth counts env REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
     step judge-auth-newer counts env ETCD=testing SEED=2 REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
-    step judge-newer counts env ETCD=testing SEED=2 REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+    step judge-newer counts env ETCD=testing SEED=2 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
+    step judge-newer-more counts env ETCD=testing SEED=4 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step etcd-files counts build/release/tests/unit/test_etcdfile_writer 1 2000
