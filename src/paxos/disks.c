@@ -125,22 +125,27 @@ static uint64_t peak_us(const struct paxos_core *core, uint32_t seat)
                   is_own ? disks_present_us(&core->disk) : 0);
 }
 
+/* Voters that are silent, unfit or stuck are no reason to wait. */
+static bool is_working(const struct paxos_core *core, uint32_t seat)
+{
+    if (seat == core->settings.seat) {
+        return !is_stuck(&core->disk);
+    }
+    return mask_has(election_heard(core) >> HEARD_VOTERS, seat) &&
+           core->peers[seat].reply.disk_us != UINT32_MAX;
+}
+
 /*
- * The peak of the slowest disk in the fastest quorum of the voters in the mask; of the slowest of
- * them if they are too few. Voters that are silent, unfit or stuck are no reason to wait.
+ * The peak of the slowest disk in the fastest quorum of the working voters in the mask; of the
+ * slowest of them if they are too few.
  */
 static uint64_t quorum_peak_us(const struct paxos_core *core, uint32_t seats)
 {
     uint32_t voters = contacts_voters(core);
-    uint32_t heard = election_heard(core) >> HEARD_VOTERS;
     uint64_t peaks_us[PAXOS_MEMBERS_MAX];
     uint32_t count = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        bool is_working =
-            seat == core->settings.seat
-                ? !is_stuck(&core->disk)
-                : mask_has(heard, seat) && core->peers[seat].reply.disk_us != UINT32_MAX;
-        if (is_working && mask_has(voters & seats, seat)) {
+        if (is_working(core, seat) && mask_has(voters & seats, seat)) {
             peaks_us[count++] = peak_us(core, seat);
         }
     }
@@ -165,10 +170,7 @@ uint64_t paxos_stall_ms(const struct paxos_core *core)
 
 uint64_t paxos_member_stall_ms(const struct paxos_core *core, uint32_t seat)
 {
-    bool is_excused = seat == core->settings.seat
-                          ? !is_stuck(&core->disk)
-                          : core->peers[seat].reply.disk_us != UINT32_MAX;
-    return stall_ms_for(core, is_excused ? peak_us(core, seat) : 0);
+    return stall_ms_for(core, is_working(core, seat) ? peak_us(core, seat) : 0);
 }
 
 bool disks_is_slow(const struct paxos_core *core, uint32_t seat)

@@ -63,7 +63,12 @@ static void return_to_promised(struct paxos_core *core)
 /* Phase 1 waits for this node's disk, too, unless other nodes would be much faster (E10). */
 static bool is_phase_one_stalled(const struct paxos_core *core)
 {
-    uint64_t waited_ms = core->now_ms - core->proposer.progress_ms;
+    const struct proposer *proposer = &core->proposer;
+    uint64_t waited_ms = core->now_ms - proposer->progress_ms;
+    if (proposer->phase == PHASE_FETCH &&
+        !mask_has(election_heard(core), proposer->best_seat)) {
+        return waited_ms >= core->settings.stall_ms; // no disk explains this wait
+    }
     return waited_ms >= paxos_stall_ms(core) &&
            (disks_is_late(core) ||
             waited_ms >= paxos_member_stall_ms(core, core->settings.seat));

@@ -16,12 +16,16 @@ enum { MS = 1000, FAST_US = 200, STALL_MS = 1000 };
 struct cluster { // seat 0 is the core under test
     struct paxos_rig rig;
     struct paxos_heartbeat_reply replies[3]; // to each heartbeat
+    uint32_t silent_seat;                    // 0: none
     bool has_handed_over;
 };
 
 static void answer(struct cluster *cluster, uint64_t round)
 {
     for (uint32_t seat = 1; seat < 3; seat++) {
+        if (seat == cluster->silent_seat) {
+            continue;
+        }
         struct paxos_message message =
             paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, &cluster->rig);
         message.heartbeat_reply = cluster->replies[seat];
@@ -100,6 +104,15 @@ static void the_stall_time_follows_the_quorum_and_not_one_disk(void **state)
     assert_int_equal(paxos_member_stall_ms(cluster->rig.core, 2), 16000);
     report(cluster, 500 * MS, 2000 * MS);
     assert_int_equal(paxos_stall_ms(cluster->rig.core), 4000);
+}
+
+static void a_slow_successor_that_falls_silent_extends_no_wait(void **state)
+{
+    struct cluster *cluster = *state;
+    report(cluster, FAST_US, 2000 * MS);
+    cluster->silent_seat = 2;
+    pass(cluster, 500);
+    assert_int_equal(paxos_member_stall_ms(cluster->rig.core, 2), STALL_MS);
 }
 
 /* A new stream would discard each of its acknowledgements, so it could never pass a probe (Z12). */
@@ -288,12 +301,43 @@ static void on_slow_disks_higher_seats_get_a_head_start(void **state)
     assert_in_range(measure_takeover_ms(600), 200, 400);
 }
 
+/* Seat 0 has a slow disk, and asks seat 2 in vain for the best log. */
+static uint32_t measure_fetch_ms(uint32_t silent_seat)
+{
+    struct cluster cluster = {0};
+    struct paxos_rig *rig = &cluster.rig;
+    paxos_rig_make_preparing(rig);
+    finish_sync(&cluster, 500);
+    struct paxos_ballot ballot = rig->view.promised;
+    struct paxos_message promise = paxos_rig_promise_from(rig, 2);
+    promise.promise.length = 3;
+    promise.promise.length_chain = paxos_rig_chain(3, 1);
+    paxos_rig_receive(rig, &promise);
+    assert_non_null(paxos_rig_sent_now(rig, PAXOS_FETCH, 2));
+    cluster.silent_seat = silent_seat;
+    uint32_t ms = 0;
+    for (; ballot_equal(rig->view.promised, ballot) && ms < 10 * STALL_MS; ms++) {
+        pass(&cluster, 1);
+    }
+    paxos_rig_fini(rig);
+    return ms;
+}
+
+static void a_slow_candidate_does_not_wait_long_for_the_log_of_a_silent_node(void **state)
+{
+    (void)state;
+    assert_in_range(measure_fetch_ms(0), 4 * STALL_MS, 5 * STALL_MS);
+    assert_in_range(measure_fetch_ms(1), 4 * STALL_MS, 5 * STALL_MS);
+    assert_in_range(measure_fetch_ms(2), STALL_MS, 2 * STALL_MS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_stall_time_follows_the_quorum_and_not_one_disk),
+        TEST(a_slow_successor_that_falls_silent_extends_no_wait),
         TEST(a_follower_that_is_slow_alone_keeps_its_stream),
         TEST(a_follower_keeps_its_stream_during_its_first_slow_sync),
         TEST(the_stall_time_returns_to_normal_within_ten_seconds),
@@ -306,6 +350,8 @@ int main(void)
         TEST(a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle),
         cmocka_unit_test(a_promise_is_stored_while_the_prepare_waits_for_a_slow_disk),
         cmocka_unit_test(on_slow_disks_higher_seats_get_a_head_start),
+        cmocka_unit_test(
+            a_slow_candidate_does_not_wait_long_for_the_log_of_a_silent_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
