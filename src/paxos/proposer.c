@@ -273,7 +273,10 @@ static void choose(struct paxos_core *core)
     send_fetch(core);
 }
 
-/* How long the new quorum may take to promise: a resend, its round trips and its syncs. */
+/*
+ * How long the new quorum may take to promise: a resend, its round trips and its syncs. A slow disk
+ * counts in full only if its node is heard and has yet to promise (E10).
+ */
 static uint64_t wish_patience_ms(const struct paxos_core *core)
 {
     uint32_t voters = paxos_config_voters(&core->proposer.wish.config);
@@ -284,7 +287,9 @@ static uint64_t wish_patience_ms(const struct paxos_core *core)
         if (mask_has(voters, seat) && sync_us != UINT32_MAX && sync_us > disk_us) {
             disk_us = sync_us;
         }
-        if (mask_has(voters, seat) && disks_excuse_ms(core, seat) > excuse_ms) {
+        bool is_awaited = !core->peers[seat].has_promised &&
+                          mask_has(voters & election_heard(core), seat);
+        if (is_awaited && disks_excuse_ms(core, seat) > excuse_ms) {
             excuse_ms = disks_excuse_ms(core, seat);
         }
     }
@@ -311,8 +316,9 @@ static bool grant_or_drop_wish(struct paxos_core *core, struct paxos_ballot best
         core->proposer.config = wish->config;
         return true;
     }
-    if (wish->until_ms == 0) {
-        wish->until_ms = core->now_ms + wish_patience_ms(core);
+    uint64_t until_ms = core->now_ms + wish_patience_ms(core);
+    if (wish->until_ms == 0 || until_ms < wish->until_ms) {
+        wish->until_ms = until_ms; // a voter may fall silent during the wait
     }
     if (core->now_ms < wish->until_ms) {
         core->proposer.progress_ms = core->now_ms; // a quorum has promised (E2)
