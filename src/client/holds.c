@@ -1,5 +1,6 @@
 #include "client/holds.h"
 
+#include "base/extremes.h"
 #include "client/links.h"
 #include "client/tries.h"
 
@@ -24,11 +25,6 @@ void holds_begin(struct consens_future *future)
     }
 }
 
-static uint64_t later(uint64_t left_ms, uint64_t right_ms)
-{
-    return left_ms > right_ms ? left_ms : right_ms;
-}
-
 static bool is_checked(const struct consens_future *future)
 {
     return future->call.is_held && request_is_repeatable(future->request);
@@ -36,7 +32,7 @@ static bool is_checked(const struct consens_future *future)
 
 static uint64_t silent_since_ms(const struct link_health *health, const struct call *call)
 {
-    return later(health->ready_ms, call->sent_ms);
+    return larger(health->ready_ms, call->sent_ms);
 }
 
 /* The client itself may have been paused, so the node always gets time to respond to a probe. */
@@ -47,8 +43,8 @@ static uint64_t leave_at_ms(const struct link_health *health,
     if (health->doubt_ms == 0) {
         return UINT64_MAX;
     }
-    return later(silent_since_ms(health, &future->call) + timeout_ms,
-                 health->doubt_ms + timeout_ms / RESPONSE_SHARE);
+    return larger(silent_since_ms(health, &future->call) + timeout_ms,
+                  health->doubt_ms + timeout_ms / RESPONSE_SHARE);
 }
 
 bool holds_is_overdue(const struct link *link,
@@ -68,8 +64,8 @@ holds_probe(struct link *link, const struct consens_future *future, uint64_t now
     if (!is_checked(future)) {
         return UINT64_MAX;
     }
-    uint64_t probe_ms = later(silent_since_ms(health, call) + timeout_ms / PROBE_SHARE,
-                              health->probed_ms + pause_ms);
+    uint64_t probe_ms = larger(silent_since_ms(health, call) + timeout_ms / PROBE_SHARE,
+                               health->probed_ms + pause_ms);
     if (now_ms >= probe_ms) {
         (void)links_send_operation(link, OP_READY, READY_ID);
         health->probed_ms = now_ms;

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "wire/client_request.h"
 
 #include <poll.h>
@@ -17,11 +18,6 @@ enum {
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
     HEAD_START_MS = 50,      // likewise for a link, once addresses have been learned
 };
-
-static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
-{
-    return left_ms < right_ms ? left_ms : right_ms;
-}
 
 /* Returns NULL if too many files are open. */
 static void *open_context(void)
@@ -120,13 +116,13 @@ static uint64_t look_up(struct links *links, uint64_t now_ms)
             continue;
         }
         if (now_ms < name->due_ms) {
-            again_ms = earlier(again_ms, name->due_ms);
+            again_ms = smaller(again_ms, name->due_ms);
             continue;
         }
         name->must_look_up = false;
         name->is_resolving = true;
         name->due_ms = now_ms + ((uint64_t)LOOKUP_PAUSE_MS
-                                 << earlier(name->miss_count, MISS_DOUBLINGS_MAX));
+                                 << smaller(name->miss_count, MISS_DOUBLINGS_MAX));
         task_start(name->task);
     }
     return again_ms;
@@ -379,7 +375,7 @@ reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_m
     const struct link *link = &links->items[index];
     if (link->address[0] == '\0') {
         uint64_t since_ms = links->names[endpoint_index_of(links, index)].awaited_ms;
-        return since_ms != 0 ? since_ms + earlier(failover_ms, URL_HEAD_START_MS) : 0;
+        return since_ms != 0 ? since_ms + smaller(failover_ms, URL_HEAD_START_MS) : 0;
     }
     // A reconnection has none, or two silent nodes would take turns and block the others.
     if (link->state == LINK_CLOSED || link->failure_count > 0) {
@@ -387,7 +383,7 @@ reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_m
     }
     bool has_learned = links->count > links->given_count;
     return link->since_ms +
-           (has_learned ? earlier(failover_ms, HEAD_START_MS) : failover_ms);
+           (has_learned ? smaller(failover_ms, HEAD_START_MS) : failover_ms);
 }
 
 bool links_choose(struct links *links,
@@ -417,9 +413,9 @@ bool links_choose(struct links *links,
         uint64_t until_ms = reserved_until_ms(links, index, failover_ms);
         if (now_ms < until_ms) {
             is_reserved = true;
-            *out_again_ms = earlier(*out_again_ms, until_ms);
+            *out_again_ms = smaller(*out_again_ms, until_ms);
         } else if (link->state == LINK_CLOSED && link->address[0] != '\0') {
-            *out_again_ms = earlier(*out_again_ms, link->due_ms);
+            *out_again_ms = smaller(*out_again_ms, link->due_ms);
         }
     }
     return false;

@@ -1,5 +1,6 @@
 #include "paxos/disks.h"
 
+#include "base/extremes.h"
 #include "paxos/core.h"
 
 /*
@@ -24,11 +25,6 @@ enum {
     WARNING_SINGLE_US = 500 * 1000, // ... and a single sync
     WARNING_MS = 15 * 1000,         // after the last sync
 };
-
-static uint64_t larger(uint64_t left, uint64_t right)
-{
-    return left > right ? left : right;
-}
 
 /* ---- this node's syncs ---- */
 

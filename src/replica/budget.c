@@ -1,5 +1,6 @@
 #include "replica/budget.h"
 
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "replica/inspect.h"
 
@@ -20,16 +21,6 @@ enum {
     SMALL_STATE_BYTES = 4 * MEBIBYTE, // the limit if the volume is too small for that
     STEP_BYTES = MEBIBYTE, // the limit is rounded to this, to keep reports rare
 };
-
-static uint64_t smaller(uint64_t left, uint64_t right)
-{
-    return left < right ? left : right;
-}
-
-static uint64_t larger(uint64_t left, uint64_t right)
-{
-    return left > right ? left : right;
-}
 
 /* Never below 0. */
 static uint64_t minus(uint64_t left, uint64_t right)

@@ -5,6 +5,7 @@
  * its client then waits for the syncs before it renews again. On a slow disk either can take longer
  * than the TTL. Each write allows some time to pass, so keys that nobody renews still expire.
  */
+#include "base/extremes.h"
 #include "kv/renewal.h"
 #include "replica/internal.h"
 
@@ -17,11 +18,6 @@ enum {
     FIRST_SLOT_MS = 250,
     STOPPED_MS = 1, // a limit that has always been reached
 };
-
-static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
-{
-    return left_ms < right_ms ? left_ms : right_ms;
-}
 
 static void set_limits(const struct kv *kv, struct write_item *item, uint64_t time_ms)
 {
@@ -37,11 +33,11 @@ static void set_limits(const struct kv *kv, struct write_item *item, uint64_t ti
         uint64_t part_ms = renewal.ttl_ms / TTL_PARTS;
         item->undecided_limit_ms =
             time_ms + (part_ms > ALLOWED_MIN_MS ? part_ms : ALLOWED_MIN_MS);
-        item->queued_limit_ms = earlier(item->queued_limit_ms, item->undecided_limit_ms);
+        item->queued_limit_ms = smaller(item->queued_limit_ms, item->undecided_limit_ms);
     }
     // Writes that arrive while time stands there do not prolong that: they may all be failing.
     if (renewal.deadline_ms > time_ms + 1) {
-        item->queued_limit_ms = earlier(item->queued_limit_ms, renewal.deadline_ms - 1);
+        item->queued_limit_ms = smaller(item->queued_limit_ms, renewal.deadline_ms - 1);
     }
 }
 
@@ -57,7 +53,7 @@ void renewals_note_queued(struct replica *replica)
          item = TAILQ_PREV(item, write_items, in_queue)) {
         set_limits(replica->kv, item, time_ms);
         renewals->queue_limit_ms =
-            earlier(renewals->queue_limit_ms, item->queued_limit_ms);
+            smaller(renewals->queue_limit_ms, item->queued_limit_ms);
     }
 }
 
@@ -69,7 +65,7 @@ void renewals_note_proposed(struct replica *replica, cs_slot slot, uint32_t coun
             : UINT64_MAX;
     const struct write_item *item = TAILQ_FIRST(&replica->writes.items);
     for (uint32_t i = 0; i < count; i++, item = TAILQ_NEXT(item, in_queue)) {
-        limit_ms = earlier(limit_ms, item->undecided_limit_ms);
+        limit_ms = smaller(limit_ms, item->undecided_limit_ms);
     }
     replica->renewals.slots[slot % LIMIT_WINDOW_ENTRIES] =
         (struct slot_limit){slot, limit_ms};
@@ -90,7 +86,7 @@ void renewals_note_left(struct replica *replica)
     TAILQ_FOREACH(item, &replica->writes.items, in_queue)
     {
         renewals->queue_limit_ms =
-            earlier(renewals->queue_limit_ms, item->queued_limit_ms);
+            smaller(renewals->queue_limit_ms, item->queued_limit_ms);
     }
 }
 
@@ -107,7 +103,7 @@ uint64_t renewals_time_limit_ms(const struct replica *replica)
     for (cs_slot slot = view->decided + 1; slot <= view->length; slot++) {
         const struct slot_limit *own =
             &replica->renewals.slots[slot % LIMIT_WINDOW_ENTRIES];
-        limit_ms = own->slot == slot ? earlier(limit_ms, own->time_ms) : limit_ms;
+        limit_ms = own->slot == slot ? smaller(limit_ms, own->time_ms) : limit_ms;
     }
     return limit_ms == UINT64_MAX ? 0 : limit_ms;
 }

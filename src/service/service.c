@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "kv/pace.h"
 #include "service/state.h"
 
@@ -382,11 +383,6 @@ void service_flush(struct service *service, uint64_t now_ms)
     }
 }
 
-static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
-{
-    return left_ms < right_ms ? left_ms : right_ms;
-}
-
 uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
@@ -396,19 +392,19 @@ uint64_t service_next_tick_ms(const struct service *service)
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, is_busy(service));
-    next_ms = earlier(next_ms, watches_next_ms(&service->watches));
-    next_ms = earlier(next_ms, admission_next_ms(&service->admission));
-    next_ms = earlier(next_ms, dispatch_next_ms(service, now_ms));
-    next_ms = earlier(next_ms, logins_next_ms(&service->logins));
-    next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
-    next_ms = earlier(next_ms, registrar_next_ms(&service->registrar));
-    next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
-    next_ms = earlier(next_ms, undo_next_ms(&service->undo));
-    next_ms = earlier(next_ms, long_polls_next_ms(&service->polls));
-    next_ms = earlier(next_ms, waiters_next_deadline(waiters));
+    next_ms = smaller(next_ms, watches_next_ms(&service->watches));
+    next_ms = smaller(next_ms, admission_next_ms(&service->admission));
+    next_ms = smaller(next_ms, dispatch_next_ms(service, now_ms));
+    next_ms = smaller(next_ms, logins_next_ms(&service->logins));
+    next_ms = smaller(next_ms, announcer_next_ms(&service->announcer));
+    next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));
+    next_ms = smaller(next_ms, member_changes_next_ms(&service->changes));
+    next_ms = smaller(next_ms, undo_next_ms(&service->undo));
+    next_ms = smaller(next_ms, long_polls_next_ms(&service->polls));
+    next_ms = smaller(next_ms, waiters_next_deadline(waiters));
     uint64_t refuse_ms =
         replica_liveness_of(service->replica)->quorum_ms + QUORUM_PATIENCE_MS;
-    return waiters->count > 0 && refuse_ms > now_ms ? earlier(next_ms, refuse_ms)
+    return waiters->count > 0 && refuse_ms > now_ms ? smaller(next_ms, refuse_ms)
                                                     : next_ms;
 }
 

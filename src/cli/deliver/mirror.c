@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "cli/console.h"
 #include "cli/jobs/job.h"
@@ -18,11 +19,6 @@ enum {
     REFRESH_BYTES_PER_MS = 32, // a larger prefix is read less often
     TIME_MAX_MS = 24 * 60 * 60 * 1000,
 };
-
-static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
-{
-    return left_ms < right_ms ? left_ms : right_ms;
-}
 
 /* ---- the client's thread ------------------------------------------------------------ */
 
@@ -69,7 +65,7 @@ static void fail(struct mirror *mirror, int code, const char *reason)
     }
     retry_fail(&mirror->retry, &error);
     if (!mirror->has_copy) {
-        mirror->retry.due_ms = earlier(mirror->retry.due_ms, mirror->give_up_ms);
+        mirror->retry.due_ms = smaller(mirror->retry.due_ms, mirror->give_up_ms);
     }
     mirror->refresh_ms = 0;
 }
@@ -104,10 +100,10 @@ static void accept_listing(struct mirror *mirror)
     mirror->refresh_ms = UINT64_MAX;
     if (mirror->follows) {
         uint64_t size_ms = mirror->copy.pairs.bytes / REFRESH_BYTES_PER_MS;
-        mirror->refresh_ms = now_ms + earlier(REFRESH_MIN_MS + size_ms, REFRESH_MAX_MS);
+        mirror->refresh_ms = now_ms + smaller(REFRESH_MIN_MS + size_ms, REFRESH_MAX_MS);
         // Constant changes keep the node busy for at most half of the time.
         mirror->retry.due_ms =
-            now_ms + earlier(PAUSE_MIN_MS + now_ms - mirror->began_ms, PAUSE_MAX_MS);
+            now_ms + smaller(PAUSE_MIN_MS + now_ms - mirror->began_ms, PAUSE_MAX_MS);
         keep_watching(mirror);
     }
 }
@@ -265,8 +261,8 @@ bool mirror_step(struct mirror *mirror)
 int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms)
 {
     uint64_t now_ms = clock_now_ms();
-    uint64_t next_ms = earlier(next_listing_ms(mirror), due_ms);
-    return next_ms <= now_ms ? 0 : (int)earlier(next_ms - now_ms, REFRESH_MAX_MS);
+    uint64_t next_ms = smaller(next_listing_ms(mirror), due_ms);
+    return next_ms <= now_ms ? 0 : (int)smaller(next_ms - now_ms, REFRESH_MAX_MS);
 }
 
 /* ---- opening ------------------------------------------------------------------------ */

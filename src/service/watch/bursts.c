@@ -9,6 +9,7 @@
  * memory was in use a moment ago, and watchers also need the writes that arrive meanwhile. So a
  * steady load of writes never raises the cap by much, however slow a watcher is.
  */
+#include "base/extremes.h"
 #include "base/memory.h"
 #include "service/watch/watches.h"
 
@@ -22,11 +23,6 @@ enum {
 static const struct kv *state_of(const struct watches *watches)
 {
     return replica_state(watches->replica);
-}
-
-static uint64_t larger(uint64_t left, uint64_t right)
-{
-    return left > right ? left : right;
 }
 
 /* New data has precedence. */
