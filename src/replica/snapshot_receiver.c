@@ -9,6 +9,7 @@
  * is asked. A partial copy is kept until another file begins.
  */
 #include "base/check.h"
+#include "base/extremes.h"
 #include "paxos/member.h"
 #include "replica/internal.h"
 #include "wal/fields.h"
@@ -21,15 +22,25 @@ enum {
     PAUSE_MS = 1000,   // after all nodes were asked
 };
 
-/* The lowest slot of a snapshot that would help; 0: none is needed. */
+/*
+ * The lowest slot of a snapshot that would help; 0: none is needed. One that is older than the
+ * node's own would lose the slots between them.
+ */
 static cs_slot find_least(const struct replica *replica)
 {
-    const struct receiver *receiver = &replica->receiver;
     cs_slot needed = replica->effects.pull.slot;
-    if (!replica_has_state(replica) && needed < replica->saving.base.slot) {
-        needed = replica->saving.base.slot;
+    if (needed == 0 && replica_has_state(replica)) {
+        return 0;
     }
-    return needed > 0 && needed < receiver->least ? receiver->least : needed;
+    cs_slot own = larger(replica->applied, replica->saving.base.slot);
+    return larger(larger(needed, own), replica->receiver.least);
+}
+
+/* The need may have ended since the last tick, which would cancel the transfer. */
+static bool would_help(const struct replica *replica, cs_slot slot)
+{
+    cs_slot least = find_least(replica);
+    return least > 0 && slot >= least;
 }
 
 /* ---- asking ---- */
@@ -104,7 +115,7 @@ static bool is_expected(const struct replica *replica,
     bool is_whole =
         part->data.bytes > 0 && end >= part->offset && end <= part->file_bytes;
     bool continues = part->slot == receiver->slot && part->from == receiver->slot_seat;
-    return is_whole && part->slot >= find_least(replica) &&
+    return is_whole && would_help(replica, part->slot) &&
            (part->offset == 0 || (continues && part->offset == receiver->offset &&
                                   part->file_bytes == receiver->file_bytes));
 }
@@ -156,7 +167,7 @@ static void finish(struct replica *replica, const struct snapshot_head *head)
     struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
     bool is_ours = field_same_id(head->cluster_id, own);
     receiver->slot = 0;
-    if (!is_ours || head->slot < find_least(replica)) {
+    if (!is_ours || !would_help(replica, head->slot)) {
         receiver->least = head->slot + 1;
         ask_next(replica);
         return;

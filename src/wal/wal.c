@@ -338,9 +338,11 @@ static void make_learner(struct superblock *superblock, const void *fresh_incarn
     superblock->member = *(const struct paxos_id *)fresh_incarnation;
 }
 
-static void adopt_base(struct superblock *superblock, const void *base)
+static void adopt_base(struct superblock *superblock, const void *value)
 {
-    superblock->base = *(const struct wal_base *)base;
+    const struct wal_base *base = value;
+    CHECK(base->slot >= superblock->base.slot);
+    superblock->base = *base;
 }
 
 /* Changes the superblock of a closed directory. Returns 0 or an errno. */

@@ -172,8 +172,8 @@ int wal_mark_stale(const struct files *files, struct paxos_id fresh_incarnation)
 
 /*
  * Records a snapshot received from a peer in the superblock of a closed directory (S6). The file
- * must be durable under its final name. The next start continues from it and decides whether to
- * keep the log. Returns 0 or an errno.
+ * must be durable under its final name, and not older than the present base. The next start
+ * continues from it and decides whether to keep the log. Returns 0 or an errno.
  */
 int wal_adopt_base(const struct files *files, const struct wal_base *base);
 
