@@ -237,12 +237,18 @@ static void note_own_lead(struct paxos_core *core)
     }
 }
 
+static bool has_had_round(const struct election *election)
+{
+    return election->round % PAXOS_ROUND_HELD != 0;
+}
+
 static void start_round(struct paxos_core *core)
 {
     struct election *election = &core->election;
     uint32_t length_ms = round_length_ms(core);
     election->quiet_rounds += election->quiet_rounds < IDLE_ROUNDS;
-    election->round++;
+    // A late reply to an earlier process of this node must not match a round of this one (G6).
+    election->round += has_had_round(election) ? 1 : 1 + (core->settings.nonce >> 32);
     election->round_began_ms = core->now_ms;
     election->is_overtime = false;
     // Up to a tenth longer, so that two nodes do not keep taking over in lockstep.
@@ -285,7 +291,7 @@ void election_tick(struct paxos_core *core)
         return;
     }
     links_end_round(core);
-    if (election->round % PAXOS_ROUND_HELD != 0) { // not the first one
+    if (has_had_round(election)) {
         follow_largest(core);
         return_to_promised(core);
         judge_happiness(core);

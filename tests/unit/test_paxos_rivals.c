@@ -137,6 +137,32 @@ rival_is_called_a_clone_only_after_the_member_has_outlived_its_start(void **stat
     assert_true(paxos_member_of(rig.core, 1).has_clone);
 }
 
+/* Starts seat 0 again, and returns the reply to its second heartbeat after a rival's Hello. */
+static struct paxos_message restart_beside_rival(uint64_t nonce)
+{
+    paxos_rig_fini(&rig);
+    paxos_rig_init(&rig, 0, 3);
+    rig.settings.nonce = nonce;
+    paxos_rig_start(&rig);
+    paxos_rig_open_gate(&rig);
+    struct paxos_message hello = paxos_rig_hello(&rig, 1);
+    paxos_rig_receive(&rig, &hello);
+    (void)greet(LATER);
+    (void)next_heartbeat_reply();
+    return next_heartbeat_reply();
+}
+
+static void reply_to_an_earlier_process_shows_no_clone(void **state)
+{
+    (void)state;
+    struct paxos_message late = restart_beside_rival(0x1111111111111111);
+    struct paxos_message fresh = restart_beside_rival(0x2222222222222222);
+    paxos_rig_receive(&rig, &late);
+    assert_int_equal(greet(LATER)->hello_reply.twin_nonce, 0);
+    paxos_rig_receive(&rig, &fresh);
+    assert_int_not_equal(greet(LATER)->hello_reply.twin_nonce, 0);
+}
+
 static uint32_t hear_of_twin(bool has_moved, bool is_open)
 {
     paxos_rig_fini(&rig);
@@ -243,6 +269,7 @@ int main(void)
         TEST(rival_that_responds_at_the_address_is_the_member_at_once),
         TEST(relayed_rival_counts_only_while_no_process_is_heard_directly),
         TEST(rival_is_called_a_clone_only_after_the_member_has_outlived_its_start),
+        TEST(reply_to_an_earlier_process_shows_no_clone),
         TEST(member_that_votes_at_its_old_address_yields_to_no_twin),
         TEST(config_of_a_rival_is_ignored),
         TEST(config_of_a_stranger_counts_only_without_a_quorum),
