@@ -116,6 +116,13 @@ static void request(struct fleet *fleet, const struct machine *via, uint32_t kin
     (void)fleet_request(fleet, via, kind, name);
 }
 
+static void list_everywhere(struct fleet *fleet, const struct machine *moved)
+{
+    for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+        wiring_edit_settings(&fleet->machines.at[i], moved);
+    }
+}
+
 static void move(struct fleet *fleet, struct machine *machine)
 {
     bool is_member =
@@ -127,10 +134,8 @@ static void move(struct fleet *fleet, struct machine *machine)
         }
         machine_crash(machine, 100 * MS);
         fleet_move(fleet, machine);
-        for (uint32_t i = 0; i < MACHINES_MAX; i++) {
-            wiring_edit_settings(&fleet->machines.at[i], machine);
-        }
-        fleet->has_moved = true;
+        list_everywhere(fleet, machine);
+        fleet->has_moved = fleet->has_edited = true;
         FLEET_SAW(fleet, MOVED);
     }
 }
@@ -166,6 +171,10 @@ static void lose_disk(struct fleet *fleet, struct machine *machine)
     machine->joins = host->has_url;
     if (host->has_url && kind == 3) {
         fleet_move(fleet, machine);
+        // An edit for an earlier move would send a peer to the old address at its next start (Z9).
+        if (fleet->has_edited) {
+            list_everywhere(fleet, machine);
+        }
     }
 }
 

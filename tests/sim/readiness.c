@@ -3,13 +3,15 @@
  *
  * A single request may fail on a sound cluster: its frame was lost, or its time was short. So the
  * judge looks at runs of failures without a success between them. It is lenient while the network
- * loses or reorders frames at random, or a clock is wrong: no node can know of that.
+ * loses or reorders frames at random, or a clock is wrong: no node can know of that. Nor does it
+ * judge a cluster that the seed's settings overload.
  */
 #include "sim/world.h"
 
 enum {
     FAILURES_MIN = 3,      // of a run
     TIMEOUT_MIN_MS = 1000, // of a request that counts
+    WINDOW_TINY = 2,       // slots in flight; a server has 512
 };
 
 /* Frames that a partition dropped count once it has healed: from then on no node can notice it. */
@@ -30,6 +32,16 @@ static bool are_clocks_right(const struct world *world)
     return are_right;
 }
 
+/* Behind a slow disk, a tiny window decides a few slots a second, and requests expire in line. */
+static bool is_throttled(const struct world *world)
+{
+    bool is_slow = false;
+    for (uint32_t i = 0; i < world->swarm.node_count; i++) {
+        is_slow = is_slow || world->nodes[i].log.slowness > 1;
+    }
+    return is_slow && world->swarm.core.window_entries <= WINDOW_TINY;
+}
+
 static void begin_anew(struct world *world, struct node *node)
 {
     node->readiness = (struct readiness){.life = node->life,
@@ -41,7 +53,7 @@ void readiness_note_turn(struct world *world, struct node *node)
 {
     const struct readiness *readiness = &node->readiness;
     if (readiness->life != node->life || readiness->losses != count_losses(world) ||
-        !world->swarm.is_ordered || !are_clocks_right(world) ||
+        !world->swarm.is_ordered || !are_clocks_right(world) || is_throttled(world) ||
         !health_is_ready(node->replica)) {
         begin_anew(world, node);
     }
