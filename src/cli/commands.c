@@ -126,11 +126,12 @@ static const struct cli_command COMMANDS[] = {
       "DIR/tls/key.pem. DIR must be missing or empty at first. It becomes a symbolic\n"
       "link, which is switched atomically to each new revision. RELOAD runs after\n"
       "each change of the files, until it has succeeded. Failures are reported and\n"
-      "retried, and DIR keeps its files meanwhile.\n"
+      "retried, and DIR keeps its files meanwhile. DIR also keeps its owner, group,\n"
+      "mode and ACLs.\n"
       "\n"
       "Exit codes: 73 DIR has other files or is in use. With --once also: that of\n"
-      "RELOAD; 3 keys were skipped; 4 no node responded; 6 access denied; 74 the\n"
-      "files cannot be written.\n",
+      "RELOAD or the check; 3 keys were skipped; 4 no node responded; 6 access denied;\n"
+      "74 the files cannot be written.\n",
      .options = cli_sync_options,
      .takes_job = true,
      .has_no_output = true,

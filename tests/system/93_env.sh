@@ -42,6 +42,12 @@ end_job TERM
 is 'only changed variables restart the program, even if it ignores SIGTERM' \
     '5 start 1 hup stop 1 start 2 stop 2 start 3 stop 3' "$code $(xargs <events)"
 
+background log env e/ --restart -- sh -c 'echo $$ >stopped; kill -STOP $$; touch continued'
+until_true 30 test -s stopped
+until_true 30 has "/proc/$(cat stopped)/status" '^State:.T'
+kill -CONT "$job"
+soon 'SIGCONT is forwarded' test -e continued
+
 set_key t/N 1
 is 'a restart restores the modes of the terminal' echo "$(python3 "$here/typist.py" "$consens" env t/ --restart -- sh -c \
     '[ "$N" = 1 ] || exec stty -a; stty -echo; consens put t/N 2; exec sleep 30' </dev/null | grep -oE -- '-?\becho\b')"

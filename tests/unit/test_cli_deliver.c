@@ -138,7 +138,7 @@ static void the_longest_and_deepest_paths_are_written_and_removed(void **state)
     assert_true(update());
     expire_versions();
     assert_prints("ls up/.d.consens up/d/ | xargs",
-                  "up/.d.consens: lock v2 v2.manifest up/d/:\n");
+                  "up/.d.consens: lock v2 v2.manifest v2.origin up/d/:\n");
 }
 
 static void local_changes_are_undone_but_not_destroyed(void **state)
@@ -215,6 +215,50 @@ static void modes_follow_the_option_without_a_reload(void **state)
     assert_prints(SHOW, "755 750 750 660\n");
 }
 
+static void a_directory_keeps_the_mode_that_it_was_given(void **state)
+{
+    (void)state;
+    dir.file_mode = 0644;
+    run("mkdir up && mkdir -m 1750 up/d");
+    add("a", "1");
+    assert_true(update());
+    add("b", "2");
+    assert_true(update());
+    assert_prints("stat -Lc %a up/d", "1750\n");
+    run("rm up/d");
+    assert_true(update());
+    assert_prints("stat -Lc %a up/d", "1750\n");
+}
+
+static void a_chmod_stays_and_reaches_the_old_versions(void **state)
+{
+    (void)state;
+    dir.file_mode = 0644;
+    add("a", "1");
+    assert_true(update());
+    add("b", "2");
+    assert_true(update());
+    run("chmod 700 up/d");
+    assert_false(update());
+    assert_false(update());
+    assert_prints("stat -c %a up/.d.consens/v? | xargs", "700 700 700\n");
+}
+
+static void a_version_without_an_origin_follows_the_option_or_a_chmod(void **state)
+{
+    (void)state;
+    add("a", "1");
+    assert_true(update());
+    run("rm up/.d.consens/*.origin");
+    dir.file_mode = 0644;
+    assert_false(update());
+    assert_prints("stat -Lc %a up/d", "755\n");
+    run("rm up/.d.consens/*.origin && chmod 750 up/d");
+    add("b", "2");
+    assert_true(update());
+    assert_prints("stat -Lc %a up/d", "750\n");
+}
+
 static void assert_variables(const struct variable_rules *rules, const char *expected)
 {
     struct cs_buffer variables = {0};
@@ -265,6 +309,9 @@ int main(void)
         TEST(only_a_missing_or_empty_directory_is_taken),
         TEST(a_replaced_version_stays_for_its_readers),
         TEST(modes_follow_the_option_without_a_reload),
+        TEST(a_directory_keeps_the_mode_that_it_was_given),
+        TEST(a_chmod_stays_and_reaches_the_old_versions),
+        TEST(a_version_without_an_origin_follows_the_option_or_a_chmod),
         TEST(keys_that_cannot_be_variables_are_skipped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -70,7 +70,7 @@ static void fail(struct mirror *mirror, int code, const char *reason)
     mirror->refresh_ms = 0;
 }
 
-static void keep_watching(struct mirror *mirror)
+static void keep_watching(struct mirror *mirror, uint64_t revision)
 {
     if (mirror->watch != NULL && !consens_future_is_done(mirror->watch)) {
         return;
@@ -78,17 +78,39 @@ static void keep_watching(struct mirror *mirror)
     consens_request_t *request =
         consens_request_watch(mirror->prefix, strlen(mirror->prefix));
     (void)remote_set_options(mirror->remote, request);
-    consens_request_set_since(request, mirror->copy.revision);
+    consens_request_set_since(request, revision);
     consens_request_set_keys_only(request);
     consens_future_destroy(&mirror->watch);
     mirror->watch = consens_watch(mirror->client, request, note_event, mirror);
     consens_request_destroy(&request);
 }
 
-static void accept_listing(struct mirror *mirror)
+static void hold_copy(struct mirror *mirror)
 {
-    uint64_t now_ms = clock_now_ms();
-    retry_reset(&mirror->retry, "the prefix can be read again");
+    mirror->is_changed = false;
+    if (clock_now_ms() < mirror->warn_ms) {
+        return;
+    }
+    mirror->warn_ms = clock_now_ms() + REPORT_REPEAT_MS;
+    consens_future_destroy(&mirror->watch); // it may wait for the old revision
+    report_line(
+        mirror->remote->command,
+        "warning: the store's revision has gone back, and no key begins with "
+        "\"%.300s\"; keeping what was delivered at revision %llu. Check whether a "
+        "node has started without its data. To accept the empty state, restart "
+        "this command",
+        mirror->prefix, (unsigned long long)mirror->copy.revision);
+}
+
+static void replace_copy(struct mirror *mirror)
+{
+    if (mirror->warn_ms != 0) {
+        report_line(mirror->remote->command, "the prefix is delivered again");
+    }
+    mirror->warn_ms = 0;
+    mirror->is_holding = false;
+    mirror->is_changed = view_compare(view_of_buffer(&mirror->copy.pairs),
+                                      view_of_buffer(&mirror->next.pairs)) != 0;
     if (mirror->next.count == 0 && (!mirror->has_copy || mirror->copy.count > 0)) {
         report_line(mirror->remote->command, "no key begins with \"%s\"", mirror->prefix);
     }
@@ -96,6 +118,18 @@ static void accept_listing(struct mirror *mirror)
     mirror->copy = mirror->next;
     mirror->next = (struct copy){0};
     mirror->has_copy = true;
+}
+
+static void accept_listing(struct mirror *mirror)
+{
+    uint64_t now_ms = clock_now_ms();
+    uint64_t revision = mirror->next.revision;
+    retry_reset(&mirror->retry, "the prefix can be read again");
+    if (mirror->is_holding && mirror->next.count == 0) {
+        hold_copy(mirror);
+    } else {
+        replace_copy(mirror);
+    }
     forget_listing(mirror);
     mirror->refresh_ms = UINT64_MAX;
     if (mirror->follows) {
@@ -104,7 +138,7 @@ static void accept_listing(struct mirror *mirror)
         // Constant changes keep the node busy for at most half of the time.
         mirror->retry.due_ms =
             now_ms + smaller(PAUSE_MIN_MS + now_ms - mirror->began_ms, PAUSE_MAX_MS);
-        keep_watching(mirror);
+        keep_watching(mirror, revision);
     }
 }
 
@@ -137,7 +171,7 @@ static void send_check(struct mirror *mirror)
                          mirror->next.revision + 1);
     consens_txn_if_range(txn, CONSENS_KEY_COUNT, &range, CONSENS_EQUAL,
                          mirror->next.count);
-    mirror->is_checking = true;
+    mirror->awaited = MIRROR_CHECK;
     send_request(mirror, txn);
     consens_request_destroy(&txn);
     buffer_fini(&end);
@@ -160,6 +194,21 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
     }
 }
 
+/* All keys are gone. A deletion raises the revision, but another store may have overtaken the
+ * copy's too, so this asks whether the prefix had keys then. True: there is no need to ask. */
+static bool examine_loss(struct mirror *mirror)
+{
+    if (mirror->next.revision <= mirror->copy.revision) {
+        mirror->is_holding = true;
+        return true;
+    }
+    consens_request_set_revision(mirror->list, mirror->copy.revision);
+    consens_request_set_limit(mirror->list, 1);
+    mirror->awaited = MIRROR_PAST;
+    send_request(mirror, mirror->list);
+    return false;
+}
+
 /* True: the listing is complete. */
 static bool take_page(struct mirror *mirror, const struct consens_answer *page)
 {
@@ -176,7 +225,7 @@ static bool take_page(struct mirror *mirror, const struct consens_answer *page)
     } else if (mirror->is_mixed) {
         send_check(mirror);
     } else {
-        return true;
+        return mirror->next.count > 0 || mirror->copy.count == 0 || examine_loss(mirror);
     }
     return false;
 }
@@ -185,7 +234,15 @@ static bool take_response(struct mirror *mirror)
 {
     const struct consens_answer *answer = consens_future_get(mirror->future);
     if (answer->code == CONSENS_OK) {
-        return mirror->is_checking || take_page(mirror, answer);
+        if (mirror->awaited == MIRROR_PAST) {
+            mirror->is_holding = answer->item_count == 0;
+        }
+        return mirror->awaited != MIRROR_PAGE || take_page(mirror, answer);
+    }
+    if (mirror->awaited == MIRROR_PAST &&
+        (answer->code == CONSENS_CHANGES_LOST || answer->code == CONSENS_OLD_RELEASE ||
+         answer->code == CONSENS_MALFORMED)) {
+        return true; // without that revision, a hold neither begins nor ends
     }
     if (answer->code == CONSENS_PRECONDITION_FAILED) {
         fail(mirror, CLI_NOT_APPLIED,
@@ -228,7 +285,7 @@ static void begin_listing(struct mirror *mirror)
     }
     atomic_store(&mirror->is_stale, false);
     mirror->is_mixed = false;
-    mirror->is_checking = false;
+    mirror->awaited = MIRROR_PAGE;
     mirror->began_ms = clock_now_ms();
     mirror->list = consens_request_list(mirror->prefix, strlen(mirror->prefix));
     consens_request_set_limit(mirror->list, CONSENS_LIST_MAX);

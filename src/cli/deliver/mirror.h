@@ -5,6 +5,9 @@
  * triggers the next listing, and so does a timer. Lost history, a lagging node or a restored
  * cluster therefore cannot leave a mixture, and a failure leaves the last copy.
  *
+ * The last copy also stays if the prefix is empty because the store's revision has gone back, as
+ * when a node starts without its volume. Nobody has deleted the keys then.
+ *
  * Thread: main only, between job_open() and job_close(). Responses end job_wait().
  */
 #ifndef CONSENS_CLI_DELIVER_MIRROR_H
@@ -22,6 +25,7 @@ struct mirror {
     char *prefix;
     struct copy copy;
     bool has_copy;
+    bool is_changed; // by the last listing
     int code; // not CLI_OK: there is no copy after --wait, and the error was printed
     // Private:
     const struct remote *remote;
@@ -32,11 +36,13 @@ struct mirror {
     struct retry retry;
     consens_client_t *client;
     consens_request_t *list;
-    consens_future_t *future; // a page, or the check of `next`; NULL: idle
+    consens_future_t *future; // NULL: idle
     struct copy next;
     uint64_t began_ms;
     bool is_mixed; // the pages of `next` are of several revisions
-    bool is_checking;
+    enum { MIRROR_PAGE, MIRROR_CHECK, MIRROR_PAST } awaited; // by `future`
+    bool is_holding;  // the store has lost the keys of `copy`
+    uint64_t warn_ms; // the time of the next warning about that
     consens_future_t *watch;
     atomic_bool is_stale;
 };
@@ -47,7 +53,7 @@ int mirror_open(struct mirror *mirror,
                 const struct remote *remote,
                 bool follows,
                 uint64_t wait_ms);
-/* Does the work that is due. True: `copy` was replaced, possibly by an equal one. */
+/* Does the work that is due. True: a listing has succeeded, and `copy` is to be delivered. */
 bool mirror_step(struct mirror *mirror);
 /* The time for job_wait() until the next step, or until `due_ms` of clock_now_ms(). */
 int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms);

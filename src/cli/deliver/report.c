@@ -14,7 +14,6 @@
 
 enum {
     PAUSE_MIN_MS = 500,
-    REPEAT_MS = 60 * 1000,
     SKIPPED_LINES_MAX = 100,
     SHOWN_NAME_BYTES = 300,
 };
@@ -39,7 +38,7 @@ void retry_fail(struct retry *retry, const struct error *failure)
     uint64_t now_ms = clock_now_ms();
     uint64_t digest = digest_64(failure->text, strlen(failure->text), 0);
     if (retry->pause_ms == 0 || digest != retry->reported_digest ||
-        now_ms - retry->reported_ms >= REPEAT_MS) {
+        now_ms - retry->reported_ms >= REPORT_REPEAT_MS) {
         report_line(retry->command, "%s; retrying", failure->text);
         retry->reported_ms = now_ms;
         retry->reported_digest = digest;

@@ -10,6 +10,8 @@
 #include "base/bytes.h"
 #include "base/error.h"
 
+enum { REPORT_REPEAT_MS = 60 * 1000 }; // between two equal messages
+
 /* Prints "consens COMMAND: TEXT". */
 void report_line(const char *command, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -1,9 +1,11 @@
 /*
  * sync.c - `consens sync PREFIX DIR -- RELOAD`. Each copy of the mirror is compared with DIR, which
  * also finds local edits. DIR does not change while the reload runs, so the reload reads one
- * revision.
+ * revision. The mirror does not change while the check runs, so DIR gets the files that it saw.
  */
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "cli/deliver/mirror.h"
 #include "cli/deliver/target_dir.h"
@@ -18,18 +20,24 @@ enum {
     DEFAULT_MODE = 0600,
     DEFAULT_RELOAD_MS = 60 * 1000,
     PAUSE_MAX_MS = 30 * 1000,
+    QUIET_PERIODS_MAX = 4, // the longest delay by constant changes
 };
 
 struct sync {
     const struct remote *remote;
-    uint64_t reload_ms; // 0: no limit
+    uint64_t reload_ms; // also of the check; 0: no limit
+    uint64_t quiet_ms;
     struct mirror mirror;
     struct target_dir dir;
     struct skipped skipped;
     struct job job;
     bool needs_update; // DIR has not been compared with the last copy
     bool needs_reload;
-    bool is_reloading;
+    enum { IDLE, CHECKING, RELOADING } state;
+    bool has_delivered;
+    uint64_t revision;        // of DIR
+    uint64_t first_change_ms; // of the mirror since the last update began; 0: none
+    uint64_t quiet_end_ms;
     struct retry update;
     struct retry reload;
     int code; // CLI_CONTINUE until --once has failed
@@ -46,6 +54,12 @@ fail(struct sync *sync, struct retry *retry, int code, const struct error *error
     }
 }
 
+static void fail_to_write(struct sync *sync, const struct error *error)
+{
+    sync->needs_reload = false; // until an update succeeds
+    fail(sync, &sync->update, sync->dir.is_refused ? CLI_UNUSABLE : CLI_IO_ERROR, error);
+}
+
 static void update(struct sync *sync)
 {
     struct tree tree;
@@ -56,10 +70,11 @@ static void update(struct sync *sync)
     sync->needs_update = !target_dir_update(&sync->dir, &tree, &is_changed, &error);
     tree_fini(&tree);
     if (sync->needs_update) {
-        fail(sync, &sync->update, sync->dir.is_refused ? CLI_UNUSABLE : CLI_IO_ERROR,
-             &error);
+        fail_to_write(sync, &error);
         return;
     }
+    sync->has_delivered = true;
+    sync->revision = sync->mirror.copy.revision;
     retry_reset(&sync->update, "the directory is up to date again");
     sync->needs_reload = target_dir_needs_reload(&sync->dir);
     if (is_changed) {
@@ -67,14 +82,16 @@ static void update(struct sync *sync)
     }
 }
 
-static void start_reload(struct sync *sync)
+/* `variable` may be NULL. */
+static void
+start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *variable)
 {
-    char revision[64];
-    (void)snprintf(revision, sizeof revision, "CONSENS_REVISION=%llu",
-                   (unsigned long long)sync->mirror.copy.revision);
-    const char *const variables[] = {revision, NULL};
+    char number[64];
+    (void)snprintf(number, sizeof number, "CONSENS_REVISION=%llu",
+                   (unsigned long long)revision);
+    const char *const variables[] = {number, variable, NULL};
     struct child child = {.command = "sync",
-                          .argv = sync->remote->child_argv,
+                          .argv = argv,
                           .variables = variables,
                           .input = child_input("", 0)};
     if (sync->reload_ms != 0) {
@@ -83,7 +100,49 @@ static void start_reload(struct sync *sync)
     }
     (void)job_start(&sync->job, &child); // a failure leaves its exit code
     (void)close(child.input);
-    sync->is_reloading = true;
+}
+
+static void start_check(struct sync *sync)
+{
+    struct tree tree;
+    struct error error = {0};
+    char variable[64 + PATH_MAX] = "CONSENS_STAGED_DIR=";
+    char *path = variable + strlen(variable);
+    tree_init(&tree, &sync->mirror.copy, &sync->skipped);
+    skipped_report(&sync->skipped);
+    bool is_staged = target_dir_begin_check(&sync->dir, &tree, path, &error);
+    tree_fini(&tree);
+    if (!is_staged) {
+        fail_to_write(sync, &error);
+    } else if (path[0] == '\0') {
+        update(sync);
+    } else {
+        char *script = alloc_text(sync->remote->delivery.check);
+        char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, script, NULL};
+        start_job(sync, argv, sync->mirror.copy.revision, variable);
+        sync->state = CHECKING;
+        free(script);
+    }
+}
+
+/* A check that has received a signal may exit with 0 without having done its work. */
+static void finish_check(struct sync *sync)
+{
+    const struct job *job = &sync->job;
+    struct error error = {0};
+    sync->state = IDLE;
+    target_dir_end_check(&sync->dir);
+    if (job->signal != 0) {
+        return;
+    }
+    if (job->code != CLI_OK || job->is_overdue) {
+        (void)error_set(&error, "the new files are not delivered: the check \"%.300s\" ",
+                        sync->remote->delivery.check);
+        job_describe_failure(job, &error);
+        fail(sync, &sync->update, job->is_overdue ? CLI_TIMED_OUT : job->code, &error);
+    } else {
+        update(sync);
+    }
 }
 
 /* A reload that has received a signal may exit with 0 without having done its work. */
@@ -91,7 +150,7 @@ static void finish_reload(struct sync *sync)
 {
     const struct job *job = &sync->job;
     struct error error = {0};
-    sync->is_reloading = false;
+    sync->state = IDLE;
     if (job->signal != 0) {
         return;
     }
@@ -107,36 +166,84 @@ static void finish_reload(struct sync *sync)
     }
 }
 
-/* The time of the next update or reload. UINT64_MAX: there is nothing to do. */
-static uint64_t due_ms_of(const struct sync *sync)
+static void step_mirror(struct sync *sync)
 {
-    if (sync->is_reloading) {
-        return job_is_running(&sync->job) ? UINT64_MAX : 0;
+    if (!mirror_step(&sync->mirror)) {
+        return;
     }
-    if (sync->needs_update) {
-        return sync->update.due_ms;
+    sync->needs_update = true;
+    if (sync->mirror.is_changed && sync->remote->delivery.check != NULL) {
+        retry_hasten(&sync->update);
     }
+    if (sync->mirror.is_changed && sync->has_delivered) {
+        uint64_t now_ms = clock_now_ms();
+        sync->first_change_ms =
+            sync->first_change_ms != 0 ? sync->first_change_ms : now_ms;
+        sync->quiet_end_ms =
+            smaller(now_ms + sync->quiet_ms,
+                    sync->first_change_ms + QUIET_PERIODS_MAX * sync->quiet_ms);
+    }
+}
+
+static uint64_t next_update_ms(const struct sync *sync)
+{
+    return sync->needs_update ? larger(sync->update.due_ms, sync->quiet_end_ms)
+                              : UINT64_MAX;
+}
+
+static uint64_t next_reload_ms(const struct sync *sync)
+{
     return sync->needs_reload ? sync->reload.due_ms : UINT64_MAX;
 }
 
-static bool is_due(const struct sync *sync)
+static int wait_ms_of(const struct sync *sync)
 {
-    return sync->code == CLI_CONTINUE && sync->job.signal == 0 && !sync->is_reloading &&
-           clock_now_ms() >= due_ms_of(sync);
+    if (sync->state == IDLE) {
+        return mirror_wait_ms(&sync->mirror,
+                              smaller(next_update_ms(sync), next_reload_ms(sync)));
+    }
+    if (!job_is_running(&sync->job)) {
+        return 0;
+    }
+    return sync->state == CHECKING ? -1 : mirror_wait_ms(&sync->mirror, UINT64_MAX);
+}
+
+static bool is_due(const struct sync *sync, uint64_t due_ms)
+{
+    return sync->code == CLI_CONTINUE && sync->job.signal == 0 && sync->state == IDLE &&
+           clock_now_ms() >= due_ms;
+}
+
+static void maybe_reload(struct sync *sync)
+{
+    if (is_due(sync, next_reload_ms(sync))) {
+        start_job(sync, sync->remote->child_argv, sync->revision, NULL);
+        sync->state = RELOADING;
+    }
 }
 
 static void step(struct sync *sync)
 {
-    sync->needs_update = mirror_step(&sync->mirror) || sync->needs_update;
-    if (sync->is_reloading && !job_is_running(&sync->job)) {
+    if (sync->state == CHECKING) {
+        if (job_is_running(&sync->job)) {
+            return;
+        }
+        finish_check(sync);
+        maybe_reload(sync); // before the next check, or constant changes would starve it
+    }
+    step_mirror(sync);
+    if (sync->state == RELOADING && !job_is_running(&sync->job)) {
         finish_reload(sync);
     }
-    if (sync->needs_update && is_due(sync)) {
-        update(sync);
+    if (is_due(sync, next_update_ms(sync))) {
+        sync->first_change_ms = 0;
+        if (sync->remote->delivery.check != NULL) {
+            start_check(sync);
+        } else {
+            update(sync);
+        }
     }
-    if (!sync->needs_update && is_due(sync)) {
-        start_reload(sync);
-    }
+    maybe_reload(sync);
 }
 
 static int run(struct sync *sync)
@@ -153,7 +260,7 @@ static int run(struct sync *sync)
             !sync->needs_update && !sync->needs_reload) {
             return sync->skipped.count > 0 ? CLI_CONFLICT : CLI_OK;
         }
-        (void)job_wait(&sync->job, -1, 0, mirror_wait_ms(&sync->mirror, due_ms_of(sync)));
+        (void)job_wait(&sync->job, -1, 0, wait_ms_of(sync));
     }
 }
 
@@ -188,9 +295,15 @@ const struct cli_option cli_sync_options[] = {
     {"wait", "TIME", CLI_FIELD(struct remote, delivery.wait),
      "how long to retry the first read. Default: no limit,\n"
      "or 0s with --once"},
+    {"check", "COMMAND", CLI_FIELD(struct remote, delivery.check),
+     "deliver new files only if this shell command succeeds;\n"
+     "it finds them in $CONSENS_STAGED_DIR"},
+    {"quiet-period", "TIME", CLI_FIELD(struct remote, delivery.quiet_period),
+     "deliver changes when none has followed for this time,\n"
+     "but wait at most 4 times as long. Default: 0s"},
     {"reload-timeout", "TIME", CLI_FIELD(struct remote, delivery.reload_timeout),
-     "terminate a RELOAD that runs longer; 0s: never.\n"
-     "Default: 1m"},
+     "terminate a RELOAD or a check that runs longer;\n"
+     "0s: never. Default: 1m"},
     {0}};
 
 static bool check_arguments(const struct remote *remote)
@@ -202,6 +315,11 @@ static bool check_arguments(const struct remote *remote)
     }
     if (remote->child_argv != NULL && remote->child_argv[0] == NULL) {
         log_message("consens sync: the command after -- is missing");
+        return false;
+    }
+    if (remote->delivery.check != NULL && remote->delivery.check[0] == '\0') {
+        log_message(
+            "consens sync: --check: the command is empty, and would accept any files");
         return false;
     }
     return cli_allow_arguments("sync", &remote->arguments, 2, "put the command after --");
@@ -241,7 +359,9 @@ int cli_run_sync(struct remote *remote)
     sync.dir.has_reload = remote->child_argv != NULL;
     int code = read_mode(options->mode, &sync.dir.file_mode) &&
                        mirror_read_time(remote, "reload-timeout", options->reload_timeout,
-                                        &sync.reload_ms)
+                                        &sync.reload_ms) &&
+                       mirror_read_time(remote, "quiet-period", options->quiet_period,
+                                        &sync.quiet_ms)
                    ? mirror_open(&sync.mirror, remote, !options->is_once,
                                  options->is_once ? 0 : UINT64_MAX)
                    : CLI_USAGE;

@@ -1,54 +1,27 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
+
 #include "cli/deliver/target_dir.h"
 
-#include "base/clock.h"
-#include "base/text.h"
-#include "cli/deliver/version.h"
-#include "cli/output.h"
+#include "cli/deliver/permissions.h"
+#include "cli/deliver/store.h"
 #include "fs/files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define STORE_SUFFIX ".consens"
-#define MANIFEST     ".manifest"
 
 enum {
-    MANIFEST_BYTES_MAX = 64 * 1024 * 1024,
     LOCK_TRIES = 20, // a killed predecessor may still be exiting
     LOCK_PAUSE_MS = 50,
     ANYONE =
-        0644, // may pass the directories above a version, whose own mode then decides
+        0755, // may pass the directories above a version, whose own mode then decides
 };
-
-struct name {
-    char text[40];
-};
-
-static struct name name_of(uint64_t number, const char *suffix)
-{
-    struct name name;
-    (void)snprintf(name.text, sizeof name.text, "v%llu%s", (unsigned long long)number,
-                   suffix);
-    return name;
-}
-
-/* The inverse of name_of(). 0: the text is no such name. */
-static uint64_t number_of(const char *text, const char *suffix)
-{
-    uint64_t number = 0;
-    bool is_name =
-        text[0] == 'v' &&
-        text_parse_u64(view_of(text + 1, strspn(text + 1, "0123456789")), &number) &&
-        number < INT64_MAX && strcmp(name_of(number, suffix).text, text) == 0;
-    return is_name ? number : 0;
-}
 
 static bool fail(const struct target_dir *dir, int error, struct error *out_error)
 {
@@ -57,6 +30,10 @@ static bool fail(const struct target_dir *dir, int error, struct error *out_erro
     if (error == EBUSY || error == EACCES || error == EROFS) {
         error_add(out_error, "; DIR is replaced as a whole, so choose one inside a "
                              "writable directory or volume");
+    } else if (error == EPERM) {
+        error_add(out_error,
+                  "; DIR is replaced by a directory with the same permissions, so "
+                  "run as root, or as its owner and a member of its group");
     }
     return false;
 }
@@ -65,30 +42,6 @@ static bool refuse(struct target_dir *dir, const char *reason, struct error *out
 {
     dir->is_refused = true;
     return error_set(out_error, "%s%s %s", dir->parent_path, dir->name, reason);
-}
-
-/* Calls `visit` with each name in the directory. False: it cannot be listed. */
-static bool list_names(int parent,
-                       const char *name,
-                       void (*visit)(void *context, const char *name),
-                       void *context)
-{
-    int directory = version_open(parent, name);
-    DIR *listing = directory >= 0 ? fdopendir(directory) : NULL;
-    if (listing == NULL) {
-        (void)close(directory);
-        return false;
-    }
-    const struct dirent *entry = NULL;
-    // No other thread uses this DIR, so readdir() is safe.
-    // cppcheck-suppress readdirCalled
-    while ((entry = readdir(listing)) != NULL) { // NOLINT(concurrency-mt-unsafe)
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
-            visit(context, entry->d_name);
-        }
-    }
-    (void)closedir(listing);
-    return true;
 }
 
 /* ---- claiming ----------------------------------------------------------------------- */
@@ -171,11 +124,11 @@ find_current(struct target_dir *dir, uint64_t *out_number, struct error *out_err
         if (errno != EINVAL) {
             return errno == ENOENT || fail(dir, errno, out_error);
         }
-        if (list_names(dir->parent, dir->name, count_name, &count) && count == 0) {
+        if (store_list_names(dir->parent, dir->name, count_name, &count) && count == 0) {
             return true;
         }
     } else if (strncmp(link, dir->store_name, bytes) == 0 && link[bytes] == '/') {
-        *out_number = number_of(link + bytes + 1, "");
+        *out_number = store_number_of(link + bytes + 1, "");
     }
     return *out_number != 0 ||
            refuse(dir,
@@ -231,6 +184,10 @@ static bool open_store(struct target_dir *dir, struct error *out_error)
         return false;
     }
     dir->store = version_open(dir->parent, dir->store_name);
+    if (dir->store >= 0 && error == 0 &&
+        faccessat(dir->parent, dir->name, F_OK, 0) == 0) {
+        permissions_admit_all(dir->store); // the permissions of DIR decide
+    }
     return dir->store >= 0 ? lock_store(dir, out_error) : fail(dir, errno, out_error);
 }
 
@@ -259,163 +216,84 @@ bool target_dir_claim(struct target_dir *dir, struct error *out_error)
     return is_open;
 }
 
-/* ---- old versions ------------------------------------------------------------------- */
-
-static void
-read_manifest(const struct target_dir *dir, uint64_t number, struct cs_buffer *out)
-{
-    (void)version_read_file(dir->store, name_of(number, MANIFEST).text,
-                            MANIFEST_BYTES_MAX, out);
-}
-
-/* Skips a version that a reader has locked. Leaves the files that others have written. */
-static void remove_version(const struct target_dir *dir, uint64_t number)
-{
-    struct name name = name_of(number, "");
-    int root = version_open(dir->store, name.text);
-    if (root < 0 || flock(root, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
-        struct cs_buffer manifest = {0};
-        read_manifest(dir, number, &manifest);
-        version_remove(root, view_of_buffer(&manifest));
-        buffer_fini(&manifest);
-        if (unlinkat(dir->store, name.text, AT_REMOVEDIR) != 0 && errno != ENOENT) {
-            report_line("sync",
-                        "%s%s/%s has local changes; delete it if you do not need them",
-                        dir->parent_path, dir->store_name, name.text);
-        }
-        (void)unlinkat(dir->store, name_of(number, MANIFEST).text, 0);
-    }
-    (void)close(root);
-}
-
-struct pruning {
-    const struct target_dir *dir;
-    uint64_t current;
-    int64_t keep_s;
-};
-
-static void prune_name(void *context, const char *name)
-{
-    const struct pruning *pruning = context;
-    uint64_t number = number_of(name, MANIFEST);
-    struct stat status;
-    if (number != 0 && number != pruning->current &&
-        fstatat(pruning->dir->store, name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
-        (number + TARGET_DIR_VERSIONS_MAX <= pruning->current ||
-         llabs(clock_wall_s() - status.st_mtime) >= pruning->keep_s)) {
-        remove_version(pruning->dir, number);
-    }
-}
-
-/* Until the link is durable, a crash could make it point to an older version again. */
-static int prune(struct target_dir *dir, uint64_t current, int64_t keep_s)
-{
-    struct pruning pruning = {.dir = dir, .current = current, .keep_s = keep_s};
-    if (!dir->is_durable && fsync(dir->parent) != 0) {
-        return errno;
-    }
-    dir->is_durable = true;
-    (void)list_names(dir->store, ".", prune_name, &pruning);
-    return 0;
-}
-
 /* ---- a new version ------------------------------------------------------------------ */
 
 static void discard_unfinished(const struct target_dir *dir)
 {
-    int root = version_open(dir->store, "new");
-    if (root >= 0) {
-        version_discard(root);
-        (void)close(root);
-        (void)unlinkat(dir->store, "new", AT_REMOVEDIR);
-    }
+    version_discard_stage(dir->store);
+    version_discard(dir->store, "check");
     (void)unlinkat(dir->store, "link", 0);
 }
 
-static void raise_number(void *context, const char *name)
-{
-    uint64_t *highest = context;
-    uint64_t number = number_of(name, "");
-    *highest = number > *highest ? number : *highest;
-}
-
-static int
-write_note(const struct target_dir *dir, const char *name, struct cs_view content)
-{
-    int file = openat(dir->store, name,
-                      O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (file < 0) {
-        return errno;
-    }
-    int error = output_write_all(file, content.data, content.bytes);
-    error = error == 0 && fsync(file) != 0 ? errno : error;
-    (void)close(file);
-    return error;
-}
-
-/* Writes the version, its manifest, and `link`. */
+/* Writes the version, its notes, and `link`. */
 static int write_version(const struct target_dir *dir,
                          uint64_t number,
                          const struct tree *tree,
                          const struct version_base *base)
 {
-    char link[NAME_MAX + 1 + sizeof(struct name)];
-    struct name name = name_of(number, "");
+    char link[NAME_MAX + 1 + sizeof(struct store_name)];
+    struct store_name name = store_name_of(number, "");
     (void)snprintf(link, sizeof link, "%s/%s", dir->store_name, name.text);
-    int error = version_make_directory(dir->store, "new", dir->file_mode);
-    int root = error == 0 ? version_open(dir->store, "new") : -1;
-    if (root < 0) {
-        return error != 0 ? error : errno;
-    }
-    error = version_write(root, tree, dir->file_mode, base);
-    (void)close(root);
+    int error = version_stage(dir->store, tree, dir->file_mode, base);
     if (error == 0) {
-        error = write_note(dir, name_of(number, MANIFEST).text,
-                           view_of_buffer(&tree->manifest));
+        error = store_write_note(dir, store_name_of(number, STORE_MANIFEST).text,
+                                 view_of_buffer(&tree->manifest));
     }
-    if (error == 0 && (symlinkat(link, dir->store, "link") != 0 ||
-                       renameat(dir->store, "new", dir->store, name.text) != 0)) {
+    int root = version_open(dir->store, VERSION_STAGED);
+    error = error == 0 ? store_write_origin(dir, number, root, base->is_model) : error;
+    (void)close(root);
+    if (error == 0 &&
+        (symlinkat(link, dir->store, "link") != 0 ||
+         renameat(dir->store, VERSION_STAGED, dir->store, name.text) != 0)) {
         error = errno;
     }
     return error;
 }
 
-static int switch_link(struct target_dir *dir, uint64_t current)
+/* EAGAIN: the switch would undo a change of permissions that was made meanwhile. */
+static int prepare_switch(const struct target_dir *dir,
+                          const struct store_present *present)
 {
+    uint64_t permissions = 0;
     if (fsync(dir->store) != 0) {
         return errno;
     }
-    if (current != 0) {
-        (void)utimensat(dir->store, name_of(current, MANIFEST).text, NULL, 0);
+    if (permissions_digest(present->base.root, &permissions) == 0 &&
+        permissions != present->permissions) {
+        return EAGAIN;
+    }
+    if (present->number != 0) {
+        (void)utimensat(dir->store, store_name_of(present->number, STORE_MANIFEST).text,
+                        NULL, 0);
     } else if (unlinkat(dir->parent, dir->name, AT_REMOVEDIR) != 0 && errno != ENOENT) {
         return errno; // DIR is no longer empty, or is a mount point
     }
-    dir->is_durable = false;
-    return renameat(dir->store, "link", dir->parent, dir->name) == 0 ? 0 : errno;
+    return 0;
 }
 
-/* Replaces the version *number by a new one. */
+/* Replaces the present version by the one after the highest. */
 static int publish(struct target_dir *dir,
                    const struct tree *tree,
-                   const struct version_base *base,
-                   bool is_changed,
-                   uint64_t *number)
+                   const struct store_present *present)
 {
-    uint64_t next = *number;
-    (void)list_names(dir->store, ".", raise_number, &next);
-    next++;
-    int error = write_version(dir, next, tree, base);
-    if (error == 0 && is_changed && dir->has_reload) {
-        error = write_note(dir, "reload", view_of_text(""));
+    uint64_t next = present->highest + 1;
+    bool is_needed = false;
+    int error = write_version(dir, next, tree, &present->base);
+    if (error == 0 && present->is_changed && dir->has_reload) {
+        error = store_write_note(dir, "reload", view_of_text(""));
     }
-    error = error == 0 ? switch_link(dir, *number) : error;
-    if (error != 0) {
-        discard_unfinished(dir);
-        remove_version(dir, next);
-        return error;
+    error = error == 0 ? prepare_switch(dir, present) : error;
+    if (error == 0) {
+        dir->is_durable = false;
+        error = renameat(dir->store, "link", dir->parent, dir->name) == 0 ? 0 : errno;
+        // Without DIR, only the first version still has the administrator's permissions.
+        is_needed = error == 0 || present->highest == 0;
     }
-    *number = next;
-    return 0;
+    discard_unfinished(dir);
+    if (!is_needed) {
+        store_remove_version(dir, next);
+    }
+    return error;
 }
 
 static void
@@ -426,7 +304,7 @@ report_repair(const struct target_dir *dir, uint64_t number, struct version_surv
                     "%s%s was changed locally, and is restored; the changed and "
                     "added files stay in %s%s/%s",
                     dir->parent_path, dir->name, dir->parent_path, dir->store_name,
-                    name_of(number, "").text);
+                    store_name_of(number, "").text);
     } else if (!survey.is_intact || survey.has_other_mode) {
         report_line("sync", "%s%s had missing files or other modes, and is written anew",
                     dir->parent_path, dir->name);
@@ -439,29 +317,28 @@ static int make_equal(struct target_dir *dir,
                       uint64_t *number,
                       bool *out_is_changed)
 {
-    uint64_t old = *number;
-    struct cs_buffer manifest = {0};
-    struct version_base base = {.root = version_open(dir->store, name_of(old, "").text)};
-    read_manifest(dir, old, &manifest);
-    struct version_survey survey =
-        version_inspect(base.root, view_of_buffer(&manifest), dir->file_mode);
-    if (survey.is_intact && !survey.has_other_mode) {
-        base.manifest = view_of_buffer(&manifest);
+    struct store_present present;
+    int error = store_open_present(dir, *number, tree, &present);
+    bool is_outdated = present.survey.has_other_mode || present.has_other_permissions;
+    if (present.survey.is_intact && !is_outdated) {
+        present.base.manifest = view_of_buffer(&present.manifest);
     }
-    // An added file causes no reload, because the reload itself may have added it.
-    *out_is_changed =
-        !survey.is_intact ||
-        view_compare(view_of_buffer(&manifest), view_of_buffer(&tree->manifest)) != 0;
-    int error = 0;
-    if (*out_is_changed || survey.has_foreign || survey.has_other_mode) {
-        error = publish(dir, tree, &base, *out_is_changed, number);
+    *out_is_changed = present.is_changed;
+    if (error == 0 && (present.is_changed || present.survey.has_foreign || is_outdated)) {
+        error = publish(dir, tree, &present);
+        *number = error == 0 ? present.highest + 1 : *number;
     }
-    if (error == 0 && old != 0) {
-        report_repair(dir, old, survey);
+    if (error == 0 && present.number != 0) {
+        report_repair(dir, present.number, present.survey);
     }
-    (void)close(base.root);
-    buffer_fini(&manifest);
+    store_close_present(&present);
     return error;
+}
+
+/* True: the disk was full, and the old versions are now removed. */
+static bool make_room(struct target_dir *dir, uint64_t current, int error)
+{
+    return (error == ENOSPC || error == EDQUOT) && store_prune(dir, current, 0) == 0;
 }
 
 bool target_dir_update(struct target_dir *dir,
@@ -475,11 +352,59 @@ bool target_dir_update(struct target_dir *dir,
     }
     discard_unfinished(dir);
     int error = make_equal(dir, tree, &number, out_is_changed);
-    if ((error == ENOSPC || error == EDQUOT) && prune(dir, number, 0) == 0) {
+    if (error == EAGAIN || make_room(dir, number, error)) {
         error = make_equal(dir, tree, &number, out_is_changed);
     }
-    error = error == 0 ? prune(dir, number, TARGET_DIR_KEEP_S) : error;
+    error = error == 0 ? store_prune(dir, number, TARGET_DIR_KEEP_S) : error;
     return error == 0 || fail(dir, error, out_error);
+}
+
+/* The copy shares no file with DIR, so a check that writes to it does no harm. */
+static int write_check(const struct target_dir *dir,
+                       uint64_t current,
+                       const struct tree *tree,
+                       char out_path[PATH_MAX])
+{
+    char path[PATH_MAX + NAME_MAX + sizeof "/check"];
+    struct store_present present;
+    (void)snprintf(path, sizeof path, "%s%s/check", dir->parent_path, dir->store_name);
+    discard_unfinished(dir);
+    out_path[0] = '\0';
+    int error = store_open_present(dir, current, tree, &present);
+    if (error == 0 && present.is_changed) {
+        error = version_stage(dir->store, tree, dir->file_mode, &present.base);
+        if (error == 0 &&
+            (renameat(dir->store, VERSION_STAGED, dir->store, "check") != 0 ||
+             realpath(path, out_path) == NULL)) {
+            error = errno;
+        }
+        version_discard_stage(dir->store);
+    }
+    store_close_present(&present);
+    return error;
+}
+
+bool target_dir_begin_check(struct target_dir *dir,
+                            const struct tree *tree,
+                            char out_path[PATH_MAX],
+                            struct error *out_error)
+{
+    uint64_t number = 0;
+    if (!target_dir_claim(dir, out_error) || !find_current(dir, &number, out_error)) {
+        return false;
+    }
+    (void)store_prune(dir, number,
+                      TARGET_DIR_KEEP_S); // no update does it while checks fail
+    int error = write_check(dir, number, tree, out_path);
+    if (make_room(dir, number, error)) {
+        error = write_check(dir, number, tree, out_path);
+    }
+    return error == 0 || fail(dir, error, out_error);
+}
+
+void target_dir_end_check(const struct target_dir *dir)
+{
+    discard_unfinished(dir);
 }
 
 bool target_dir_needs_reload(const struct target_dir *dir)

@@ -6,11 +6,17 @@
  *                 v6, v7         versions (version.h), which never change
  *                 v7.manifest    the files that were written there (tree.h); when the version is
  *                                replaced, its modification time is set
+ *                 v7.origin      8 bytes: the digest of the permissions that v7 had at first;
+ *                                4 bytes: the mode that --mode gave it, or 0 if they were copied
+ *                 check          a disposable version for --check
  *                 reload         exists from before a switch until its reload has succeeded
  *                 new, link      unfinished; the next update replaces them
  *
  * A version, its manifest and `reload` are durable before one rename() switches the link. A crash
  * therefore leaves the old or the new version, and never loses a reload.
+ *
+ * Once an administrator has made DIR or changed its permissions, each version copies them from its
+ * predecessor. Until then they follow from --mode.
  *
  * Thread: main only.
  */
@@ -51,6 +57,13 @@ bool target_dir_update(struct target_dir *dir,
                        const struct tree *tree,
                        bool *out_is_changed,
                        struct error *out_error);
+/* Writes the tree beside DIR, with the permissions that it would have there, and gives its absolute
+ * path. The path is empty if DIR has these files already. */
+bool target_dir_begin_check(struct target_dir *dir,
+                            const struct tree *tree,
+                            char out_path[PATH_MAX],
+                            struct error *out_error);
+void target_dir_end_check(const struct target_dir *dir);
 bool target_dir_needs_reload(const struct target_dir *dir);
 bool target_dir_note_reload(const struct target_dir *dir, struct error *out_error);
 void target_dir_fini(struct target_dir *dir);

@@ -2,6 +2,7 @@
 
 #include "cli/deliver/version.h"
 
+#include "cli/deliver/permissions.h"
 #include "cli/output.h"
 
 #include <consens/client.h>
@@ -11,6 +12,9 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define STAGE "new"
+#define HEIR  ".consens-new"
 
 enum {
     PERMISSIONS = 0777,
@@ -23,17 +27,17 @@ int version_open(int parent, const char *name)
 }
 
 /* A reader of the files may list and enter the directory. Only its owner may write to it. */
-static mode_t directory_mode_of(mode_t file_mode)
+mode_t version_directory_mode(mode_t file_mode)
 {
     mode_t readers = file_mode & (S_IRGRP | S_IROTH);
     return S_IRWXU | readers | readers >> 2;
 }
 
 /* A later chmod() would clear the setgid bit, unless the user is in the directory's group. */
-int version_make_directory(int parent, const char *name, mode_t file_mode)
+int version_make_directory(int parent, const char *name, mode_t mode)
 {
     mode_t mask = umask(0); // no other thread creates files
-    int error = mkdirat(parent, name, directory_mode_of(file_mode)) == 0 ? 0 : errno;
+    int error = mkdirat(parent, name, mode) == 0 ? 0 : errno;
     (void)umask(mask);
     return error;
 }
@@ -64,6 +68,7 @@ bool version_read_file(int parent,
 struct writer {
     int root;
     mode_t file_mode;
+    struct stat root_status;
     size_t sync_count;
     char path[TREE_PATH_BYTES_MAX + 1]; // of the present node
 };
@@ -83,6 +88,22 @@ static int sync_and_close(struct writer *writer, int file, int error)
     return close(file) != 0 && error == 0 ? errno : error;
 }
 
+/* Sets the owner, the group and the mode, which the umask or a default ACL may have narrowed. */
+static int set_permissions(const struct writer *writer, int file, mode_t mode)
+{
+    const struct stat *root = &writer->root_status;
+    struct stat status;
+    if (fstat(file, &status) != 0) {
+        return errno;
+    }
+    if ((status.st_mode & PERMISSIONS) != mode &&
+        fchmod(file, mode | (status.st_mode & S_ISGID)) != 0) {
+        return errno;
+    }
+    bool has_owners = status.st_uid == root->st_uid && status.st_gid == root->st_gid;
+    return has_owners || fchown(file, root->st_uid, root->st_gid) == 0 ? 0 : errno;
+}
+
 static int write_file(struct writer *writer, struct cs_view content)
 {
     int file = openat(writer->root, writer->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
@@ -90,10 +111,24 @@ static int write_file(struct writer *writer, struct cs_view content)
     if (file < 0) {
         return errno;
     }
-    int error = fchmod(file, writer->file_mode) == 0 // regardless of the umask
-                    ? output_write_all(file, content.data, content.bytes)
-                    : errno;
+    int error = set_permissions(writer, file, writer->file_mode);
+    error = error == 0 ? output_write_all(file, content.data, content.bytes) : error;
     return sync_and_close(writer, file, error);
+}
+
+/* Verifies the link, because other users may be able to replace the files of the base. */
+static bool share_file(const struct writer *writer, int base, struct cs_view content)
+{
+    struct cs_buffer found = {0};
+    bool is_shared =
+        linkat(base, writer->path, writer->root, writer->path, 0) == 0 &&
+        version_read_file(writer->root, writer->path, content.bytes, &found) &&
+        view_compare(view_of_buffer(&found), content) == 0;
+    if (!is_shared) {
+        (void)unlinkat(writer->root, writer->path, 0);
+    }
+    buffer_fini(&found);
+    return is_shared;
 }
 
 static int create_node(struct writer *writer,
@@ -102,43 +137,88 @@ static int create_node(struct writer *writer,
 {
     set_path(writer, node);
     if (node->is_directory) {
-        return version_make_directory(writer->root, writer->path, writer->file_mode);
+        return version_make_directory(writer->root, writer->path,
+                                      version_directory_mode(writer->file_mode));
     }
     bool is_shared = tree_manifest_has(base->manifest, node->digest) &&
-                     linkat(base->root, writer->path, writer->root, writer->path, 0) == 0;
+                     share_file(writer, base->root, node->content);
     return is_shared ? 0 : write_file(writer, node->content);
 }
 
-static int finish_directory(struct writer *writer, const char *path)
+static int finish_directory(struct writer *writer)
 {
-    int directory = version_open(writer->root, path);
+    int directory = version_open(writer->root, writer->path);
     if (directory < 0) {
         return errno;
     }
-    return sync_and_close(writer, directory, 0);
+    int error =
+        set_permissions(writer, directory, version_directory_mode(writer->file_mode));
+    return sync_and_close(writer, directory, error);
 }
 
-int version_write(int root,
-                  const struct tree *tree,
-                  mode_t file_mode,
-                  const struct version_base *base)
+static int
+fill(int root, const struct tree *tree, mode_t file_mode, const struct version_base *base)
 {
     struct writer writer = {.root = root, .file_mode = file_mode};
-    int error = 0;
+    int error = fstat(root, &writer.root_status) == 0 ? 0 : errno;
     for (size_t i = 0; i < tree->count && error == 0; i++) {
         error = create_node(&writer, &tree->nodes[i], base);
     }
     for (size_t i = 0; i < tree->count && error == 0; i++) {
         if (tree->nodes[i].is_directory) {
             set_path(&writer, &tree->nodes[i]);
-            error = finish_directory(&writer, writer.path);
+            error = finish_directory(&writer);
         }
     }
-    error = error == 0 ? finish_directory(&writer, ".") : error;
-    if (error == 0 && writer.sync_count > FSYNCS_MAX && syncfs(root) != 0) {
+    if (error == 0 &&
+        (writer.sync_count > FSYNCS_MAX ? syncfs(root) : fsync(root)) != 0) {
         error = errno;
     }
     return error;
+}
+
+/* A user who is not in the model's group can only inherit it, by creating the stage in there. */
+static int make_stage(int store, int model, const struct stat *wanted)
+{
+    int error = version_make_directory(store, STAGE, S_IRWXU);
+    if (error == 0 && (wanted->st_mode & S_ISGID) != 0 &&
+        fchownat(store, STAGE, (uid_t)-1, wanted->st_gid, 0) != 0 &&
+        wanted->st_uid == geteuid() &&
+        version_make_directory(model, HEIR, S_IRWXU) == 0 &&
+        renameat(model, HEIR, store, STAGE) != 0) {
+        error = errno;
+        (void)unlinkat(model, HEIR, AT_REMOVEDIR);
+    }
+    return error;
+}
+
+int version_stage(int store,
+                  const struct tree *tree,
+                  mode_t file_mode,
+                  const struct version_base *base)
+{
+    struct stat wanted = {.st_mode = version_directory_mode(file_mode)};
+    if (base->is_model && fstat(base->root, &wanted) != 0) {
+        return errno;
+    }
+    int error = make_stage(store, base->root, &wanted);
+    if (error == 0) {
+        error = version_make_directory(store, VERSION_STAGED, wanted.st_mode | S_IRWXU);
+    }
+    int root = error == 0 ? version_open(store, VERSION_STAGED) : -1;
+    if (root < 0) {
+        return error != 0 ? error : errno;
+    }
+    error = base->is_model ? permissions_copy(base->root, root) : 0;
+    error = error == 0 ? fill(root, tree, file_mode, base) : error;
+    (void)close(root);
+    return error;
+}
+
+void version_discard_stage(int store)
+{
+    version_discard(store, VERSION_STAGED);
+    version_discard(store, STAGE);
 }
 
 /* ---- walking ------------------------------------------------------------------------ */
@@ -173,7 +253,8 @@ static bool is_own(struct walk *walk, int parent, const char *name, mode_t mode)
 
 static void note_mode(struct walk *walk, mode_t mode)
 {
-    mode_t wanted = S_ISDIR(mode) ? directory_mode_of(walk->file_mode) : walk->file_mode;
+    mode_t wanted =
+        S_ISDIR(mode) ? version_directory_mode(walk->file_mode) : walk->file_mode;
     if ((mode & PERMISSIONS) != wanted) {
         walk->survey.has_other_mode = true;
     }
@@ -228,9 +309,7 @@ static void walk_version(struct walk *walk, int root)
 struct version_survey version_inspect(int root, struct cs_view manifest, mode_t file_mode)
 {
     struct walk walk = {.action = INSPECT, .manifest = manifest, .file_mode = file_mode};
-    struct stat status;
-    if (fstat(root, &status) == 0) {
-        note_mode(&walk, status.st_mode);
+    if (root >= 0) {
         walk_version(&walk, root);
         walk.survey.is_intact = walk.own_count * TREE_DIGEST_BYTES == manifest.bytes;
     }
@@ -242,7 +321,12 @@ void version_remove(int root, struct cs_view manifest)
     walk_version(&(struct walk){.action = REMOVE, .manifest = manifest}, root);
 }
 
-void version_discard(int root)
+void version_discard(int parent, const char *name)
 {
-    walk_version(&(struct walk){.action = DISCARD}, root);
+    int root = version_open(parent, name);
+    if (root >= 0) {
+        walk_version(&(struct walk){.action = DISCARD}, root);
+        (void)close(root);
+        (void)unlinkat(parent, name, AT_REMOVEDIR);
+    }
 }

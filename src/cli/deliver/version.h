@@ -13,20 +13,26 @@
 
 /* -1 with errno set if `name` is no directory, also if it is a link to one. */
 int version_open(int parent, const char *name);
-/* Creates a directory for the readers of files with `file_mode`, regardless of the umask. 0 or an
- * errno. */
-int version_make_directory(int parent, const char *name, mode_t file_mode);
+/* The mode of a directory for the readers of files with `file_mode`. */
+mode_t version_directory_mode(mode_t file_mode);
+/* Ignores the umask. 0 or an errno. */
+int version_make_directory(int parent, const char *name, mode_t mode);
 
-struct version_base { // an intact version, whose files a new one shares by hard links
+struct version_base { // the predecessor of a new version
     int root;
-    struct cs_view manifest; // empty: there is none
+    bool is_model;           // the new version gets its permissions (permissions.h)
+    struct cs_view manifest; // the files to share by hard links; may be empty
 };
 
-/* Fills an empty directory, durably. 0 or an errno. */
-int version_write(int root,
+#define VERSION_STAGED "new/root" // no other user can enter its parent
+
+/* Writes the tree to VERSION_STAGED in `store`, durably. The entries get the owner and the group of
+ * their root. 0 or an errno. */
+int version_stage(int store,
                   const struct tree *tree,
                   mode_t file_mode,
                   const struct version_base *base);
+void version_discard_stage(int store);
 
 struct version_survey {
     bool is_intact;      // it has everything that the manifest lists
@@ -38,8 +44,8 @@ struct version_survey
 version_inspect(int root, struct cs_view manifest, mode_t file_mode);
 /* Removes only the files that the manifest lists, and its directories if they are then empty. */
 void version_remove(int root, struct cs_view manifest);
-/* Removes everything from a version that was never published. */
-void version_discard(int root);
+/* Removes a version that was never published, with everything in it. */
+void version_discard(int parent, const char *name);
 
 /* Appends the contents of a regular file. False: it is none, unreadable or too large. */
 bool version_read_file(int parent,

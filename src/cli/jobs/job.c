@@ -22,9 +22,9 @@ enum { KILL_INTERVAL_MS = 20 };
 /* False for signals that report a fault of this process, and for most job control signals. */
 static bool is_handled(int number)
 {
-    static const int HANDLED[] = {SIGHUP,  SIGINT,  SIGQUIT,   SIGTERM, SIGUSR1,
-                                  SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGPOLL,
-                                  SIGPWR,  SIGTSTP, SIGWINCH,  SIGPIPE, SIGCHLD};
+    static const int HANDLED[] = {SIGHUP,   SIGINT,    SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2,
+                                  SIGALRM,  SIGVTALRM, SIGPROF, SIGPOLL, SIGPWR,  SIGTSTP,
+                                  SIGWINCH, SIGPIPE,   SIGCHLD, SIGCONT};
     bool is_listed = false;
     for (size_t i = 0; i < sizeof HANDLED / sizeof HANDLED[0]; i++) {
         is_listed = is_listed || number == HANDLED[i];
@@ -94,7 +94,7 @@ static void forward_signal(struct job *job, int number, bool is_from_terminal)
     } else {
         send_signal(job, GUARD_SIGNAL_GROUP, number);
     }
-    if (number != SIGTSTP && number != SIGWINCH) {
+    if (number != SIGTSTP && number != SIGCONT && number != SIGWINCH) {
         job->signal = number;
     }
     if (number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM) {

@@ -37,6 +37,8 @@ struct delivery_options { // of `sync` and `env`
     bool is_once;
     const char *mode;
     const char *reload_timeout;
+    const char *check;
+    const char *quiet_period;
     bool restarts;
     bool is_upper_case;
     struct cli_list allowed;
