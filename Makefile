@@ -5,6 +5,7 @@
 #   make CC=clang                                   objects under build/clang-VARIANT/
 #   make CFLAGS=... LDFLAGS=...                     added to the project's flags
 #   make LTO=0                                      links faster; the program is a little slower
+#   make JOBS=1                                     one compiler at a time, not one for each core
 #   make WERROR=1                                   warnings are errors
 #   make CC=aarch64-linux-gnu-gcc                   a cross build; ar, ld and objcopy follow CC
 
@@ -19,6 +20,12 @@ PREFIX  ?= /usr/local
 LIBDIR  ?= $(PREFIX)/lib
 DESTDIR ?=
 RELEASE  = $(shell sed -n 's/.*define RELEASE_VERSION "\(.*\)"/\1/p' src/base/level.h)
+JOBS    ?= $(shell nproc 2>/dev/null || echo 1)
+
+# Several goals, as in `make clean all`, run in their order. A -j on the command line wins.
+ifeq ($(MAKELEVEL)$(word 2,$(filter-out build/%,$(MAKECMDGOALS)))$(filter clean,$(MAKECMDGOALS)),0)
+MAKEFLAGS += -j$(JOBS)
+endif
 
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
@@ -98,6 +105,13 @@ LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDF
 LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
     -lyaml -lcrypt -lpthread -lm
 
+# `make run` and `make demo` report each fifth of the build, not each file.
+ifeq ($(filter run demo,$(MAKECMDGOALS)),)
+report = echo "$(1)"
+else
+report = $(patsubst $@=%,echo "Building consens: % %",$(filter $@=%,$(MILESTONES)))
+endif
+
 # Rewritten only when the command changes, so that other flags rebuild the objects.
 $(B)/flags: FORCE
 	@mkdir -p $(@D)
@@ -118,7 +132,7 @@ generated: $(GENERATED)/etcd.pb-c.h
 $(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/proto/%.proto
 	@$(if $(shell command -v protoc-c),,$(error protoc-c is missing. `make deps` installs it))
 	@mkdir -p $(@D)
-	@echo "GEN  $<"
+	@$(call report,GEN  $<)
 	@protoc-c -I$(<D) --c_out=$(@D) $<
 
 # ---- the program and libconsens -----------------------------------------------------------
@@ -144,7 +158,7 @@ build/consens: build/release/consens
 
 $(B)/src/%.o: src/%.c $(B)/flags | $(B)/has-headers
 	@mkdir -p $(@D)
-	@echo "CC   $< ($(notdir $(B)))"
+	@$(call report,CC   $< ($(notdir $(B))))
 	@$(COMPILE) $(SHARED) -c $< -o $@
 $(B)/etcd.pb-c.o: $(GENERATED)/etcd.pb-c.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -w -c $< -o $@
@@ -155,15 +169,16 @@ $(B)/assets.list: FORCE
 	@mkdir -p $(@D)
 	@echo '$(ASSETS)' | cmp -s - $@ || echo '$(ASSETS)' >$@
 $(B)/assets.c: config/embed.sh $(ASSETS) $(B)/assets.list
-	@echo "GEN  $@"
+	@$(call report,GEN  $@)
 	@config/embed.sh $(ASSETS) >$@
 $(B)/assets.o: $(B)/assets.c $(B)/flags
 	@$(COMPILE) $(SHARED) -c $< -o $@
 -include $(OBJECTS:.o=.d) $(MAIN:.o=.d)
 
+# A thin archive only names its objects, so the linker can tell which of them a test uses.
 $(ARCHIVE): $(OBJECTS)
 	@rm -f $@
-	@$(AR) rcs $@ $^
+	@$(AR) rcsT $@ $^
 
 # gcc's release build compiles the files that every put and get passes a second time, for link-time
 # optimization, and links them before the archive. Tests and libconsens use only the archive.
@@ -183,12 +198,16 @@ LTO_FLAGS := -flto --param max-inline-insns-auto=80 --param inline-unit-growth=1
 LTO_OBJECTS := $(if $(filter 1-release,$(LTO)-$(VARIANT)$(IS_CLANG)),$(HOT:%.c=$(B)/lto/%.o))
 $(B)/lto/%.o: %.c $(B)/flags | $(B)/has-headers
 	@mkdir -p $(@D)
-	@echo "CC   $< ($(notdir $(B)), LTO)"
+	@$(call report,CC   $< ($(notdir $(B)) with LTO))
 	@$(COMPILE) $(SHARED) $(LTO_FLAGS) -c $< -o $@
 -include $(LTO_OBJECTS:.o=.d)
 
+# FILE=PERCENT, in the order of the build.
+MILESTONES := $(PROGRAM)=95 $(shell echo $(MAIN) $(LTO_OBJECTS) $(OBJECTS) | \
+    awk '{ for (i = 0; i < 5; i++) print $$(1 + int(i * NF / 5)) "=" 20 * i }')
+
 $(PROGRAM): $(MAIN) $(LTO_OBJECTS) $(ARCHIVE)
-	@echo "LINK $@"
+	@$(call report,LINK $@)
 	@$(LINK) $(if $(LTO_OBJECTS),$(LTO_FLAGS) -flto-partition=one) -o $@ $^ $(LIBS)
 
 # libconsens is src/client and the objects that it needs from the archive, joined into one.
@@ -202,7 +221,7 @@ $(B)/libconsens.a: $(B)/libconsens.o
 
 # nodelete: after dlclose(), a thread may still be waiting for a name server.
 $(B)/$(SONAME): $(B)/libconsens.o
-	@echo "LINK $@"
+	@$(call report,LINK $@)
 	@$(LINK) -shared -Wl,-soname,$(SONAME) -Wl,-z,defs,-z,nodelete -o $@ $< -lzmq
 
 # ---- running and installing ---------------------------------------------------------------
@@ -212,7 +231,8 @@ deps: ## install the Debian packages that building and running need
 
 # These goals install missing packages first. A plain `make` never installs anything.
 $(B)/has-headers $(GENERATED)/etcd.pb-c.h $(GENERATED)/etcd.pb-c.c: \
-    | $(if $(filter run demo bench,$(MAKECMDGOALS)),deps)
+    | $(if $(filter run demo,$(MAKECMDGOALS)),deps) \
+    $(addprefix deps-,$(filter bench ui kubernetes,$(MAKECMDGOALS)))
 
 run: deps all ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
 	@build/consens dev 3

@@ -1,8 +1,6 @@
 # The test programs, the load generator, and the goals that run them. The Makefile includes this
 # file, and README.md beside it says which goal to run when.
 
-JOBS ?= $(shell nproc 2>/dev/null || echo 1)
-
 # Every goal of this file is phony.
 .PHONY: $(shell grep -oE '^[a-z][a-z -]*:( |$$)' tests/tests.mk | tr -d :)
 
@@ -63,7 +61,8 @@ released: ## build the earlier releases that system tests run beside this one
 MSGPACK   = $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so)),msgpack-c,msgpackc)
 TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS) $(FAST_LINKER)
 # There are hundreds of test programs, and gold links one in about half the time.
-FAST_LINKER = $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold))
+FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--help 2>/dev/null | \
+    grep -q -e --dependency-file && echo -fuse-ld=gold))
 
 TEST_OBJECTS := $(call objects,tests/*/*.c tests/*/*/*.c loadtest/*.c loadtest/raw/*.c)
 $(TEST_OBJECTS): $(B)/%.o: %.c $(B)/flags | $(B)/has-headers
@@ -92,12 +91,8 @@ $(B)/libjudges.a: $(call parts,tests/lincheck)
 $(B)/libfuzz-support.a: $(filter-out %/replay.o $(B)/tests/fuzz/fuzz_%,$(call parts,tests/scenarios tests/fuzz))
 $(SUPPORT) $(B)/libloadtest.a $(B)/libjudges.a $(B)/libfuzz-support.a:
 	@rm -f $@
-	@$(AR) rcs $@ $^
+	@$(AR) rcsT $@ $^
 
-SIM_OBJECTS := $(PROBED_OBJECTS) $(call objects,tests/sim/*.c)
-$(SIM): $(SIM_OBJECTS) $(SUPPORT) $(ARCHIVE)
-$(SCENARIOS): $(call objects,tests/scenarios/*.c) $(SUPPORT) $(ARCHIVE)
-$(MONITOR) $(LINCHECK): $(B)/%: $(B)/tests/%/main.o $(SUPPORT) $(ARCHIVE)
 $(B)/explore: $(call objects,tests/models/*.c) $(ARCHIVE)
 $(B)/members: $(call objects,tests/models/members/*.c)
 $(B)/changes: $(call objects,tests/models/changes/*.c)
@@ -108,8 +103,7 @@ $(filter-out %-library,$(RAW)): $(B)/loadtest-%: $(B)/loadtest/raw/%.o $(ARCHIVE
 # LD_LIBRARY_PATH can give it the libconsens of another release.
 $(B)/loadtest-library: $(B)/loadtest/raw/library.o $(or $(firstword $(LIBCONSENS)),$(ARCHIVE))
 $(B)/loadtest-library: private LIBS += -Wl,--enable-new-dtags,-rpath,'$$ORIGIN'
-$(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK) $(RAW) \
-    $(addprefix $(B)/,explore members changes client-user checked-load consens-loadtest):
+$(RAW) $(addprefix $(B)/,explore members changes client-user checked-load consens-loadtest):
 	@echo "LINK $@"
 	@$(LINK) -o $@ $^ $(LIBS)
 
@@ -125,9 +119,23 @@ $(B)/chaos-preload.so: $(call objects,tests/chaos/*.c)
 	@echo "LINK $@"
 	@$(LINK) -shared -o $@ $^
 
-$(TESTS): %: %.o $(B)/libloadtest.a $(SUPPORT) $(ARCHIVE)
+# gold lists the objects that it took from the archives. PROGRAM.used keeps that list, so that only
+# a change in one of them relinks the program. With another linker, any change does.
+SIM_OBJECTS   := $(PROBED_OBJECTS) $(call objects,tests/sim/*.c)
+TEST_PROGRAMS := $(TESTS) $(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK)
+TEST_ARCHIVES := $(B)/libloadtest.a $(SUPPORT) $(ARCHIVE)
+$(TESTS): OWN = $@.o
+$(SIM): OWN = $(SIM_OBJECTS)
+$(SCENARIOS): OWN = $(call objects,tests/scenarios/*.c)
+$(MONITOR) $(LINCHECK): OWN = $(B)/tests/$(@F)/main.o
+.SECONDEXPANSION:
+$(TEST_PROGRAMS): $$(OWN) \
+    $$(if $$(wildcard $$@.used),$$(file <$$@.used),$(TEST_ARCHIVES)) | $(TEST_ARCHIVES)
 	@echo "LINK $@"
-	@$(LINK) -o $@ $^ $(TEST_LIBS)
+	@rm -f $@.used
+	@$(LINK) -o $@ $(OWN) $(TEST_ARCHIVES) $(TEST_LIBS) \
+	    $(if $(FAST_LINKER),-Xlinker --dependency-file=$@.inputs && \
+	    sed -n 's|^\($(B)/.*\.o\):$$|\1|p' $@.inputs | xargs >$@.used && rm $@.inputs)
 
 # A fuzz target has libFuzzer's main or, in any other variant, one that replays files.
 FUZZ_PARTS := $(if $(filter fuzz,$(VARIANT)),,$(B)/tests/fuzz/replay.o) $(B)/libfuzz-support.a
@@ -181,12 +189,15 @@ check-release-list: ## its steps, each with the commit on which it passed
 soak: deps-soak ## search for MINUTES=30 with fresh seeds, chaos and fuzzing, and list the findings
 	@tests/tools/check.sh soak $(CHOSEN_STEPS)
 
-UNIT_NAMES := $(filter-out $(EXCEPT),$(filter $(or $(ONLY),%),$(patsubst test_%,%,$(notdir $(TESTS)))))
-UNIT_TESTS := $(filter $(addprefix %/test_,$(UNIT_NAMES)),$(TESTS))
-unit: $(UNIT_TESTS) ## unit and crash tests; ONLY='kv wal_%' chooses some, EXCEPT leaves some out
+# ONLY and EXCEPT are lists of globs. Each stands for the % in a goal's file names.
+matching = $(sort $(wildcard $(foreach glob,$(2),$(subst %,$(glob),$(1)))))
+chosen   = $(filter-out $(call matching,$(1),$(EXCEPT)),$(call matching,$(1),$(or $(ONLY),*)))
+
+UNIT_TESTS := $(patsubst %.c,$(B)/%,$(call chosen,tests/unit/test_%.c tests/crash/test_%.c))
+unit: $(UNIT_TESTS) ## unit and crash tests; ONLY='kv wal_*' chooses some, EXCEPT leaves some out
 	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(UNIT_TESTS) # they mostly wait
 
-TRANSCRIPTS := $(sort $(wildcard tests/scenarios/*.txt))
+TRANSCRIPTS := $(call chosen,tests/scenarios/%.txt)
 scenarios: $(SCENARIOS) ## replay the transcripts of tests/scenarios
 	@$(SCENARIOS) $(TRANSCRIPTS)
 
@@ -232,29 +243,27 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 	@$(MAKE) --no-print-directory CC=clang VARIANT=fuzz $(FUZZERS)
 	@tests/tools/fuzz.sh --merge $(FUZZERS)
 
-SYSTEM_TESTS := $(filter-out tests/system/lib%.sh tests/system/tsan%.sh, \
-    $(sort $(wildcard tests/system/*.sh)))
-# The longest ones start first, so that none runs alone at the end.
-LONG_TESTS   := $(wildcard tests/system/20_* tests/system/7* tests/system/87_* tests/system/9[15-7]_*)
-SYSTEM_TESTS := $(filter $(LONG_TESTS),$(SYSTEM_TESTS)) $(filter-out $(LONG_TESTS),$(SYSTEM_TESTS))
+SYSTEM_NAMES := tests/system/%.sh tests/system/*/%.sh
+SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_*), \
+    $(call chosen,$(SYSTEM_NAMES)))
 # A script with `# needs: root` or `# needs: tools` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
-FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS))
+FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
 system system-full: program $(CHAOS) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST) released
-system: ## real processes: kill, pause, restart
+system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
 	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
 
 system-full: $(LIBCONSENS) ## the system tests that need root or other tools
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
 
-ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=PATTERN chooses tests by name
-	@CONSENS=$(PROGRAM) tests/ui/run.sh test
+ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=GLOB chooses files, NAMED=REGEX tests
+	@CONSENS=$(PROGRAM) tests/ui/run.sh test $(or $(call chosen,tests/ui/test_%.mjs),$(error no file matches ONLY))
 
 FLOOD_SECONDS ?= 6
 flood: program ## strangers flood all ports of a secure cluster for FLOOD_SECONDS=6: clients are served
 	@FLOOD_SECONDS=$(FLOOD_SECONDS) tests/flood/run.sh
 
-MISTAKES := $(filter-out %/lib.sh,$(sort $(wildcard tests/mistakes/$(or $(ONLY),*).sh)))
+MISTAKES := $(filter-out %/lib.sh,$(call chosen,tests/mistakes/%.sh))
 TRIES ?= 1
 mistakes: program ## what operators do to one machine: nothing is lost, the node comes back; TRIES=1 ONLY=GLOB
 	@TRIES=$(TRIES) TEST_TIMEOUT=$$((300 * $(TRIES))) EACH_JOBS=$$((2 * $(JOBS))) \

@@ -15,7 +15,7 @@ minutes=${MINUTES:-30}
 slow='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
 # A step's inputs are those that this file gives it.
 unset MAKEFLAGS MAKELEVEL CONSENS EXCEPT FAULTS FIRST_SEED FUZZ MEMBERS MINUTES MUTANT MUTANTS \
-    MUTANT_TABLE ONLY REQUESTS SECURE SEED SEEDS STEPS TRIES WHICH
+    MUTANT_TABLE NAMED ONLY REQUESTS SECURE SEED SEEDS STEPS TRIES WHICH
 
 tier_test() {
     step unit counts "${make[@]}" unit
@@ -40,7 +40,7 @@ be_strict() {
 tier_check_full() {
     local idle=(chrt --idle 0)
     # ASan gets the unit tests of the code that handles bytes from the network. check-release has all.
-    local exposed='ONLY=etcd_% gateway grpc grpc_frames grpc_json handshake_% http_% net_% peer% port% proto_% rest% wire_% zmq_% kv kv_etcd'
+    local exposed='ONLY=etcd_* gateway grpc grpc_frames grpc_json handshake_* http_* net_* peer* port* proto_* rest* wire_* zmq_* kv kv_etcd'
     be_strict
     step fmt plain "${make[@]}" fmt
     step layers plain "${make[@]}" layers

@@ -4,7 +4,8 @@
 # A program that ran no test has failed.
 #
 # EACH_JOBS of them at a time (1): more only where they use neither the processor nor anything
-# else alone. TEST_TIMEOUT (300 s) ends one that hangs.
+# else alone. TEST_TIMEOUT (300 s) ends one that hangs. The longest start first, by their last
+# times in build/times, so that none runs alone at the end. Before those come new ones, by size.
 set -u
 tools=$(dirname "$0")
 limit_s=${TEST_TIMEOUT:-300}
@@ -40,6 +41,8 @@ run() {
         failed=1
     fi
     name=$(basename "$program" .sh)
+    [[ $program == tests/system/*/* ]] && name=$(basename "${program%/*}")/$name
+    echo $((SECONDS - started)) >"$times/${program//\//-}"
     if [ "$failed" -eq 0 ]; then
         printf 'ok   %s: %d (%d s)\n' "$name" "$passed" $((SECONDS - started))
     else
@@ -52,8 +55,16 @@ run() {
     echo "$passed $failed" >>"$counts"
 }
 
+times=$tools/../../build/times
+mkdir -p "$times"
+mapfile -t programs < <(ls -S -- "$@" | while read -r program; do
+    seconds=$limit_s
+    [ -s "$times/${program//\//-}" ] && read -r seconds <"$times/${program//\//-}"
+    echo "$seconds $program"
+done | sort -s -k1,1nr | cut -d ' ' -f 2-)
+
 number=0
-for program in "$@"; do
+for program in "${programs[@]}"; do
     if [ $number -ge "$jobs" ]; then
         wait -n
     fi

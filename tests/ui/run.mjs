@@ -11,4 +11,4 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 const here = path.join(root, 'tests/ui');
 const all = fs.readdirSync(here).filter((name) => /^test_.*\.mjs$/.test(name)).map((name) => path.join(here, name));
 for (const file of process.argv.length > 2 ? process.argv.slice(2) : all.sort()) await import(pathToFileURL(file));
-await runTests(new RegExp(process.env.ONLY ?? ''));
+await runTests(new RegExp(process.env.NAMED ?? ''));
