@@ -26,7 +26,7 @@ from clusters import ETCD, OUT, ROOT, Failure, run
 from groups import GROUPS, OURS, Bench
 from load import BUILD
 
-LAST_RELEASE = "4ccf815"  # 0.5.0
+LAST_RELEASE = "bb73c27"  # 0.6.0
 PROJECTION = "Calculated limits"
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(("etcd", "scale", "stalls"), ("etcd", ETCD))
 

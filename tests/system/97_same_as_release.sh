@@ -1,42 +1,69 @@
 #!/usr/bin/env bash
-# The same commands and requests go to release 0.5.0 and to this build (tests/released/same). Each difference in
-# exit codes, statuses, fields or output must be listed in tests/released/same/differences.txt.
-# EARLIER=PROGRAM names a build of 0.5.0, if there is one already.
+# The same commands and requests go to releases 0.5.0 and 0.6.0 and to this build, and the earlier commands to this
+# build's nodes. Each difference in exit codes, statuses, fields or output must be listed in tests/released/same.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 same=$here/../released/same
-earlier=${EARLIER:-$("$here/../released/build.sh" 4ccf815)} || exit 1
-scripts=(commands offline http etcd msgpack secure cluster data)
+declare -A programs=([current]=$consens)
+programs[0.5.0]=$("$here/../released/build.sh" 4ccf815) || exit 1
+programs[0.6.0]=$("$here/../released/build.sh" bb73c27) || exit 1
+# The runs of each script. mixed-RELEASE has the commands of that release, and the nodes of this build.
+whole='0.5.0 0.6.0 current' mixed='mixed-0.5.0 mixed-0.6.0'
+declare -A runs=([commands]="$whole $mixed" [secure]="$whole $mixed" [cluster]="$whole $mixed" [offline]=$whole
+    [http]=$whole [etcd]=$whole [msgpack]=$whole [data]=$whole [added-in-0.6.0]='0.6.0 current mixed-0.6.0')
+scripts=("${!runs[@]}")
 cd "$work" || exit 1
-mkdir earlier current
 free_ports $((5 * ${#scripts[@]}))
 
-# Both releases get the same ports and the same directory, so they run one after the other.
-record_both() { # script, ports
-    "$same/record.py" "$earlier" "$work/$1" "$2" "$same/$1.txt" >"earlier/$1" &&
-        "$same/record.py" "$consens" "$work/$1" "$2" "$same/$1.txt" >"current/$1"
+# All runs of a script get the same ports and the same directory, so they follow each other.
+record() { # script, ports
+    local run server
+    for run in ${runs[$1]}; do
+        mkdir -p "$run"
+        server=consens
+        [[ $run != mixed-* ]] || server=$consens
+        "$same/record.py" "${programs[${run#mixed-}]}" "$work/$1" "$2" "$same/$1.txt" "$server" >"$run/$1" || return
+    done
 }
 for i in "${!scripts[@]}"; do
-    record_both "${scripts[i]}" "$(IFS=, && echo "${ports[*]:5*i:5}")" &
+    record "${scripts[i]}" "$(IFS=, && echo "${ports[*]:5*i:5}")" &
     helpers+=($!)
 done
 for i in "${!scripts[@]}"; do
     wait "${helpers[i]}"
-    is "both releases run ${scripts[i]}.txt" 0 $?
+    is "${scripts[i]}.txt runs on ${runs[${scripts[i]}]}" 0 $?
 done
 [ "$failed" = 0 ] || exit 1
 
-count=$(cat earlier/* | grep -c '^ "')
-"$same/compare.py" "$same/differences.txt" earlier current
-is "all differences in $count results are on the list" 0 $?
+compare() { # WHAT LIST EARLIER CURRENT [OTHER-LIST...]
+    "$same/compare.py" "${@:2}"
+    is "$1: all differences are on the lists" 0 $?
+}
+compare 'since 0.6.0' "$same/since-0.6.0.txt" 0.6.0 current
+compare 'since 0.5.0' "$same/since-0.5.0.txt" 0.5.0 current "$same/since-0.6.0.txt"
+compare "0.6.0's commands" "$same/commands-of-0.6.0.txt" 0.6.0 mixed-0.6.0 "$same/since-0.6.0.txt"
+compare "0.5.0's commands" "$same/commands-of-0.5.0.txt" 0.5.0 mixed-0.5.0 "$same"/since-*.txt
 
-is 'the scripts run every command of 0.5.0' '' "$("$earlier" help | sed '/^Quick start/,$d' | grep -oP '^  \K[a-z]+' |
-    while read -r command; do grep -qE "^~?\\$ .*consens $command( |$)" "$same"/*.txt || echo "$command"; done)"
+# Each command of the help, and each subcommand of its usage lines, such as `member rm|promote`.
+subcommands() { # program
+    local command
+    for command in $("$1" help | sed '/^Quick start/,$d' | grep -oP '^  \K[a-z]+'); do
+        echo "$command"
+        "$1" help "$command" | grep -oP "^(usage:| {6}) consens $command \\K[a-z|]+" | tr '|' '\n' | sed "s/^/$command /"
+    done
+}
+for release in 0.5.0 0.6.0; do
+    subcommands "${programs[$release]}" >all
+    like "$release has $(wc -l <all) commands and subcommands" '^member demote$' "$(<all)"
+    is "... and each has run against this build's nodes, or needs none" '' "$(while read -r command; do
+        grep -qE "^ \"~?\\$ .*consens ${command}[ \"]" "mixed-$release"/* "$release/offline" || echo "$command"
+    done <all)"
+done
 
 # notices WHAT SCRIPT SED: the comparison fails once this edit is made to the results.
 notices() {
     rm -rf edited && cp -r current edited && sed -i "$3" "edited/$2"
-    like "the comparison notices $1" "^(changed|added) :: $2: " "$("$same/compare.py" "$same/differences.txt" earlier edited)"
+    like "the comparison notices $1" "^(changed|added) :: $2: " "$("$same/compare.py" "$same/since-0.6.0.txt" 0.6.0 edited)"
 }
 notices 'another exit code' commands 's/"exit": 3/"exit": 4/'
 notices 'another escape in the output of watch' commands 's/a\\\\x20b/a b/'

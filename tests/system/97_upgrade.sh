@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# A secure cluster of release 0.5.0 is upgraded node by node, while a client with a token writes, renews a lease of
-# etcd's API and holds a lock. Until the last node is upgraded, 0.5.0 opens all that this release has written.
-# EARLIER=PROGRAM names a build of 0.5.0, if there is one already.
+# A secure cluster of 0.6.0 is upgraded node by node and returns, while a client with a token writes, renews a lease of
+# etcd's API and holds a lock. The earlier release opens all that this one has written, as long as it has the cluster's
+# level. FROM=COMMIT chooses another release.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" 4ccf815)} || exit 1
+earlier=$("$here/../released/build.sh" "${FROM:-bb73c27}") || exit 1
+release=$("$earlier" version | cut -d' ' -f2)
+declare -A LEVELS=([0.5.0]='5 5 5' [0.6.0]='6 6 6')
 current=$consens
 TTL=10
 cd "$work" || exit 1
@@ -46,7 +48,12 @@ restart() { # node, program, release
     succeeds '... and the client goes on writing' until_true 30 has_written $(($(wc -l <acknowledged) + 2))
 }
 upgrade() { restart "$1" "$current" "$("$current" version | cut -d' ' -f2)"; }
-downgrade() { restart "$1" "$earlier" 0.5.0; }
+downgrade() {
+    local lines
+    lines=$(wc -l <"node-$1.log")
+    restart "$1" "$earlier" "$release"
+    is '... and has logged no error' '' "$(tail -n "+$((lines + 1))" "node-$1.log" | grep -E 'level=error|damage')"
+}
 
 start_replica() { # program
     "$1" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
@@ -55,9 +62,9 @@ start_replica() { # program
     until_true 60 quietly curl -fs -m 5 --oauth2-bearer "$(<app)" "https://127.0.0.1:$new_port/app/leased"
 }
 
-# ---- tokens and leases of 0.5.0 ----
-until_true 60 is_whole && until_true 30 has_levels '5 5 5'
-is 'three nodes of 0.5.0 are at level 5' 0 $?
+# ---- tokens and leases of the earlier release ----
+until_true 60 is_whole && until_true 30 has_levels "${LEVELS[$release]}"
+is "three nodes of $release are at its level" 0 $?
 add_token "$earlier" app --write app/
 add_token "$earlier" revoked --admin
 cli "$earlier" root token rm revoked >/dev/null
@@ -84,7 +91,7 @@ helpers+=("$holder" "$renewer")
 upgrade 0
 upgrade 1
 add_token "$current" mixed --write app/
-succeeds 'a token from this release works on 0.5.0' curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
+succeeds "a token from this release works on $release" curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
 succeeds 'a replica of this release joins' start_replica "$current"
 succeeds 'a voter is demoted' until_true 30 quietly cli "$current" root member demote n1
 succeeds '... and promoted' until_true 30 quietly cli "$current" root member promote n1
@@ -93,25 +100,29 @@ for port in "${ports[0]}" "${ports[1]}" "$new_port"; do
         "$current" snapshot save backup --endpoints "tcp://127.0.0.1:$((port + 20000))" --token-file root --timeout 30s
 done
 is '... and each has a snapshot' 3 "$(find consens-data/n[12] replica -name 'snapshot-[0-9]*' -printf '%h\n' | sort -u | wc -l)"
-is 'the cluster stays at level 5' '5 5 5' "$(levels)"
+is 'the cluster stays at its level' "${LEVELS[$release]}" "$(levels)"
 
-# ---- 0.5.0 opens all of it. ----
-succeeds '0.5.0 restores the backup' "$earlier" snapshot restore backup --data restored
+# ---- The earlier release opens all of it. ----
+succeeds "$release restores the backup" "$earlier" snapshot restore backup --data restored
 stop 3
-succeeds '0.5.0 recovers a directory that this release has created' \
+succeeds "$release recovers a directory that this release has created" \
     "$earlier" recover recovered --node n4 --http "127.0.0.1:$new_port" --data replica
 succeeds '... and runs on it' start_replica "$earlier"
 succeeds 'the replica is removed' until_true 30 quietly cli "$current" root member rm n4
-for i in 1 0; do
-    lines=$(wc -l <"node-$i.log")
-    downgrade $i
-    is '... and 0.5.0 has logged no error' '' "$(tail -n "+$((lines + 1))" "node-$i.log" | grep -E 'level=error|damage')"
-done
+if [ "$release" = 0.5.0 ]; then # its last chance
+    for i in 1 0; do downgrade $i; done
+    for i in 0 1; do upgrade $i; done
+fi
 
-# ---- the whole upgrade ----
-for i in 0 1 2; do upgrade $i; done
+# ---- the whole upgrade, and the way back ----
+upgrade 2
 until_true 30 has_levels '6 6 6'
 is 'after the last upgrade the cluster is at level 6' '6 6 6' "$(levels)"
+if [ "$release" != 0.5.0 ]; then
+    succeeds 'the upgraded cluster saves a backup' cli "$current" root snapshot save upgraded
+    succeeds "... which $release restores" "$earlier" snapshot restore upgraded --data restored-later
+    for i in 2 0 1; do downgrade $i; done
+fi
 touch stop
 wait "$holder"
 is 'the lock was held throughout, and no write failed' '0 ' "$? $(<lock.log)"
@@ -127,6 +138,7 @@ succeeds 'the lease is revoked' etcd 2 lease/revoke '{"ID": 7}'
 is '... with its key' 404 "$(code --oauth2-bearer "$(<app)" "$(url 0)/app/leased")"
 succeeds 'all nodes have the same state' until_true 30 same_digests
 
+[ "$release" = 0.5.0 ] || exit
 stop 0
 out=$(timeout 60 "$earlier" server --config consens.cfg --node n1 2>&1)
 is '0.5.0 refuses a directory at level 6' 65 $?

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""compare.py LIST EARLIER CURRENT: compares two directories of results that record.py printed.
+"""compare.py LIST EARLIER CURRENT [OTHER-LIST...]: compares the results of record.py that both directories have.
 
-Prints each difference that LIST does not allow, as the line that would allow it, and each line of
+Prints each difference that no list allows, as the line that would allow it, and each line of
 LIST that allowed nothing. Exit code 1 if it printed anything.
 """
 import difflib
@@ -55,19 +55,24 @@ def read_list(path):
     return {line: line.split(" :: ") for line in lines}
 
 
-def read_results(directory):
+def read_results(directory, scripts):
     results = {}
-    for script in sorted(os.listdir(directory)):
+    for script in scripts:
         with open(os.path.join(directory, script), encoding="utf-8") as file:
             results.update((f"{script}: {name}", result) for name, result in json.load(file).items())
     return results
 
 
-def main(list_path, earlier, current):
+def main(list_path, earlier, current, *other_paths):
     allowed = read_list(list_path)
     unused = dict(allowed)
+    for path in other_paths:
+        allowed.update(read_list(path))
     problems = {}
-    for path, old, new in differences(read_results(earlier), read_results(current), []):
+    scripts = sorted(set(os.listdir(earlier)) & set(os.listdir(current)))
+    if not scripts:
+        sys.exit(f"{earlier} and {current} have no script in common")
+    for path, old, new in differences(read_results(earlier, scripts), read_results(current, scripts), []):
         facts = ["added" if old is ABSENT else "changed", path[0], ".".join(path[1:]), shown(new)]
         allowing = [line for line, patterns in allowed.items()
                     if len(patterns) == len(facts) and all(map(matches, patterns, facts))]

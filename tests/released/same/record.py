@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""record.py PROGRAM DIRECTORY PORTS SCRIPT: runs a script, and prints all results as JSON.
+"""record.py PROGRAM DIRECTORY PORTS SCRIPT [SERVER]: runs a script, and prints all results as JSON.
 
-PROGRAM is the consens of nodes and commands. DIRECTORY is created, and removed afterwards. PORTS
-are four HTTP ports and an etcd port, separated by commas. ../README.md describes the scripts.
+PROGRAM is the consens of commands, and of nodes unless SERVER names another. DIRECTORY is created,
+and removed afterwards. PORTS are four HTTP ports and an etcd port, separated by commas.
+../README.md describes the scripts.
 """
 import collections
 import http.client
@@ -79,7 +80,8 @@ def unpacked(value):
 class Session:
     """One method for each verb of a script. It returns the result to record, if there is one."""
 
-    def __init__(self, ports):
+    def __init__(self, ports, server):
+        self.server = server
         self.ports = ports
         self.nodes = {}
         self.port = ports[0]
@@ -92,7 +94,7 @@ class Session:
     def start(self, line):
         name, *options = shlex.split(os.path.expandvars(line))
         with open(f"{name}.log", "ab") as log:
-            self.nodes[name] = subprocess.Popen(["consens", "server", "--node", name, *options],
+            self.nodes[name] = subprocess.Popen([self.server, "server", "--node", name, *options],
                                                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def stop(self, name):
@@ -207,14 +209,14 @@ def read_script(path):
                 yield line
 
 
-def main(program, directory, port_list, script):
+def main(program, directory, port_list, script, server="consens"):
     lines = list(read_script(script))
     ports = [int(port) for port in port_list.split(",")]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     os.mkdir(directory)
     os.chdir(directory)
     prepare(program, ports)
-    session = Session(ports)
+    session = Session(ports, server)
     try:
         json.dump(run(session, lines), sys.stdout, indent=1)
     finally:
