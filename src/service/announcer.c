@@ -97,11 +97,12 @@ static bool is_leaderless(const struct announcer *announcer)
                                          announcer->led_ms + ANNOUNCER_LEADERLESS_MS;
 }
 
-/* Without a leader no other node may be better, and this one has its local reads. */
+/* Without a leader no other node may be better, and this one has at least its status. */
 bool announcer_is_catching_up(const struct announcer *announcer)
 {
     bool lags = !has_caught_up(announcer) || replica_is_receiving(announcer->replica);
-    return lags && !(announcer_is_current(announcer) && is_leaderless(announcer));
+    bool has_answers = announcer_is_current(announcer) || is_announced(announcer);
+    return lags && !(has_answers && is_leaderless(announcer));
 }
 
 /* NULL: no request is postponed. */
@@ -124,6 +125,16 @@ static void follow_start(struct announcer *announcer)
 }
 
 /* ---- postponed requests ---- */
+
+/* Status, the member list and the login before them show no key, and explain an outage. */
+static bool explains_outage(const struct announcer *announcer,
+                            const struct request *request)
+{
+    uint32_t number = request->command.op.number;
+    return (number == OP_CLUSTER || number == OP_PERMIT || number == OP_WHOAMI ||
+            number == OP_LOGIN) &&
+           is_leaderless(announcer) && is_announced(announcer);
+}
 
 static bool must_wait(const struct announcer *announcer, const struct request *request)
 {
@@ -219,7 +230,7 @@ bool announcer_check(struct announcer *announcer,
                      uint64_t client,
                      const struct request *request)
 {
-    if (request->command.op.number == OP_METRICS) {
+    if (request->command.op.number == OP_METRICS || explains_outage(announcer, request)) {
         return true; // they matter most when the node cannot serve
     }
     // Postponed requests go first once they can: `progress` must not overtake a watch.
@@ -249,7 +260,7 @@ bool announcer_judge(const struct announcer *announcer,
     } else if (replica_now_ms(announcer->replica) >= copy->deadline_ms) {
         *out_status = status_at_deadline(announcer);
     }
-    return *out_status != CS_OK ||
+    return *out_status != CS_OK || explains_outage(announcer, &copy->request) ||
            (copy == find_oldest(announcer) && has_ready(announcer));
 }
 

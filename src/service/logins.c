@@ -486,6 +486,16 @@ static bool lacks_key(const struct logins *logins)
     return kv_auth_is_enabled(kv) && kv_login_key(kv) == NULL;
 }
 
+/*
+ * etcd's clients log in before any call. During an outage, a node that knows no account says so, which
+ * grants nothing and lets them go on to the status and local reads.
+ */
+static bool needs_no_barrier(const struct logins *logins, const struct login *login)
+{
+    return login->from.identity.is_etcd && replica_lacks_quorum(logins->replica) &&
+           kv_account_count(replica_state(logins->replica)) == 0;
+}
+
 /* After a restore or an import, the first login makes a node propose a key. */
 static void pass_barriers(struct logins *logins)
 {
@@ -501,7 +511,8 @@ static void pass_barriers(struct logins *logins)
     }
     for (uint32_t i = room->queue.counts[LOGIN_BARRIER]; i-- > 0;) {
         struct login *login = room->queue.stages[LOGIN_BARRIER][i];
-        if (barrier_has_passed(logins->barrier, login->barrier_id)) {
+        if (barrier_has_passed(logins->barrier, login->barrier_id) ||
+            needs_no_barrier(logins, login)) {
             login_queue_move(&room->queue, login, LOGIN_READY);
         }
     }

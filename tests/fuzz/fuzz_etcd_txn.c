@@ -163,7 +163,8 @@ static void check_plan(const Pb__TxnRequest *txn,
     struct cs_buffer packed = {0};
     const char *reason = NULL;
     struct failure failure =
-        plan_make(txn, (struct plan_terms){level, scope, false}, arena, &plan, &packed);
+        plan_make(txn, (struct plan_terms){level, scope, .has_account = false}, arena,
+                  &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
         CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));
@@ -173,8 +174,8 @@ static void check_plan(const Pb__TxnRequest *txn,
         }
         packed.bytes = 0; // the form for an account has further parts, which never run
         CHECK(bytes > LIMIT_KEY_BYTES ||
-              (plan_make(txn, (struct plan_terms){level, scope, true}, arena, &plan,
-                         &packed)
+              (plan_make(txn, (struct plan_terms){level, scope, .has_account = true},
+                         arena, &plan, &packed)
                        .code == ETCD_OK &&
                branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason)));
     }

@@ -32,7 +32,7 @@ has_etcd() { etcd "$1" kv/range '{"key": "YQ=="}' | grep -q '"header"'; }
 count() { cli incr count >/dev/null && written=$((written + 1)); }
 
 roll_back() { # open or secure
-    local i
+    local i key bound
     mkdir "$work/$1" && cd "$work/$1" || exit 1
     "$earlier" init "127.0.0.1:${ports[0]}" "127.0.0.1:${ports[1]}" "127.0.0.1:${ports[2]}" >/dev/null 2>&1
     printf 'server\n    log\n        segment = 40M\n' >>consens.cfg
@@ -57,6 +57,13 @@ roll_back() { # open or secure
         "$(curl -s -m 10 -XPUT "$(url 0)/$LONG_KEY" -d v)"
     like "$1: also by etcd's API" 'cluster/max-level' \
         "$(etcd 0 kv/put "{\"key\": \"$(base64 -w0 <<<"$LONG_KEY")\"}")"
+    bound=$(printf %s "$LONG_KEY" | base64 -w0)
+    for key in k kl; do cli put $key v >/dev/null; done
+    like "$1: the holder takes a long bound, as 0.5.0 does" '"deleted":"1".*"key":"aw=="' \
+        "$(etcd 1 kv/deleterange "{\"key\": \"aw==\", \"range_end\": \"$bound\", \"prev_kv\": true}")"
+    like "$1: also in a txn" '"succeeded":true.*"key":"a2w=".*"deleted":"1"' "$(etcd 1 kv/txn "$(jq -n --arg bound "$bound" '
+        {key: $bound, range_end: "bA=="} as $range | {compare: [{key: $bound, version: 0}],
+        success: [{request_range: $range}, {request_txn: {success: [{request_delete_range: $range}]}}]}')")"
     for i in 0 1 2 3; do
         cli snapshot save backup --endpoints "tcp://127.0.0.1:$((ports[i] + 20000))" >/dev/null 2>&1
         count

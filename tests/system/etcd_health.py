@@ -14,6 +14,8 @@ watch = channel.unary_stream("/grpc.health.v1.Health/Watch")
 print(STATUSES[check(b"", timeout=10)], check.future(NAMED, timeout=10).code().name,
       channel.unary_unary("/grpc.health.v1.Health/List")(b"", timeout=10).hex(),
       STATUSES[next(watch(NAMED, timeout=10))])
+for service, code in ((b"etcdserverpb.KV", "OK"), (b"v3lockpb.Lock", "OK"), (b"etcdserverpb.K", "NOT_FOUND")):
+    assert check.future(bytes([10, len(service)]) + service, timeout=10).code().name == code, service
 # A connection that has shown no credential would end after 30 s.
 channel.unary_unary("/etcdserverpb.Maintenance/Status")(b"", timeout=10, metadata=[("token", sys.argv[3])])
 for response in watch(b"", timeout=120):

@@ -45,4 +45,11 @@ bool account_read(const char *option, struct account_text *out, struct error *ou
     }
     return true;
 }
+
+bool account_is_bare_variable(void)
+{
+    const char *name = getenv("CONSENS_USER");
+    return name != NULL && name[0] != '\0' && strchr(name, ':') == NULL &&
+           getenv("CONSENS_PASSWORD") == NULL;
+}
 // NOLINTEND(concurrency-mt-unsafe)

@@ -19,5 +19,7 @@ struct account_text {
 
 /* `option` is NULL or points into argv, where its password is then overwritten. */
 bool account_read(const char *option, struct account_text *out, struct error *out_error);
+/* True if CONSENS_USER is a name, and no variable has a password. */
+bool account_is_bare_variable(void);
 
 #endif

@@ -1,11 +1,13 @@
 #include "cli/remote/target.h"
 
+#include "api/accounts.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/remote/input.h"
 #include "cli/remote/url.h"
 #include "client/client.h"
+#include "client/request.h"
 #include "config/environment.h"
 #include "config/members.h"
 #include "config/settings.h"
@@ -84,34 +86,6 @@ static bool parse_token_file(const char *path, struct token *out, struct error *
     return is_token || error_set(out_error, "%s: %s", path, reason.text);
 }
 
-static int read_account(const char *command, struct target_options *options)
-{
-    char token[ENVIRONMENT_TEXT_BYTES];
-    char user[ENVIRONMENT_TEXT_BYTES];
-    struct error error = {"both a token and a user are given; use only one of them"};
-    bool has_both = options->user != NULL
-                        ? options->token_file != NULL
-                        : environment_read("CONSENS_TOKEN", token) != NULL &&
-                              environment_read("CONSENS_USER", user) != NULL;
-    return has_both || !account_read(options->user, &options->account, &error)
-               ? fail(command, CLI_USAGE, &error)
-               : CLI_OK;
-}
-
-int target_read_credential(const char *command, struct target_options *options)
-{
-    struct token token;
-    struct error error = {0};
-    if (options->token_file == NULL || options->user != NULL) {
-        return read_account(command, options);
-    }
-    if (!parse_token_file(options->token_file, &token, &error)) {
-        return fail(command, CLI_DENIED, &error);
-    }
-    token_format(&token, options->token);
-    return CLI_OK;
-}
-
 /* NULL unsets the variable. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe) */
 static void set_variable(const char *name, const char *value)
 {
@@ -159,7 +133,11 @@ bool target_overrides_root(const struct target_options *options)
 
 /* ---- the settings ------------------------------------------------------------------ */
 
-/* PORT and CLUSTER do not count: many applications have variables of these names. */
+/*
+ * PORT and CLUSTER do not count: many applications have variables of these names. The server's other
+ * variables count only if they are valid, because a script may use their names too. CONSENS_SECRET
+ * always counts, so that a mistake never turns encryption off.
+ */
 static bool load_settings(const struct sources *sources,
                           struct settings *out,
                           struct error *out_error)
@@ -175,7 +153,22 @@ static bool load_settings(const struct sources *sources,
         .variables = server.variables,
         .is_any_node = true,
         .is_client = true};
-    return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
+    const struct settings_source bare = {.file = sources->config,
+                                         .node =
+                                             sources->config != NULL ? server.node : NULL,
+                                         .secret = sources->secret,
+                                         .is_any_node = true,
+                                         .is_client = true};
+    struct error ignored = {0};
+    int code = settings_load(&source, out, out_error->text, sizeof out_error->text);
+    if (code != CLI_USAGE ||
+        settings_load(&bare, out, ignored.text, sizeof ignored.text) != 0) {
+        return code == 0;
+    }
+    if (sources->config == NULL && sources->endpoints == NULL) {
+        log_message("consens: ignoring the server's variables: %s", out_error->text);
+    }
+    return true;
 }
 
 static bool has_secure_port(const struct settings_node *node)
@@ -451,26 +444,38 @@ static bool read_own_endpoints(const struct sources *sources,
     return endpoints_parse(list, out_endpoints, out_error);
 }
 
-int target_find(const char *command,
-                const struct target_options *options,
-                struct target *out_target)
+static int
+find(const struct target_options *options, struct target *target, struct error *out_error)
 {
     struct sources sources = {0};
     struct settings settings = {0};
-    struct error error = {0};
-    *out_target = (struct target){.command = command};
     read_sources(options, &sources);
     bool is_found =
         sources.endpoints == NULL
             ? read_own_endpoints(&sources, options->needs_credential, &settings,
-                                 &out_target->endpoints, &error)
-            : read_named_endpoints(&sources, &settings, &out_target->endpoints, &error);
+                                 &target->endpoints, out_error)
+            : read_named_endpoints(&sources, &settings, &target->endpoints, out_error);
     if (!is_found) {
-        return fail(command, CLI_USAGE, &error);
+        return CLI_USAGE;
     }
-    return find_credential(&sources, &settings, out_target, &error)
-               ? CLI_OK
-               : fail(command, CLI_DENIED, &error);
+    return find_credential(&sources, &settings, target, out_error) ? CLI_OK : CLI_DENIED;
+}
+
+int target_find(const char *command,
+                const struct target_options *options,
+                struct target *out_target)
+{
+    struct error error = {0};
+    *out_target = (struct target){.command = command};
+    if (options->may_need_user) {
+        log_message(
+            "consens %s: CONSENS_USER has no password, and no quorum has said whether "
+            "it needs one. Set CONSENS_PASSWORD, or unset CONSENS_USER to act as root",
+            command);
+        return CLI_NOT_APPLIED;
+    }
+    int code = find(options, out_target, &error);
+    return code == CLI_OK ? code : fail(command, code, &error);
 }
 
 consens_client_t *target_connect(const struct target *target, uint32_t mask)
@@ -491,4 +496,72 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
         consens_client_set_discovery(client, false);
     }
     return client;
+}
+
+/* ---- the user ---------------------------------------------------------------------- */
+
+/*
+ * Scripts also export CONSENS_USER for themselves, so a name without a password counts only if the
+ * cluster has enabled its users. It then refuses a stranger, but root has to ask.
+ */
+static bool asks_for_password(const char *command, struct target_options *options)
+{
+    struct target target = {.command = command};
+    struct error ignored = {0};
+    if (find(options, &target, &ignored) != CLI_OK) {
+        return false; // target_find() reports it
+    }
+    bool is_root = target.credential.key_count > 0;
+    options->may_need_user = is_root;
+    consens_client_t *client = target_connect(&target, TARGET_ANY_NODE);
+    if (client == NULL) {
+        return false;
+    }
+    consens_request_t *request =
+        request_of(is_root ? OP_AUTH_READ : OP_PERMIT, "", 0, NULL, 0);
+    _Static_assert(AUTH_GET_STATUS == 0, "the request needs no amount");
+    consens_future_t *future = consens_send(client, request);
+    const struct consens_answer *answer = consens_future_get(future);
+    bool is_enabled = is_root ? answer->code == CONSENS_OK && answer->value_bytes > 0 &&
+                                    *(const uint8_t *)answer->value != 0
+                              : answer->code == CONSENS_UNAUTHORIZED;
+    // Releases without users do not know the request.
+    options->may_need_user &=
+        answer->code != CONSENS_OK && answer->code != CONSENS_MALFORMED;
+    consens_future_destroy(&future);
+    consens_request_destroy(&request);
+    consens_client_destroy(&client);
+    return is_enabled;
+}
+
+static int read_account(const char *command, struct target_options *options)
+{
+    char token[ENVIRONMENT_TEXT_BYTES];
+    char user[ENVIRONMENT_TEXT_BYTES];
+    struct error error = {"both a token and a user are given; use only one of them"};
+    bool has_token = environment_read("CONSENS_TOKEN", token) != NULL;
+    if (options->user == NULL && account_is_bare_variable() &&
+        (has_token || !asks_for_password(command, options))) {
+        return CLI_OK;
+    }
+    bool has_both = options->user != NULL
+                        ? options->token_file != NULL
+                        : has_token && environment_read("CONSENS_USER", user) != NULL;
+    return has_both || !account_read(options->user, &options->account, &error)
+               ? fail(command, CLI_USAGE, &error)
+               : CLI_OK;
+}
+
+int target_read_credential(const char *command, struct target_options *options)
+{
+    struct token token;
+    struct error error = {0};
+    if (options->token_file == NULL || options->user != NULL) {
+        return read_account(command, options);
+    }
+    if (!parse_token_file(options->token_file, &token, &error)) {
+        return fail(command, CLI_DENIED, &error);
+    }
+    token_format(&token, options->token);
+    return CLI_OK;
 }

@@ -30,6 +30,7 @@ struct target_options {
     char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_credential()
     const char *user;             // --user
     struct account_text account;  // from that or its variables; likewise
+    bool may_need_user;           // no node has said whether CONSENS_USER counts
     bool needs_credential;        // the command is useless without one
 };
 

@@ -1,6 +1,6 @@
 /*
- * health.c - gRPC's health service, grpc.health.v1. Like etcd, it knows only the service "", which
- * stands for the whole node.
+ * health.c - gRPC's health service, grpc.health.v1. The service "" and each service that the node
+ * offers have the health of the whole node.
  */
 #include "base/clock.h"
 #include "front/etcd/handlers.h"
@@ -25,9 +25,17 @@ static void ask_ready(struct etcd_call *call, call_callback *callback)
     (void)call_ask(call, &request, callback, NULL);
 }
 
-static bool names_service(const ProtobufCMessage *message)
+static bool names_unknown_service(const ProtobufCMessage *message)
 {
-    return ((const Pb__HealthRequest *)message)->service.len > 0;
+    const struct cs_view name =
+        message_view(((const Pb__HealthRequest *)message)->service);
+    for (size_t i = 0; i < ETCD_METHOD_COUNT; i++) {
+        const char *service = ETCD_METHODS[i].grpc_path + 1;
+        if (view_compare(name, view_of(service, strcspn(service, "/"))) == 0) {
+            return false;
+        }
+    }
+    return name.bytes > 0;
 }
 
 /* ---- Check and List ---- */
@@ -42,7 +50,7 @@ finish_check(struct etcd_call *call, void *context, const struct response *respo
 
 static void receive_check(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    if (names_service(message)) {
+    if (names_unknown_service(message)) {
         call_end(call, (struct failure){ETCD_NOT_FOUND, "unknown service"});
     } else {
         ask_ready(call, finish_check);
@@ -124,7 +132,7 @@ static void poll_health(struct etcd_call *call, void *context)
 
 static void receive_watch(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    if (names_service(message)) {
+    if (names_unknown_service(message)) {
         Pb__HealthResponse reply = PB__HEALTH_RESPONSE__INIT;
         reply.status = PB__HEALTH_RESPONSE__STATUS__SERVICE_UNKNOWN;
         call_send(call, &reply.base); // the protocol leaves the stream open

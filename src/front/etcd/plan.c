@@ -364,6 +364,9 @@ struct failure plan_make(const Pb__TxnRequest *txn,
     if (failure.code != ETCD_OK) {
         return failure;
     }
+    if (terms.has_short_keys) {
+        keys_shorten_txn(txn, arena);
+    }
     *out_plan = (struct plan){
         .has_writes = survey.write_count > 0,
         .is_local = survey.write_count == 0 && survey.range_count > 0 &&

@@ -35,6 +35,7 @@ struct plan_terms {
     enum late_scope scope;
     // The caller may be an account, which needs the rights for all steps (U8).
     bool has_account;
+    bool has_short_keys; // no long key can exist when the txn is applied
 };
 
 /*

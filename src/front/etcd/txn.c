@@ -205,6 +205,13 @@ static uint32_t level_of(const struct etcd_call *call)
     return atomic_load(&call->etcd->progress->level);
 }
 
+/* The level cannot rise while this node holds it. Another holder may let go at any time. */
+static bool has_short_keys(const struct etcd_call *call)
+{
+    uint32_t held = call->etcd->settings->level_max;
+    return held != 0 && held < LEVEL_LONG_KEYS && level_of(call) == LEVEL_MEMBERS;
+}
+
 /* True if the request was not applied, and the engine may take it in another form. */
 static bool is_too_large(const struct etcd_call *call, const struct response *response)
 {
@@ -299,7 +306,8 @@ static void begin(struct etcd_call *call)
     enum late_scope scope = state->is_large ? LATE_ALL_POSSIBLE : LATE_NAMED_REVISIONS;
     bool has_account = call->credential.kind != CREDENTIAL_NONE &&
                        call->credential.kind != CREDENTIAL_HASH;
-    const struct plan_terms terms = {level_of(call), scope, has_account};
+    const struct plan_terms terms = {level_of(call), scope, has_account,
+                                     has_short_keys(call)};
     state->leaf_index = 0;
     if (call->has_written) { // a scan has lost its revision, or its memory
         call_end(call, FAILURE_RESULTS_DROPPED);
@@ -356,6 +364,9 @@ static void receive_delete(struct etcd_call *call, const ProtobufCMessage *messa
     Pb__DeleteRequest *deletion = arena_reserve(&call->arena, sizeof *deletion);
     *deletion = *(const Pb__DeleteRequest *)message;
     if (call_pass(call, checks_delete(deletion))) {
+        if (has_short_keys(call)) {
+            keys_shorten(&deletion->key, &deletion->range_end, &call->arena);
+        }
         struct request request = {.command.op =
                                       writes_delete_operation(deletion, &call->arena)};
         (void)call_ask(call, &request, take_deletion, deletion);
