@@ -342,7 +342,7 @@ static void drain_lost_peers(struct engine *engine)
 {
     uint32_t seat = 0;
     while (peers_receive_lost(engine->peers, &seat)) {
-        replica_on_peer_lost(engine->replica, seat, clock_now_ms());
+        finder_note_lost(engine, seat, clock_now_ms());
     }
 }
 

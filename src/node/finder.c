@@ -4,6 +4,7 @@
 #include "node/boot.h"
 #include "node/join.h"
 #include "paxos/member.h"
+#include "replica/paths.h"
 #include "replica/whereabouts.h"
 #include "wal/fields.h"
 
@@ -58,6 +59,12 @@ void finder_take_reply(struct engine *engine, struct cs_view frame, uint64_t now
                                             : kinship == KIN_CLONE ? "a clone"
                                                                    : NULL);
     }
+}
+
+void finder_note_lost(struct engine *engine, uint32_t seat, uint64_t now_ms)
+{
+    replica_on_peer_lost(engine->replica, seat, now_ms);
+    paths_note_closed(engine->replica, seat);
 }
 
 /* ---- the URL ---- */
@@ -149,10 +156,25 @@ static void continue_round(struct engine *engine, uint64_t now_ms)
     task_start(finder->task);
 }
 
+static void log_lossy_paths(struct engine *engine)
+{
+    uint32_t lossy = paths_find_lossy(engine->replica);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(lossy & ~engine->finder.lossy, seat)) {
+            const char *name = replica_name(engine->replica, seat);
+            log_line(LOG_LEVEL_WARN,
+                     "event=peer_mtu peer=%s meaning=\"" PATHS_WARNING "\"", name,
+                     replica_own_name(engine->replica), name);
+        }
+    }
+    engine->finder.lossy = lossy;
+}
+
 void finder_tick(struct engine *engine, uint64_t now_ms)
 {
     struct finder *finder = &engine->finder;
     uint32_t missed = replica_missed_peers(engine->replica);
+    log_lossy_paths(engine);
     peers_note_missed(engine->peers, missed);
     replica_note_roaming(engine->replica, peers_roaming(engine->peers));
     missed &= replica_view(engine->replica)->peers;

@@ -20,6 +20,7 @@ struct finder { // all zero at first
     uint64_t missed_ms; // when the last one was added
     uint64_t ask_at_ms;
     bool is_foreign_logged;
+    uint32_t lossy; // mask of the peers whose links are logged as lossy (E11)
 };
 
 void finder_fini(struct finder *finder);
@@ -33,5 +34,7 @@ void finder_take_reply(struct engine *engine, struct cs_view frame, uint64_t now
 
 /* Call it after each peers_reconnect(). */
 void finder_tick(struct engine *engine, uint64_t now_ms);
+/* The connection to this peer has closed. */
+void finder_note_lost(struct engine *engine, uint32_t seat, uint64_t now_ms);
 
 #endif

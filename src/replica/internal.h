@@ -13,6 +13,7 @@
 #include "paxos/search.h"
 #include "replica/budget.h"
 #include "replica/checkpoints.h"
+#include "replica/paths.h"
 #include "replica/payloads.h"
 #include "replica/replica.h"
 #include "replica/settle.h"
@@ -579,6 +580,7 @@ struct replica {
     struct output output;
     struct members members;
     struct tickets tickets;
+    struct path paths[PAXOS_MEMBERS_MAX];
 
     struct wire_frame frame; // the one being received; too large for the stack
 };

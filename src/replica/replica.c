@@ -211,8 +211,8 @@ static void receive_core(struct replica *replica, struct shared *owner)
         .now_ms = replica->now_ms,
         .message = message,
     };
-    if (!whereabouts_admit(replica, message) || !stranded_admit(replica, message) ||
-        !tickets_admit(replica, message) ||
+    if (!paths_admit(replica, message) || !whereabouts_admit(replica, message) ||
+        !stranded_admit(replica, message) || !tickets_admit(replica, message) ||
         !returning_admits(&replica->settings.returning, replica->core, message,
                           replica->now_ms)) {
         return;
@@ -447,6 +447,7 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
         receiver_tick(replica);
         output_note_watermarks(replica);
     }
+    paths_tick(replica);
 }
 
 bool replica_flush_slots(struct replica *replica, uint64_t now_ms)

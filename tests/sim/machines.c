@@ -173,6 +173,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                                                 .begun = begun,
                                                 .stepped = stepped,
                                                 .send_peer = wiring_send,
+                                                .send_urgent = wiring_send_urgent,
                                                 .reply_peer = wiring_reply,
                                                 .route = wiring_route,
                                                 .store_book = store_book,

@@ -95,6 +95,12 @@ struct machine_hooks { // all but `answer` are optional
     void (*stored)(void *context, struct machine *machine);
     // In each turn: writes `records`, in place of the commit that takes no time.
     void (*run_log)(void *context, struct machine *machine);
+    // When a frame between the machines with these indexes has left; NEVER: it is lost.
+    uint64_t (*transmit)(void *context,
+                         uint32_t from,
+                         uint32_t to,
+                         bool is_urgent,
+                         size_t bytes);
     // The process has ended. True: the hook has decided what follows.
     bool (*halted)(void *context, struct machine *machine, uint32_t halt);
 };
@@ -152,6 +158,7 @@ uint32_t wiring_open_book(struct machine *machine,
 /* A replica's callbacks. */
 void wiring_route(void *context, uint32_t seat, const char *name, const char *address);
 void wiring_send(void *context, uint32_t seat, struct cs_buffer *frame);
+void wiring_send_urgent(void *context, uint32_t seat, struct cs_view frame);
 void wiring_reply(void *context, struct cs_view frame);
 /* Hands over the frames that are due. */
 void wiring_deliver(struct machine *machine);

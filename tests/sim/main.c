@@ -3,6 +3,7 @@
  * core, replica and log over a simulated network, disk and clock.
  */
 #include "sim/members.h"
+#include "sim/mtu.h"
 #include "sim/patience.h"
 #include "sim/restores.h"
 #include "sim/shrink.h"
@@ -30,6 +31,7 @@ enum {
     MEMBERS_EVERY = 7,   // seeds: they run the world of changing members after their own
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
     SLOW_EVERY = 11,     // seeds: they run the world of slow disks after their own
+    MTU_EVERY = 9,       // seeds: they run the world of wrong MTUs after their own
 };
 
 struct options {
@@ -49,6 +51,7 @@ struct options {
     bool has_restores_alone;
     bool has_members_alone;
     bool has_slow_alone;
+    bool has_mtu_alone;
 };
 
 struct tally {
@@ -82,6 +85,7 @@ static const char usage[] =
     "  --restores       only the world of restores, in every seed\n"
     "  --members        only the world of changing members, in every seed\n"
     "  --slow-disks     only the world of slow disks, in every seed\n"
+    "  --mtu            only the world of wrong MTUs, in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
@@ -162,6 +166,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->has_members_alone = true;
     } else if (strcmp(name, "--slow-disks") == 0) {
         options->has_slow_alone = true;
+    } else if (strcmp(name, "--mtu") == 0) {
+        options->has_mtu_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
@@ -252,6 +258,16 @@ static void print_violation(const struct world *world)
                  world->swarm.has_etcd && !world->options.has_etcd ? " --etcd" : "");
 }
 
+static const struct {
+    uint64_t every;
+    bool (*run)(struct world *world, uint64_t seed, bool is_tracing);
+} LATER_WORLDS[] = {
+    {MEMBERS_EVERY, members_run},
+    {SLOW_EVERY, slow_disks_run},
+    {RESTORES_EVERY, restores_run},
+    {MTU_EVERY, mtu_run},
+};
+
 static bool run_worlds(struct world *world,
                        const struct options *options,
                        uint64_t seed,
@@ -263,6 +279,10 @@ static bool run_worlds(struct world *world,
     if (options->has_slow_alone) {
         world->stats->seeds++;
         return slow_disks_run(world, seed, is_tracing);
+    }
+    if (options->has_mtu_alone) {
+        world->stats->seeds++;
+        return mtu_run(world, seed, is_tracing);
     }
     if (options->has_members_alone) {
         world->stats->seeds++;
@@ -281,20 +301,12 @@ static bool run_worlds(struct world *world,
         world->stats->seeds--; // it is the same one
         report_hash(world, hash);
     }
-    if (is_good && goes_on && seed % MEMBERS_EVERY == 0) {
-        uint64_t hash = world->hash;
-        is_good = members_run(world, seed, is_tracing);
-        report_hash(world, hash);
-    }
-    if (is_good && goes_on && seed % SLOW_EVERY == 0) {
-        uint64_t hash = world->hash;
-        is_good = slow_disks_run(world, seed, is_tracing);
-        report_hash(world, hash);
-    }
-    if (is_good && goes_on && seed % RESTORES_EVERY == 0) {
-        uint64_t hash = world->hash;
-        is_good = restores_run(world, seed, is_tracing);
-        report_hash(world, hash);
+    for (size_t i = 0; i < sizeof LATER_WORLDS / sizeof LATER_WORLDS[0]; i++) {
+        if (is_good && goes_on && seed % LATER_WORLDS[i].every == 0) {
+            uint64_t hash = world->hash;
+            is_good = LATER_WORLDS[i].run(world, seed, is_tracing);
+            report_hash(world, hash);
+        }
     }
     return is_good;
 }
@@ -389,6 +401,9 @@ int main(int argument_count, char **arguments)
     }
     if (options.has_slow_alone) {
         (void)snprintf(flags, sizeof flags, " --slow-disks");
+    }
+    if (options.has_mtu_alone) {
+        (void)snprintf(flags, sizeof flags, " --mtu");
     }
     watch_signals();
     struct tally tally = {.begun_ms = real_ms()};

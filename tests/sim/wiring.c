@@ -192,8 +192,11 @@ static bool has_data(struct world *world, struct cs_view bytes)
            (frame->kind == WIRE_CORE && frame->core.entry_count > 0);
 }
 
-static void
-carry(struct machine *from, struct machine *to, uint64_t to_life, struct cs_view bytes)
+static void carry(struct machine *from,
+                  struct machine *to,
+                  uint64_t to_life,
+                  uint64_t left_us,
+                  struct cs_view bytes)
 {
     struct machines *machines = from->machines;
     struct random *random = &machines->random;
@@ -210,7 +213,7 @@ carry(struct machine *from, struct machine *to, uint64_t to_life, struct cs_view
             (random_permille(random, LATE_PERMILLE) || i > 0) && !machines->is_calm;
         uint64_t delay_us = random_skewed(random, 1, is_late ? 3 * SECOND : 10 * MS);
         struct machine_frame *frame = &to->frames[to->frame_count++];
-        frame->at_us = machines->world->now_us + (machines->is_quick ? 1 : delay_us);
+        frame->at_us = left_us + (machines->is_quick ? 1 : delay_us);
         frame->from = (uint32_t)(from - machines->at);
         frame->from_life = from->life;
         frame->to_life = to_life;
@@ -219,22 +222,42 @@ carry(struct machine *from, struct machine *to, uint64_t to_life, struct cs_view
     }
 }
 
-void wiring_send(void *context, uint32_t seat, struct cs_buffer *frame)
+static void
+send(struct machine *from, uint32_t seat, bool is_urgent, struct cs_view frame)
 {
-    struct machine *from = context;
+    struct machines *machines = from->machines;
+    const struct machine_hooks *hooks = &machines->hooks;
     for (uint32_t i = 0; i < MACHINES_MAX && from->routes[seat] != 0; i++) {
-        struct machine *to = &from->machines->at[i];
-        if (to->address == from->routes[seat]) {
-            carry(from, to, 0, view_of_buffer(frame));
+        if (machines->at[i].address != from->routes[seat]) {
+            continue;
+        }
+        uint64_t left_us = machines->world->now_us;
+        if (hooks->transmit != NULL) {
+            left_us = hooks->transmit(hooks->context, (uint32_t)(from - machines->at), i,
+                                      is_urgent, frame.bytes);
+        }
+        if (left_us != NEVER) {
+            carry(from, &machines->at[i], 0, left_us, frame);
         }
     }
+}
+
+void wiring_send(void *context, uint32_t seat, struct cs_buffer *frame)
+{
+    send(context, seat, false, view_of_buffer(frame));
+}
+
+void wiring_send_urgent(void *context, uint32_t seat, struct cs_view frame)
+{
+    send(context, seat, true, frame);
 }
 
 void wiring_reply(void *context, struct cs_view frame)
 {
     struct machine *from = context;
     CHECK(from->frame != NULL);
-    carry(from, &from->machines->at[from->frame->from], from->frame->from_life, frame);
+    carry(from, &from->machines->at[from->frame->from], from->frame->from_life,
+          from->machines->world->now_us, frame);
 }
 
 void wiring_deliver(struct machine *machine)

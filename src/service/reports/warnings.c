@@ -4,6 +4,7 @@
 #include "paxos/disks.h"
 #include "paxos/fitness.h"
 #include "paxos/member.h"
+#include "replica/paths.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
 #include "service/members/levels.h"
@@ -161,6 +162,10 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
         add_slow_disk,      add_slow_link,      errors_add_repair, advice_add,
         clones_add_running, clones_add_refused, levels_add_held,   levels_add_passed,
     };
+    struct error lossy = {0};
+    if (advice_add_names(replica, paths_find_lossy(replica), &lossy) > 0) {
+        WARN(list, PATHS_WARNING, replica_own_name(replica), lossy.text);
+    }
     for (size_t i = 0; i < sizeof ADD / sizeof ADD[0]; i++) {
         warn(list, ADD[i](replica, &list->next) ? list->next.text : NULL);
     }

@@ -1,0 +1,188 @@
+/*
+ * paths.c - the test of a link (E11).
+ *
+ * TCP closes a connection whose packets are lost, but not one that is slow. So only a closed
+ * connection starts a test. A large frame and a marker (A11) go on the heartbeats' connection,
+ * and then markers alone. A connection keeps its order: if a later marker returns first, the large
+ * frame was lost. No timeout decides that, and only one large frame is in flight.
+ */
+#include "replica/paths.h"
+
+#include "replica/internal.h"
+
+enum {
+    PADDING_IDS = 1024,    // of 9 bytes each: more than a jumbo frame holds
+    MARKER_MS = 100,       // between markers
+    RECONNECT_MS = 250,    // after a loss, until the next large frame
+    ASKING_MS = 3000,      // a peer that is silent for this long is down
+    TEST_MS = 10 * 1000,   // for a verdict, and for the cut: small writes may still work
+    REPORTED_LOSSES = 2,   // one may be an accident
+    REPORT_MS = 60 * 1000, // after the last loss
+};
+
+// A marker's round: these bits, the attempt and the flags. As a time (A11) it is never reached.
+#define ROUND_OF_TEST (PAXOS_ROUND_MARKER | PAXOS_ROUND_MARKER >> 1)
+enum { FLAG_PADDED = 1, FLAG_SPREADS = 2, FLAG_BITS = 2 };
+
+static uint64_t round_of(const struct paxos_message *message)
+{
+    return message->type == PAXOS_HEARTBEAT         ? message->heartbeat.round
+           : message->type == PAXOS_HEARTBEAT_REPLY ? message->heartbeat_reply.round
+                                                    : 0;
+}
+
+bool paths_is_marker(const struct paxos_message *message)
+{
+    return (round_of(message) & ROUND_OF_TEST) == ROUND_OF_TEST;
+}
+
+static void begin_test(struct replica *replica, uint32_t seat, bool spreads)
+{
+    struct path *path = &replica->paths[seat];
+    if (path->stage == PATH_IDLE && mask_has(replica->view.peers, seat) &&
+        replica->view.role != PAXOS_FORMING && replica->callbacks.send_urgent != NULL) {
+        path->stage = PATH_ASKING;
+        path->boot = paxos_member_of(replica->core, seat).boot;
+        path->attempt++;
+        path->next_ms = replica->now_ms;
+        path->until_ms = replica->now_ms + ASKING_MS;
+        path->spreads = spreads;
+    }
+}
+
+static void test_all(struct replica *replica, bool spreads)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        begin_test(replica, seat, spreads);
+    }
+}
+
+static void end_test(struct path *path)
+{
+    path->stage = PATH_IDLE;
+    path->losses = 0;
+}
+
+void paths_note_closed(struct replica *replica, uint32_t seat)
+{
+    begin_test(replica, seat, false);
+}
+
+/* ---- sending ---- */
+
+/* Every release ignores a refusal for boot 0, which no process has. */
+static void send_padding(struct replica *replica, uint32_t seat)
+{
+    struct wire_refused *refused = &replica->forwarding.refused;
+    refused->from = replica->settings.core.seat;
+    refused->to = seat;
+    refused->cluster_id = paxos_config_of(replica->core)->cluster_id;
+    refused->boot = refused->sequence = 0;
+    refused->status = CS_NO_LEADER;
+    refused->request_count = PADDING_IDS;
+    memset(refused->request_ids, UINT8_MAX, PADDING_IDS * sizeof refused->request_ids[0]);
+    wire_pack_refused(&replica->output.frame, refused);
+    refused->request_count = 0;
+    replica->callbacks.send_urgent(replica->callbacks.context, seat,
+                                   view_of_buffer(&replica->output.frame));
+}
+
+static void send_marker(struct replica *replica, uint32_t seat)
+{
+    struct path *path = &replica->paths[seat];
+    uint64_t flags = 0;
+    if (path->stage == PATH_PADDING) {
+        send_padding(replica, seat);
+        flags = path->spreads ? FLAG_PADDED | FLAG_SPREADS : FLAG_PADDED;
+        path->stage = PATH_WAITING;
+    }
+    struct paxos_message marker = {0};
+    paxos_stamp(replica->core, PAXOS_HEARTBEAT, seat, &marker);
+    marker.heartbeat.round = ROUND_OF_TEST | path->attempt << FLAG_BITS | flags;
+    output_send(replica, &marker);
+    path->next_ms = replica->now_ms + MARKER_MS;
+}
+
+void paths_tick(struct replica *replica)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        struct path *path = &replica->paths[seat];
+        if (path->stage == PATH_IDLE || replica->halt != PAXOS_HALT_NONE) {
+            continue;
+        }
+        if (replica->now_ms >= path->until_ms || !mask_has(replica->view.peers, seat) ||
+            path->boot != paxos_member_of(replica->core, seat).boot) {
+            end_test(path);
+        } else if (replica->now_ms >= path->next_ms) {
+            send_marker(replica, seat);
+        }
+    }
+}
+
+/* ---- receiving ---- */
+
+/* Either end may be at fault, and idle links show nothing. So all nodes test theirs. */
+static void note_loss(struct replica *replica, struct path *path)
+{
+    path->losses++;
+    path->spreads = false;
+    path->next_ms = replica->now_ms + RECONNECT_MS;
+    if (path->losses == 1) {
+        test_all(replica, true);
+    }
+    if (path->losses >= REPORTED_LOSSES) {
+        path->reported_until_ms = replica->now_ms + REPORT_MS;
+    }
+}
+
+static void take_response(struct replica *replica, struct path *path, uint64_t round)
+{
+    if ((round & ~ROUND_OF_TEST) >> FLAG_BITS != path->attempt) {
+        return;
+    }
+    if ((round & FLAG_PADDED) != 0) {
+        path->reported_until_ms = 0;
+        end_test(path);
+        return;
+    }
+    if (path->losses == 0) {
+        path->until_ms = replica->now_ms + TEST_MS;
+    }
+    if (path->stage == PATH_WAITING) {
+        note_loss(replica, path);
+    }
+    path->stage = PATH_PADDING;
+    path->attempt++;
+}
+
+bool paths_admit(struct replica *replica, const struct paxos_message *message)
+{
+    if (message->from >= PAXOS_MEMBERS_MAX) {
+        return true;
+    }
+    struct path *path = &replica->paths[message->from];
+    bool is_tested = path->stage != PATH_IDLE && message->boot == path->boot;
+    if (!paths_is_marker(message)) {
+        return !is_tested || path->losses == 0;
+    }
+    if (message->type == PAXOS_HEARTBEAT) {
+        if ((round_of(message) & FLAG_SPREADS) != 0) {
+            test_all(replica, false);
+        }
+        return true; // even across a cut: the peer's test needs the response
+    }
+    if (is_tested) {
+        take_response(replica, path, round_of(message));
+    }
+    return false;
+}
+
+uint32_t paths_find_lossy(const struct replica *replica)
+{
+    uint32_t mask = 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        bool is_lossy = replica->now_ms < replica->paths[seat].reported_until_ms;
+        mask |= (uint32_t)is_lossy << seat;
+    }
+    return mask & replica->view.peers;
+}

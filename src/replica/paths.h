@@ -1,0 +1,51 @@
+/*
+ * paths.h - finds the links that carry small frames but lose large ones, as a wrong MTU does (E11).
+ *
+ * Heartbeats pass such a link, so the election would rely on it. Its messages are withheld from the
+ * core instead, which already copes with a link that is cut.
+ *
+ * Thread: engine only. No I/O.
+ */
+#ifndef CONSENS_REPLICA_PATHS_H
+#define CONSENS_REPLICA_PATHS_H
+
+#include <consens/paxos.h>
+
+struct replica;
+
+enum path_stage {
+    PATH_IDLE = 0,
+    PATH_ASKING,  // small markers show whether the peer responds at all
+    PATH_PADDING, // the padded marker is due
+    PATH_WAITING, // small markers follow it; the first response decides
+};
+
+struct path { // the test of the link to one peer
+    enum path_stage stage;
+    uint64_t boot;     // of the peer's process
+    uint64_t attempt;  // responses to other attempts do not count
+    uint64_t next_ms;  // of the next marker
+    uint64_t until_ms; // the test ends then
+    uint32_t losses;   // of padded markers; from the first on, the link counts as cut
+    bool spreads;      // the padded marker asks the peer to test its own links
+    uint64_t reported_until_ms;
+};
+
+/* The connection to the peer has closed. If its process still responds, the link is tested. */
+void paths_note_closed(struct replica *replica, uint32_t seat);
+void paths_tick(struct replica *replica);
+/* False: the core must not get the message. */
+bool paths_admit(struct replica *replica, const struct paxos_message *message);
+/* True for the marker of a test and for its response. Both are sent like heartbeats. */
+bool paths_is_marker(const struct paxos_message *message);
+
+/* Mask of the peers whose links have lately failed repeated tests, and have passed none since. */
+uint32_t paths_find_lossy(const struct replica *replica);
+
+// For the log and the status. Arguments: the names of this node and of the peers.
+#define PATHS_WARNING                                                                    \
+    "the network between %s and %s carries small packets but loses large ones, so it "   \
+    "counts as down, and a leader that needs it is replaced. Check the MTU of the "      \
+    "interfaces and tunnels on that path"
+
+#endif
