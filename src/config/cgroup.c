@@ -1,6 +1,7 @@
 #include "config/cgroup.h"
 
-#include <errno.h>
+#include "base/extremes.h"
+
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,49 +11,69 @@ enum { PATH_BYTES = 4096, LINE_BYTES = 4096 };
 
 #define GROUPS "/sys/fs/cgroup"
 
-/* Returns 0 if the text does not begin with a number. */
-static uint64_t read_number(const char *text)
+struct limit {
+    const char *file;
+    const char *label; // precedes the number
+};
+
+/*
+ * Above memory.high the kernel all but stops the process. Version 1's soft limit is missing on
+ * purpose: like memory.low it is a reservation, which a process may exceed.
+ */
+static const struct limit LIMITS[] = {
+    {"memory.max", ""},
+    {"memory.high", ""},
+    {"memory.limit_in_bytes", ""},
+    {"memory.memsw.limit_in_bytes", ""},
+    {"memory.stat",
+     "hierarchical_memory_limit "}, // also of ancestors outside a container
+};
+
+static FILE *open_in(const char *directory, const char *name)
 {
-    errno = 0;
-    unsigned long long number = strtoull(text, NULL, 10);
-    return errno == 0 ? number : 0;
+    char path[PATH_BYTES];
+    bool fits = snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path;
+    return fits ? fopen(path, "re") : NULL;
 }
 
-/* Lowers `value` to the number in the file, if there is one: "max" means none. */
-static void lower(uint64_t *value, const char *path)
+/* The number after the label at the start of a line. UINT64_MAX: there is none, or it is "max". */
+static uint64_t read_number(const char *directory, const struct limit *limit)
 {
-    char line[LINE_BYTES] = "";
-    FILE *file = fopen(path, "re");
+    char line[LINE_BYTES];
+    uint64_t number = 0;
+    size_t label_bytes = strlen(limit->label);
+    FILE *file = open_in(directory, limit->file);
     if (file == NULL) {
-        return;
+        return UINT64_MAX;
     }
-    bool is_read = fgets(line, sizeof line, file) != NULL;
-    uint64_t limit = is_read ? read_number(line) : 0;
-    if (limit > 0 && limit < *value) {
-        *value = limit;
+    while (number == 0 && fgets(line, sizeof line, file) != NULL) {
+        if (strncmp(line, limit->label, label_bytes) == 0) {
+            number = strtoull(line + label_bytes, NULL, 10);
+        }
     }
     (void)fclose(file);
+    return number > 0 ? number : UINT64_MAX;
 }
 
 /*
  * A limit also applies to all descendant groups. In a container the path may be the host's: then
  * only the top directory exists, and it is the container's own.
  */
-static void
-climb(uint64_t *value, const char *top, const char *group, const char *file_name)
+static uint64_t climb(const char *root, const char *top, const char *group)
 {
-    char path[PATH_BYTES + LINE_BYTES];
-    char directory[LINE_BYTES];
-    (void)snprintf(directory, sizeof directory, "%s", group);
-    for (;;) {
-        (void)snprintf(path, sizeof path, "%s%s/%s", top, directory, file_name);
-        lower(value, path);
-        char *slash = strrchr(directory, '/');
-        if (slash == NULL) {
-            return;
-        }
-        *slash = '\0';
+    char path[PATH_BYTES];
+    uint64_t bytes = UINT64_MAX;
+    if (snprintf(path, sizeof path, "%s%s%s/", root, top, group) >= (int)sizeof path) {
+        return bytes;
     }
+    char *below = path + strlen(root) + strlen(top);
+    for (char *slash = NULL; (slash = strrchr(below, '/')) != NULL;) {
+        *slash = '\0';
+        for (size_t i = 0; i < sizeof LIMITS / sizeof LIMITS[0]; i++) {
+            bytes = smaller(bytes, read_number(path, &LIMITS[i]));
+        }
+    }
+    return bytes;
 }
 
 /* True if the list, as in "cpu,memory", has the controller. */
@@ -68,70 +89,65 @@ static bool has_controller(const char *controllers, const char *name)
     return false;
 }
 
-/* A line is NUMBER:CONTROLLERS:PATH. In cgroup v2 CONTROLLERS is empty. */
-static void
-take_line(uint64_t *value, const char *root, const struct cgroup_limit *limit, char *line)
+/* A hierarchy may be mounted anywhere, and a mount may show only the subtree of one group. */
+static uint64_t climb_mounts(const char *root, const char *wanted_type, const char *group)
 {
-    char top[PATH_BYTES];
+    char line[LINE_BYTES];
+    char subtree[LINE_BYTES];
+    char top[LINE_BYTES];
+    uint64_t bytes = UINT64_MAX;
+    FILE *file = open_in(root, "proc/self/mountinfo");
+    if (file == NULL) {
+        return bytes;
+    }
+    while (fgets(line, sizeof line, file) != NULL) {
+        if (strstr(line, wanted_type) == NULL ||
+            sscanf(line, "%*s %*s %*s %4095s %4095s", subtree, top) != 2) {
+            continue;
+        }
+        size_t skipped = strcmp(subtree, "/") == 0 ? 0 : strlen(subtree);
+        if (strncmp(group, subtree, skipped) == 0 &&
+            (group[skipped] == '/' || group[skipped] == '\0')) {
+            bytes = smaller(bytes, climb(root, top, group + skipped));
+        }
+    }
+    (void)fclose(file);
+    return bytes;
+}
+
+/* A line is NUMBER:CONTROLLERS:PATH. In cgroup v2 CONTROLLERS is empty. */
+static uint64_t find_limit(const char *root, char *line)
+{
     char *controllers = strchr(line, ':');
     char *group = controllers != NULL ? strchr(controllers + 1, ':') : NULL;
     if (group == NULL) {
-        return;
+        return UINT64_MAX;
     }
     *group++ = '\0';
     controllers++;
     group[strcspn(group, "\n")] = '\0';
     if (controllers[0] == '\0') {
-        (void)snprintf(top, sizeof top, "%s" GROUPS, root);
-        climb(value, top, group, limit->file);
-    } else if (has_controller(controllers, limit->controller)) {
-        (void)snprintf(top, sizeof top, "%s" GROUPS "/%s", root, limit->controller);
-        climb(value, top, group, limit->file_of_version_1);
+        return smaller(climb(root, GROUPS, group),
+                       climb_mounts(root, " - cgroup2 ", group));
     }
-}
-
-void cgroup_apply_limit(uint64_t *value,
-                        const char *root,
-                        const struct cgroup_limit *limit)
-{
-    char path[PATH_BYTES];
-    char line[LINE_BYTES];
-    (void)snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
-    FILE *file = fopen(path, "re");
-    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        take_line(value, root, limit, line);
+    if (has_controller(controllers, "memory")) {
+        return smaller(climb(root, GROUPS "/memory", group),
+                       climb_mounts(root, " - cgroup ", group));
     }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-}
-
-static const struct cgroup_limit MEMORY = {"memory", "memory.max",
-                                           "memory.limit_in_bytes"};
-
-static uint64_t find_machine_bytes(const char *root)
-{
-    char path[PATH_BYTES];
-    char line[LINE_BYTES];
-    static const char NAME[] = "MemTotal:";
-    uint64_t kibibytes = 0;
-    (void)snprintf(path, sizeof path, "%s/proc/meminfo", root);
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return 0;
-    }
-    while (kibibytes == 0 && fgets(line, sizeof line, file) != NULL) {
-        bool is_total = strncmp(line, NAME, sizeof NAME - 1) == 0;
-        kibibytes = is_total ? read_number(line + sizeof NAME - 1) : 0;
-    }
-    (void)fclose(file);
-    return kibibytes * 1024;
+    return UINT64_MAX;
 }
 
 uint64_t cgroup_memory_bytes(const char *root)
 {
-    uint64_t machine_bytes = find_machine_bytes(root);
-    uint64_t bytes = machine_bytes > 0 ? machine_bytes : UINT64_MAX;
-    cgroup_apply_limit(&bytes, root, &MEMORY);
+    char line[LINE_BYTES];
+    uint64_t kibibytes = read_number(root, &(struct limit){"proc/meminfo", "MemTotal:"});
+    uint64_t bytes = kibibytes != UINT64_MAX ? kibibytes * 1024 : UINT64_MAX;
+    FILE *file = open_in(root, "proc/self/cgroup");
+    while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+        bytes = smaller(bytes, find_limit(root, line));
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
     return bytes != UINT64_MAX ? bytes : 0;
 }

@@ -14,7 +14,7 @@
 
 enum { MACHINE_BYTES = 8000 * 1024 };
 
-static char made[64][128]; // files and directories, in this order
+static char made[128][128]; // files and directories, in this order
 static int made_count;
 
 static int leave(void **state)
@@ -79,12 +79,51 @@ static void version_one_and_containers_are_understood(void **state)
     assert_int_equal(cgroup_memory_bytes("v1"), 6000);
 }
 
+static void a_limit_that_only_throttles_counts(void **state)
+{
+    (void)state;
+    put("high/proc/self/cgroup", "0::/a\n");
+    put("high/sys/fs/cgroup/a/memory.max", "5000\n");
+    put("high/sys/fs/cgroup/a/memory.low", "1000\n");
+    put("high/sys/fs/cgroup/memory.high", "4000\n");
+    assert_int_equal(cgroup_memory_bytes("high"), 4000);
+}
+
+static void version_one_reports_the_limit_of_hidden_ancestors(void **state)
+{
+    (void)state;
+    put("pod/proc/self/cgroup", "5:memory:/\n");
+    put("pod/sys/fs/cgroup/memory/memory.soft_limit_in_bytes", "1000\n");
+    put("pod/sys/fs/cgroup/memory/memory.memsw.limit_in_bytes", "5000\n");
+    assert_int_equal(cgroup_memory_bytes("pod"), 5000);
+    put("pod/sys/fs/cgroup/memory/memory.stat",
+        "cache 7\nhierarchical_memory_limit 3000\n");
+    assert_int_equal(cgroup_memory_bytes("pod"), 3000);
+}
+
+static void hierarchies_are_found_wherever_they_are_mounted(void **state)
+{
+    (void)state;
+    put("m/proc/self/cgroup", "5:memory:/box1/unit\n0::/a\n");
+    put("m/proc/self/mountinfo", "1 0 0:1 / /unified rw shared:1 - cgroup2 none rw\n"
+                                 "2 0 0:2 /box1 /own rw - cgroup none rw,memory\n"
+                                 "3 0 0:2 /box /other rw - cgroup none rw,memory\n");
+    put("m/other/memory.limit_in_bytes", "1000\n");
+    put("m/unified/a/memory.max", "5000\n");
+    assert_int_equal(cgroup_memory_bytes("m"), 5000);
+    put("m/own/unit/memory.limit_in_bytes", "4000\n");
+    assert_int_equal(cgroup_memory_bytes("m"), 4000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_machine_without_limits_counts_whole),
         cmocka_unit_test(the_smallest_limit_on_the_way_up_holds),
         cmocka_unit_test(version_one_and_containers_are_understood),
+        cmocka_unit_test(a_limit_that_only_throttles_counts),
+        cmocka_unit_test(version_one_reports_the_limit_of_hidden_ancestors),
+        cmocka_unit_test(hierarchies_are_found_wherever_they_are_mounted),
     };
     return cmocka_run_group_tests(tests, scratch_enter, leave);
 }
