@@ -18,6 +18,8 @@ x-environment: &environment
   CONSENS_NODES: n1,n2,n3
   CONSENS_SECRET: /secret/secret
   CONSENS_JOIN: "1" # a node that has lost its volume copies the data from the others
+  CONSENS_LIMITS_MEMORY: 20% # of the machine; remove it if you give each node a mem_limit
+  TMPDIR: /backups # for backups to stdout; a tmpfs would count as memory
   CONSENS_RESTORE: # these two come from your shell, for one `up`
   CONSENS_RECOVER:
 
@@ -25,7 +27,6 @@ x-node: &node
   <<: *container
   restart: unless-stopped
   stop_grace_period: 30s
-  tmpfs: ["/var/tmp:mode=1777"] # for backups to stdout
   # No node waits for another's health: none is ready before all have started.
   depends_on:
     init:

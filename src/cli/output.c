@@ -3,6 +3,7 @@
 
 #include "base/entropy.h"
 #include "config/environment.h"
+#include "fs/file_system.h"
 #include "fs/files.h"
 
 #include <errno.h>
@@ -15,10 +16,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define DISK_DIRECTORY "/var/tmp" // /tmp is often a tmpfs
+
 enum {
     LINKS_MAX = 40,   // chained symbolic links, as in Linux
     FILE_MODE = 0600, // a backup is as private as the data directory
     COPY_BYTES = 64 * 1024,
+    IN_MEMORY_BYTES_MAX = 8 * 1024 * 1024, // of a stream's staging file
 };
 
 /* ---- the staging file's name ---- */
@@ -121,15 +125,31 @@ static int stage(struct output *output, const char *beside)
     return 0;
 }
 
-/* Avoids /tmp, which is often a tmpfs: a node on this machine may need the memory. */
+/* Avoids a tmpfs: a node on this machine or in this container may need the memory. */
+static const char *choose_temp_directory(char variable[ENVIRONMENT_TEXT_BYTES])
+{
+    const char *directory = environment_read("TMPDIR", variable);
+    bool has_disk =
+        !file_system_is_memory(DISK_DIRECTORY) && access(DISK_DIRECTORY, W_OK) == 0;
+    return directory == NULL || (has_disk && file_system_is_memory(directory))
+               ? DISK_DIRECTORY
+               : directory;
+}
+
 static void stage_for_stream(struct output *output)
 {
     char variable[ENVIRONMENT_TEXT_BYTES];
     char beside[ENVIRONMENT_TEXT_BYTES + 1];
-    const char *directory = environment_read("TMPDIR", variable);
-    (void)snprintf(beside, sizeof beside, "%s/",
-                   directory != NULL ? directory : "/var/tmp");
+    (void)snprintf(beside, sizeof beside, "%s/", choose_temp_directory(variable));
     (void)stage(output, beside); // on failure, write directly to the stream
+}
+
+FILE *output_open_temporary(void)
+{
+    char variable[ENVIRONMENT_TEXT_BYTES];
+    int handle =
+        open(choose_temp_directory(variable), O_TMPFILE | O_RDWR | O_CLOEXEC, FILE_MODE);
+    return handle >= 0 ? fdopen(handle, "w+") : tmpfile();
 }
 
 /* ---- the target ---- */
@@ -240,6 +260,15 @@ bool output_can_begin(const struct output *output)
     return output->staging >= 0 || output->bytes == 0;
 }
 
+static bool reserve(const struct output *output, uint64_t bytes)
+{
+    if (bytes > IN_MEMORY_BYTES_MAX && file_system_is_memory(output->staged)) {
+        return false;
+    }
+    return fallocate(output->staging, FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes) == 0 ||
+           errno == EOPNOTSUPP;
+}
+
 bool output_begin(struct output *output, uint64_t bytes, struct error *out_error)
 {
     int staging = output->staging;
@@ -250,9 +279,7 @@ bool output_begin(struct output *output, uint64_t bytes, struct error *out_error
     if (ftruncate(staging, 0) != 0 || lseek(staging, 0, SEEK_SET) != 0) {
         return fail(output, errno, out_error);
     }
-    if (output->stream >= 0 && bytes > 0 &&
-        fallocate(staging, FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes) != 0 &&
-        errno != EOPNOTSUPP) {
+    if (output->stream >= 0 && bytes > 0 && !reserve(output, bytes)) {
         drop_staging(output);
     }
     return true;

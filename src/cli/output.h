@@ -8,7 +8,7 @@
  *                            mode and owner of the old file, or mode 0600.
  *   symbolic link            The same for the link's target, which need not exist. The link stays.
  *   "-", pipe, device,       The staging file is in $TMPDIR or /var/tmp and is copied. Without
- *   /dev/stdout, /dev/fd/N   enough free space there, bytes are written directly to the stream.
+ *   /dev/stdout, /dev/fd/N   enough disk space there, bytes are written directly to the stream.
  *
  * A failure or a signal leaves no staging file behind, except for SIGKILL on a file system without
  * O_TMPFILE. output_open() ignores SIGPIPE and SIGXFSZ, which turns them into write errors.
@@ -65,6 +65,9 @@ void output_close(struct output *output);
 
 /* True for the name of a staging file. The command that writes one holds its flock(). */
 bool output_is_staging_name(const char *name);
+
+/* Like tmpfile(), but on a disk if possible. */
+FILE *output_open_temporary(void);
 
 /* write(2) until all bytes are written. 0 or an errno. */
 int output_write_all(int handle, const void *data, size_t bytes);

@@ -155,3 +155,11 @@ int file_system_examine(int directory, struct file_system *out)
     }
     return 0;
 }
+
+bool file_system_is_memory(const char *path)
+{
+    struct statfs status;
+    const struct type *type =
+        statfs(path, &status) == 0 ? find_type((uint32_t)status.f_type) : NULL;
+    return type != NULL && type->kind == MEMORY;
+}

@@ -52,8 +52,6 @@ def start(name, shell):
     if name not in running:
         sandbox = Sandbox(network, service.get("hostname", "0123456789ab"))
         mounts = [mount(each) for each in service["volumes"]]
-        for target in (each.partition(":")[0] for each in service.get("tmpfs", [])):
-            mounts.append((shutil.copytree(f"{image.root}{target}", sandbox.files / "tmpfs"), target, False))
         container = Container(sandbox, image, WORK / f"node-{name}.log", service.get("command"), environment, mounts)
         running[name] = sandbox, container, environment
         announce()

@@ -257,7 +257,7 @@ static int verify(const struct save *save)
     struct snapshot_report report;
     if (save->output.staged[0] == '\0') {
         log_message("consens snapshot: the backup is not checked: $TMPDIR (or "
-                    "/var/tmp) has no space for a copy. Check it with \"consens "
+                    "/var/tmp) has no disk space for a copy. Check it with \"consens "
                     "snapshot verify\"");
         return CLI_OK;
     }

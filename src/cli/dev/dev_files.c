@@ -20,7 +20,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { DIRECTORY_MODE = 0700, LINE_BYTES = 256 };
+enum {
+    DIRECTORY_MODE = 0700,
+    LINE_BYTES = 256,
+    DATA_PERCENT = 60, // the default of limits/memory, which the nodes share
+};
 
 static const char *const REMARKS[] = {[DEV_FOUNDER] = "",
                                       [DEV_ADDED] = " # added",
@@ -141,6 +145,11 @@ static bool write_config(const struct dev *dev, const char *directory)
         }
     }
     (void)fprintf(file, "\nserver\n    data = \"%s\"\n", directory);
+    uint32_t count = dev_count_members(dev);
+    if (count > 1) {
+        (void)fprintf(file, "    limits\n        memory = \"%u%%\"\n",
+                      DATA_PERCENT / count);
+    }
     return fclose(file) == 0 && rename(path, dev->config) == 0;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/digest.h"
+#include "cli/output.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -69,7 +70,8 @@ bool import_owned_add(struct import_owned *owned, const struct import_key *key)
 {
     const struct head head = {key->key.bytes, key->value.bytes, key->owner.bytes,
                               key->ttl_ms};
-    FILE *file = owned->file = owned->file != NULL ? owned->file : tmpfile();
+    FILE *file = owned->file =
+        owned->file != NULL ? owned->file : output_open_temporary();
     if (file == NULL || !put(file, view_of(&head, sizeof head)) || !put(file, key->key) ||
         !put(file, key->value) || !put(file, key->owner)) {
         return fail(owned);
