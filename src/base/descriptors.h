@@ -21,6 +21,7 @@ enum descriptor_use {
     DESCRIPTORS_STREAMS,
     DESCRIPTORS_GRPC,
     DESCRIPTORS_ZMQ,
+    DESCRIPTORS_CLOSING, // until their output is sent (socket_memory.h)
     DESCRIPTOR_USES,
 };
 

@@ -86,6 +86,11 @@ static uint64_t lasting_bytes(void)
     return memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
 }
 
+uint64_t memory_for_transfers(void)
+{
+    return less(memory_for_clients(), lasting_bytes());
+}
+
 uint64_t memory_room(enum memory_part part)
 {
     CHECK(part >= MEMORY_TRANSFERS && part < MEMORY_PARTS);

@@ -31,7 +31,7 @@ enum {
 enum memory_part {
     MEMORY_DATA, // with its indexes and the allocator's free cells
     MEMORY_HISTORY,
-    MEMORY_TRANSFERS, // requests, responses and events on their way
+    MEMORY_TRANSFERS, // requests, responses and events on their way, also in sockets
     MEMORY_WATCHES,
     MEMORY_CONNECTIONS, // with their streams
     MEMORY_PARTS,
@@ -58,10 +58,18 @@ uint64_t memory_used(enum memory_part part);
 
 /* The memory that data and history currently leave to clients, used or not. */
 uint64_t memory_for_clients(void);
+/* The part of it that watches and connections leave. */
+uint64_t memory_for_transfers(void);
 /* The bytes by which one of the clients' parts may still grow. */
 uint64_t memory_room(enum memory_part part);
 /* The bytes by which the clients' parts exceed memory_for_clients(). */
 uint64_t memory_excess(void);
+
+/* True while transfers take less than half of their memory, so buffers may be kept for reuse. */
+static inline bool memory_is_ample(void)
+{
+    return memory_used(MEMORY_TRANSFERS) < memory_room(MEMORY_TRANSFERS);
+}
 
 /* True if a holder of transfers, such as a port's unread responses, may grow by `more_bytes`. */
 static inline bool memory_allows(uint64_t held_bytes, uint64_t more_bytes)

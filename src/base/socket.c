@@ -7,6 +7,8 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/epoll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 
 enum { ENDPOINT_BYTES = 64 };
 
@@ -160,4 +162,20 @@ bool has_hung_up(int descriptor)
 {
     struct pollfd polled = {.fd = descriptor, .events = POLLRDHUP};
     return descriptor > 0 && poll(&polled, 1, 0) > 0;
+}
+
+uint64_t socket_identity(int descriptor)
+{
+    uint64_t cookie = 0;
+    socklen_t bytes = sizeof cookie;
+    struct stat status = {0};
+    bool has_none = getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes) != 0 &&
+                    errno == ENOPROTOOPT;
+    return has_none && fstat(descriptor, &status) == 0 ? status.st_ino : cookie;
+}
+
+void socket_discard_on_close(int descriptor)
+{
+    const struct linger reset = {.l_onoff = 1};
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
 }

@@ -2,13 +2,14 @@
  * inbox.c - the inbox does not see libzmq's close(), and asks the kernel whose a descriptor is. A
  * message names only its descriptor, so none is used again while it has a charge.
  */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): SO_COOKIE
 #include "handshake/inbox.h"
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/curve.h"
 #include "base/log.h"
+#include "base/socket.h"
+#include "base/socket_memory.h"
 #include "handshake/bound.h"
 #include "handshake/frames.h"
 #include "handshake/routing_id.h"
@@ -21,7 +22,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -44,6 +44,7 @@ struct inbox {
     LIST_ENTRY(inbox) links;
     struct bound bound;
     bool is_curve;
+    bool is_for_clients;
     bool has_handover;
     uint32_t descriptor_max;
     uint64_t capacity_bytes;
@@ -113,17 +114,6 @@ static void release(struct inbox *inbox, _Atomic uint64_t *held, uint64_t cost)
     atomic_fetch_sub(&inbox->held, part);
 }
 
-/* The kernel's cookie, or the inode where there is none. 0: the descriptor is no socket. */
-static uint64_t identity_of(int descriptor)
-{
-    uint64_t cookie = 0;
-    socklen_t bytes = sizeof cookie;
-    struct stat status = {0};
-    bool has_none = getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes) != 0 &&
-                    errno == ENOPROTOOPT;
-    return has_none && fstat(descriptor, &status) == 0 ? status.st_ino : cookie;
-}
-
 static void note_closed(struct connection *connection)
 {
     connection->stalled_reviews = connection->is_closed ? connection->stalled_reviews : 0;
@@ -146,6 +136,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
         inbox = alloc_bytes(sizeof *inbox);
         *inbox = (struct inbox){.bound = bound,
                                 .is_curve = settings->is_curve,
+                                .is_for_clients = settings->is_for_clients,
                                 .has_handover = settings->has_handover,
                                 .descriptor_max = settings->descriptor_max,
                                 .capacity_bytes = settings->capacity_bytes,
@@ -281,7 +272,7 @@ static void review_open(struct inbox *inbox, int descriptor, uint64_t now_ms)
         }
         return;
     }
-    if (identity_of(socket) != connection->identity) {
+    if (socket_identity(socket) != connection->identity) {
         note_closed(connection);
     } else if (inbox->is_curve) {
         release_heartbeats(inbox, account, socket);
@@ -389,10 +380,13 @@ static int open_account(struct inbox *inbox, int accepted)
     }
     routing_id_fini(&accounts[descriptor].connection.routing_id);
     accounts[descriptor].connection =
-        (struct connection){.identity = identity_of(descriptor),
+        (struct connection){.identity = socket_identity(descriptor),
                             .handshakes = inbox->is_curve ? 2 : 1};
     atomic_store(&accounts[descriptor].inbox, inbox);
     inbox->highest = descriptor > inbox->highest ? descriptor : inbox->highest;
+    if (inbox->is_for_clients) {
+        socket_memory_add(descriptor);
+    }
     return descriptor;
 }
 
@@ -476,9 +470,10 @@ bool inbox_allow_read(int descriptor, size_t *bytes)
     struct connection *connection = &account->connection;
     int error = 0;
     bool is_idle = false;
-    if (identity_of(descriptor) != connection->identity) {
+    if (socket_identity(descriptor) != connection->identity) {
         note_closed(connection);
     } else if (connection->is_doomed) {
+        socket_memory_abandon(descriptor);
         note_closed(connection);
         error = ECONNRESET;
     } else if (!has_room(inbox, account)) {
@@ -576,6 +571,7 @@ bool inbox_note_read(int descriptor, struct cs_view bytes)
         error = EAGAIN;
     } else if (bytes.bytes == 0 || !take_frames(inbox, account, bytes)) {
         release(inbox, &account->held, connection->frame_paid);
+        socket_memory_abandon(descriptor);
         note_closed(connection);
         error = bytes.bytes > 0 ? ECONNRESET : 0;
     } else if (inbox->has_handover && routing_id_feed(&connection->routing_id, bytes)) {

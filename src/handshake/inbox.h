@@ -34,7 +34,8 @@ enum {
 struct inbox_settings {
     const char *endpoint;
     bool is_curve;
-    bool has_handover; // ZMQ_ROUTER_HANDOVER, without CURVE
+    bool is_for_clients; // base/socket_memory.h limits its connections
+    bool has_handover;   // ZMQ_ROUTER_HANDOVER, without CURVE
     uint32_t
         descriptor_max; // a connection with this descriptor or above is refused; 0: none
     // Tiny frames take up to four times the memory that they are charged.

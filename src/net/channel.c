@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/limits.h"
+#include "base/socket_memory.h"
 #include "net/connection.h"
 
 #include <errno.h>
@@ -45,7 +46,7 @@ void channel_destroy(struct channel **channel)
     struct channel *ending = *channel;
     *channel = NULL;
     tls_destroy(ending->tls);
-    (void)close(ending->descriptor);
+    socket_memory_close(ending->descriptor);
     buffer_fini(&ending->input);
     free(ending);
 }

@@ -1,5 +1,8 @@
 #include "net/connection.h"
 
+#include "base/socket.h"
+#include "base/socket_memory.h"
+
 #include <errno.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
@@ -18,12 +21,10 @@ void connection_destroy(struct connection *connection)
 {
     tls_destroy(connection->tls);
     if (connection_is_sending(connection)) {
-        const struct linger reset = {.l_onoff = 1};
-        (void)setsockopt(connection->descriptor, SOL_SOCKET, SO_LINGER, &reset,
-                         sizeof reset);
+        socket_discard_on_close(connection->descriptor);
     }
     if (connection->descriptor >= 0) { // unless a channel has taken it
-        (void)close(connection->descriptor);
+        socket_memory_close(connection->descriptor);
     }
     buffer_fini(&connection->input);
     free(connection);
@@ -197,6 +198,7 @@ static void reserve_output(struct connection *connection, size_t bytes)
     const int room = 2 * HTTP_STRANGER_BODY_BYTES_MAX;
     if (bytes > SMALL_REPLY_BYTES) {
         connection->reserved_bytes = bytes;
+        socket_memory_remove(connection->descriptor); // the listener limits these
         (void)setsockopt(connection->descriptor, SOL_SOCKET, SO_SNDBUF, &room,
                          sizeof room);
         (void)setsockopt(connection->descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &room,

@@ -3,9 +3,10 @@
 #include "base/descriptors.h"
 #include "base/limits.h"
 #include "base/memory.h"
+#include "base/socket_memory.h"
 
 enum {
-    CONNECTION_BYTES = 320,
+    CONNECTION_BYTES = 320 + SOCKET_MEMORY_IDLE_BYTES,
     SPARE_FILES = 256, // for other clients, which cannot make an idle connection close
     CONNECTIONS_MIN = 256, // even without memory
 };
@@ -20,7 +21,7 @@ bool crowding_update(uint32_t count,
     memory_count(MEMORY_CONNECTIONS, counted_bytes,
                  (uint64_t)known_count * CONNECTION_BYTES + buffer_bytes);
     return count > max - (max / 2 < SPARE_FILES ? max / 2 : SPARE_FILES) ||
-           stranger_count > LIMIT_HTTP_ALL_STRANGERS ||
+           stranger_count > memory_scale(LIMIT_HTTP_ALL_STRANGERS) ||
            stranger_count > descriptors_pool() / 4 * 3 ||
            (known_count > CONNECTIONS_MIN && memory_room_for_watches() == 0);
 }

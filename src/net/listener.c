@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/descriptors.h"
 #include "base/memory.h"
+#include "base/socket_memory.h"
 #include "net/channel.h"
 #include "net/crowding.h"
 #include "net/handshakes.h"
@@ -374,6 +375,7 @@ static void adopt(struct listener *listener,
     listen_format_host(address, connection->address);
     (void)atomic_fetch_add(&listener->count, 1);
     descriptors_count(DESCRIPTORS_HTTP, 1);
+    socket_memory_add(descriptor);
     strangers_add(&listener->strangers, &connection->stranger, address);
     hold(listener, connection, SILENT);
     await_input(listener, connection);
@@ -384,7 +386,7 @@ static bool accept_some(struct listener *listener, const struct port *port)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
         struct sockaddr_storage address = {0};
-        if (!make_room(listener)) {
+        if (!make_room(listener) || !socket_memory_may_accept()) {
             return false;
         }
         int descriptor = seam_accept_client(port->socket, &address);

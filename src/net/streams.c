@@ -6,6 +6,7 @@
 #include "base/descriptors.h"
 #include "base/limits.h"
 #include "base/memory.h"
+#include "base/socket_memory.h"
 #include "base/starvation.h"
 #include "base/text.h"
 #include "net/refusal.h"
@@ -380,7 +381,7 @@ static void destroy_ended(struct streams *all)
         (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
         stream->source->destroy(stream->source);
         tls_destroy(stream->tls);
-        (void)close(stream->connection);
+        socket_memory_close(stream->connection);
         buffer_fini(&stream->unsent);
         free(stream);
         descriptors_count(DESCRIPTORS_STREAMS, -1);
@@ -513,6 +514,8 @@ bool streams_add(struct streams *streams,
                       "node, or raise its limit of open files",
                       descriptors_used(DESCRIPTORS_STREAMS));
     }
+    socket_memory_remove(connection->descriptor);
+    socket_memory_add(descriptor);
     struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.all = streams,
                               .source = source,
@@ -521,7 +524,7 @@ bool streams_add(struct streams *streams,
                               .is_chunked = is_chunked};
     connection->tls = NULL;
     memory_count(MEMORY_CONNECTIONS, &stream->held_bytes,
-                 STREAM_BYTES + source->bytes +
+                 STREAM_BYTES + SOCKET_MEMORY_IDLE_BYTES + source->bytes +
                      (stream->tls != NULL ? TLS_STATE_BYTES : 0));
     if (stream->tls != NULL) {
         tls_move(stream->tls, descriptor);

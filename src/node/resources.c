@@ -2,9 +2,12 @@
 
 #include "base/check.h"
 #include "base/descriptors.h"
+#include "base/extremes.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/memory.h"
 #include "base/spare.h"
+#include "config/cgroup.h"
 #include "config/transport.h"
 #include "handshake/inbox.h"
 #include "net/http.h"
@@ -18,8 +21,9 @@
 enum {
     CLIENT_FILES_MIN = 64, // for connections of ZeroMQ clients
     REQUEST_FILES = 3, // for each of server/http/threads: a request, a long poll, a spare
-    // Engine, log (2), snapshots, logging, listener, streams, civetweb's master, ZeroMQ (2).
-    OTHER_THREADS = 10,
+    // Engine, log (2), snapshots, logging, listener, streams, civetweb's master, ZeroMQ (2),
+    // socket memory.
+    OTHER_THREADS = 11,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
     // Smaller blocks come from a heap, and so much may remain free at its end. It is above the
@@ -30,6 +34,7 @@ enum {
     AMPLE_BYTES = 1024 * 1024 * 1024,
     // glibc would make eight for each core, and malloc_trim() shortens only the first.
     HEAPS_MAX = 3,
+    LIMIT_POLL_MS = 2000,
 };
 
 struct resource_needs resources_count_needs(const struct settings *settings)
@@ -93,6 +98,28 @@ void resources_tune_allocator(void)
         (void)mallopt(M_ARENA_MAX, HEAPS_MAX);
         // NOLINTEND(concurrency-mt-unsafe)
     }
+}
+
+void resources_follow_limit(const struct settings *settings, uint64_t now_ms)
+{
+    static uint64_t due_ms;
+    if (now_ms < due_ms) {
+        return;
+    }
+    due_ms = now_ms + LIMIT_POLL_MS;
+    uint64_t bytes = smaller(cgroup_memory_bytes(""), settings->budget_bytes);
+    if (bytes == 0 || bytes == memory_budget()) {
+        return;
+    }
+    if (bytes < memory_budget()) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=memory_limit_lowered bytes=%llu data_limit=%llu meaning=\"clients "
+            "get less memory now, but the limits of data and history date from the "
+            "start. Restart the node to adapt them, or raise its memory again\"",
+            (unsigned long long)bytes, (unsigned long long)settings->limit_memory_bytes);
+    }
+    memory_set_budget(bytes);
 }
 
 void *resources_open_context(uint32_t io_threads, struct error *out_error)

@@ -2,7 +2,7 @@
  * resources.h - reserves files and threads at startup, so that a low limit fails
  * the start with a clear message instead of failing connections later.
  *
- * Thread: main only; except for resources_tune_allocator(), before any other is started.
+ * Thread: main only; before any other is started, unless a function says to call it again.
  */
 #ifndef CONSENS_NODE_RESOURCES_H
 #define CONSENS_NODE_RESOURCES_H
@@ -35,6 +35,9 @@ bool resources_try_threads(uint32_t threads, struct error *out_error);
  * budget allows. trim.h returns that memory to the system. Call it again as the data changes.
  */
 void resources_tune_allocator(void);
+
+/* Keeps the memory budget within the cgroup's limit, which may change. Call it regularly. */
+void resources_follow_limit(const struct settings *settings, uint64_t now_ms);
 
 /* Returns a ZeroMQ context whose threads have started, or NULL with out_error set. */
 void *resources_open_context(uint32_t io_threads, struct error *out_error);

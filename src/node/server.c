@@ -11,6 +11,7 @@
 #include "base/entropy.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/socket_memory.h"
 #include "base/spare.h"
 #include "config/transport.h"
 #include "crypto/keyring.h"
@@ -170,6 +171,7 @@ static int wait_for_signal(struct run *run)
         } else if (is_heard) {
             is_heard = notify_send(NOTIFY_BUSY);
         }
+        resources_follow_limit(run->settings, clock_now_ms());
         resources_tune_allocator();
         (void)trim_maybe(&run->trim, &usage, clock_now_ms());
     }
@@ -310,6 +312,12 @@ static int serve(struct settings *settings, const char *version)
     }
     memory_set_budget(settings->budget_bytes);
     resources_tune_allocator();
+    int sockets_error = socket_memory_start();
+    if (sockets_error != 0) {
+        thread_error_format("the thread for socket buffers", sockets_error, error.text,
+                            sizeof error.text);
+        exit_now(fail(&error, ENGINE_EXIT_OS_ERROR));
+    }
     void *context = resources_open_context(needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL && self_test_libzmq(context, &error)) {

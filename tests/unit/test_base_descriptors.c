@@ -30,7 +30,7 @@ static void one_use_may_take_nearly_all_files_and_locks_out_no_other(void **stat
     descriptors_explain(&warning);
     assert_non_null(strstr(warning.text, "LimitNOFILE="));
     assert_in_range(take_all(DESCRIPTORS_GRPC), POOL / 20, POOL / 10);
-    for (uint32_t use = 0; use < DESCRIPTOR_USES; use++) {
+    for (uint32_t use = 0; use < DESCRIPTORS_CLOSING; use++) {
         assert_true(use == DESCRIPTORS_GRPC || take_all(use) >= 32);
     }
     assert_int_equal(descriptors_used_by_all(), POOL);

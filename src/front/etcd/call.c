@@ -223,10 +223,7 @@ void call_count(struct etcd_call *call, uint64_t bytes)
 
 uint64_t call_hold_max(void)
 {
-    uint64_t bytes = memory_for_clients();
-    uint64_t lasting_bytes =
-        memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
-    bytes = bytes > lasting_bytes ? bytes - lasting_bytes : 0;
+    uint64_t bytes = memory_for_transfers();
     return bytes - bytes / SPARE_SHARE;
 }
 

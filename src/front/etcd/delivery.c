@@ -1,6 +1,7 @@
 #include "front/etcd/delivery.h"
 
 #include "base/clock.h"
+#include "base/memory.h"
 
 #include <inttypes.h>
 
@@ -87,19 +88,35 @@ send_rows(struct etcd_call *call, struct delivery *delivery, size_t first, size_
 }
 
 /*
+ * The engine admits only its own copy of a page, and JSON's stays until the client has read it.
+ * gRPC closes connections instead. After a warning, the call may have reserved its memory.
+ */
+static bool lacks_memory(const struct etcd_call *call,
+                         const struct delivery *delivery,
+                         uint64_t page_bytes)
+{
+    return call->sink->format == PARTS_JSON && call->held_bytes <= delivery->row_bytes &&
+           !memory_allows((atomic_load(&call->etcd->scan_count) - 1) * page_bytes,
+                          2 * page_bytes);
+}
+
+/*
  * A part has been sent, so the call cannot begin again. It waits for a node that lacks memory.
  * Clients repeat it after UNAVAILABLE.
  */
 static bool
 check(struct etcd_call *call, struct delivery *delivery, const struct response *response)
 {
-    if (response->result.status == CS_OVERLOADED) {
+    if (response->result.status == CS_OVERLOADED ||
+        (response->result.status == CS_OK &&
+         lacks_memory(call, delivery, response->result.value.bytes))) {
         uint64_t now_ms = clock_now_ms();
         delivery->refused_ms = delivery->refused_ms != 0 ? delivery->refused_ms : now_ms;
         delivery->retry_ms = now_ms + RETRY_MS;
-        if (now_ms - delivery->refused_ms < SCAN_WAIT_MS) {
-            return false;
+        if (now_ms - delivery->refused_ms >= SCAN_WAIT_MS) {
+            call_end(call, FAILURE_OVERLOADED);
         }
+        return false;
     }
     if (response->result.status == CS_CHANGES_LOST &&
         delivery->scan->selection->request->revision <= 0) {

@@ -512,8 +512,7 @@ static enum http_step read_more(void *state, struct cs_view *out_part)
     struct exchange *exchange = state;
     if (!exchange->is_running) {
         exchange->is_running = true;
-        exchange->relay.output.bytes = 0;
-        exchange->relay.is_full = false;
+        relay_clear_output(&exchange->relay);
     }
     if (!run_until(exchange, has_output)) {
         return HTTP_STEP_LATER;

@@ -270,6 +270,16 @@ void relay_count(struct relay *relay)
     }
 }
 
+void relay_clear_output(struct relay *relay)
+{
+    relay->output.bytes = 0;
+    relay->is_full = false;
+    if (!memory_is_ample()) {
+        buffer_fini(&relay->output);
+        count_bytes(relay, 0);
+    }
+}
+
 struct http_reply relay_head(const struct relay *relay)
 {
     return (struct http_reply){

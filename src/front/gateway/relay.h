@@ -50,6 +50,8 @@ bool relay_step(struct relay *relay);
 bool relay_advance(struct relay *relay);
 /* Counts the output of a short call in the memory budget, until the relay closes. */
 void relay_count(struct relay *relay);
+/* Call it once a part of a large response is sent. */
+void relay_clear_output(struct relay *relay);
 /* Ends it with an error, unless it has ended. */
 void relay_fail(struct relay *relay, enum etcd_code code, const char *text);
 /* The head of the reply, once there is output or the call has ended. */

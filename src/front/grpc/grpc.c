@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/recycler.h"
@@ -94,6 +95,7 @@ static void close_client(struct grpc *grpc, struct client *client)
           TAILQ_LAST(&grpc->clients, client_list) != client &&
           TAILQ_FIRST(&grpc->hub.dirty) != &client->session);
     grpc->client_count--;
+    (void)epoll_ctl(grpc->hub.poll, EPOLL_CTL_DEL, client->channel->descriptor, NULL);
     drop(client->channel);
     buffer_fini(&client->unsent);
     free(client);
@@ -175,7 +177,7 @@ static void flush(struct grpc *grpc, struct client *client)
         channel_end(client->channel);
     }
     if (is_open && update_poll(grpc, client)) {
-        session_count(session, client->unsent.bytes);
+        session_count(session, smaller(client->unsent.capacity_bytes, WRITE_BYTES));
     } else {
         close_client(grpc, client);
     }

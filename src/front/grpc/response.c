@@ -48,11 +48,13 @@ static void count_output(struct stream *stream)
 void response_count(struct stream *stream)
 {
     struct session *session = stream->session;
+    bool is_kept = stream->is_in_parts && stream->output.bytes == 0;
+    size_t output_bytes = is_kept ? stream->output.capacity_bytes : stream->output.bytes;
     count_output(stream);
     state_count(session, &stream->counted_bytes,
                 (state_is_open_ended(stream) ? 0 : STREAM_BYTES) +
                     stream->fields.token.bytes + stream->input.bytes +
-                    stream->request_bytes + stream->output.bytes);
+                    stream->request_bytes + output_bytes);
 }
 
 /* ---- from the call ---- */
@@ -246,8 +248,8 @@ static void drop_output(struct stream *stream, size_t bytes)
     if (count_unsent(stream) == 0) {
         stream->sent_bytes = 0;
         stream->output.bytes = 0;
-        bool has_next_part = stream->is_in_parts && !stream->has_ended;
-        if (!has_next_part &&
+        bool is_kept = stream->is_in_parts && !stream->has_ended && memory_is_ample();
+        if (!is_kept &&
             (stream->output.capacity_bytes > KEPT_BYTES_MAX || stream->is_lasting)) {
             buffer_fini(&stream->output);
         }

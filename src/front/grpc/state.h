@@ -12,6 +12,7 @@
 
 #include "base/limits.h"
 #include "base/memory.h"
+#include "base/socket_memory.h"
 #include "front/grpc/fields.h"
 #include "net/http.h"
 
@@ -24,7 +25,8 @@ enum {
         5, // of a message: a flag for compression, and the length in big-endian
     // A stream may always have this much input buffered. It is HTTP/2's initial window.
     STREAM_WINDOW_BYTES = 65535,
-    SESSION_BYTES = 32 * 1024, // nghttp2's buffers and header tables
+    // nghttp2's buffers and header tables, and the socket.
+    SESSION_BYTES = 32 * 1024 + SOCKET_MEMORY_IDLE_BYTES,
     SESSION_TLS_BYTES = 16 * 1024,
     FRAME_HEAD_BYTES = 9,
     FRAME_NUMBER_BYTES = 4,

@@ -250,7 +250,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"http_queue_ms", LIMIT_HTTP_QUEUE_MS},
         {"http_connections", descriptors_max(DESCRIPTORS_HTTP)},
         {"http_strangers", LIMIT_HTTP_STRANGERS},
-        {"http_all_strangers", LIMIT_HTTP_ALL_STRANGERS},
+        {"http_all_strangers", memory_scale(LIMIT_HTTP_ALL_STRANGERS)},
         {"http_idle_ms", LIMIT_HTTP_IDLE_MS},
         {"http_partial_bytes", memory_scale(LIMIT_HTTP_PARTIAL_BYTES)},
         {"watches", memory_watches_max()},

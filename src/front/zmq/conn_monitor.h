@@ -15,12 +15,13 @@
 #define CONSENS_FRONT_ZMQ_CONN_MONITOR_H
 
 #include "base/bytes.h"
+#include "base/socket_memory.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 
 // libzmq's buffers and pipes, and the router's record of the client.
-enum { CONN_MONITOR_CONNECTION_BYTES = 40 * 1024 };
+enum { CONN_MONITOR_CONNECTION_BYTES = 40 * 1024 + SOCKET_MEMORY_IDLE_BYTES };
 
 struct conn_monitor {
     void *socket;

@@ -44,6 +44,7 @@ static bool bind_tcp(struct router *router)
     const struct inbox_settings inbox = {
         .endpoint = router->settings.endpoint,
         .is_curve = router_is_curve(router),
+        .is_for_clients = true,
         .descriptor_max = descriptors_pool() + OWN_DESCRIPTORS,
         .has_handover = !router_is_curve(router),
         .capacity_bytes = memory_scale(LIMIT_CLIENT_INBOX_BYTES)};
