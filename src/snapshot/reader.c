@@ -75,7 +75,7 @@ static enum wal_status
 check_head(struct snapshot_reader *reader, cs_slot slot, uint64_t file_bytes)
 {
     const struct snapshot_head *head = &reader->head;
-    if (head->level > LEVEL_OWN) {
+    if (head->level > LEVEL_OWN && reader->newest_type != SNAPSHOT_ANY_TYPE) {
         return refuse(reader, WAL_VERSION,
                       "is at cluster level %u and needs a later release than %s",
                       head->level, RELEASE_VERSION);

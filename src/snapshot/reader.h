@@ -19,6 +19,9 @@
 
 enum { SNAPSHOT_ERROR_BYTES = 384 };
 
+// As `newest_type`: the caller reads no record, so any type and any cluster level will do.
+#define SNAPSHOT_ANY_TYPE UINT32_MAX
+
 struct snapshot_reader {
     const struct files *files;
     int handle;           // negative: no file is open

@@ -154,6 +154,9 @@ static void a_snapshot_keeps_the_level(void **state)
     assert_true(state_file_write(files, kv, &file.head, &error));
     assert_null(state_file_load(files, &later, &file));
     assert_non_null(strstr(file.why.text, "needs a later release than " RELEASE_VERSION));
+    struct snapshot_report report; // `snapshot save` takes it nevertheless
+    assert_int_equal(snapshot_verify(files, later.base.slot, SNAPSHOT_ANY_TYPE, &report),
+                     WAL_OK);
     kv_destroy(&kv);
 }
 

@@ -13,7 +13,6 @@
 #include "cli/output.h"
 #include "cli/remote/remote.h"
 #include "client/request.h"
-#include "kv/record.h"
 #include "snapshot/file.h"
 
 #include <string.h>
@@ -264,7 +263,7 @@ static int verify(const struct save *save)
     struct meter meter = meter_of_stderr();
     snapshot_file_init(&file, save->output.staged);
     snapshot_file_show(&file, &meter, "verifying");
-    bool is_valid = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report) == WAL_OK;
+    bool is_valid = snapshot_file_verify(&file, SNAPSHOT_ANY_TYPE, &report) == WAL_OK;
     meter_clear(&meter);
     return is_valid ? CLI_OK : fail_damaged(save);
 }
