@@ -130,7 +130,7 @@ $(SCENARIOS): OWN = $(call objects,tests/scenarios/*.c)
 $(MONITOR) $(LINCHECK): OWN = $(B)/tests/$(@F)/main.o
 .SECONDEXPANSION:
 $(TEST_PROGRAMS): $$(OWN) \
-    $$(if $$(wildcard $$@.used),$$(file <$$@.used),$(TEST_ARCHIVES)) | $(TEST_ARCHIVES)
+    $$(if $$(wildcard $$@.used),$$(strip $$(file <$$@.used)),$(TEST_ARCHIVES)) | $(TEST_ARCHIVES)
 	@echo "LINK $@"
 	@rm -f $@.used
 	@$(LINK) -o $@ $(OWN) $(TEST_ARCHIVES) $(TEST_LIBS) \
