@@ -487,8 +487,8 @@ static bool lacks_key(const struct logins *logins)
 }
 
 /*
- * etcd's clients log in before any call. During an outage, a node that knows no account says so, which
- * grants nothing and lets them go on to the status and local reads.
+ * etcd's clients log in before any call. During an outage, a node that knows no account says so,
+ * which grants nothing and lets them go on to the status and local reads.
  */
 static bool needs_no_barrier(const struct logins *logins, const struct login *login)
 {

@@ -1,5 +1,5 @@
 /*
- * permissions.h - who may use a directory: its owner, group, mode and extended attributes, which
+ * permissions.h - a directory's owner, group, mode and extended attributes, which
  * include its ACLs and security labels. `sync` passes them from each version to the next.
  *
  * The functions take open directories, and an int result is 0 or an errno.

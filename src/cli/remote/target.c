@@ -134,9 +134,9 @@ bool target_overrides_root(const struct target_options *options)
 /* ---- the settings ------------------------------------------------------------------ */
 
 /*
- * PORT and CLUSTER do not count: many applications have variables of these names. The server's other
- * variables count only if they are valid, because a script may use their names too. CONSENS_SECRET
- * always counts, so that a mistake never turns encryption off.
+ * PORT and CLUSTER do not count: many applications have variables of these names. The server's
+ * other variables count only if they are valid, because a script may use their names too.
+ * CONSENS_SECRET always counts, so that a mistake never turns encryption off.
  */
 static bool load_settings(const struct sources *sources,
                           struct settings *out,

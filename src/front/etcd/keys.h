@@ -21,8 +21,8 @@ struct key_range keys_range_of(ProtobufCBinaryData key,
                                struct arena *arena);
 
 /*
- * Replaces bounds above LIMIT_SHORT_KEY_BYTES, which the log takes only from LEVEL_LONG_KEYS on, with
- * short ones. They cover the same keys only while no long key exists.
+ * Replaces bounds above LIMIT_SHORT_KEY_BYTES, which the log takes only from LEVEL_LONG_KEYS on,
+ * with short ones. They cover the same keys only while no long key exists.
  */
 void keys_shorten(ProtobufCBinaryData *key,
                   ProtobufCBinaryData *range_end,
