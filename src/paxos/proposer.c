@@ -470,8 +470,8 @@ void proposer_receive_entries(struct paxos_core *core,
     cs_slot last = log->from + message->entry_count;
     if (staging->count == 0 && log->decided >= last && message->entry_count > 0 &&
         last <= proposer->sync_length) {
-        // A node far behind has no space to stage all entries. If these do not fit now, the timer
-        // requests them again.
+        // A node far behind has no space to stage all entries. If these do not fit now, they are
+        // requested again after the next sync.
         MARK(P3);
         (void)fetch_install(core, message, last);
         stage_after(core, core->log.decided);
@@ -483,9 +483,10 @@ void proposer_receive_entries(struct paxos_core *core,
     } else {
         core_take(core, 0, message->entry_count);
     }
-    bool has_moved = staging_end(staging) > log->from;
-    proposer->fetch_waits = has_moved && staging_end(staging) < proposer->sync_length;
-    maybe_fetch_on(core);
+    proposer->fetch_waits = staging_end(staging) < proposer->sync_length;
+    if (staging_end(staging) > log->from) {
+        maybe_fetch_on(core);
+    }
     finish_if_complete(core);
 }
 
