@@ -53,6 +53,18 @@ static struct keeping_item *nth(struct keeping *keeping, uint32_t index)
     return &keeping->items[(keeping->first + index) % KEEPER_ORDERS_MAX];
 }
 
+bool keeping_is_installing(const struct keeping *keeping)
+{
+    for (uint32_t i = keeping->done; i < keeping->count; i++) {
+        uint32_t kind =
+            keeping->items[(keeping->first + i) % KEEPER_ORDERS_MAX].order.kind;
+        if (kind == ORDER_COPY || kind == ORDER_CHECK) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void plan_end(struct world *world, struct node *node)
 {
     const struct swarm *swarm = &world->swarm;

@@ -45,6 +45,8 @@ void keeping_order(struct world *world,
 void keeping_end_order(struct world *world, struct node *node, uint64_t number);
 /* The disk is as fast as ever again, for the order under way, too. */
 void keeping_make_normal(struct world *world, struct node *node);
+/* True while the write or the check of a peer's snapshot waits for the disk. */
+bool keeping_is_installing(const struct keeping *keeping);
 void keeping_deliver(struct node *node, uint64_t now_ms);
 /* Before a file call of a snapshot: a crash that is planned may strike from now on. */
 void keeping_may_crash(struct world *world, struct node *node);

@@ -265,6 +265,13 @@ void liveness_note_replaced(struct world *world, const struct node *node)
 {
     bool is_for_copy = atlas_same_id(world->judge.config.incarnation[node->seat],
                                      world->nodes[DOUBLE].incarnation);
+    // The ballot that admits the copy may be on no disk yet.
+    for (size_t i = 0; i < world->judge.ballot_count; i++) {
+        const struct ballot_fact *fact = &world->judge.ballots[i];
+        is_for_copy = is_for_copy || (configs_is_live(&world->judge, fact) &&
+                                      atlas_same_id(fact->config.incarnation[node->seat],
+                                                    world->nodes[DOUBLE].incarnation));
+    }
     if (world->phase == PHASE_LIVENESS && is_for_copy &&
         (world->liveness.core_mask >> node->seat & 1)) {
         world->liveness.begins_again = true;
@@ -350,7 +357,8 @@ static bool may_change(struct world *world)
 }
 
 /*
- * Behind a disk a hundred times as slow as the others' a node falls behind, but it moves.
+ * Behind a disk a hundred times as slow as the others' a node falls behind, but it moves: it
+ * applies slots, or its disk is busy with the snapshot without which it can apply none.
  * Where no segment is left a full disk lets its log not even be opened, and a peer's snapshot has
  * no room on it.
  */
@@ -367,7 +375,8 @@ static bool is_excused(const struct world *world, uint32_t seat)
     return liveness->burden == BURDEN_FULL_DISK
                ? needs_snapshot || (!node->is_up && node->log.is_start_full)
                : node->is_up &&
-                     replica_applied(node->replica) > liveness->burdened_applied;
+                     (replica_applied(node->replica) > liveness->burdened_applied ||
+                      keeping_is_installing(&node->keeping));
 }
 
 /* The leader names a guest just now: it prepares under its next ballot (M2). */
