@@ -23,7 +23,9 @@ struct paxos_id forming_shown_id(const struct paxos_core *core)
 
 struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat)
 {
-    return core->peers[seat].sight;
+    struct paxos_sight sight = core->peers[seat].sight;
+    sight.learner_ms = core->peers[seat].guest_heard_ms;
+    return sight;
 }
 
 static bool has_config(const struct paxos_core *core)

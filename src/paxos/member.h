@@ -63,6 +63,7 @@ struct paxos_sight {
     bool is_forming; // it has a Config without START (C8); known from MEMBERS only
     bool names_us;   // its Config lists this node's directory
     uint64_t seen_ms;
+    uint64_t learner_ms; // when a learner last responded at its address (M1); 0: never
     struct paxos_id incarnation;
     struct paxos_id cluster_id; // without a Config: its origin (C9), or none
 };

@@ -228,12 +228,28 @@ static void add_forming_steps(const struct replica *replica,
     }
 }
 
+/* Only seat 0 creates a Config (C8), and it does not while it is a learner. */
+static bool add_waiting_founder(const struct replica *replica, struct error *out)
+{
+    uint64_t learner_ms = advice_see(replica, 0).learner_ms;
+    if (learner_ms == 0 || replica_now_ms(replica) > learner_ms + SEEN_MS) {
+        return false;
+    }
+    error_add(out,
+              "no cluster forms: all directories are empty, and %s is waiting to join an "
+              "earlier cluster. Restore all nodes from a backup, or restart %s without "
+              "--join to form an empty cluster",
+              replica_name(replica, 0), replica_name(replica, 0));
+    return true;
+}
+
 static bool
 add_forming(const struct replica *replica, const struct survey *survey, struct error *out)
 {
     uint32_t mismatched = find_foreign(survey) | survey->seats[EMPTY];
     if (!survey->is_restored && mismatched == 0) {
-        return false;
+        return !survey->has_config && survey->seats[UNREACHABLE] == 0 &&
+               add_waiting_founder(replica, out);
     }
     advice_add_forming(replica, out);
     error_add(out, " and %s",
