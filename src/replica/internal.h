@@ -481,6 +481,9 @@ struct contact {
     struct trial trial;
     struct refusal refusal;
     struct told told;
+    bool uses_fallback;   // the card's address is dialed in place of the settings' one
+    uint64_t turn_ms;     // when the turn of the dialed one began
+    uint64_t called_ms;   // when the member last stated its address to this node
     uint64_t answered_ms; // when the member last counted as responding, or the first tick
     uint64_t
         outage_until_ms; // the member was silent with a quorum, and may still be starting
@@ -515,17 +518,6 @@ void members_trace(struct replica *replica, const struct paxos_trace *trace);
 struct cs_view members_pack_cards(struct replica *replica, uint32_t to);
 /* True while the seat's frames go to an address that the book does not have yet. */
 bool members_is_on_trial(const struct replica *replica, uint32_t seat);
-
-/* ---- whereabouts.c ---- */
-
-/* False: a rival responds while the member is heard elsewhere. The core must not see it (G9). */
-bool whereabouts_admit(struct replica *replica, const struct paxos_message *message);
-/* Call these after the step of a message, and after each step that is not routine. */
-void whereabouts_note_message(struct replica *replica,
-                              const struct paxos_message *message);
-void whereabouts_note_step(struct replica *replica);
-/* The address of replica_tell_address() while it counts; or NULL. */
-const char *whereabouts_told(const struct replica *replica, uint32_t seat);
 
 /* ---- the replica ---- */
 

@@ -326,14 +326,20 @@ static bool screen_own_card(struct replica *replica,
     const struct claim claim = {card, find_stopped_boot(*rest, card),
                                 paxos_has_other_quorum(replica->core, message)};
     struct card *tried = &contact->trial.card;
-    if (is_on_trial(contact) && tried->boot == 0 &&
+    bool is_member = card->boot == paxos_member_of(replica->core, seat).boot;
+    if (is_on_trial(contact) && (tried->boot == 0 || is_member) &&
         strcmp(tried->peer, card->peer) == 0) {
-        *tried = *card;
+        *tried = *card; // the member may restart during its trial
+    }
+    if (is_member && card->boot == book->cards[seat].boot) {
+        whereabouts_note_call(replica, seat);
     }
     bool is_trusted = paxos_trusts_roster(replica->core, message);
     replica->members.sender.may_be_dialed =
         !is_trusted && may_call_back(replica, seat, &claim);
-    bool is_dialed = strcmp(choose_address(book, seat, card), contact->address) == 0;
+    bool is_dialed =
+        strcmp(choose_address(book, seat, card), contact->address) == 0 ||
+        (contact->uses_fallback && strcmp(card->peer, contact->address) == 0);
     bool is_first = !field_same_id(book->cards[seat].incarnation, card->incarnation);
     if (is_trusted &&
         (is_dialed || is_first || paxos_member_of(replica->core, seat).is_answering)) {
@@ -438,6 +444,7 @@ static bool follow_core(struct replica *replica, uint32_t seat)
         return is_over;
     }
     contact->route = route;
+    contact->uses_fallback = false;
     contact->admission = (struct paxos_trace){0};
     contact->farewell_ms = route.name == 0 ? replica->now_ms + FAREWELL_MS : 0;
     const struct card *card = &replica->members.book.cards[seat];
@@ -466,7 +473,7 @@ static void announce_route(struct replica *replica, uint32_t seat)
         card = &contact->applicant;
         address = choose_address(book, seat, card);
     } else if (has_name(card, route->name)) {
-        address = book->dialed[seat];
+        address = contact->uses_fallback ? card->peer : book->dialed[seat];
     }
     bool is_same = strcmp(address, contact->address) == 0 &&
                    (address[0] == '\0' || strcmp(card->name, contact->name) == 0);
@@ -537,6 +544,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
         }
         changed |= (uint32_t)review_trial(replica, seat) << seat;
         changed |= (uint32_t)maybe_try_told(replica, seat) << seat;
+        changed |= (uint32_t)whereabouts_maybe_end_fallback(replica, seat) << seat;
     }
     whereabouts_note_step(replica);
     if (event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_ROSTER) {

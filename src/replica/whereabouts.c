@@ -8,6 +8,8 @@
 enum {
     MET_MS = 1000,     // a node without a cluster sends Hello several times in this time
     OUTLIVED_MS = 500, // frames that were in flight when a process ended have arrived
+    CALLS_MS = 2000,   // a process states its address twice in this time
+    TURN_MS = 3000,    // for a lookup, a handshake and the first responses
 };
 
 struct frame_sender replica_last_sender(const struct replica *replica)
@@ -98,6 +100,39 @@ void whereabouts_note_message(struct replica *replica,
             !is_foreign && mask_has(replica_missed_peers(replica), message->from) &&
             (sender->may_be_dialed || is_trusted_caller(replica, message));
     }
+}
+
+/* ---- the stated address as a fallback for the one in the settings (Z9) ---- */
+
+/* Changes to the other address if a whole turn brought no response. Returns true if it did. */
+static bool maybe_alternate(struct contact *contact, uint64_t now_ms)
+{
+    if (now_ms < contact->answered_ms + TURN_MS || now_ms < contact->turn_ms + TURN_MS) {
+        return false;
+    }
+    contact->uses_fallback = !contact->uses_fallback;
+    contact->turn_ms = now_ms;
+    return true;
+}
+
+void whereabouts_note_call(struct replica *replica, uint32_t seat)
+{
+    const struct address_book *book = &replica->members.book;
+    const struct card *card = &book->cards[seat];
+    struct contact *contact = &replica->members.contacts[seat];
+    if (replica->now_ms >= contact->called_ms + CALLS_MS) {
+        contact->turn_ms = replica->now_ms; // an outage says nothing about the address
+    }
+    contact->called_ms = replica->now_ms;
+    if (card->peer[0] != '\0' && strcmp(card->peer, book->dialed[seat]) != 0) {
+        (void)maybe_alternate(contact, replica->now_ms);
+    }
+}
+
+bool whereabouts_maybe_end_fallback(struct replica *replica, uint32_t seat)
+{
+    struct contact *contact = &replica->members.contacts[seat];
+    return contact->uses_fallback && maybe_alternate(contact, replica->now_ms);
 }
 
 /* ---- the URL of --join ---- */

@@ -47,4 +47,19 @@ const char *replica_peer_address(const struct replica *replica, uint32_t seat);
 /* The mask of the voters for which this node waits before it is ready (H2). */
 uint32_t replica_awaited_voters(const struct replica *replica);
 
+/* ---- for the replica itself ---- */
+
+/* False: a rival responds while the member is heard elsewhere. The core must not see it (G9). */
+bool whereabouts_admit(struct replica *replica, const struct paxos_message *message);
+/* Call these after the step of a message, and after each step that is not routine. */
+void whereabouts_note_message(struct replica *replica,
+                              const struct paxos_message *message);
+void whereabouts_note_step(struct replica *replica);
+/* The address of replica_tell_address() while it counts; or NULL. */
+const char *whereabouts_told(const struct replica *replica, uint32_t seat);
+/* The member's accepted process (G5) has sent the card that the book holds. */
+void whereabouts_note_call(struct replica *replica, uint32_t seat);
+/* Returns true if the seat returns to the address of the settings. */
+bool whereabouts_maybe_end_fallback(struct replica *replica, uint32_t seat);
+
 #endif
