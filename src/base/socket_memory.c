@@ -13,8 +13,8 @@
 #include <fcntl.h>
 #include <linux/sock_diag.h>
 #include <linux/sockios.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -23,7 +23,14 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#ifndef SO_BUF_LOCK // Linux 5.14
+#define SO_BUF_LOCK 72
+#endif
+
 enum {
+    RECEIVE_LOCK = 2,                      // for SO_BUF_LOCK
+    FIRST_BUFFER_SHARE = 32 * 1024,        // of the budget: 16 KiB of 512 MiB
+    GROWN_BUFFER_BYTES = 2 * 1024 * 1024,  // twice a large request
     ALLOWANCE_MIN_BYTES = 16 * 1024,       // the kernel adds up to one packet of 64 KiB
     ALLOWANCE_MAX_BYTES = 4 * 1024 * 1024, // Linux's default limit for a send buffer
     ALLOWANCE_STEP = 4, // a factor; each change costs a call for each socket
@@ -42,8 +49,10 @@ enum {
 struct entry {         // of a descriptor
     uint64_t identity; // 0: none
     int allowance_bytes;
-    bool is_narrowed; // its receive window
-    bool is_closing;  // this file owns the descriptor
+    uint32_t received_bytes; // at the last review; wraps around
+    bool may_grow;           // its receive buffer
+    bool is_narrowed;        // its receive window
+    bool is_closing;         // this file owns the descriptor
 };
 
 struct holder { // a socket whose buffers are not empty
@@ -68,6 +77,7 @@ static struct entry entries[LIMIT_OPEN_FILES];
 static atomic_bool is_started;
 static atomic_int entry_end; // above the highest descriptor so far
 static atomic_uint entry_count;
+static atomic_uint growing_count;
 static _Atomic uint64_t room_bytes;  // left of the quarter
 static _Atomic uint64_t added_bytes; // the input of new sockets that no review has seen
 
@@ -92,6 +102,7 @@ static void unlock_entry(int descriptor)
 static void set_identity(struct entry *entry, uint64_t identity)
 {
     atomic_fetch_add(&entry_count, (unsigned)((identity != 0) - (entry->identity != 0)));
+    atomic_fetch_sub(&growing_count, entry->may_grow);
     *entry = (struct entry){.identity = identity};
 }
 
@@ -107,6 +118,19 @@ static void limit_output(struct entry *entry, int descriptor)
         (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes,
                          sizeof bytes);
     }
+}
+
+static bool lock_buffers(int descriptor, int which)
+{
+    return setsockopt(descriptor, SOL_SOCKET, SO_BUF_LOCK, &which, sizeof which) == 0;
+}
+
+/* Lets the kernel tune the receive buffer. That is for good: TCP cannot take a window back. */
+static void maybe_let_grow(struct entry *entry, int descriptor, uint64_t pool_bytes)
+{
+    entry->may_grow = atomic_load(&growing_count) < pool_bytes / GROWN_BUFFER_BYTES;
+    atomic_fetch_add(&growing_count, entry->may_grow);
+    (void)lock_buffers(descriptor, entry->may_grow ? 0 : RECEIVE_LOCK);
 }
 
 /* Unlike SO_RCVBUF, this can be undone. The kernel may widen the window, so it is repeated. */
@@ -149,14 +173,19 @@ static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
     uint64_t input = memory[SK_MEMINFO_RMEM_ALLOC];
     uint64_t output =
         larger(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
-    if (input + output > 0) {
-        struct tcp_info info = {0};
+    struct tcp_info info = {0};
+    if (input + output > 0 || !entry->may_grow) {
         bytes = sizeof info;
         (void)getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes);
         holder.bytes = input + output;
         holder.stalled_ms =
             output > input ? info.tcpi_last_data_sent
                            : smaller(info.tcpi_last_data_sent, info.tcpi_last_data_recv);
+    }
+    uint32_t new_bytes = (uint32_t)info.tcpi_bytes_received - entry->received_bytes;
+    entry->received_bytes += new_bytes;
+    if (!entry->may_grow && new_bytes >= input + memory[SK_MEMINFO_RCVBUF] / 4) {
+        maybe_let_grow(entry, descriptor, memory_for_transfers()); // its owner reads much
     }
     limit_output(entry, descriptor);
     limit_input(entry, descriptor, memory, is_tight);
@@ -315,6 +344,20 @@ int socket_memory_start(void)
     return error == 0 ? pthread_detach(thread) : error;
 }
 
+void socket_memory_limit_listener(int descriptor)
+{
+    int bytes = 0;
+    socklen_t size = sizeof bytes;
+    uint64_t share =
+        larger(memory_budget(), MEMORY_BUDGET_MIN_BYTES) / FIRST_BUFFER_SHARE;
+    (void)getsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
+    if (memory_budget() != 0 && share < (uint64_t)bytes && lock_buffers(descriptor, 0)) {
+        bytes = (int)share / 2; // the kernel doubles it
+        (void)setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
+        (void)lock_buffers(descriptor, 0); // a locked listener offers no window scaling
+    }
+}
+
 bool socket_memory_may_accept(void)
 {
     return atomic_load(&added_bytes) < larger(atomic_load(&room_bytes), ADDED_BYTES_MAX);
@@ -327,6 +370,7 @@ void socket_memory_add(int descriptor)
     }
     struct entry *entry = lock_entry(descriptor);
     set_identity(entry, socket_identity(descriptor));
+    maybe_let_grow(entry, descriptor, memory_for_transfers() / 2);
     limit_output(entry, descriptor);
     unlock_entry(descriptor);
     int end = atomic_load(&entry_end);

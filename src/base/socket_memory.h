@@ -9,6 +9,9 @@
  *               flight are not limited, so distant clients keep their speed.
  *   half        is the most that stalled connections keep; further ones are reset.
  *
+ * Input can arrive faster than any thread reacts. So receive buffers begin small, and only one for
+ * each 2 MiB may grow. Half of those places are kept for connections that prove to send much.
+ *
  * If the budget is exceeded nevertheless, the largest and slowest are reset at once. To its owner,
  * such a connection looks as if the client had reset it.
  *
@@ -24,6 +27,9 @@ enum { SOCKET_MEMORY_IDLE_BYTES = 4 * 1024 };
 
 /* Starts the thread, which runs until the process ends. Returns 0 or an errno. */
 int socket_memory_start(void);
+
+/* Sizes the receive buffers of a TCP socket's future connections by the budget. */
+void socket_memory_limit_listener(int descriptor);
 
 /*
  * accept() charges all input that a connection has received in the backlog. False: the thread must

@@ -2,6 +2,7 @@
 #include "overrides/seam.h"
 
 #include "base/check.h"
+#include "base/socket_memory.h"
 #include "handshake/guard.h"
 
 #include <dlfcn.h>
@@ -77,6 +78,7 @@ int seam_accept_client(int descriptor, struct sockaddr_storage *out_address)
 int seam_listen(int descriptor, int backlog)
 {
     if (caught_socket == NULL) {
+        socket_memory_limit_listener(descriptor); // also libzmq's
         return (int)syscall(SYS_listen, descriptor, backlog);
     }
     *caught_socket = descriptor;

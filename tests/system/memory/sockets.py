@@ -80,16 +80,28 @@ def json_ranges():
     return offer(ETCD_PORT, request(b"POST /v3/kv/range", b'{"key":"ay8=","range_end":"azA="}'))
 
 
-def grpc_ranges():
+def grpc_calls(path, message, flags):
     def frame(kind, flags, stream, body):
         return struct.pack(">IBI", len(body) << 8 | kind, flags, stream) + body
 
     fields = {b":method": b"POST", b":scheme": b"http", b":authority": b"localhost",
-              b":path": b"/etcdserverpb.KV/Range", b"content-type": b"application/grpc"}
+              b":path": b"/etcdserverpb." + path, b"content-type": b"application/grpc"}
     headers = b"".join(b"\0%c%s%c%s" % (len(k), k, len(v), v) for k, v in fields.items())
     window = struct.pack(">I", 1 << 30)
     opening = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"\0\4" + window) + frame(8, 0, 0, window)
-    return offer(ETCD_PORT, opening + frame(1, 4, 1, headers) + frame(0, 1, 1, b"\0\0\0\0\x08\x0a\2k/\x12\2k0"))
+    data = struct.pack(">BI", 0, len(message)) + message
+    return offer(ETCD_PORT, opening + frame(1, 4, 1, headers) + frame(0, flags, 1, data))
+
+
+def grpc_ranges():
+    return grpc_calls(b"KV/Range", b"\x0a\2k/\x12\2k0", 1)
+
+
+def grpc_watchers():
+    sockets = grpc_calls(b"Watch/Watch", b"\x0a\x08\x0a\2k/\x12\2k0", 0)
+    for _ in range(40):
+        call("PUT", "/k/0", VALUE)
+    return sockets
 
 
 def zeromq_watchers():
@@ -143,8 +155,9 @@ def main():
     for _ in range(300):  # fills the history
         call("PUT", "/k/0", VALUE)
     check("the data reaches its quota", True, any(call("PUT", f"/k/{k}", VALUE)[0] == 507 for k in range(1300)))
-    for kind in (http_watchers, json_ranges, grpc_ranges, zeromq_watchers, unread_requests):
+    for kind in (http_watchers, json_ranges, grpc_ranges, grpc_watchers, zeromq_watchers, unread_requests):
         press(kind)
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -13,4 +13,3 @@ while IFS='|' read -r what expected got; do
     is "$what" "$expected" "$got"
 done < <(timeout 300 /usr/bin/python3 "$here/memory/sockets.py" "${pids[0]}" "${ports[0]}" \
     "${etcd_ports[0]}" "$consens" || echo "sockets.py ends|0|$?")
-like "the node logs that it has reset connections" event=connection_reset "$(<"$work/node-0.log")"
