@@ -476,6 +476,15 @@ void machines_turn(struct machines *machines)
     }
 }
 
+void machines_reset_world(struct world *world, uint64_t seed, bool is_tracing)
+{
+    world->seed = world->hash = seed;
+    world->now_us = 0;
+    world->is_tracing = is_tracing;
+    world->violation = (struct violation){0};
+    history_reset(&world->history); // world_destroy() expects one
+}
+
 void machines_init(struct machines *machines, struct world *world, uint32_t count)
 {
     memset(machines, 0, sizeof *machines);

@@ -121,6 +121,8 @@ struct machines {
     struct machine_hooks hooks;
 };
 
+/* Begins a seed: time 0, no violation, an empty history. */
+void machines_reset_world(struct world *world, uint64_t seed, bool is_tracing);
 /* Empty disks. The first `count` machines are founders, and start with their first turn. */
 void machines_init(struct machines *machines, struct world *world, uint32_t count);
 void machines_fini(struct machines *machines);

@@ -345,11 +345,7 @@ bool members_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     struct fleet *fleet = calloc(1, sizeof *fleet);
     CHECK(fleet != NULL);
-    world->seed = world->hash = seed;
-    world->now_us = 0;
-    world->is_tracing = is_tracing;
-    world->violation = (struct violation){0};
-    history_reset(&world->history); // world_destroy() expects one
+    machines_reset_world(world, seed, is_tracing);
     judge_reset(&world->judge);
     begin(fleet, world);
     keep_images(fleet);

@@ -522,11 +522,7 @@ bool restores_run(struct world *world, uint64_t seed, bool is_tracing)
     static const uint32_t COUNTS[] = {1, 2, 3, 3, 3, 3, 3, 5};
     struct restores *self = calloc(1, sizeof *self);
     CHECK(self != NULL);
-    world->seed = world->hash = seed;
-    world->now_us = 0;
-    world->is_tracing = is_tracing;
-    world->violation = (struct violation){0};
-    history_reset(&world->history); // world_destroy() expects one
+    machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 40);
     world->swarm.node_count = COUNTS[random_below(&self->random, 8)];

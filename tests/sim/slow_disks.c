@@ -365,11 +365,7 @@ bool slow_disks_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     struct slow *self = calloc(1, sizeof *self);
     CHECK(self != NULL);
-    world->seed = world->hash = seed;
-    world->now_us = 0;
-    world->is_tracing = is_tracing;
-    world->violation = (struct violation){0};
-    history_reset(&world->history); // world_destroy() expects one
+    machines_reset_world(world, seed, is_tracing);
     self->world = world;
     random_init(&self->random, seed, 47);
     draw(self);
