@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/escape.h"
+#include "base/masking.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -30,8 +31,6 @@ enum {
     NOTE_BYTES = 256, // reserved in the queue for the count of dropped lines
     WRITER_STACK_BYTES = 128 * 1024,  // the minimum on arm64
     KEPT_BYTES = 4 * LOG_QUEUE_BYTES, // a larger buffer shrinks once it is written
-    SECRET_DIGITS = 64,               // of a token (api/token.h), and of a cluster
-    SECRET_DIGITS_MIN = 8,            // fewer are not taken for the start of a token
 };
 
 struct lines {
@@ -179,37 +178,6 @@ static void append_head(enum log_level level)
            name_now, name_now[0] == '\0' ? "" : " ");
 }
 
-static size_t count_digits(size_t at)
-{
-    size_t end = at;
-    while (end < line_bytes && isxdigit((unsigned char)line[end])) {
-        end++;
-    }
-    return end - at;
-}
-
-/* Goes backwards, because a token's first letter is also a hexadecimal digit. */
-static void mask_tokens(void)
-{
-    for (size_t at = line_bytes; at >= 4; at--) {
-        bool is_token = line[at - 1] == '_' && memcmp(line + at - 4, "cs1_", 4) == 0;
-        size_t digits = is_token ? count_digits(at) : 0;
-        if (digits >= SECRET_DIGITS_MIN) {
-            memset(line + at, '*', digits < SECRET_DIGITS ? digits : SECRET_DIGITS);
-        }
-    }
-}
-
-static void mask_secrets(void)
-{
-    for (size_t at = 0, digits = 0; at < line_bytes; at += digits + 1) {
-        digits = count_digits(at);
-        if (digits >= SECRET_DIGITS) {
-            memset(line + at, '*', digits);
-        }
-    }
-}
-
 static bool resize(struct lines *lines, size_t capacity_bytes)
 {
     char *text = realloc(lines->text, capacity_bytes);
@@ -231,9 +199,9 @@ static bool make_room(enum log_share share)
 /* Queues the line, or drops it if its share would exceed `bytes_max`. */
 static void queue_in(enum log_share share, size_t bytes_max)
 {
-    mask_tokens();
+    masking_hide_tokens(line, line_bytes);
     if (share == LOG_SHARE_EVENTS) { // the key of an audited write may be a hash
-        mask_secrets();
+        masking_hide_secrets(line, line_bytes);
     }
     line[line_bytes++] = '\n';
     if (!has_writer) {

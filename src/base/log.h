@@ -9,7 +9,7 @@
  * dropped; their count is logged later. Without that thread the caller writes each line itself.
  *
  * Audit lines have shares of their own in the queue. The secret of a token is masked in every line,
- * and outside those shares so is every run of 64 hexadecimal digits.
+ * and outside those shares so are passwords and every run of 64 hexadecimal digits (masking.h).
  *
  * Thread: any.
  */

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/masking.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/options.h"
@@ -191,6 +192,7 @@ int cli_main(int argc, char **argv)
 {
     static char help[] = "help";
     static char version[] = "version";
+    masking_note_arguments(argc, argv);
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();

@@ -131,6 +131,9 @@ static bool
 plain_read(const char *text, struct address *out_address, struct error *out_error)
 {
     const char *colon = strrchr(text, ':');
+    if (strchr(text, '@') != NULL) {
+        return error_set(out_error, "an address cannot have a user or a password");
+    }
     if (colon == NULL) {
         bool is_number = text[0] != '\0' && text[strspn(text, "0123456789")] == '\0';
         return error_set(out_error, "it has no %s", is_number ? "host" : "port");

@@ -1,0 +1,123 @@
+#include "base/masking.h"
+
+#include <ctype.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    SECRET_DIGITS = 64,    // of a token (api/token.h), and of a cluster
+    SECRET_DIGITS_MIN = 8, // fewer are not taken for the start of a token
+    ARGUMENTS_MAX = 16,    // with a password
+    ARGUMENT_BYTES = 512,
+};
+
+static struct argument {
+    char text[ARGUMENT_BYTES]; // a copy, because a command overwrites its password
+    size_t shown_bytes;        // the password follows
+} arguments[ARGUMENTS_MAX];
+static size_t argument_count;
+
+static size_t count_digits(const char *text)
+{
+    return strspn(text, "0123456789abcdefABCDEF");
+}
+
+/* Goes backwards, because a token's first letter is also a hexadecimal digit. */
+void masking_hide_tokens(char *text, size_t bytes)
+{
+    for (size_t at = bytes; at >= 4; at--) {
+        bool is_token = text[at - 1] == '_' && memcmp(text + at - 4, "cs1_", 4) == 0;
+        size_t digits = is_token ? count_digits(text + at) : 0;
+        if (digits >= SECRET_DIGITS_MIN) {
+            memset(text + at, '*', digits < SECRET_DIGITS ? digits : SECRET_DIGITS);
+        }
+    }
+}
+
+/* --user, as other programs and typing errors spell it. */
+static bool is_user_option(const char *word)
+{
+    return word[0] == '-' && tolower((unsigned char)word[strspn(word, "-")]) == 'u';
+}
+
+/* The character before the password in `word`, or NULL. */
+static const char *find_password(const char *before, const char *word)
+{
+    const char *name = strstr(word, "-pas");
+    if (word[0] == '-' && name != NULL && name < word + strcspn(word, "=")) {
+        return strchr(word, '=');
+    }
+    bool is_value = is_user_option(before) && strpbrk(before, "=:") == NULL;
+    return is_value || is_user_option(word) ? strchr(word, ':') : NULL;
+}
+
+void masking_note_arguments(int argc, char *const *argv)
+{
+    argument_count = 0;
+    for (int i = 1; i < argc && argument_count < ARGUMENTS_MAX; i++) {
+        const char *mark = find_password(argv[i - 1], argv[i]);
+        if (mark != NULL) {
+            struct argument *argument = &arguments[argument_count++];
+            (void)snprintf(argument->text, sizeof argument->text, "%s", argv[i]);
+            argument->shown_bytes = (size_t)(mark + 1 - argv[i]);
+        }
+    }
+}
+
+/* A message may quote only the beginning of the argument. */
+static void hide_argument(char *text, const struct argument *argument)
+{
+    for (char *at = text; *at != '\0'; at++) {
+        size_t same = 0;
+        while (at[same] != '\0' && at[same] == argument->text[same]) {
+            same++;
+        }
+        if (same > argument->shown_bytes) {
+            memset(at + argument->shown_bytes, '*', same - argument->shown_bytes);
+        }
+    }
+}
+
+static bool is_scheme_or_port(const char *colon)
+{
+    size_t digits = strspn(colon + 1, "0123456789");
+    return digits == 0 ? strncmp(colon, "://", strlen("://")) == 0
+                       : colon[digits + 1] == '/' || colon[digits + 1] == ',';
+}
+
+/* SCHEME://NAME:PASSWORD@HOST and NAME:PASSWORD@HOST:PORT, but no key such as user:ann@site. */
+static void hide_in_address(char *word, size_t bytes)
+{
+    char *host = word + bytes;
+    while (host > word && host[-1] != '@') {
+        host--;
+    }
+    char *colon = memchr(word, ':', (size_t)(host - word));
+    bool has_scheme = colon != NULL && strncmp(colon, "://", strlen("://")) == 0;
+    while (colon != NULL && is_scheme_or_port(colon)) {
+        colon = memchr(colon + 1, ':', (size_t)(host - colon - 1));
+    }
+    const char *port = memchr(host, ':', bytes - (size_t)(host - word));
+    if (colon != NULL &&
+        (has_scheme || (port != NULL && isdigit((unsigned char)port[1])))) {
+        memset(colon + 1, '*', (size_t)(host - colon - 2));
+    }
+}
+
+void masking_hide_secrets(char *text, size_t bytes)
+{
+    for (size_t i = 0; i < argument_count; i++) {
+        hide_argument(text, &arguments[i]);
+    }
+    for (size_t at = 0, length = 0; at < bytes; at += length + 1) {
+        length = strcspn(text + at, " \n");
+        hide_in_address(text + at, length);
+    }
+    for (size_t at = 0, digits = 0; at < bytes; at += digits + 1) {
+        digits = count_digits(text + at);
+        if (digits >= SECRET_DIGITS) {
+            memset(text + at, '*', digits);
+        }
+    }
+}
