@@ -32,4 +32,12 @@ struct state_record { // points into the parsed bytes
  */
 bool state_record_take(struct cs_view *rest, struct state_record *out_record);
 
+/*
+ * Looks for the one record in which a backup of this cluster level differs from its snapshot.
+ * Returns true to end the search; `out` then is empty, or has records of the same total size.
+ */
+typedef bool (*state_record_editor)(const struct state_record *record,
+                                    uint32_t level,
+                                    struct cs_buffer *out);
+
 #endif

@@ -146,8 +146,10 @@ enum auth_verdict kv_import_role(struct kv *kv, const struct role *role)
     struct permission *sorted = alloc_zeroed(role->permission_count + 1, sizeof *sorted);
     struct role copy = {.name = role->name, .permissions = sorted};
     for (uint32_t i = 0; i < role->permission_count; i++) {
-        if (role->permissions[i].type < PERMISSION_TYPES) { // any other grants nothing
-            permissions_insert(sorted, copy.permission_count++, &role->permissions[i]);
+        // In etcd, any other grants nothing: there an empty key follows all keys.
+        const struct permission *permission = &role->permissions[i];
+        if (permission->type < PERMISSION_TYPES && permission->key.bytes > 0) {
+            permissions_insert(sorted, copy.permission_count++, permission);
         }
     }
     enum auth_verdict verdict = accounts_put_role(&kv->accounts, &copy);

@@ -1,5 +1,6 @@
 #include "node/state_file.h"
 
+#include "kv/backup.h"
 #include "kv/load.h"
 #include "kv/record.h"
 #include "kv/save.h"
@@ -132,6 +133,7 @@ bool state_file_write_shown(const struct files *files,
     const struct snapshot_order finish = {.kind = ORDER_FINISH,
                                           .slot = head->slot,
                                           .head = *head};
+    kv_forget_login_key(kv);
     bool is_written = submit(worker, &begin, &notice) &&
                       write_records(worker, kv, head, meter, &notice) &&
                       submit(worker, &finish, &notice);

@@ -29,7 +29,7 @@ struct kv *state_file_load(const struct files *files,
 /* Loads an open snapshot of any log. On failure, returns NULL and sets out_error. */
 struct kv *state_file_read(struct snapshot_reader *reader, struct error *out_error);
 
-/* Writes the snapshot of head->slot durably. On failure, returns false and sets out_error. */
+/* Writes the snapshot of head->slot durably, for a new cluster: `kv` loses its login key (U10). */
 bool state_file_write(const struct files *files,
                       struct kv *kv,
                       const struct snapshot_head *head,

@@ -3,6 +3,7 @@
  * One range at a time is read for each peer. A request that arrives meanwhile is dropped, and the
  * peer repeats it.
  */
+#include "kv/backup.h"
 #include "replica/internal.h"
 
 // A backup's read has this cookie plus its request id. A peer's read has its seat.
@@ -98,7 +99,9 @@ void replica_read_snapshot(struct replica *replica,
                                          .slot = slot,
                                          .offset = offset,
                                          .bytes = SNAPSHOT_RANGE_BYTES,
-                                         .cookie = BACKUP_COOKIE + request_id};
+                                         .cookie = BACKUP_COOKIE + request_id,
+                                         .head.level = kv_backup_level(replica->kv),
+                                         .edit = kv_backup_edit};
     replica->callbacks.order_snapshot(replica->callbacks.context, &order);
 }
 

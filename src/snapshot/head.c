@@ -123,7 +123,12 @@ uint64_t snapshot_index_bytes(uint64_t chunk_count)
 
 void snapshot_index_add(struct cs_buffer *index, struct cs_view piece)
 {
-    uint8_t *at = buffer_extend(index, ENTRY_BYTES);
+    snapshot_index_set(buffer_extend(index, ENTRY_BYTES), 0, piece);
+}
+
+void snapshot_index_set(uint8_t *index, uint64_t number, struct cs_view piece)
+{
+    uint8_t *at = index + number * ENTRY_BYTES;
     field_put_digest(&at, digest_128(piece.data, piece.bytes, 0));
     field_put_u64(&at, piece.bytes);
 }

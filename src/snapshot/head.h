@@ -71,6 +71,7 @@ uint64_t snapshot_piece_of(uint64_t chunk);
 /* The size of the index without padding. */
 uint64_t snapshot_index_bytes(uint64_t chunk_count);
 void snapshot_index_add(struct cs_buffer *index, struct cs_view piece);
+void snapshot_index_set(uint8_t *index, uint64_t number, struct cs_view piece);
 /* Returns all pieces; free() them. Returns NULL if the index does not match the header. */
 struct snapshot_piece *snapshot_unpack_index(const struct snapshot_head *head,
                                              struct cs_view index);

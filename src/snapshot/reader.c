@@ -300,6 +300,15 @@ struct cs_view snapshot_reader_chunk(struct snapshot_reader *reader, uint64_t ch
     return view_of(reader->data, reader->pieces[number].bytes);
 }
 
+uint64_t snapshot_reader_parity(struct snapshot_reader *reader, uint64_t chunk)
+{
+    uint64_t count = snapshot_piece_count(reader->head.chunk_count);
+    uint64_t end = (chunk / SNAPSHOT_GROUP_CHUNKS + 1) * GROUP_PIECES;
+    uint64_t number = (end < count ? end : count) - 1;
+    (void)read_piece(reader, number, reader->data);
+    return number;
+}
+
 /* ---- verifying a whole file -------------------------------------------------------- */
 
 static enum wal_status check_chunks(struct snapshot_reader *reader,

@@ -61,6 +61,8 @@ enum wal_status snapshot_reader_open_name(struct snapshot_reader *reader,
  * is set; other chunks may still be readable.
  */
 struct cs_view snapshot_reader_chunk(struct snapshot_reader *reader, uint64_t chunk);
+/* Reads the parity of the chunk's group to reader->data, intact or not. Returns its number. */
+uint64_t snapshot_reader_parity(struct snapshot_reader *reader, uint64_t chunk);
 
 void snapshot_reader_close(struct snapshot_reader *reader);
 

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "fs/pages.h"
+#include "snapshot/overlay.h"
 #include "snapshot/writer.h"
 #include "wal/segment.h"
 #include "wal/snapshot_files.h"
@@ -21,6 +22,7 @@ struct snapshot_worker {
     struct snapshot_chunk chunk; // of this node's state
     uint64_t copied_bytes;       // of a peer's file
     uint8_t *range;              // read or copied; SNAPSHOT_RANGE_BYTES, aligned
+    struct overlay overlay;      // of the last backup
 };
 
 struct snapshot_worker *snapshot_worker_new(const struct files *files,
@@ -51,6 +53,7 @@ void snapshot_worker_destroy(struct snapshot_worker **worker_slot)
     }
     stop_writing(worker);
     snapshot_chunk_fini(&worker->chunk);
+    overlay_fini(&worker->overlay);
     free(worker->range);
     free(worker);
 }
@@ -80,6 +83,9 @@ static void begin(struct snapshot_worker *worker,
                   struct snapshot_notice *notice)
 {
     stop_writing(worker);
+    if (worker->overlay.slot == order->slot) {
+        overlay_fini(&worker->overlay); // a peer's file of that slot has another layout
+    }
     worker->is_writing = true;
     worker->chunk.bytes = 0;
     worker->copied_bytes = 0;
@@ -196,7 +202,7 @@ static int64_t read_range(const struct snapshot_worker *worker,
 }
 
 /* A bad sector is sent as garbage: the receiver repairs it or rejects the file. */
-static void read(const struct snapshot_worker *worker,
+static void read(struct snapshot_worker *worker,
                  const struct snapshot_order *order,
                  struct snapshot_notice *notice)
 {
@@ -204,6 +210,10 @@ static void read(const struct snapshot_worker *worker,
     char name[FILES_NAME_BYTES];
     notice->kind = NOTICE_BYTES;
     notice->offset = order->offset;
+    if (order->edit != NULL && !overlay_make(&worker->overlay, files, order->slot,
+                                             order->edit, order->head.level)) {
+        return;
+    }
     snapshot_name(name, SNAPSHOT_FINISHED, order->slot);
     int handle = files->open_file(files->context, name, false);
     if (handle < 0) {
@@ -211,6 +221,9 @@ static void read(const struct snapshot_worker *worker,
     }
     int64_t got = read_range(worker, handle, order, notice);
     notice->data = view_of(worker->range, got > 0 ? (size_t)got : 0);
+    if (order->edit != NULL) {
+        overlay_apply(&worker->overlay, worker->range, notice->data.bytes, order->offset);
+    }
     (void)files->close_file(files->context, handle);
 }
 

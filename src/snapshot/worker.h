@@ -43,6 +43,8 @@ struct snapshot_order {
     uint64_t cookie; // returned in the notice
     struct snapshot_head head;
     struct cs_view data; // valid during the call
+    // READ: makes the file a backup, of at most the level in `head`. NULL: it is sent as it is.
+    state_record_editor edit;
 };
 
 enum snapshot_notice_kind {

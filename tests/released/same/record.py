@@ -29,6 +29,7 @@ VOLATILE = re.compile(
     r"date|content-length|consens-(ttl-left|lag)-ms|(ttl_left|lag|unheard|round_trip|snapshot_age)_ms"
     r"|(cluster|member)_id|state_digest|ballot|raft_?(term|index|appliedindex)|dbsize(inuse)?|session"
     r"|length|durable|decided|behind|slot|generation|epoch|secrets|origin"
+    r"|(process|cluster)_tag|blob|(etcd_stream_)?watches|etcd_links"
     r"|bytes|bytes_max|log_bytes\w*|snapshot_(slot|bytes)|saving|direct_io"
     r"|(writes|batches)_applied|reads_answered|requests_(refused|waiting)|frames_dropped", re.IGNORECASE)
 RANDOM_TEXT = re.compile(r"cs1_[0-9a-f_]+|\b(?!0{8})[0-9a-f]{16,}\b")
