@@ -48,6 +48,7 @@ static void install_or_fetch(struct paxos_core *core)
         fetch_rest(core);
         return;
     }
+    bool is_first = core->accepted.round == 0;
     if (!is_staging_right(core) || !core_install_staged(core, staging->ballot)) {
         staging->is_active = false;
         acceptor_ask_prepare(core, core_seat_of(core, core->promised));
@@ -55,6 +56,9 @@ static void install_or_fetch(struct paxos_core *core)
     }
     enter_stream(core, staging->ballot, staging->stream);
     acceptor_note_decided(core, staging->decided);
+    if (is_first) { // after a crash, the node must not return to the past (U13)
+        core->effects->persist.decided = core->log.decided;
+    }
 }
 
 /* Stages the message's entries except the first `known`, which are already staged. */

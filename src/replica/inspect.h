@@ -117,6 +117,8 @@ uint64_t replica_age_ms(const struct replica *replica, uint64_t time_ms);
 struct cs_digest replica_digest(const struct replica *replica);
 /* The time since the state had all slots that the leader knew decided. UINT64_MAX: unknown. */
 uint64_t replica_lag_ms(const struct replica *replica);
+/* False while the state is older than the node's membership, so that its rights are void (U13). */
+bool replica_has_caught_up(const struct replica *replica);
 /* False if the snapshot is lost, so that nothing is known about any key. */
 bool replica_has_state(const struct replica *replica);
 /* True if the state is restored from a backup and has no revision in its cluster yet (C10). */

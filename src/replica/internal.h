@@ -13,6 +13,7 @@
 #include "paxos/search.h"
 #include "replica/budget.h"
 #include "replica/checkpoints.h"
+#include "replica/liveness.h"
 #include "replica/paths.h"
 #include "replica/payloads.h"
 #include "replica/replica.h"
@@ -380,19 +381,6 @@ bool reports_is_too_small(const struct replica *replica);
 void reports_receive(struct replica *replica, const struct wire_report *report);
 /* Sends a report if one is due. */
 void reports_flush(struct replica *replica);
-
-/* ---- liveness.c: quorum and lag ---- */
-
-struct freshness {     // the age of the applied state
-    bool is_announced; // a leader declared all slots up to `announced` decided
-    cs_slot announced;
-    uint64_t announced_ms;
-    bool is_known; // all slots that the leader knew decided at fresh_ms are applied
-    uint64_t fresh_ms;
-};
-
-/* Call after a step of the core, and after applying slots. */
-void liveness_note_freshness(struct replica *replica);
 
 /* ---- output.c: frames to peers, records to the log ---- */
 

@@ -23,6 +23,10 @@ void liveness_note_freshness(struct replica *replica)
     cs_slot slot = 0;
     uint64_t at_ms = 0;
     bool is_announced = paxos_leader_told(replica->core, &slot, &at_ms);
+    if (!fresh->has_synced) {
+        fresh->has_synced = replica->view.accepted.round != 0;
+        fresh->synced = replica->view.decided;
+    }
     // Under load the newest message always names a slot that is not applied yet. So one message is
     // kept until its slot is applied, and the state is then as fresh as that message.
     if (is_announced && at_ms >= fresh->announced_ms &&
@@ -41,4 +45,11 @@ uint64_t replica_lag_ms(const struct replica *replica)
 {
     const struct freshness *fresh = &replica->freshness;
     return fresh->is_known ? replica->now_ms - fresh->fresh_ms : UINT64_MAX;
+}
+
+bool replica_has_caught_up(const struct replica *replica)
+{
+    const struct freshness *fresh = &replica->freshness;
+    return fresh->is_known || replica->awaits_cluster ||
+           (fresh->has_synced && replica->applied >= fresh->synced);
 }

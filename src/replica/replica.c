@@ -104,6 +104,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->saving.log_bytes = recovery->log_bytes;
     replica->saving.compacted = recovered->cut;
     make_core(replica, recovered);
+    liveness_note_freshness(replica);
     reports_init(replica);
     return replica;
 }

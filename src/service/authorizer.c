@@ -38,6 +38,9 @@ static const char UNKNOWN_NAME[] =
 static const char UNDECIDED[] =
     "this node does not know the credential, and cannot tell at present whether it is "
     "new. Nothing was applied; retry, or use another node";
+static const char REPLAYING[] =
+    "this node has not yet caught up with its cluster, so it does not know the present "
+    "keys and rights. Nothing was applied; retry, or use another node";
 static const char LOG_BEHIND[] =
     "writes arrive faster than this node can write its audit log. Nothing was applied; "
     "retry later";
@@ -77,6 +80,10 @@ static void refuse_stranger(struct authorizer *authorizer,
         .result.status = kind == DENIAL_UNDECIDED ? CS_TIMED_OUT : CS_UNAUTHORIZED,
         .detail = view_of_text(explain_denial(authorizer, &request->caller, kind)),
     };
+    if (kind == DENIAL_UNDECIDED && !replica_has_caught_up(authorizer->replica)) {
+        response.result.status = CS_STARTING;
+        response.detail = view_of_text(REPLAYING);
+    }
     authorizer->callers->denials[kind]++;
     responder->refused_count++;
     audit_refusal(authorizer->audit, &subject, response.result.status,
@@ -499,6 +506,45 @@ static bool is_public_in_etcd(const struct request *request, uint32_t security)
     uint32_t number = request->command.op.number;
     return request->is_etcd && ((number == OP_METRICS && security != SERVICE_SECURE) ||
                                 (number == OP_CLUSTER && security == SERVICE_OPEN));
+}
+
+/* False if the verdict needs no state, or is repeated on the present one (U3, U9). */
+static bool needs_present_rights(const struct authorizer *authorizer,
+                                 const struct request *request)
+{
+    const uint32_t security = authorizer->settings->security;
+    const struct op_row *row = op_row_of(request->command.op.number);
+    bool has_password = request->caller.kind == CREDENTIAL_PASSWORD;
+    struct identity identity;
+    const struct user *user =
+        callers_find(authorizer->callers, &request->caller, &identity);
+    if (row->right == NEEDS_NOTHING || is_public_in_etcd(request, security) ||
+        (security != SERVICE_OPEN && identity.root != 0) ||
+        (security == SERVICE_SECURE && user == NULL && !has_password)) {
+        return false;
+    }
+    if (row->kind ==
+        OP_IS_LOCAL) { // the status shows no key, and says why the node waits
+        return security == SERVICE_SECURE ||
+               kv_account_count(replica_state(authorizer->replica)) > 0;
+    }
+    return has_password || request->consistency == REQUEST_LOCAL ||
+           (row->kind != OP_IS_READ && row->kind != OP_IS_WRITE);
+}
+
+bool authorizer_can_check(struct authorizer *authorizer,
+                          const struct requester *from,
+                          const struct request *request,
+                          enum attempt attempt)
+{
+    if (replica_has_caught_up(authorizer->replica) || attempt == ATTEMPT_CONFIRMED ||
+        !needs_present_rights(authorizer, request)) {
+        return true;
+    }
+    if (!await_barrier(authorizer, from, request, attempt, POSTPONED_FOR_LOGIN)) {
+        refuse_stranger(authorizer, from->client, request, DENIAL_UNDECIDED);
+    }
+    return false;
 }
 
 bool authorizer_check(struct authorizer *authorizer,

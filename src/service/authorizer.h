@@ -36,6 +36,11 @@ enum attempt {
     ATTEMPT_UNCONFIRMED, // the node has given up on that
 };
 
+/* Comes first. False: the node has never caught up, and postpones or refuses the request (U13). */
+bool authorizer_can_check(struct authorizer *authorizer,
+                          const struct requester *from,
+                          const struct request *request,
+                          enum attempt attempt);
 /*
  * Returns true if the request may be served; command.user is then set, and `from`, which begins as
  * requester_of(), has the identity and audit entry. Otherwise the request is refused or postponed.

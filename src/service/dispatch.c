@@ -145,12 +145,11 @@ static void check_and_serve(struct service *service,
                             struct request *request,
                             enum attempt attempt)
 {
-    if (request->caller.kind == CREDENTIAL_PASSWORD &&
-        !password_callers_replace(&service->passwords, client, request)) {
-        return;
-    }
     struct requester from = requester_of(&service->settings, client, request);
-    if (!authorizer_check(&service->authorizer, &from, request, attempt)) {
+    if (!authorizer_can_check(&service->authorizer, &from, request, attempt) ||
+        (request->caller.kind == CREDENTIAL_PASSWORD &&
+         !password_callers_replace(&service->passwords, client, request)) ||
+        !authorizer_check(&service->authorizer, &from, request, attempt)) {
         return;
     }
     from.identity.is_etcd = request->is_etcd;

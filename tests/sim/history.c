@@ -349,7 +349,7 @@ is_so(const struct world *world, const struct node *node, enum cs_status status)
         bool may_lack_level = kv_level(replica_state(node->replica)) < LEVEL_OWN &&
                               replica_lag_ms(node->replica) == RESPONSE_LAG_UNKNOWN;
         return replica_view(node->replica)->role < PAXOS_FOLLOWER || may_lack_level ||
-               node->pulled_life == node->life ||
+               !replica_has_caught_up(node->replica) || node->pulled_life == node->life ||
                replica_applied(node->replica) < node->beginning.base.slot;
     }
     bool was_full = false; // anywhere: the leader's word is passed on

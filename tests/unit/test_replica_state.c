@@ -99,6 +99,7 @@ static void lag_is_unknown_until_a_leader_was_heard_and_reached(void **state)
     struct paxos_recovered recovered = {
         .config = *paxos_config_of(replica_core(nodes->node[away].replica)),
         .promised = replica_view(nodes->node[away].replica)->promised,
+        .accepted = replica_view(nodes->node[away].replica)->accepted,
         .block = nodes->node[away].block,
         .token = replica_view(nodes->node[away].replica)->last_token,
     };

@@ -197,7 +197,7 @@ static struct request patient(uint32_t number, const char *key)
     return request;
 }
 
-static void a_started_node_shows_nothing_until_it_has_caught_up(void **state)
+static void a_started_node_shows_no_key_until_it_has_caught_up(void **state)
 {
     (void)state;
     uint64_t revision = start_follower_behind();
@@ -210,13 +210,16 @@ static void a_started_node_shows_nothing_until_it_has_caught_up(void **state)
     secure_await(secure_send(secure.follower, patient(OP_READY, "")), CS_NO_QUORUM, "");
     nodes_run(secure.nodes, ANNOUNCER_LEADERLESS_MS - 100);
     assert_null(nodes_answer_to(secure.nodes, refused));
+    assert_null(nodes_answer_to(secure.nodes, report));
+    assert_true(service_is_catching_up(service));
     nodes_run(secure.nodes, 1000);
     assert_int_equal(nodes_status_of(secure.nodes, refused), CS_NO_QUORUM);
-    assert_true(service_is_catching_up(service));
+    assert_false(service_is_catching_up(service)); // clients may ask for the status
+    assert_int_equal(nodes_status_of(secure.nodes, report), CS_OK);
+    assert_null(nodes_answer_to(secure.nodes, read));
     assert_int_equal(service_shown_slot(service), 0);
     secure_cut_follower(false);
     assert_int_equal(secure_await(read, CS_OK, "")->reply.revision, revision);
-    assert_int_equal(secure_await(report, CS_OK, "")->reply.revision, revision);
     assert_false(service_is_catching_up(service));
     assert_int_equal(service_shown_slot(service),
                      replica_applied(replica_of(secure.follower)));
@@ -395,7 +398,7 @@ int main(void)
         SECURE_TEST(a_removed_node_ends_its_postponed_requests),
         SECURE_TEST(a_shortage_of_memory_refuses_only_large_requests),
         SECURE_TEST(a_node_that_has_not_caught_up_does_not_blame_a_release),
-        SECURE_TEST(a_started_node_shows_nothing_until_it_has_caught_up),
+        SECURE_TEST(a_started_node_shows_no_key_until_it_has_caught_up),
         SECURE_TEST(after_an_orderly_stop_local_reads_need_no_leader),
         SECURE_TEST(all_nodes_name_one_cluster_and_a_term_that_rises),
         SECURE_TEST(a_stranger_learns_only_names_and_urls),

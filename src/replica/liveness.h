@@ -1,0 +1,24 @@
+/*
+ * liveness.h - how old the applied state is. inspect.h has the queries.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_REPLICA_LIVENESS_H
+#define CONSENS_REPLICA_LIVENESS_H
+
+#include "replica/replica.h"
+
+struct freshness {     // the age of the applied state
+    bool is_announced; // a leader declared all slots up to `announced` decided
+    cs_slot announced;
+    uint64_t announced_ms;
+    bool is_known; // all slots that the leader knew decided at fresh_ms are applied
+    uint64_t fresh_ms;
+    bool has_synced; // the directory has had a leader's whole log (A2)
+    cs_slot synced;  // the decided slot when this run first saw that
+};
+
+/* Call after a step of the core, and after applying slots. */
+void liveness_note_freshness(struct replica *replica);
+
+#endif
