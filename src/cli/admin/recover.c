@@ -86,6 +86,15 @@ static uint64_t unknown_space(void *context)
     return UINT64_MAX;
 }
 
+static bool check_staging(const struct output *output, struct error *out_error)
+{
+    return output->staging >= 0 ||
+           error_set(out_error,
+                     "%s needs a temporary file: set TMPDIR to a writable "
+                     "directory on a disk with enough space, or write to a regular file",
+                     output->path);
+}
+
 static bool write_backup(struct recovery *recovery, struct error *out_error)
 {
     struct output *output = &recovery->output;
@@ -101,6 +110,10 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
     struct error cause = {0};
     struct snapshot_file file;
     struct snapshot_report report;
+    if (!output_begin(output, kv_bytes(recovery->survivor.kv), out_error) ||
+        !check_staging(output, out_error)) {
+        return false;
+    }
     if (!state_file_write(&files, recovery->survivor.kv, &recovery->survivor.head,
                           &cause)) {
         int error = recovery->write_error;
@@ -360,14 +373,7 @@ open_output(struct recovery *recovery, const char *path, struct error *out_error
                         path);
         return CLI_USAGE;
     }
-    if (output->staging < 0) {
-        (void)error_set(out_error,
-                        "%s needs a temporary file: set TMPDIR to a writable "
-                        "directory, or write to a regular file",
-                        path);
-        return CLI_IO_ERROR;
-    }
-    return CLI_OK;
+    return check_staging(output, out_error) ? CLI_OK : CLI_IO_ERROR;
 }
 
 static int check_damage(const struct recovery *recovery, struct error *out_error)

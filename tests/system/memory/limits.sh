@@ -34,4 +34,12 @@ mount --bind /dev/shm /var/tmp
 below "without a disk it is streamed" 1 "$(save)"
 like "with a warning" 'not checked' "$(<messages)"
 is "and is whole" yes "$("$consens" snapshot verify backup >/dev/null && echo yes)"
-umount /var/tmp /var/tmp
+
+kill "${pids[0]}" && wait "${pids[0]}"
+recover() { TMPDIR=/dev/shm PORT=${ports[0]} "$consens" recover - >backup 2>messages; }
+recover
+like "recover keeps no large copy in memory either" 'set TMPDIR .* on a disk' "$(<messages)"
+umount /var/tmp
+[ "$(stat -fc %T disk)" = tmpfs ] ||
+    is "but uses /var/tmp" yes "$(recover && "$consens" snapshot verify backup >/dev/null && echo yes)"
+umount /var/tmp
