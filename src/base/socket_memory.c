@@ -30,6 +30,7 @@
 enum {
     RECEIVE_LOCK = 2,                      // for SO_BUF_LOCK
     FIRST_BUFFER_SHARE = 32 * 1024,        // of the budget: 16 KiB of 512 MiB
+    USUAL_BUFFER_BYTES = 128 * 1024,       // Linux's default
     GROWN_BUFFER_BYTES = 2 * 1024 * 1024,  // twice a large request
     ALLOWANCE_MIN_BYTES = 16 * 1024,       // the kernel adds up to one packet of 64 KiB
     ALLOWANCE_MAX_BYTES = 4 * 1024 * 1024, // Linux's default limit for a send buffer
@@ -106,11 +107,14 @@ static void set_identity(struct entry *entry, uint64_t identity)
     *entry = (struct entry){.identity = identity};
 }
 
-static void limit_output(struct entry *entry, int descriptor)
+/* The allowance stays above the queue, or the owner would take a slow reader for stalled. */
+static void limit_output(struct entry *entry, int descriptor, uint64_t queued_bytes)
 {
+    int needed_bytes = (int)smaller(queued_bytes, (uint64_t)entry->allowance_bytes);
     uint64_t share = atomic_load(&room_bytes) / larger(atomic_load(&entry_count), 1);
     int bytes = ALLOWANCE_MAX_BYTES;
-    while (bytes > ALLOWANCE_MIN_BYTES && (uint64_t)bytes > share) {
+    while (bytes > ALLOWANCE_MIN_BYTES && (uint64_t)bytes > share &&
+           bytes / ALLOWANCE_STEP >= needed_bytes) {
         bytes /= ALLOWANCE_STEP;
     }
     if (bytes != entry->allowance_bytes) {
@@ -125,12 +129,36 @@ static bool lock_buffers(int descriptor, int which)
     return setsockopt(descriptor, SOL_SOCKET, SO_BUF_LOCK, &which, sizeof which) == 0;
 }
 
-/* Lets the kernel tune the receive buffer. That is for good: TCP cannot take a window back. */
-static void maybe_let_grow(struct entry *entry, int descriptor, uint64_t pool_bytes)
+/* Leaves the buffer unlocked, so the kernel scales and tunes the window. False: it is too old. */
+static bool resize_input(int descriptor, int bytes)
+{
+    int half = bytes / 2; // the kernel doubles it
+    return lock_buffers(descriptor, 0) &&
+           setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &half, sizeof half) == 0 &&
+           lock_buffers(descriptor, 0);
+}
+
+/* The kernel grows a buffer only when more arrives than before, which a full window prevents. */
+static void widen(int descriptor, int bytes)
+{
+    int old_bytes = 0;
+    socklen_t size = sizeof old_bytes;
+    (void)getsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &old_bytes, &size);
+    if (old_bytes < bytes && resize_input(descriptor, bytes)) {
+        (void)setsockopt(descriptor, IPPROTO_TCP, TCP_WINDOW_CLAMP, &bytes, sizeof bytes);
+    }
+}
+
+/* The permission lasts until the socket closes, because TCP cannot take a window back. */
+static void
+maybe_let_grow(struct entry *entry, int descriptor, uint64_t pool_bytes, int first_bytes)
 {
     entry->may_grow = atomic_load(&growing_count) < pool_bytes / GROWN_BUFFER_BYTES;
-    atomic_fetch_add(&growing_count, entry->may_grow);
     (void)lock_buffers(descriptor, entry->may_grow ? 0 : RECEIVE_LOCK);
+    if (entry->may_grow) {
+        atomic_fetch_add(&growing_count, 1);
+        widen(descriptor, first_bytes);
+    }
 }
 
 /* Unlike SO_RCVBUF, this can be undone. The kernel may widen the window, so it is repeated. */
@@ -164,30 +192,40 @@ static void reset(int descriptor)
     }
 }
 
+static struct tcp_info read_info(int descriptor)
+{
+    struct tcp_info info = {0};
+    socklen_t bytes = sizeof info;
+    (void)getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes);
+    return info;
+}
+
 static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
 {
     struct holder holder = {.descriptor = descriptor, .identity = entry->identity};
+    uint32_t new_bytes = 0; // comes first, so that each has been read or is in `input`
+    if (!entry->may_grow) {
+        new_bytes =
+            (uint32_t)read_info(descriptor).tcpi_bytes_received - entry->received_bytes;
+        entry->received_bytes += new_bytes;
+    }
     uint32_t memory[SK_MEMINFO_VARS] = {0};
     socklen_t bytes = sizeof memory;
     (void)getsockopt(descriptor, SOL_SOCKET, SO_MEMINFO, memory, &bytes);
     uint64_t input = memory[SK_MEMINFO_RMEM_ALLOC];
     uint64_t output =
         larger(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
-    struct tcp_info info = {0};
-    if (input + output > 0 || !entry->may_grow) {
-        bytes = sizeof info;
-        (void)getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes);
+    if (input + output > 0) {
+        struct tcp_info info = read_info(descriptor);
         holder.bytes = input + output;
         holder.stalled_ms =
             output > input ? info.tcpi_last_data_sent
                            : smaller(info.tcpi_last_data_sent, info.tcpi_last_data_recv);
     }
-    uint32_t new_bytes = (uint32_t)info.tcpi_bytes_received - entry->received_bytes;
-    entry->received_bytes += new_bytes;
-    if (!entry->may_grow && new_bytes >= input + memory[SK_MEMINFO_RCVBUF] / 4) {
-        maybe_let_grow(entry, descriptor, memory_for_transfers()); // its owner reads much
+    if (new_bytes > input + memory[SK_MEMINFO_RCVBUF] / 4) { // its owner reads much
+        maybe_let_grow(entry, descriptor, memory_for_transfers(), 2 * USUAL_BUFFER_BYTES);
     }
-    limit_output(entry, descriptor);
+    limit_output(entry, descriptor, output);
     limit_input(entry, descriptor, memory, is_tight);
     return holder;
 }
@@ -346,16 +384,16 @@ int socket_memory_start(void)
 
 void socket_memory_limit_listener(int descriptor)
 {
-    int bytes = 0;
-    socklen_t size = sizeof bytes;
-    uint64_t share =
+    uint64_t bytes =
         larger(memory_budget(), MEMORY_BUDGET_MIN_BYTES) / FIRST_BUFFER_SHARE;
-    (void)getsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
-    if (memory_budget() != 0 && share < (uint64_t)bytes && lock_buffers(descriptor, 0)) {
-        bytes = (int)share / 2; // the kernel doubles it
-        (void)setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
-        (void)lock_buffers(descriptor, 0); // a locked listener offers no window scaling
+    if (memory_budget() != 0 && bytes < USUAL_BUFFER_BYTES) {
+        (void)resize_input(descriptor, (int)bytes);
     }
+}
+
+void socket_memory_exempt(int descriptor)
+{
+    widen(descriptor, USUAL_BUFFER_BYTES);
 }
 
 bool socket_memory_may_accept(void)
@@ -370,8 +408,8 @@ void socket_memory_add(int descriptor)
     }
     struct entry *entry = lock_entry(descriptor);
     set_identity(entry, socket_identity(descriptor));
-    maybe_let_grow(entry, descriptor, memory_for_transfers() / 2);
-    limit_output(entry, descriptor);
+    maybe_let_grow(entry, descriptor, memory_for_transfers() / 2, USUAL_BUFFER_BYTES);
+    limit_output(entry, descriptor, 0);
     unlock_entry(descriptor);
     int end = atomic_load(&entry_end);
     while (end <= descriptor &&

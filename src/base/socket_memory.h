@@ -30,6 +30,8 @@ int socket_memory_start(void);
 
 /* Sizes the receive buffers of a TCP socket's future connections by the budget. */
 void socket_memory_limit_listener(int descriptor);
+/* Undoes that for a connection that is not added, such as a peer's. */
+void socket_memory_exempt(int descriptor);
 
 /*
  * accept() charges all input that a connection has received in the backlog. False: the thread must

@@ -397,6 +397,9 @@ int inbox_accept(const struct address *local, int descriptor)
     while (inbox != NULL && !bound_has(&inbox->bound, local)) {
         inbox = LIST_NEXT(inbox, links);
     }
+    if (inbox == NULL || !inbox->is_for_clients) {
+        socket_memory_exempt(descriptor);
+    }
     descriptor = inbox != NULL ? open_account(inbox, descriptor) : descriptor;
     (void)pthread_mutex_unlock(&lock);
     return descriptor;
