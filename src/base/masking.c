@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+extern char **environ;
+
 enum {
     SECRET_DIGITS = 64,    // of a token (api/token.h), and of a cluster
     SECRET_DIGITS_MIN = 8, // fewer are not taken for the start of a token
@@ -41,12 +43,41 @@ static bool is_user_option(const char *word)
     return word[0] == '-' && tolower((unsigned char)word[strspn(word, "-")]) == 'u';
 }
 
+static bool is_scheme_or_port(const char *colon)
+{
+    size_t digits = strspn(colon + 1, "0123456789");
+    return digits == 0 ? strncmp(colon, "://", strlen("://")) == 0
+                       : colon[digits + 1] == '/' || colon[digits + 1] == ',';
+}
+
+/* The password follows `mark`, which may be NULL, and ends at `end`. */
+static void note(const char *start, const char *mark, const char *end)
+{
+    if (mark != NULL && mark < end && argument_count < ARGUMENTS_MAX) {
+        struct argument *argument = &arguments[argument_count++];
+        (void)snprintf(argument->text, sizeof argument->text, "%.*s", (int)(end - start),
+                       start);
+        argument->shown_bytes = (size_t)(mark + 1 - start);
+    }
+}
+
+/* A message may have lost the @, if the password has a comma or a space. */
+static void note_urls(const char *word)
+{
+    const char *end = strrchr(word, '@');
+    for (const char *at = strstr(word, "://"); end != NULL && at != NULL;
+         at = strstr(at + 1, "://")) {
+        const char *colon = strchr(at + 1, ':');
+        note(at, colon != NULL && !is_scheme_or_port(colon) ? colon : NULL, end);
+    }
+}
+
 /* The character before the password in `word`, or NULL. */
 static const char *find_password(const char *before, const char *word)
 {
-    const char *name = strstr(word, "-pas");
-    if (word[0] == '-' && name != NULL && name < word + strcspn(word, "=")) {
-        return strchr(word, '=');
+    const char *name = strstr(word, word[0] == '-' ? "-pas" : "_PASSWORD");
+    if (name != NULL && name < word + strcspn(word, "= ")) {
+        return strpbrk(word, "= ");
     }
     bool is_value = is_user_option(before) && strpbrk(before, "=:") == NULL;
     return is_value || is_user_option(word) ? strchr(word, ':') : NULL;
@@ -55,13 +86,13 @@ static const char *find_password(const char *before, const char *word)
 void masking_note_arguments(int argc, char *const *argv)
 {
     argument_count = 0;
-    for (int i = 1; i < argc && argument_count < ARGUMENTS_MAX; i++) {
-        const char *mark = find_password(argv[i - 1], argv[i]);
-        if (mark != NULL) {
-            struct argument *argument = &arguments[argument_count++];
-            (void)snprintf(argument->text, sizeof argument->text, "%s", argv[i]);
-            argument->shown_bytes = (size_t)(mark + 1 - argv[i]);
-        }
+    for (int i = 1; i < argc; i++) {
+        note(argv[i], find_password(argv[i - 1], argv[i]), strchr(argv[i], '\0'));
+        note_urls(argv[i]);
+    }
+    for (char *const *variable = environ; variable != NULL && *variable != NULL;
+         variable++) {
+        note_urls(*variable);
     }
 }
 
@@ -77,13 +108,6 @@ static void hide_argument(char *text, const struct argument *argument)
             memset(at + argument->shown_bytes, '*', same - argument->shown_bytes);
         }
     }
-}
-
-static bool is_scheme_or_port(const char *colon)
-{
-    size_t digits = strspn(colon + 1, "0123456789");
-    return digits == 0 ? strncmp(colon, "://", strlen("://")) == 0
-                       : colon[digits + 1] == '/' || colon[digits + 1] == ',';
 }
 
 /* SCHEME://NAME:PASSWORD@HOST and NAME:PASSWORD@HOST:PORT, but no key such as user:ann@site. */

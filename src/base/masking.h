@@ -9,7 +9,7 @@
 
 #include <stddef.h>
 
-/* The program's arguments, which may have passwords. Call it before any thread starts. */
+/* Finds the passwords in these and in the environment's URLs. Call it before any thread starts. */
 void masking_note_arguments(int argc, char *const *argv);
 
 /* `text` has a zero byte after its `bytes`. */

@@ -259,7 +259,7 @@ bool port_parse(const char *text, uint32_t *out_port, struct error *out_error)
     uint32_t port = 0;
     size_t digits = strspn(text, "0123456789");
     if (digits == 0 || text[digits] != '\0') {
-        return error_set(out_error, "its port \"%.16s\" is not a number", text);
+        return error_set(out_error, "its port is not a number"); // it may be a password
     }
     for (size_t i = 0; i < digits && port <= ADDRESS_PORT_MAX; i++) {
         port = port * 10 + (uint32_t)(text[i] - '0');

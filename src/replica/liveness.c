@@ -50,6 +50,5 @@ uint64_t replica_lag_ms(const struct replica *replica)
 bool replica_has_caught_up(const struct replica *replica)
 {
     const struct freshness *fresh = &replica->freshness;
-    return fresh->is_known || replica->awaits_cluster ||
-           (fresh->has_synced && replica->applied >= fresh->synced);
+    return fresh->is_known || (fresh->has_synced && replica->applied >= fresh->synced);
 }

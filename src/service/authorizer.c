@@ -523,10 +523,11 @@ static bool needs_present_rights(const struct authorizer *authorizer,
         (security == SERVICE_SECURE && user == NULL && !has_password)) {
         return false;
     }
-    if (row->kind ==
-        OP_IS_LOCAL) { // the status shows no key, and says why the node waits
-        return security == SERVICE_SECURE ||
-               kv_account_count(replica_state(authorizer->replica)) > 0;
+    // The status shows no key, and says why the node waits.
+    if (row->kind == OP_IS_LOCAL) {
+        bool has_accounts = kv_account_count(replica_state(authorizer->replica)) > 0;
+        bool is_guarded = security == SERVICE_SECURE || has_accounts;
+        return is_guarded && !replica_awaits_cluster(authorizer->replica);
     }
     return has_password || request->consistency == REQUEST_LOCAL ||
            (row->kind != OP_IS_READ && row->kind != OP_IS_WRITE);

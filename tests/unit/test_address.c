@@ -47,12 +47,10 @@ static void ports_are_one_to_65535(void **state)
                         "its port 65536 is not between 1 and 65535");
     assert_string_equal(again("", "127.0.0.1:4294967297"),
                         "its port 4294967297 is not between 1 and 65535");
-    assert_string_equal(again("", "127.0.0.1:"), "its port \"\" is not a number");
-    assert_string_equal(again("", "127.0.0.1:-1"), "its port \"-1\" is not a number");
-    assert_string_equal(again("", "127.0.0.1:3000x"),
-                        "its port \"3000x\" is not a number");
-    assert_string_equal(again("", "127.0.0.1: 3000"),
-                        "its port \" 3000\" is not a number");
+    assert_string_equal(again("", "127.0.0.1:"), "its port is not a number");
+    assert_string_equal(again("", "127.0.0.1:-1"), "its port is not a number");
+    assert_string_equal(again("", "127.0.0.1:3000x"), "its port is not a number");
+    assert_string_equal(again("", "127.0.0.1: 3000"), "its port is not a number");
 }
 
 static void a_text_of_another_shape_is_refused_with_the_reason(void **state)

@@ -129,7 +129,7 @@ static void a_port_without_room_for_the_others_is_refused(void **state)
     assert_environment_refused(
         NULL, "0", "PORT=0 is invalid: its port 0 is not between 1 and 65535");
     assert_environment_refused(NULL, "http",
-                               "PORT=http is invalid: its port \"http\" is not a number");
+                               "PORT=http is invalid: its port is not a number");
 }
 
 #define HIGH                                                                             \
@@ -186,7 +186,7 @@ static void members_of_another_shape_are_refused(void **state)
         {"localhost:4000", "it does not begin with http://"},
         {"https://localhost:4000", "it does not begin with http://"},
         {"http://localhost", "it has no port"},
-        {"http://localhost:4000/x", "its port \"4000/x\" is not a number"},
+        {"http://localhost:4000/x", "its port is not a number"},
         {"", "it does not begin with http://"},
     };
     for (size_t i = 0; i < sizeof BAD / sizeof BAD[0]; i++) {

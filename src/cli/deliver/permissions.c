@@ -126,7 +126,7 @@ static void admit_former_owner(int directory, const struct stat *former)
 
 /* Another group will do if membership makes no difference to a reader. It then gets the rights of
  * the others in wanted->st_mode. */
-static int copy_group(int from, int to, struct stat *wanted)
+static int copy_group(int from, int to, mode_t file_mode, struct stat *wanted)
 {
     mode_t mode = wanted->st_mode;
     if (fchmod(to, S_IRWXU) !=
@@ -137,8 +137,10 @@ static int copy_group(int from, int to, struct stat *wanted)
         return 0;
     }
     wanted->st_mode = (mode & ~(mode_t)(S_IRWXG | S_ISGID)) | (mode & S_IRWXO) << 3;
-    bool is_needed = ((mode >> 3 ^ mode) & READ_AND_ENTER) != 0 ||
-                     (mode & S_ISGID) != 0 || has_attribute(from, ACCESS_ACL);
+    bool is_needed =
+        ((mode >> 3 ^ mode) & READ_AND_ENTER) != 0 ||
+        (wanted->st_gid != 0 && ((file_mode >> 3 ^ file_mode) & S_IROTH) != 0) ||
+        (mode & S_ISGID) != 0 || has_attribute(from, ACCESS_ACL);
     return is_needed ? EPERM : 0;
 }
 
@@ -148,14 +150,15 @@ static bool has_mode(int directory, mode_t mode)
     return fstat(directory, &status) == 0 && (status.st_mode & MODE_BITS) == mode;
 }
 
-int permissions_copy(int from, int to)
+int permissions_copy(int from, int to, mode_t file_mode)
 {
     struct stat wanted;
     struct stat present;
     if (fstat(from, &wanted) != 0 || fstat(to, &present) != 0) {
         return errno;
     }
-    int error = present.st_gid != wanted.st_gid ? copy_group(from, to, &wanted) : 0;
+    int error =
+        present.st_gid != wanted.st_gid ? copy_group(from, to, file_mode, &wanted) : 0;
     error = error == 0 ? remove_unwanted(from, to, ACCESS_ACL) : error;
     error = error == 0 ? remove_unwanted(from, to, DEFAULT_ACL) : error;
     error = error == 0 ? copy_attributes(from, to) : error;

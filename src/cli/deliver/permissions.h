@@ -11,12 +11,13 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 /* The digest changes with any of the permissions. */
 int permissions_digest(int directory, uint64_t *out_digest);
 /* EPERM: this user cannot keep the readers of `from`. A user who cannot give `to` away remains its
  * owner, and admits the owner of `from` by an ACL if the file system has them. */
-int permissions_copy(int from, int to);
+int permissions_copy(int from, int to, mode_t file_mode);
 /* True if the directory has the owner and group of its parent, and an ACL only if that has one. */
 bool permissions_are_inherited(int directory, int parent);
 /* Lets everybody enter the directory, whatever ACL it has inherited. */

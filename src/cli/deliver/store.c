@@ -171,7 +171,7 @@ static void protect_name(void *context, const char *name)
     int root = number != 0 && number != present->number
                    ? version_open(present->dir->store, name)
                    : -1;
-    if (root >= 0 && permissions_copy(present->base.root, root) != 0) {
+    if (root >= 0 && permissions_copy(present->base.root, root, 0) != 0) {
         (void)fchmod(root, S_IRWXU);
     }
     (void)close(root);

@@ -209,7 +209,7 @@ int version_stage(int store,
     if (root < 0) {
         return error != 0 ? error : errno;
     }
-    error = base->is_model ? permissions_copy(base->root, root) : 0;
+    error = base->is_model ? permissions_copy(base->root, root, file_mode) : 0;
     error = error == 0 ? fill(root, tree, file_mode, base) : error;
     (void)close(root);
     return error;

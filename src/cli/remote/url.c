@@ -310,7 +310,7 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
     char text[ENDPOINT_BYTES] = "";
     char *authority = endpoint->name + strlen(scheme);
     size_t bytes = strcspn(authority, "/?#");
-    if (memchr(authority, '@', bytes) != NULL) {
+    if (strchr(authority, '@') != NULL) {
         (void)snprintf(authority, sizeof endpoint->name - strlen(scheme), "...");
         return error_set(out_reason, "it has a user name; remove it, and pass a token in "
                                      "CONSENS_TOKEN or with --token-file");

@@ -48,10 +48,23 @@ for backup in etcd.db native; do
     check_rights "restored from $backup"
 done
 
+"$consens" snapshot restore native --data-dir waiting >/dev/null
+launch 3 waiting "$consens" etcd --initial-cluster "n3=$(url 5),absent=http://127.0.0.1:1"
+until_true 30 succeeds curl -f "${root[@]}" "$(url 3)/-/status"
+is 'a restored node that waits for its cluster has its status' 0 $?
+is '... but no keys' 503 "$(code "${root[@]}" "$(url 3)/private?consistency=local&timeout=200ms")"
+kill_nine 3
+rm node-3.log
+
 says() { like "$1" '^[^@]*$' "$("${@:2}" 2>&1 </dev/null | tr -d '@\n' | sed 's/hidden-w/@/')"; }
 for word in --password=hidden-word -uroot:hidden-word --usr=root:hidden-word "--endpoints=tcp://root:hidden-word@127.0.0.1:1"; do
     says "no password from $word" "$consens" get k "$word"
 done
+for mark in '#' '?' / , ' ' @; do
+    says "... with '$mark' in a URL" env "CONSENS_ENDPOINTS=http://root:hidden-w${mark}x@127.0.0.1:1" "$consens" get k
+    says '... also of a node' "$consens" etcd --data-dir none --listen-client-urls "http://root:hidden-w${mark}x@127.0.0.1:1"
+done
+says '... in a misplaced variable' "$consens" get k CONSENS_PASSWORD=hidden-word
 says '... before the command' "$consens" --user=root:hidden-word get k
 says '... after an option without its value' "$consens" get k --endpoints "${root[@]}"
 says '... in the variable of the name' env CONSENS_USER=root:hidden-wrong "$consens" get k --endpoints "$(url 0)"

@@ -59,6 +59,9 @@ keeps 'an owner outside the group keeps it by the setgid bit' 11- 1001:1001 up/s
 install -d -o 1001 -g 2002 -m 750 up/foreign
 deliver 1001:1001 up/foreign --mode 640
 like '... and otherwise leaves the directory' '^74 directory .*member of its group' "$? $(stat -c %F up/foreign) $(cat err)"
+chmod 755 up/foreign
+deliver 1001:1001 up/foreign --mode 640
+is "... also if only the files' mode depends on the group" '74 directory' "$? $(stat -c %F up/foreign)"
 install -d -m 755 up/public
 deliver 1001:1001 up/public --mode 644
 is '... unless no reader depends on the group' '0 111' "$? $(readers up/public)"
