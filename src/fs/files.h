@@ -95,6 +95,15 @@ struct files {
     uint64_t (*free_bytes)(void *context);
     /* False if reads and writes use the page cache. */
     bool (*is_direct)(void *context);
+    /*
+     * There is one level of subdirectories. A name above may be SUBDIRECTORY/FILE, and rename_file
+     * also renames a subdirectory. A sync covers only the entries of its own directory.
+     */
+    int (*make_directory)(void *context, const char *name);
+    int (*remove_directory)(void *context, const char *name); // an empty one
+    /* A table for a subdirectory, or for this one with "". It takes no lock. */
+    int (*open_inside)(void *context, const char *name, struct files *out_files);
+    void (*close_inside)(void *context); // ends such a table
 };
 
 /*

@@ -117,12 +117,11 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
     if (code == ENGINE_EXIT_OK) {
         code = boot_make_parent(settings, out_error);
     }
+    if (code == ENGINE_EXIT_OK) {
+        code = directory_open(&engine->files, settings->data_directory, out_error);
+    }
     if (code != ENGINE_EXIT_OK) {
         return code;
-    }
-    if (files_open_directory(&engine->files, settings->data_directory, out_error->text,
-                             sizeof out_error->text) != 0) {
-        return ENGINE_EXIT_DIRECTORY;
     }
     engine->has_files = true;
     files_inject_faults(&engine->files, settings->faults);

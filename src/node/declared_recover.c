@@ -5,35 +5,14 @@
 #include "node/refound.h"
 #include "replica/origin.h"
 #include "wal/fields.h"
-#include "wal/restored.h"
 
 #include <errno.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define OUTLIVED_NAME "recover-outlived"
 #define TWICE_NAME    "recovered-twice"
-#define ASIDE_NAME    "setting-aside"
 #define GIVE_ONE_UP                                                                      \
     "Both may have accepted writes. Stop the nodes of the one that you "                 \
     "give up, and start them with empty directories"
-
-struct path {
-    char text[REFOUND_PATH_BYTES];
-};
-
-static struct path path_of(const struct engine *engine, const char *name)
-{
-    struct path path;
-    (void)snprintf(path.text, sizeof path.text, "%s/%s", engine->settings->data_directory,
-                   name);
-    return path;
-}
-
-static bool has(const struct engine *engine, const char *name)
-{
-    return access(path_of(engine, name).text, F_OK) == 0;
-}
 
 static struct paxos_id lost_id(const struct declared_recover *own)
 {
@@ -59,7 +38,7 @@ bool declared_recover_is_outside(const struct engine *engine)
 
 static void write_note(const struct engine *engine, const char *name)
 {
-    int error = declared_write_note(engine, name, engine->settings->recover);
+    int error = note_write(&engine->files, name, engine->settings->recover);
     if (error != 0) {
         log_line(LOG_LEVEL_WARN, "event=file_not_written file=%s reason=\"%s\"", name,
                  files_strerror(error).text);
@@ -83,12 +62,12 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
                         survivor.damage.text);
         code = ENGINE_EXIT_DAMAGED;
     }
-    if (code != ENGINE_EXIT_OK && !has(engine, RESTORED_RECOVERING_NAME)) {
+    if (code != ENGINE_EXIT_OK) {
         own->failure = *out_error;
         kv_destroy(&survivor.kv);
         return ENGINE_EXIT_OK;
     }
-    code = code == ENGINE_EXIT_OK ? refound_write(&refound, &survivor, out_error) : code;
+    code = refound_write(&refound, &survivor, out_error);
     if (code == ENGINE_EXIT_OK) {
         log_line(
             LOG_LEVEL_WARN,
@@ -103,32 +82,22 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
     return (enum engine_exit)code;
 }
 
-static int set_aside(struct engine *engine)
+static enum engine_exit set_aside(struct engine *engine, struct error *out_error)
 {
-    const struct files *files = &engine->files;
+    struct datadir_change change = {.fate = FATE_RECOVERY};
     struct seating_sources *sources = &engine->membership.sources;
     if (declared_recover_is_outside(engine)) {
         sources->told = sources->stored; // the founders alone would form an empty cluster
     }
-    if (mkdir(path_of(engine, ASIDE_NAME).text, 0700) != 0 && errno != EEXIST) {
-        return errno;
-    }
-    char kept[FILES_NAME_BYTES];
-    unsigned number = 0;
-    do {
-        (void)snprintf(kept, sizeof kept, REFOUND_KEPT_FORMAT, ++number);
-    } while (has(engine, kept));
-    int error = declared_clear(engine, ASIDE_NAME);
-    error = error != 0 ? error : -files->rename_file(files->context, ASIDE_NAME, kept);
-    error = error != 0 ? error : -files->sync_directory(files->context);
-    if (error == 0) {
+    enum engine_exit code = declared_replace(engine, &change, out_error);
+    if (code == ENGINE_EXIT_OK) {
         log_line(
             LOG_LEVEL_WARN,
-            "event=data_set_aside kept=%s meaning=\"the cluster was recovered. This node "
+            "event=data_set_aside kept=%s/%s meaning=\"the cluster was recovered. This node "
             "keeps its old files, and joins the new cluster\"",
-            path_of(engine, kept).text);
+            engine->settings->data_directory, change.kept.text);
     }
-    return error;
+    return code;
 }
 
 static enum engine_exit refuse_start(const struct engine *engine, struct error *out_error)
@@ -139,8 +108,8 @@ static enum engine_exit refuse_start(const struct engine *engine, struct error *
         "members, so this node serves no more. Its data is unchanged, and may hold "
         "writes that the other cluster lacks; consens recover FILE saves it. To join "
         "that cluster, start this node with an empty directory. To keep this one "
-        "instead, stop the other's nodes and delete %s",
-        path_of(engine, TWICE_NAME).text);
+        "instead, stop the other's nodes and delete %s/" TWICE_NAME,
+        engine->settings->data_directory);
     return ENGINE_EXIT_DAMAGED;
 }
 
@@ -155,21 +124,20 @@ enum engine_exit declared_recover_prepare(struct engine *engine,
     if (step == DECLARED_YIELD) {
         write_note(engine, TWICE_NAME);
     }
-    if (step == DECLARED_YIELD || has(engine, TWICE_NAME)) {
+    if (step == DECLARED_YIELD ||
+        note_read(&engine->files, TWICE_NAME, &note) != ENOENT) {
         return refuse_start(engine, out_error);
     }
-    bool has_note = declared_read_note(engine, OUTLIVED_NAME, &note);
-    own->is_outlived = has_note && strcmp(note.text, engine->settings->recover) == 0;
-    int error =
-        has_note && !own->is_outlived ? declared_remove_note(engine, OUTLIVED_NAME) : 0;
-    if (error == 0 && (step == DECLARED_SET_ASIDE || has(engine, ASIDE_NAME))) {
-        error = set_aside(engine);
-    } else if (error == 0 &&
-               (step == DECLARED_RECOVER ||
-                (is_named(engine) && has(engine, RESTORED_RECOVERING_NAME)))) {
-        return recover(engine, out_error);
+    int error = note_read(&engine->files, OUTLIVED_NAME, &note);
+    own->is_outlived = error == 0 && strcmp(note.text, engine->settings->recover) == 0;
+    error = error == 0 && !own->is_outlived ? note_remove(&engine->files, OUTLIVED_NAME)
+                                            : error;
+    if (error != 0 && error != ENOENT) {
+        return directory_check(engine->settings->data_directory, error, out_error);
     }
-    return declared_check(engine, error, out_error);
+    return step == DECLARED_SET_ASIDE ? set_aside(engine, out_error)
+           : step == DECLARED_RECOVER ? recover(engine, out_error)
+                                      : ENGINE_EXIT_OK;
 }
 
 /* ---- while the node runs ---- */

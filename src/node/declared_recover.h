@@ -2,11 +2,9 @@
  * declared_recover.h - server/recover: one survivor begins a new cluster, and the others join it
  * (Z13).
  *
- * Three names in the data directory belong to it, besides those of refound.h:
+ * Two names in the data directory belong to it:
  *   recover-outlived   A note: the cluster has had a quorum while the setting had this value.
  *   recovered-twice    A note: a larger cluster has the same predecessor. The node does not start.
- *   setting-aside      A subdirectory into which the node's files are moving. The next start moves
- *                      the rest, and renames it to before-recovery-N.
  *
  * Thread: engine only.
  */

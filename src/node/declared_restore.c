@@ -15,8 +15,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define RESTORING_NAME "restoring"
-
 enum { RETRY_MS = 60 * 1000, TIME_BYTES = 32, NATIVE_VALUE_BYTES = 1024 * 1024 };
 
 /* ---- the backup ---- */
@@ -92,21 +90,26 @@ static void describe_backup(const char *path,
 
 /* ---- the directory ---- */
 
-/* Leaves the note `restoring` in place. */
-static int clear_directory(struct engine *engine)
-{
-    int error =
-        declared_write_note(engine, RESTORING_NAME, "The files are incomplete.\n");
-    return error != 0 ? error : declared_clear(engine, NULL);
-}
-
-static int discard(struct engine *engine)
+static enum engine_exit discard(struct engine *engine, struct error *out_error)
 {
     log_line(LOG_LEVEL_INFO,
              "event=restore_begins_again meaning=\"this directory was never part of a "
              "cluster, and is emptied\"");
-    int error = clear_directory(engine);
-    return error != 0 ? error : declared_remove_note(engine, RESTORING_NAME);
+    return declared_replace(engine, &(struct datadir_change){.fate = FATE_DROP},
+                            out_error);
+}
+
+struct noted_backup {
+    struct backup *backup;
+    struct error note;
+};
+
+static bool fill_stage(const struct files *stage, void *context, struct error *out_why)
+{
+    const struct noted_backup *noted = context;
+    int error = note_write(stage, RESTORED_NOTE_NAME, noted->note.text);
+    return error == 0 ? restore_write_cleared(stage, noted->backup, out_why)
+                      : error_set(out_why, "%s", files_strerror(error).text);
 }
 
 static enum engine_exit
@@ -114,25 +117,17 @@ write_backup(struct engine *engine, struct backup *backup, struct error *out_err
 {
     const char *path = engine->settings->restore;
     uint64_t revision = kv_revision(backup->kv);
-    struct error note;
-    struct error why = {0};
+    struct noted_backup noted = {.backup = backup};
+    struct datadir_change change = {FATE_DROP, fill_stage, .context = &noted};
     char modified[TIME_BYTES];
-    describe_backup(path, revision, modified, &note);
+    describe_backup(path, revision, modified, &noted.note);
     restore_prepare(backup->kv, &backup->head, "",
                     restore_choose_jump(&(struct restore_order){0}, backup));
-    int error = clear_directory(engine);
-    if (error == 0 && !restore_write_cleared(&engine->files, backup, &why)) {
-        (void)error_set(
-            out_error,
-            "the backup cannot be written to %s: %s. Free space on its disk or "
-            "repair the disk. The next start repeats the restore",
-            engine->settings->data_directory, why.text);
-        return ENGINE_EXIT_DISK_FAILED;
-    }
-    error =
-        error != 0 ? error : declared_write_note(engine, RESTORED_NOTE_NAME, note.text);
-    error = error != 0 ? error : declared_remove_note(engine, RESTORING_NAME);
-    if (error == 0) {
+    // The preallocated log goes first, because the backup may need its space.
+    enum engine_exit code =
+        declared_replace(engine, &(struct datadir_change){.fate = FATE_DROP}, out_error);
+    code = code == ENGINE_EXIT_OK ? declared_replace(engine, &change, out_error) : code;
+    if (code == ENGINE_EXIT_OK) {
         log_line(
             LOG_LEVEL_WARN,
             "event=restored file=%s revision=%llu keys=%llu file_modified=%s "
@@ -141,7 +136,7 @@ write_backup(struct engine *engine, struct backup *backup, struct error *out_err
             path, (unsigned long long)revision,
             (unsigned long long)kv_item_count(backup->kv), modified);
     }
-    return declared_check(engine, error, out_error);
+    return code;
 }
 
 /* A file that cannot be used leaves the directory empty, and the node running. */
@@ -162,26 +157,19 @@ static enum engine_exit restore(struct engine *engine, struct error *out_error)
 }
 
 /* The settings or the file may have changed since the last process, so a restore is not reused. */
-static int repair(struct engine *engine)
+static bool is_outdated(const struct engine *engine)
 {
     struct error note;
     struct wal_recovery found = {0};
-    if (declared_read_note(engine, RESTORING_NAME, &note)) {
-        // A release that does not know the note may have used the directory since.
-        return declared_inspect(&engine->files, &found) == USAGE_STARTED
-                   ? declared_remove_note(engine, RESTORING_NAME)
-                   : discard(engine);
-    }
     bool is_set = engine->settings->restore[0] != '\0';
-    bool has_note = declared_read_note(engine, RESTORED_NOTE_NAME, &note);
+    bool has_note = note_read(&engine->files, RESTORED_NOTE_NAME, &note) == 0;
     if ((!is_set && !has_note) ||
-        declared_inspect(&engine->files, &found) != USAGE_NONE) {
-        return 0;
+        datadir_find_usage(&engine->files, &found) != USAGE_NONE) {
+        return false;
     }
-    bool is_outdated = origin_is_one(found.base.origin)
-                           ? has_note
-                           : is_set && found.core.config.member_count > 0;
-    return is_outdated ? discard(engine) : 0;
+    return origin_is_one(found.base.origin)
+               ? has_note
+               : is_set && found.core.config.member_count > 0;
 }
 
 enum engine_exit declared_restore_prepare(struct engine *engine,
@@ -189,14 +177,13 @@ enum engine_exit declared_restore_prepare(struct engine *engine,
                                           struct error *out_error)
 {
     struct declared_restore *own = &engine->declared.restore;
-    int error = step == DECLARED_DISCARD        ? discard(engine)
-                : !engine->settings->is_restart ? repair(engine)
-                                                : 0;
-    enum engine_exit code = declared_check(engine, error, out_error);
+    bool discards = step == DECLARED_DISCARD ||
+                    (!engine->settings->is_restart && is_outdated(engine));
+    enum engine_exit code = discards ? discard(engine, out_error) : ENGINE_EXIT_OK;
     if (code == ENGINE_EXIT_OK && step == DECLARED_RESTORE) {
         code = restore(engine, out_error);
     }
-    (void)declared_read_note(engine, RESTORED_NOTE_NAME, &own->restored);
+    (void)note_read(&engine->files, RESTORED_NOTE_NAME, &own->restored);
     return code;
 }
 

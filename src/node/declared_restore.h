@@ -1,9 +1,7 @@
 /*
  * declared_restore.h - server/restore: founders that are all empty begin with a backup (C11).
  *
- * Two notes in the data directory belong to it:
- *   restoring       The node's files are incomplete, and the next start deletes them.
- *   restored-from   The setting has restored the files. It says when, and from which backup.
+ * The note `restored-from` says when the setting has restored the files, and from which backup.
  *
  * Thread: engine only.
  */

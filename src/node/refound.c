@@ -3,128 +3,14 @@
 #include "base/clock.h"
 #include "node/book_store.h"
 #include "node/boot.h"
+#include "node/directory.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "wal/restored.h"
-#include "wal/superblock.h"
 #include "wire/card.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#define ASIDE            RESTORED_RECOVERING_NAME
-#define ASIDE_SUPERBLOCK ASIDE "/" SUPERBLOCK_NAME
-
-/* Functions that return an int return 0 or an errno, unless they take an error. */
-
-struct path {
-    char text[REFOUND_PATH_BYTES];
-};
-
-static struct path path_of(const struct refound *refound, const char *name)
-{
-    struct path path;
-    (void)snprintf(path.text, sizeof path.text, "%s/%s",
-                   refound->settings->data_directory, name);
-    return path;
-}
-
-/* Tells a missing file from a failing disk: the answer decides which files are deleted. */
-static int look_for(const struct refound *refound, const char *name, bool *out_exists)
-{
-    *out_exists = access(path_of(refound, name).text, F_OK) == 0;
-    return *out_exists || errno == ENOENT ? 0 : errno;
-}
-
-static int fail(const struct refound *refound, const char *why, struct error *out_error)
-{
-    (void)error_set(
-        out_error,
-        "the data directory %s cannot be written: %s. Its old files are intact. Free "
-        "space on its disk or repair the disk, and run this command again",
-        refound->settings->data_directory, why);
-    return ENGINE_EXIT_DISK_FAILED;
-}
-
-/* ---- the old files ---- */
-
-struct sweep {
-    const struct files *files;
-    int error; // the first one
-};
-
-static int move_aside(const struct files *files, const char *name)
-{
-    char to[sizeof ASIDE + FILES_NAME_BYTES];
-    (void)snprintf(to, sizeof to, ASIDE "/%s", name);
-    return -files->rename_file(files->context, name, to);
-}
-
-static void move_unless_superblock(void *context, const char *name)
-{
-    struct sweep *sweep = context;
-    if (sweep->error == 0 && restored_is_node_file(name) &&
-        strcmp(name, SUPERBLOCK_NAME) != 0) {
-        sweep->error = move_aside(sweep->files, name);
-    }
-}
-
-static void remove_node_file(void *context, const char *name)
-{
-    struct sweep *sweep = context;
-    if (sweep->error == 0 && restored_is_node_file(name)) {
-        sweep->error = -sweep->files->remove_file(sweep->files->context, name);
-    }
-}
-
-static int sync_both(const struct refound *refound)
-{
-    int error = files_sync_parent(path_of(refound, ASIDE_SUPERBLOCK).text);
-    return error != 0 ? error : -refound->files.sync_directory(refound->files.context);
-}
-
-static int sweep_files(const struct refound *refound,
-                       void (*on_name)(void *context, const char *name))
-{
-    const struct files *files = &refound->files;
-    struct sweep sweep = {.files = files};
-    const struct files_listing listing = {.on_name = on_name, .context = &sweep};
-    int error = sync_both(refound);
-    error = error != 0 ? error : -files->list(files->context, &listing);
-    error = error != 0 ? error : sweep.error;
-    return error != 0 ? error : sync_both(refound);
-}
-
-/* Step 2. Once the superblock has moved, every file of a node outside belongs to step 3. */
-static int finish_moving(struct refound *refound)
-{
-    int error = look_for(refound, ASIDE_SUPERBLOCK, &refound->is_begun);
-    if (error == 0 && !refound->is_begun) {
-        error = sweep_files(refound, move_unless_superblock);
-        error = error != 0 ? error : move_aside(&refound->files, SUPERBLOCK_NAME);
-        refound->is_begun = error == 0;
-    }
-    return error;
-}
-
-/* Step 4. */
-static int keep_old_files(struct refound *refound)
-{
-    const struct files *files = &refound->files;
-    char name[FILES_NAME_BYTES];
-    bool is_taken = true;
-    int error = 0;
-    for (unsigned number = 1; is_taken; number++) {
-        (void)snprintf(name, sizeof name, REFOUND_KEPT_FORMAT, number);
-        error = look_for(refound, name, &is_taken);
-    }
-    memcpy(refound->kept, path_of(refound, name).text, sizeof refound->kept);
-    error = error != 0 ? error : -files->rename_file(files->context, ASIDE, name);
-    return error != 0 ? error : -files->sync_directory(files->context);
-}
 
 /* ---- the new cluster ---- */
 
@@ -155,29 +41,38 @@ static struct paxos_config draw_config(const struct settings *settings,
     return config;
 }
 
-/* Step 3. */
-static int write_cluster(const struct refound *refound,
-                         const struct survivor *survivor,
-                         struct error *out_error)
+struct founder {
+    const struct settings *settings;
+    const struct survivor *survivor;
+};
+
+static bool write_cluster(const struct files *stage, void *context, struct error *out_why)
 {
+    const struct founder *founder = context;
+    const struct survivor *survivor = founder->survivor;
     struct snapshot_head head = survivor->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
     restore_prepare(survivor->kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
-    struct paxos_config config = draw_config(refound->settings, base.origin);
+    struct paxos_config config = draw_config(founder->settings, base.origin);
     config.cluster_id =
         origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
-    int error = sweep_files(refound, remove_node_file);
-    error = error != 0 ? error : restored_format_member(&refound->files, &base, &config);
-    if (error != 0) {
-        return fail(refound, files_strerror(error).text, out_error);
-    }
-    struct error why = {0};
-    return state_file_write(&refound->files, survivor->kv, &head, &why)
-               ? ENGINE_EXIT_OK
-               : fail(refound, why.text, out_error);
+    int error = restored_format_member(stage, &base, &config);
+    return error == 0 ? state_file_write(stage, survivor->kv, &head, out_why)
+                      : error_set(out_why, "%s", files_strerror(error).text);
+}
+
+/* A second recovery would lose the mark of the lost cluster (Z13). */
+static bool is_just_recovered(const struct refound *refound)
+{
+    const struct settings *settings = refound->settings;
+    struct superblock found;
+    return datadir_read_superblock(&refound->files, &found) && found.boot == 0 &&
+           found.config.generation == REFOUND_GENERATION &&
+           found.config.name[settings->node_index] ==
+               card_name_digest(settings->nodes[settings->node_index].name);
 }
 
 /* ---- the steps ---- */
@@ -212,11 +107,10 @@ int refound_open(struct refound *out_refound,
     int refused = files_inspect_directory(files, directory, out_error->text,
                                           sizeof out_error->text);
     files_close_directory(files);
-    if (refused != 0 || files_open_directory(files, directory, out_error->text,
-                                             sizeof out_error->text) != 0) {
-        return ENGINE_EXIT_DIRECTORY;
-    }
-    return refound_read(out_refound, out_survivor, out_error);
+    int code = refused != 0 ? ENGINE_EXIT_DIRECTORY
+                            : (int)directory_open(files, directory, out_error);
+    return code == ENGINE_EXIT_OK ? refound_read(out_refound, out_survivor, out_error)
+                                  : code;
 }
 
 int refound_read(struct refound *refound,
@@ -226,36 +120,26 @@ int refound_read(struct refound *refound,
     if (!is_own_directory(refound, out_error)) {
         return ENGINE_EXIT_DIRECTORY;
     }
-    bool is_resumed = false;
-    int error = look_for(refound, ASIDE, &is_resumed);
-    error = is_resumed ? finish_moving(refound) : error;
-    if (error != 0) {
-        return fail(refound, files_strerror(error).text, out_error);
-    }
-    return is_resumed
-               ? survivor_read(path_of(refound, ASIDE).text, out_survivor, out_error)
-               : survivor_read_locked(&refound->files, refound->settings->data_directory,
-                                      out_survivor, out_error);
+    return survivor_read_locked(&refound->files, refound->settings->data_directory,
+                                out_survivor, out_error);
 }
 
 int refound_write(struct refound *refound,
                   const struct survivor *survivor,
                   struct error *out_error)
 {
-    int error = 0;
-    if (!refound->is_begun) {
-        const struct path aside = path_of(refound, ASIDE);
-        error = mkdir(aside.text, 0700) == 0 ? finish_moving(refound) : errno;
+    const char *directory = refound->settings->data_directory;
+    struct founder founder = {refound->settings, survivor};
+    struct datadir_change change = {FATE_RECOVERY, write_cluster, &founder,
+                                    datadir_find_kept(&refound->files)};
+    struct error why = {0};
+    bool is_done = change.kept.text[0] != '\0' && is_just_recovered(refound);
+    if (!is_done && !datadir_replace(&refound->files, &change, &why)) {
+        return (int)directory_fail(directory, why.text, out_error);
     }
-    if (error == 0) {
-        int code = write_cluster(refound, survivor, out_error);
-        if (code != ENGINE_EXIT_OK) {
-            return code;
-        }
-        error = keep_old_files(refound);
-    }
-    return error == 0 ? ENGINE_EXIT_OK
-                      : fail(refound, files_strerror(error).text, out_error);
+    (void)snprintf(refound->kept, sizeof refound->kept, "%s/%s", directory,
+                   change.kept.text);
+    return ENGINE_EXIT_OK;
 }
 
 void refound_close(struct refound *refound)

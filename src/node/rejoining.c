@@ -2,48 +2,24 @@
 
 #include "base/log.h"
 #include "node/boot.h"
-#include "node/rejoin_files.h"
 #include "wal/halted.h"
 #include "wal/members_file.h"
 
-#include <errno.h>
-
-_Static_assert(sizeof((struct settings *)0)->data_directory == REJOIN_PATH_BYTES,
-               "a path fits");
-
-static enum engine_exit
-check(const struct settings *settings, int error, struct error *out_error)
-{
-    if (error == 0) {
-        return ENGINE_EXIT_OK;
-    }
-    (void)error_set(out_error,
-                    "the data directory %s cannot be written: %s. Free space on its disk "
-                    "or repair the disk. The next start goes on rejoining",
-                    settings->data_directory, files_strerror(error).text);
-    return ENGINE_EXIT_DISK_FAILED;
-}
+#include <stdio.h>
 
 /* ---- the old files are replaced ---- */
 
-static enum engine_exit finish(const struct settings *settings, struct error *out_error)
+/* All zero if it cannot be read. */
+static struct paxos_id read_successor_id(const struct files *files)
 {
-    struct files lock;
-    struct rejoin_path kept;
-    if (files_open_directory(&lock, settings->data_directory, out_error->text,
-                             sizeof out_error->text) != 0) {
-        return ENGINE_EXIT_DIRECTORY;
+    struct files stage;
+    struct superblock superblock;
+    if (files->open_inside(files->context, DATADIR_NAMES[PART_STAGE], &stage) != 0) {
+        return (struct paxos_id){0};
     }
-    int error = rejoin_finish(settings->data_directory, &kept);
-    files_close_directory(&lock);
-    if (error == 0 && kept.text[0] != '\0') {
-        log_line(LOG_LEVEL_WARN,
-                 "event=data_set_aside kept=%s meaning=\"this node has joined a restored "
-                 "cluster. Its old files may hold writes that the cluster lacks; consens "
-                 "recover reads them. Delete them once they are not needed\"",
-                 kept.text);
-    }
-    return check(settings, error, out_error);
+    bool is_read = datadir_read_superblock(&stage, &superblock);
+    stage.close_inside(stage.context);
+    return is_read ? superblock.config.cluster_id : (struct paxos_id){0};
 }
 
 /* If the admission has not reached the disk, the node applies again. */
@@ -51,27 +27,36 @@ static enum engine_exit commit(struct rejoining *rejoining,
                                const struct settings *settings,
                                struct error *out_error)
 {
-    int error = rejoin_commit(settings->data_directory);
+    struct files files;
     rejoining_fini(rejoining);
-    rejoining->stage = error == ENOENT ? REJOINING_WANTED : REJOINING_NONE;
+    if (files_open_directory(&files, settings->data_directory, out_error->text,
+                             sizeof out_error->text) != 0) {
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    bool is_admitted = !id_is_none(read_successor_id(&files));
+    int error = is_admitted ? datadir_commit(&files, FATE_REJOIN) : 0;
+    files_close_directory(&files);
+    rejoining->stage = is_admitted ? REJOINING_NONE : REJOINING_WANTED;
     rejoining->has_taken_part = true;
-    if (error == 0) {
+    if (is_admitted && error == 0) {
         log_line(LOG_LEVEL_INFO, "event=rejoined");
     }
-    return check(settings, error == ENOENT ? 0 : error, out_error);
+    return directory_check(settings->data_directory, error, out_error);
 }
 
 /* ---- the successor begins ---- */
 
 /* Settings that list no other node leave only the addresses that the old directory knows. */
-static int pass_on_book(const struct rejoining *rejoining)
+static int pass_on_book(const struct settings *settings,
+                        const struct files *old,
+                        const struct files *stage)
 {
     struct book_store store = {0};
     struct address_book book;
-    book_store_load(&store, &rejoining->old_files, &book);
+    book_store_load(&store, old, &book);
     book_store_fini(&store);
     struct card *own = &book.cards[book.own_seat];
-    if (rejoining->settings.node_count > 1 || own->name[0] == '\0') {
+    if (settings->node_count > 1 || own->name[0] == '\0') {
         return 0;
     }
     own->has_joined = true;
@@ -80,26 +65,39 @@ static int pass_on_book(const struct rejoining *rejoining)
             book.cards[seat] = (struct card){0}; // a seat that this node had earlier
         }
     }
-    struct files files;
-    char unused[FILES_NAME_BYTES];
-    int error = -files_open_directory(&files, rejoining->settings.data_directory, unused,
-                                      sizeof unused);
-    if (error == 0) {
-        struct cs_buffer packed = {0};
-        address_book_pack(&packed, &book);
-        error = members_file_write(&files, view_of_buffer(&packed));
-        buffer_fini(&packed);
-        files_close_directory(&files);
-    }
+    struct cs_buffer packed = {0};
+    address_book_pack(&packed, &book);
+    int error = members_file_write(stage, view_of_buffer(&packed));
+    buffer_fini(&packed);
     return error;
+}
+
+static enum engine_exit make_stage(const struct settings *settings,
+                                   struct error *out_error)
+{
+    struct files old;
+    struct files stage;
+    enum engine_exit code = directory_open(&old, settings->data_directory, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    int error = datadir_stage(&old, &stage);
+    if (error == 0) {
+        error = pass_on_book(settings, &old, &stage);
+        stage.close_inside(stage.context);
+    }
+    files_close_directory(&old);
+    return directory_check(settings->data_directory, error, out_error);
 }
 
 static void derive_settings(const struct settings *settings, struct settings *out)
 {
     *out = *settings;
-    memcpy(out->data_directory,
-           rejoin_path_of(settings->data_directory, REJOIN_SUCCESSOR_NAME).text,
-           sizeof out->data_directory);
+    if (snprintf(out->data_directory, sizeof out->data_directory, "%s/%s",
+                 settings->data_directory,
+                 DATADIR_NAMES[PART_STAGE]) >= (int)sizeof out->data_directory) {
+        out->data_directory[0] = '\0'; // which cannot be opened
+    }
     out->is_join = true;
     out->is_adopt = false;
     out->restore[0] = out->recover[0] = '\0'; // this directory only joins
@@ -117,12 +115,15 @@ static enum engine_exit maybe_apply(struct rejoining *rejoining,
     }
     bool is_removed = rejoining->stage == REJOINING_WANTED ||
                       (halted_read(old, why) && halted_is_removal(why));
+    struct superblock superblock;
+    bool is_read = datadir_read_superblock(old, &superblock);
+    files_close_directory(old);
     if (!is_removed) {
-        files_close_directory(old);
         return ENGINE_EXIT_OK;
     }
     rejoining->stage = REJOINING_APPLYING;
-    if (!rejoin_read_cluster_id(old, &rejoining->former)) {
+    rejoining->former = superblock.config.cluster_id;
+    if (!is_read) {
         (void)error_set(
             out_error,
             "server/rejoin cannot tell to which cluster the data directory %s "
@@ -136,8 +137,13 @@ static enum engine_exit maybe_apply(struct rejoining *rejoining,
              "event=rejoining meaning=\"this node is no longer a member. With "
              "server/rejoin it asks to be admitted again, and keeps its old data "
              "until then\"");
-    int error = rejoin_make_successor(settings->data_directory);
-    return check(settings, error == 0 ? pass_on_book(rejoining) : error, out_error);
+    enum engine_exit code = make_stage(settings, out_error);
+    if (code == ENGINE_EXIT_OK &&
+        files_inspect_directory(old, settings->data_directory, out_error->text,
+                                sizeof out_error->text) != 0) {
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    return code;
 }
 
 /* ---- between runs ---- */
@@ -153,10 +159,8 @@ enum engine_exit rejoining_prepare(struct rejoining *rejoining,
     if (rejoining->stage == REJOINING_ADMITTED) {
         code = commit(rejoining, settings, out_error);
     }
-    // Also without the setting: a half-replaced directory must not be opened.
-    if (code == ENGINE_EXIT_OK && rejoin_is_begun(settings->data_directory)) {
-        code = finish(settings, out_error);
-    }
+    code = code == ENGINE_EXIT_OK ? directory_settle(settings->data_directory, out_error)
+                                  : code;
     return code == ENGINE_EXIT_OK && settings->is_rejoin
                ? maybe_apply(rejoining, settings, out_error)
                : code;

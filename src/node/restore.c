@@ -77,12 +77,11 @@ static int write_directory(const struct settings *settings,
     struct files files;
     struct error why = {0};
     int code = (int)boot_make_parent(settings, out_error);
+    if (code == ENGINE_EXIT_OK) {
+        code = (int)directory_open(&files, settings->data_directory, out_error);
+    }
     if (code != ENGINE_EXIT_OK) {
         return code;
-    }
-    if (files_open_directory(&files, settings->data_directory, out_error->text,
-                             sizeof out_error->text) != 0) {
-        return ENGINE_EXIT_DIRECTORY;
     }
     code = restore_write(&files, kv, head, boot_draw_id(), meter, &why);
     if (code != ENGINE_EXIT_OK) {

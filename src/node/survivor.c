@@ -2,13 +2,10 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "node/boot.h"
+#include "node/directory.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "replica/slot.h"
-
-// Only sizes the block buffer; the log files keep their own sizes.
-enum { SEGMENT_BYTES = 64 * 1024 * 1024 };
 
 static bool load_base(const struct files *files,
                       const struct wal_recovery *recovery,
@@ -144,22 +141,6 @@ static int read_log(const struct files *files,
     return ENGINE_EXIT_OK;
 }
 
-static const struct wal_settings INSPECTION = {.segment_bytes = SEGMENT_BYTES,
-                                               .ready_segments = 1,
-                                               .ring_entries = LIMIT_RING_ENTRIES,
-                                               .ring_bytes = LIMIT_RING_BYTES,
-                                               .window_entries = LIMIT_WINDOW_ENTRIES};
-
-bool survivor_inspect(const struct files *files, struct wal_recovery *out_recovery)
-{
-    struct wal *wal = NULL;
-    if (wal_inspect(&wal, files, &INSPECTION, out_recovery) != WAL_OK) {
-        return false;
-    }
-    wal_close(&wal);
-    return true;
-}
-
 int survivor_read_files(const struct files *files,
                         struct survivor *out_survivor,
                         struct error *out_error)
@@ -167,7 +148,7 @@ int survivor_read_files(const struct files *files,
     struct wal *wal = NULL;
     struct wal_recovery recovery;
     *out_survivor = (struct survivor){0};
-    enum wal_status status = wal_inspect(&wal, files, &INSPECTION, &recovery);
+    enum wal_status status = datadir_open_log(&wal, files, &recovery);
     if (status != WAL_OK) {
         (void)error_set(out_error, "%s", recovery.message);
         return status == WAL_UNUSABLE ? ENGINE_EXIT_DIRECTORY : ENGINE_EXIT_DAMAGED;
@@ -195,6 +176,13 @@ int survivor_read_locked(const struct files *files,
                               "an earlier state"
                             : "");
     }
+    const struct datadir_name kept = datadir_find_kept(files);
+    if (code != ENGINE_EXIT_OK && kept.text[0] != '\0') {
+        error_add(
+            out_error,
+            ". To save this node's earlier data, run consens recover FILE --data %s/%s",
+            directory, kept.text);
+    }
     return code;
 }
 
@@ -203,11 +191,15 @@ int survivor_read(const char *directory,
                   struct error *out_error)
 {
     struct files files;
+    int code = (int)directory_settle(directory, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
     if (files_inspect_directory(&files, directory, out_error->text,
                                 sizeof out_error->text) != 0) {
         return ENGINE_EXIT_DIRECTORY;
     }
-    int code = survivor_read_locked(&files, directory, out_survivor, out_error);
+    code = survivor_read_locked(&files, directory, out_survivor, out_error);
     files_close_directory(&files);
     return code;
 }

@@ -2,7 +2,7 @@
  * survivor.h - replays the whole log of a stopped node, for `consens recover` (M7).
  *
  * Undecided slots are applied too, because the lost nodes may have decided and acknowledged them.
- * The data directory is not modified.
+ * The data directory is not modified, except that it is settled (datadir/README.md).
  *
  * Thread: main, without an engine.
  */
@@ -46,8 +46,5 @@ int survivor_read_locked(const struct files *files,
 int survivor_read_files(const struct files *files,
                         struct survivor *out_survivor,
                         struct error *out_error);
-
-/* Reads only the log's state, without its tail. False: the log cannot be opened. */
-bool survivor_inspect(const struct files *files, struct wal_recovery *out_recovery);
 
 #endif

@@ -70,16 +70,23 @@ static enum engine_exit read_own_files(const struct settings *settings,
     struct error note;
     struct files files;
     *out = (struct own_files){0};
-    out->has_note = declared_read_file(path, TAKEOVER_NOTE_NAME, &note);
+    enum engine_exit code = directory_settle(path, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    int error =
+        -files_inspect_directory(&files, path, out_error->text, sizeof out_error->text);
+    if (error != 0) {
+        return error == ENOENT || error == ENOTDIR ? ENGINE_EXIT_OK
+                                                   : ENGINE_EXIT_DIRECTORY;
+    }
+    out->has_note = note_read(&files, TAKEOVER_NOTE_NAME, &note) == 0;
     if (!neighbors_is_node(path)) {
+        files_close_directory(&files);
         return ENGINE_EXIT_OK;
     }
-    if (files_inspect_directory(&files, path, out_error->text, sizeof out_error->text) !=
-        0) {
-        return ENGINE_EXIT_DIRECTORY;
-    }
     struct wal_recovery found = {0};
-    enum declared_usage usage = declared_inspect(&files, &found);
+    enum datadir_usage usage = datadir_find_usage(&files, &found);
     out->is_started = usage == USAGE_STARTED;
     out->has_config = usage != USAGE_NONE || found.core.config.member_count > 0;
     out->is_restored = origin_is_one(found.base.origin);
@@ -88,7 +95,7 @@ static enum engine_exit read_own_files(const struct settings *settings,
     book_store_load(&store, &files, &book);
     book_store_fini(&store);
     out->card = book.cards[book.own_seat];
-    (void)declared_read_file(path, TAKEOVER_URL_NAME, &out->outdated_url);
+    (void)note_read(&files, TAKEOVER_URL_NAME, &out->outdated_url);
     files_close_directory(&files);
     return ENGINE_EXIT_OK;
 }

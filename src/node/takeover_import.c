@@ -126,6 +126,19 @@ static void log_import(const struct etcd_directory *etcd, const struct survey *s
     }
 }
 
+struct staged_import {
+    struct backup *backup;
+    uint64_t spare_bytes;
+};
+
+static bool fill_stage(const struct files *stage, void *context, struct error *out_why)
+{
+    const struct staged_import *import = context;
+    return restore_write_cleared(stage, import->backup, out_why) &&
+           (stage->free_bytes(stage->context) > import->spare_bytes ||
+            error_set(out_why, "%s", files_strerror(ENOSPC).text));
+}
+
 static enum engine_exit write_state(struct engine *engine,
                                     struct backup *backup,
                                     struct cs_digest data,
@@ -143,39 +156,32 @@ static enum engine_exit write_state(struct engine *engine,
     restore_prepare(backup->kv, &backup->head, "", 0);
     backup->head.cluster_id =
         origin_of_takeover(backup->head.revision, data, backup->head.digest);
-    struct error why = {0};
-    int error = declared_write_note(engine, TAKEOVER_NOTE_NAME, INCOMPLETE);
-    bool is_noted = error == 0;
-    error = error != 0 ? error : declared_clear(engine, NULL);
-    if (error == 0 && restore_write_cleared(&engine->files, backup, &why)) {
-        bool has_room = engine->files.free_bytes(engine->files.context) >
-                        engine->settings->log_segment_bytes + SPARE_BYTES;
-        error = has_room ? declared_write_note(engine, TAKEOVER_URL_NAME,
-                                               takeover->outdated_url)
-                         : ENOSPC;
-        error =
-            error != 0 ? error : declared_write_note(engine, TAKEOVER_NOTE_NAME, note);
+    const char *directory = engine->settings->data_directory;
+    struct staged_import import = {backup,
+                                   engine->settings->log_segment_bytes + SPARE_BYTES};
+    // An earlier import goes first, because the disk may have no room for two.
+    struct datadir_change changes[] = {{.fate = FATE_DROP},
+                                       {FATE_DROP, fill_stage, .context = &import}};
+    int error = note_write(&engine->files, TAKEOVER_NOTE_NAME, INCOMPLETE);
+    error = error != 0
+                ? error
+                : note_write(&engine->files, TAKEOVER_URL_NAME, takeover->outdated_url);
+    enum engine_exit code = directory_check(directory, error, out_error);
+    for (size_t i = 0; i < sizeof changes / sizeof *changes && code == ENGINE_EXIT_OK;
+         i++) {
+        code = declared_replace(engine, &changes[i], out_error);
     }
-    if (error == 0 && why.text[0] == '\0') {
-        return ENGINE_EXIT_OK;
-    }
-    // etcd needs that space to start again. The last write may have replaced the note.
-    if (is_noted && (why.text[0] != '\0' ||
-                     declared_write_note(engine, TAKEOVER_NOTE_NAME, INCOMPLETE) == 0)) {
-        (void)declared_clear(engine, NULL);
-    }
-    (void)error_set(out_error,
-                    "the data cannot be written to %s: %.500s. Free space on its disk or "
-                    "repair the disk",
-                    engine->settings->data_directory,
-                    error != 0 ? files_strerror(error).text : why.text);
-    return ENGINE_EXIT_DISK_FAILED;
+    return code != ENGINE_EXIT_OK
+               ? code
+               : directory_check(directory,
+                                 note_write(&engine->files, TAKEOVER_NOTE_NAME, note),
+                                 out_error);
 }
 
 static bool has_import(const struct engine *engine)
 {
     struct wal_recovery found = {0};
-    return declared_inspect(&engine->files, &found) == USAGE_STARTED ||
+    return datadir_find_usage(&engine->files, &found) == USAGE_STARTED ||
            origin_is_takeover(found.base.origin);
 }
 
@@ -202,7 +208,7 @@ static enum engine_exit import(struct engine *engine,
     (void)error_set(&note, "member %llx, data %016llx%016llx\n",
                     (unsigned long long)etcd->log.member_id,
                     (unsigned long long)data.high, (unsigned long long)data.low);
-    (void)declared_read_note(engine, TAKEOVER_NOTE_NAME, &found);
+    (void)note_read(&engine->files, TAKEOVER_NOTE_NAME, &found);
     if (!may_keep || strcmp(found.text, note.text) != 0 || !has_import(engine)) {
         code = write_state(engine, backup, data, note.text, out_error);
     }
@@ -317,7 +323,7 @@ enum engine_exit takeover_import_finish(struct engine *engine, struct error *out
     }
     error = error == 0 && was_pending ? store_book(engine) : error;
     error = error != 0 ? error : takeover_files_close(takeover->member);
-    error = error != 0 ? error : declared_remove_note(engine, TAKEOVER_NOTE_NAME);
+    error = error != 0 ? error : note_remove(&engine->files, TAKEOVER_NOTE_NAME);
     if (error != 0) {
         (void)error_set(out_error,
                         "%s cannot be closed to etcd: %s. Free space on its disk or "

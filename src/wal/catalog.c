@@ -1,7 +1,6 @@
 #include "wal/catalog.h"
 
 #include "base/alloc.h"
-#include "wal/restored.h"
 #include "wal/snapshot_files.h"
 
 #include <errno.h>
@@ -16,8 +15,6 @@ static void note_name(void *context, const char *name)
     cs_slot slot = 0;
     catalog->has_snapshots =
         catalog->has_snapshots || snapshot_parse_name(name, &kind, &slot);
-    catalog->is_recovering =
-        catalog->is_recovering || strcmp(name, RESTORED_RECOVERING_NAME) == 0;
     if (!segment_parse_name(name, &item.kind, &item.number)) {
         return;
     }
@@ -43,11 +40,6 @@ enum wal_status catalog_read(struct wal *wal, struct catalog *catalog)
         return wal_set_error(wal, WAL_UNUSABLE,
                              "the data directory cannot be listed: %s. Check the disk.",
                              files_strerror(error).text);
-    }
-    if (catalog->is_recovering) {
-        return wal_set_error(wal, WAL_DAMAGED,
-                             "the recovery of this data directory did not finish. Run "
-                             "consens recover --force for this node again.");
     }
     return WAL_OK;
 }

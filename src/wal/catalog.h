@@ -20,7 +20,6 @@ struct catalog {
     uint64_t log_count;   // of SEGMENT_LOG
     uint64_t log_highest; // the highest number of SEGMENT_LOG
     bool has_snapshots;
-    bool is_recovering; // RESTORED_RECOVERING_NAME exists
 };
 
 /*

@@ -1,9 +1,6 @@
 #include "wal/restored.h"
 
-#include "wal/halted.h"
 #include "wal/internal.h"
-#include "wal/members_file.h"
-#include "wal/shown.h"
 #include "wal/snapshot_files.h"
 
 #include <errno.h>
@@ -99,23 +96,6 @@ int restored_format_member(const struct files *files,
     int error = superblock_make(&file, &superblock);
     superblock_fini(&file);
     return error;
-}
-
-bool restored_is_node_file(const char *name)
-{
-    static const char *const NAMES[] = {SUPERBLOCK_NAME, SUPERBLOCK_PREPARE_NAME,
-                                        HALTED_NAME,     MEMBERS_FILE_NAME,
-                                        SHOWN_NAME,      RESTORED_NOTE_NAME};
-    enum segment_kind segment = SEGMENT_LOG;
-    enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
-    uint64_t number = 0;
-    bool is_known = segment_parse_name(name, &segment, &number) ||
-                    snapshot_parse_name(name, &snapshot, &number) ||
-                    snapshot_parse_history_name(name, &number);
-    for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
-        is_known = is_known || strcmp(name, NAMES[i]) == 0;
-    }
-    return is_known;
 }
 
 enum wal_status restored_check_finished(struct wal *wal)

@@ -11,8 +11,6 @@
 
 #include "wal/wal.h"
 
-// A subdirectory that exists while a recovery replaces the files (Z10). The log does not open then.
-#define RESTORED_RECOVERING_NAME "recovering"
 // A file that says when server/restore wrote the node's files (C11).
 #define RESTORED_NOTE_NAME "restored-from"
 
@@ -37,9 +35,6 @@ int restored_format_cleared(const struct files *files,
 int restored_format_member(const struct files *files,
                            const struct wal_base *base,
                            const struct paxos_config *config);
-
-/* True if a node creates files of this name in its data directory. */
-bool restored_is_node_file(const char *name);
 
 /* For wal_open(): refuses a directory whose restore did not finish. */
 enum wal_status restored_check_finished(struct wal *wal);

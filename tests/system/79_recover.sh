@@ -96,15 +96,15 @@ echo mine >d/n1/notes
 
 mkdir d/n1/recovering # interrupted while the files move
 mv d/n1/log-* d/n1/recovering
-out=$(timeout 10 "$consens" server --config c.cfg --data d --node n1 2>&1)
-is "an interrupted recovery does not start" 65 $?
-like "and names the command" 'recover --force for this node again' "$out"
-like "which finishes it" "^n1: revision $acknowledged, .* cluster of one" "$(force d)"
+like "a recovery that 0.6.0 left unfinished can be saved" "^n1: revision $acknowledged, " \
+    "$("$consens" recover unfinished --config c.cfg --data d --node n1 2>&1)"
+like "and finished" "^n1: revision $acknowledged, .* cluster of one" "$(force d)"
 mv d/n1/before-recovery-1 d/n1/recovering # interrupted before the last step
 out=$(force d --json)
 is "also from its last step" "$acknowledged d/n1/before-recovery-1" \
     "$(value_of revision <<<"$out") $(value_of kept <<<"$out")"
 is "the old files are kept" "$before" "$(cd d/n1/before-recovery-1 && cksum superblock log-*)"
+is "a repeated command recovers nothing again" d/n1/before-recovery-1 "$(force d --json | value_of kept)"
 is "and other files stay" mine "$(cat d/n1/notes)"
 
 begin 1

@@ -79,6 +79,11 @@ int mkdir(const char *path, mode_t mode)
     return CALL(path, mkdirat, AT_FDCWD, path, mode);
 }
 
+int mkdirat(int directory, const char *path, mode_t mode)
+{
+    return CALL(path, mkdirat, directory, path, mode);
+}
+
 int renameat2(int from_in, const char *from, int to_in, const char *to, unsigned flags)
 {
     if (flags != 0 && getenv("NO_EXCHANGE") != NULL) {

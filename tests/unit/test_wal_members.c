@@ -167,16 +167,6 @@ static void a_copy_is_adopted_as_the_member_of_its_name(void **state)
 }
 
 /* Between the old files and the new ones it is empty, and would form an empty cluster (Z10). */
-static void a_directory_does_not_open_during_its_recovery(void **state)
-{
-    struct log_fixture *fixture = *state;
-    const struct files *files = &fixture->files;
-    int handle = files->open_file(files->context, RESTORED_RECOVERING_NAME, true);
-    assert_int_equal(files->close_file(files->context, handle), 0);
-    assert_int_equal(log_fixture_try_open(fixture), WAL_DAMAGED);
-    assert_non_null(strstr(fixture->recovery.message, "recover --force"));
-}
-
 static void the_members_file_is_the_old_one_or_the_new_one(void **state)
 {
     struct log_fixture *fixture = *state;
@@ -214,7 +204,6 @@ int main(void)
         TEST(a_copy_of_an_only_voter_is_a_learner),
         TEST(an_only_voter_does_not_go_on_without_its_end),
         TEST(a_copy_is_adopted_as_the_member_of_its_name),
-        TEST(a_directory_does_not_open_during_its_recovery),
         TEST(the_members_file_is_the_old_one_or_the_new_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,3 +1,4 @@
+#include "datadir/inspect.h"
 #include "wal/restored.h"
 
 #include "wal/segment.h"
@@ -16,18 +17,18 @@ static void the_files_of_a_node_are_told_from_others(void **state)
     static const char *const OWN[] = {"superblock", "prepare-superblock", "halted",
                                       "members", "shown"};
     static const char *const OTHERS[] = {
-        "", "..", "lost+found", "superblock.bak", "member", RESTORED_RECOVERING_NAME};
+        "", "..", "lost+found", "superblock.bak", "member", "recovering"};
     char name[FILES_NAME_BYTES];
     for (size_t i = 0; i < sizeof OWN / sizeof OWN[0]; i++) {
-        assert_true(restored_is_node_file(OWN[i]));
+        assert_true(datadir_is_node_file(OWN[i]));
     }
     for (size_t i = 0; i < sizeof OTHERS / sizeof OTHERS[0]; i++) {
-        assert_false(restored_is_node_file(OTHERS[i]));
+        assert_false(datadir_is_node_file(OTHERS[i]));
     }
     segment_name(name, SEGMENT_LOG, 3);
-    assert_true(restored_is_node_file(name));
+    assert_true(datadir_is_node_file(name));
     snapshot_name(name, SNAPSHOT_PREPARE, 9);
-    assert_true(restored_is_node_file(name));
+    assert_true(datadir_is_node_file(name));
 }
 
 static int list_unreadable(void *context, const struct files_listing *listing)

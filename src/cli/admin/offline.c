@@ -3,19 +3,18 @@
 #include "cli/commands.h"
 #include "config/as_etcd_given.h"
 #include "node/book_store.h"
-#include "node/engine.h"
+#include "node/directory.h"
 #include "node/takeover_files.h"
-#include "wal/restored.h"
 
 #include <string.h>
 
-static void
-read_name(const char *data_dir, const char *within, char out_name[SETTINGS_NAME_BYTES])
+static void read_name(const char *data_dir, char out_name[SETTINGS_NAME_BYTES])
 {
     char path[2 * SETTINGS_PATH_BYTES];
     struct files files;
     struct error unused; // the command reports it
-    (void)snprintf(path, sizeof path, "%s/member/consens/%s", data_dir, within);
+    (void)snprintf(path, sizeof path, "%s/member/consens", data_dir);
+    (void)directory_settle(path, &unused);
     if (files_inspect_directory(&files, path, unused.text, sizeof unused.text) == 0) {
         struct book_store store = {0};
         struct address_book book;
@@ -67,10 +66,7 @@ int offline_load(const struct settings_source *source,
             return ENGINE_EXIT_DIRECTORY;
         }
         char name[SETTINGS_NAME_BYTES] = "";
-        read_name(data_dir, "", name);
-        if (name[0] == '\0') { // a recovery was interrupted
-            read_name(data_dir, RESTORED_RECOVERING_NAME, name);
-        }
+        read_name(data_dir, name);
         memset(&given, 0, sizeof given);
         if (!give(&given, "data-dir", data_dir, out_error) ||
             !give(&given, "name", source->node != NULL ? source->node : name,

@@ -1,0 +1,310 @@
+#include "datadir/replace.h"
+
+#include "datadir/notes.h"
+#include "paxos/member.h"
+#include "wal/fields.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define NAME(part) DATADIR_NAMES[PART_##part]
+
+/* ---- durable steps ---- */
+
+struct work { // after the first error, further steps do nothing
+    const struct files *files;
+    int error;
+};
+
+struct path {
+    char text[2 * FILES_NAME_BYTES];
+};
+
+/* Here and below, the place "" is the data directory itself. */
+static struct path path_of(const char *place, const char *name)
+{
+    struct path path;
+    (void)snprintf(path.text, sizeof path.text, "%s%s%s", place,
+                   place[0] != '\0' ? "/" : "", name);
+    return path;
+}
+
+static bool enter(struct work *work, const char *place, struct files *out)
+{
+    if (work->error == 0) {
+        work->error = -work->files->open_inside(work->files->context, place, out);
+    }
+    return work->error == 0;
+}
+
+static void sync_place(struct work *work, const char *place)
+{
+    struct files inside;
+    if (enter(work, place, &inside)) {
+        work->error = -inside.sync_directory(inside.context);
+        inside.close_inside(inside.context);
+    }
+}
+
+static struct datadir_listing list(struct work *work, const char *place)
+{
+    struct datadir_listing listing = {0};
+    struct files inside;
+    if (enter(work, place, &inside)) {
+        work->error = datadir_list(&inside, &listing);
+        inside.close_inside(inside.context);
+    }
+    return listing;
+}
+
+static void make_place(struct work *work, const char *place)
+{
+    if (work->error == 0) {
+        int error = -work->files->make_directory(work->files->context, place);
+        work->error = error == EEXIST ? 0 : error;
+    }
+    sync_place(work, "");
+}
+
+static void rename_durably(struct work *work, const char *from, const char *to)
+{
+    if (work->error == 0) {
+        work->error = -work->files->rename_file(work->files->context, from, to);
+    }
+    sync_place(work, "");
+}
+
+struct sweep {
+    struct work *work;
+    const char *from;
+    const char *to;
+};
+
+static void sweep_file(void *context, const char *name)
+{
+    const struct sweep *sweep = context;
+    const struct files *files = sweep->work->files;
+    const struct path from = path_of(sweep->from, name);
+    bool takes_all = sweep->to == NULL && sweep->from[0] != '\0';
+    if (sweep->work->error != 0 || strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
+        (!takes_all && !datadir_is_node_file(name))) {
+        return;
+    }
+    sweep->work->error = sweep->to == NULL
+                             ? -files->remove_file(files->context, from.text)
+                             : -files->rename_file(files->context, from.text,
+                                                   path_of(sweep->to, name).text);
+}
+
+/* Moves the node's files. If `to` is NULL it deletes them, and all else in a subdirectory. */
+static void sweep_files(struct work *work, const char *from, const char *to)
+{
+    struct sweep sweep = {work, from, to};
+    struct files inside;
+    if (enter(work, from, &inside)) {
+        int error = -inside.list(inside.context,
+                                 &(const struct files_listing){sweep_file, &sweep});
+        work->error = work->error != 0 ? work->error : error;
+        inside.close_inside(inside.context);
+    }
+    if (to != NULL) {
+        sync_place(work, to);
+    }
+    sync_place(work, from);
+}
+
+static void delete_place(struct work *work, const char *place)
+{
+    sweep_files(work, place, NULL);
+    if (work->error == 0) {
+        work->error = -work->files->remove_directory(work->files->context, place);
+    }
+    sync_place(work, "");
+}
+
+static struct datadir_name
+keep_place(struct work *work, const char *place, enum datadir_kept kind)
+{
+    const struct datadir_name name =
+        datadir_kept_name(kind, list(work, "").kept[kind] + 1);
+    rename_durably(work, place, name.text);
+    return name;
+}
+
+/* ---- stage and commit ---- */
+
+int datadir_stage(const struct files *files, struct files *out_stage)
+{
+    struct work work = {.files = files};
+    make_place(&work, NAME(STAGE));
+    (void)enter(&work, NAME(STAGE), out_stage);
+    return work.error;
+}
+
+/* Without this, the files would count as a copy once they have moved up (M1). */
+static int name_directory(const struct files *stage, const struct files *files)
+{
+    struct superblock_file file;
+    struct superblock superblock = {0};
+    struct files_identity directory = {0};
+    superblock_init(&file, stage);
+    int error = superblock_read(&file, &superblock) == SUPERBLOCK_VALID
+                    ? -files->identify(files->context, FILES_DIRECTORY, &directory)
+                    : EIO;
+    superblock.directory_id = directory.id;
+    error = error != 0 ? error : superblock_write(&file, &superblock);
+    superblock_fini(&file);
+    return error;
+}
+
+int datadir_commit(const struct files *files, enum datadir_fate fate)
+{
+    struct work work = {.files = files};
+    struct files inside;
+    if (list(&work, NAME(STAGE)).has_node_file && enter(&work, NAME(STAGE), &inside)) {
+        work.error = name_directory(&inside, files);
+        inside.close_inside(inside.context);
+    }
+    sync_place(&work, NAME(STAGE));
+    make_place(&work, NAME(OLD));
+    if (work.error == 0 && fate != FATE_REJOIN) {
+        const char *mark = fate == FATE_DROP ? NAME(MARK_DROP) : NAME(MARK_RECOVERY);
+        int handle =
+            files->open_file(files->context, path_of(NAME(OLD), mark).text, true);
+        work.error = handle < 0 ? -handle : -files->close_file(files->context, handle);
+        sync_place(&work, NAME(OLD));
+    }
+    rename_durably(&work, NAME(STAGE), NAME(COMMITTED));
+    return work.error;
+}
+
+/* ---- settling ---- */
+
+/* True if the old files hold nothing that the cluster of the new ones lacks. */
+static bool is_superseded(struct work *work)
+{
+    struct superblock old;
+    struct superblock current;
+    struct files inside;
+    if (!enter(work, NAME(OLD), &inside)) {
+        return false;
+    }
+    bool is_read = datadir_read_superblock(&inside, &old) &&
+                   datadir_read_superblock(work->files, &current);
+    inside.close_inside(inside.context);
+    return is_read && (id_is_none(old.config.cluster_id) ||
+                       field_same_id(old.config.cluster_id, current.config.cluster_id));
+}
+
+static void end_old_files(struct work *work, struct datadir_name *out_kept)
+{
+    const struct datadir_listing old = list(work, NAME(OLD));
+    bool is_recovery = old.has[PART_MARK_RECOVERY];
+    if (!old.has_node_file || old.has[PART_MARK_DROP] ||
+        (!is_recovery && is_superseded(work))) {
+        rename_durably(work, NAME(OLD), NAME(DROPPED));
+        return;
+    }
+    *out_kept = keep_place(work, NAME(OLD), is_recovery ? KEPT_RECOVERY : KEPT_REJOIN);
+    if (work->error == 0 && is_recovery) { // if the mark stays, it does no harm
+        (void)work->files->remove_file(work->files->context,
+                                       path_of(out_kept->text, NAME(MARK_RECOVERY)).text);
+    }
+}
+
+/* The superblock went in last. While it is there, the files outside are the unfinished new ones. */
+static void undo_recovering(struct work *work)
+{
+    if (list(work, NAME(RECOVERING)).has[PART_SUPERBLOCK]) {
+        sweep_files(work, "", NULL);
+        rename_durably(work, path_of(NAME(RECOVERING), SUPERBLOCK_NAME).text,
+                       SUPERBLOCK_NAME);
+    }
+    sync_place(work, NAME(RECOVERING));
+    sweep_files(work, NAME(RECOVERING), "");
+    delete_place(work, NAME(RECOVERING));
+}
+
+/* With two superblocks, a release that ignores the subdirectory has made new files since. */
+static void finish_aside(struct work *work, struct datadir_name *out_kept)
+{
+    const struct datadir_listing aside = list(work, NAME(ASIDE));
+    if (!aside.has_node_file) {
+        delete_place(work, NAME(ASIDE));
+        return;
+    }
+    if (!aside.has[PART_SUPERBLOCK] || !list(work, "").has[PART_SUPERBLOCK]) {
+        sweep_files(work, "", NAME(ASIDE));
+    }
+    *out_kept = keep_place(work, NAME(ASIDE), KEPT_RECOVERY);
+}
+
+/* A release that does not know the note may have used the directory since. */
+static void discard_restoring(struct work *work)
+{
+    struct wal_recovery unused = {0};
+    if (datadir_find_usage(work->files, &unused) != USAGE_STARTED) {
+        sweep_files(work, "", NULL);
+    }
+    work->error =
+        work->error != 0 ? work->error : note_remove(work->files, NAME(RESTORING));
+}
+
+/* Ends the first of the unsettled parts. It may become a later one. */
+static void
+settle_part(struct work *work, const bool has[PARTS], struct datadir_name *out_kept)
+{
+    if (has[PART_RECOVERING]) {
+        undo_recovering(work);
+    } else if (has[PART_STAGE]) {
+        delete_place(work, NAME(STAGE));
+    } else if (has[PART_COMMITTED]) {
+        make_place(work, NAME(OLD)); // the commit of 0.6.0 has not
+        sweep_files(work, "", NAME(OLD));
+        rename_durably(work, NAME(COMMITTED), NAME(MOVING));
+    } else if (has[PART_MOVING]) {
+        sweep_files(work, NAME(MOVING), "");
+        delete_place(work, NAME(MOVING));
+    } else if (has[PART_DROPPED]) {
+        delete_place(work, NAME(DROPPED));
+    } else if (has[PART_OLD]) {
+        end_old_files(work, out_kept);
+    } else if (has[PART_ASIDE]) {
+        finish_aside(work, out_kept);
+    } else {
+        discard_restoring(work);
+    }
+}
+
+int datadir_settle(const struct files *files, struct datadir_name *out_kept)
+{
+    struct work work = {.files = files};
+    *out_kept = (struct datadir_name){0};
+    for (;;) {
+        sync_place(&work,
+                   ""); // the process before may have ended between a change and its sync
+        const struct datadir_listing listing = list(&work, "");
+        if (work.error != 0 || memchr(listing.has, true, PARTS_UNSETTLED) == NULL) {
+            return work.error;
+        }
+        settle_part(&work, listing.has, out_kept);
+    }
+}
+
+bool datadir_replace(const struct files *files,
+                     struct datadir_change *change,
+                     struct error *out_why)
+{
+    struct files stage;
+    bool is_filled = false;
+    int error = datadir_stage(files, &stage);
+    if (error == 0) {
+        is_filled =
+            change->fill == NULL || change->fill(&stage, change->context, out_why);
+        stage.close_inside(stage.context);
+    }
+    error = is_filled ? datadir_commit(files, change->fate) : error;
+    int unsettled = datadir_settle(files, &change->kept);
+    error = error == 0 && is_filled ? unsettled : error;
+    return error == 0 ? is_filled : error_set(out_why, "%s", files_strerror(error).text);
+}

@@ -1,0 +1,24 @@
+/*
+ * real_disk.h - the context of a `struct files` on a real disk, for files.c and opening.c.
+ *
+ * Thread: as in files.h.
+ */
+#ifndef CONSENS_FS_REAL_DISK_H
+#define CONSENS_FS_REAL_DISK_H
+
+#include "fs/file_system.h"
+#include "fs/files.h"
+
+enum { DIRECTORY_MODE = 0700, FILE_MODE = 0600 };
+
+struct real_disk {
+    int directory; // holds the lock
+    bool is_direct;
+    bool is_read_only; // files_inspect_directory()
+    struct file_system file_system;
+    const struct fault_switch *faults; // or NULL
+};
+
+struct files real_disk_files(struct real_disk *disk);
+
+#endif
