@@ -129,7 +129,7 @@ $(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
 
 # The C types of etcd's messages. All variants share them.
 generated: $(GENERATED)/etcd.pb-c.h
-$(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/proto/%.proto
+$(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/etcd/proto/%.proto
 	@$(if $(shell command -v protoc-c),,$(error protoc-c is missing. `make deps` installs it))
 	@mkdir -p $(@D)
 	@$(call report,GEN  $<)

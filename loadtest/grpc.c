@@ -7,9 +7,9 @@
 #include "loadtest/driver.h"
 
 #include "base/check.h"
+#include "etcd/proto/message.h"
 #include "loadtest/message.h"
 #include "loadtest/now.h"
-#include "proto/message.h"
 
 #include <errno.h>
 #include <netinet/in.h>

@@ -389,5 +389,5 @@ cppcheck: generated
 	@mkdir -p build/cppcheck
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \
-	    --suppress='unreadVariable:src/front/etcd/*' --suppress=unreadVariable:loadtest/grpc.c \
+	    --suppress='unreadVariable:src/etcd/api/*' --suppress=unreadVariable:loadtest/grpc.c \
 	    --cppcheck-build-dir=build/cppcheck $(LINT_FLAGS) $(LINT_FILES)

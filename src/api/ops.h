@@ -174,7 +174,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(WHOAMI, whoami, 23, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,           \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
-#define ETCD_OPS(X) /* for front/etcd; README.md has their arguments and results */      \
+#define ETCD_OPS(X) /* for etcd/api; README.md has their arguments and results */      \
     X(LEASE_GRANT, lease_grant, 24, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER,                 \
       TAKES_AMOUNT | TAKES_LEASE,                                                        \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define AS_ETCD_VERSION "3.6.14" // front/etcd/etcd.h says why
+#define AS_ETCD_VERSION "3.6.14" // etcd/api/etcd.h says why
 
 enum {
     AS_ETCD_LISTENERS_MAX = 16,

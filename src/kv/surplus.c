@@ -3,7 +3,7 @@
 #include "kv/state.h"
 
 enum {
-    ETCD_ROW_BYTES = 40, // at least, besides the key and the value (etcdfile/layout.h)
+    ETCD_ROW_BYTES = 40, // at least, besides the key and the value (etcd/file/layout.h)
     ETCD_EMPTY_BYTES = 4 * 4096, // two meta pages, the free list and the root
 };
 

@@ -2,9 +2,9 @@
 
 #include "base/alloc.h"
 #include "base/plural.h"
-#include "etcdfile/import.h"
-#include "etcdfile/native.h"
-#include "etcdfile/snapshot.h"
+#include "etcd/file/import.h"
+#include "etcd/file/native.h"
+#include "etcd/file/snapshot.h"
 #include "kv/accounts.h"
 #include "kv/record.h"
 #include "node/engine.h"

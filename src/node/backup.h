@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "base/meter.h"
 #include "config/settings.h"
-#include "etcdfile/survey.h"
+#include "etcd/file/survey.h"
 #include "kv/kv.h"
 #include "snapshot/head.h"
 

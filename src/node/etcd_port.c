@@ -1,7 +1,7 @@
 #include "node/etcd_port.h"
 
-#include "front/gateway/gateway.h"
-#include "front/grpc/grpc.h"
+#include "etcd/gateway/gateway.h"
+#include "etcd/grpc/grpc.h"
 
 #include <poll.h>
 

@@ -9,7 +9,7 @@
 #define CONSENS_NODE_TAKEOVER_H
 
 #include "config/settings.h"
-#include "etcdfile/directory.h"
+#include "etcd/file/directory.h"
 #include "node/declared_tools.h"
 
 // Notes in the node's directory.

@@ -1,7 +1,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): renameat2
 #include "node/takeover_files.h"
 
-#include "etcdfile/directory.h"
+#include "etcd/file/directory.h"
 #include "fs/files.h"
 #include "fs/owner.h"
 

@@ -2,8 +2,8 @@
 
 #include "base/log.h"
 
-#include "etcdfile/import.h"
-#include "etcdfile/replay.h"
+#include "etcd/file/import.h"
+#include "etcd/file/replay.h"
 #include "kv/import.h"
 #include "kv/member_table.h"
 #include "node/boot.h"

@@ -11,8 +11,8 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memfd_create
 #include "fuzz/input.h"
 
-#include "etcdfile/import.h"
-#include "etcdfile/layout.h"
+#include "etcd/file/import.h"
+#include "etcd/file/layout.h"
 #include "kv/accounts.h"
 #include "kv/load.h"
 #include "kv/save.h"

@@ -7,7 +7,7 @@
  */
 #include "fuzz/input.h"
 
-#include "proto/json.h"
+#include "etcd/proto/json.h"
 
 static const ProtobufCMessageDescriptor *const types[] = {
     &pb__txn_request__descriptor,          &pb__watch_request__descriptor,

@@ -9,10 +9,10 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memfd_create
 #include "fuzz/input.h"
 
-#include "etcdfile/builder.h"
-#include "etcdfile/layout.h"
-#include "etcdfile/native.h"
-#include "etcdfile/rows.h"
+#include "etcd/file/builder.h"
+#include "etcd/file/layout.h"
+#include "etcd/file/native.h"
+#include "etcd/file/rows.h"
 #include "kv/record.h"
 #include "kv/save.h"
 

@@ -11,7 +11,7 @@
 #include "fuzz/input.h"
 
 #include "base/level.h"
-#include "front/etcd/plan.h"
+#include "etcd/api/plan.h"
 #include "wire/branches.h"
 
 struct walk {

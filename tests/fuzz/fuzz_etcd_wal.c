@@ -10,9 +10,9 @@
  */
 #include "fuzz/input.h"
 
-#include "etcdfile/import.h"
-#include "etcdfile/members.h"
-#include "etcdfile/replay.h"
+#include "etcd/file/import.h"
+#include "etcd/file/members.h"
+#include "etcd/file/replay.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 

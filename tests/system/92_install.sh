@@ -138,7 +138,7 @@ is 'make uninstall leaves what others installed' "$to/lib/pkgconfig/other.pc" \
 # ---- with which compiler and flags: in a copy of the sources, with tools that only note the calls
 tree=$work/tree
 mkdir "$tree" "$work/tools"
-cp -r --parents Makefile config include src/main.c src/base src/client src/proto/etcd.proto \
+cp -r --parents Makefile config include src/main.c src/base src/client src/etcd/proto/etcd.proto \
     tests/tests.mk tests/interop tests/unit/support tests/lincheck loadtest "$tree"
 cat >"$work/tools/cc" <<'SH'
 #!/bin/sh

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""etcd_fields.py: fails if a field of a request in etcd.proto is neither read in src/front/etcd nor named under "Differences
+"""etcd_fields.py: fails if a field of a request in etcd.proto is neither read in src/etcd/api nor named under "Differences
 from etcd" in etcd.md. It compares only names, so a field passes if another of that name is read."""
 import pathlib
 import re
@@ -14,8 +14,8 @@ def read(pattern):
 
 def main():
     messages = {body.split()[0].lower(): re.findall(r"([\w.]+) (\w+) = \d+;", body)
-                for body in re.split(r"^message ", read("src/proto/etcd.proto"), flags=re.M)[1:]}
-    code = read("src/front/etcd/*.c")
+                for body in re.split(r"^message ", read("src/etcd/proto/etcd.proto"), flags=re.M)[1:]}
+    code = read("src/etcd/api/*.c")
     differences = read("include/consens/etcd.md").split("## Differences from etcd")[1]
     requests = [name.replace("_", "") for name in re.findall(r'METHOD\([^,]*"[^,]*,[^,]*,\s*(\w+),', code)]
     assert "txnrequest" in requests, "the table of methods has changed its form"

@@ -1,5 +1,5 @@
 /* Calls of etcd's API: their credentials, errors and ends; leases, members and status. */
-#include "front/etcd/call.h"
+#include "etcd/api/call.h"
 #include "wire/cluster.h"
 
 #include "crypto/secret.h"

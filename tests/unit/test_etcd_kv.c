@@ -1,8 +1,8 @@
 /* etcd's KV service, from the request to the state machine and back. */
 #include "unit/support/etcd_rig.h"
 
-#include "front/etcd/call.h"
-#include "front/etcd/keys.h"
+#include "etcd/api/call.h"
+#include "etcd/api/keys.h"
 #include "front/zmq/internal.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Advertised addresses, and the URLs that a client finds in etcd's member list. */
-#include "front/etcd/member_urls.h"
+#include "etcd/api/member_urls.h"
 
 #include "config/members.h"
 #include "wire/announcement.h"

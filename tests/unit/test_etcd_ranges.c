@@ -2,8 +2,8 @@
 #include "unit/support/etcd_rig.h"
 
 #include "base/memory.h"
-#include "front/etcd/call.h"
-#include "front/etcd/selection.h"
+#include "etcd/api/call.h"
+#include "etcd/api/selection.h"
 #include "front/zmq/internal.h"
 #include "kv/kv.h"
 

@@ -1,9 +1,9 @@
 /*
  * Reading etcd's files: what is carried over, what does not fit, and what is refused as damaged.
  */
-#include "etcdfile/import.h"
-#include "etcdfile/layout.h"
-#include "etcdfile/newest.h"
+#include "etcd/file/import.h"
+#include "etcd/file/layout.h"
+#include "etcd/file/newest.h"
 #include "kv/accounts.h"
 #include "kv/etcd.h"
 #include "node/restore.h"

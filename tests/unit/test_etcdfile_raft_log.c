@@ -1,9 +1,9 @@
 /*
  * etcd's WAL: which damage is refused, which entries a database may lack, and the members (C12).
  */
-#include "etcdfile/import.h"
-#include "etcdfile/members.h"
-#include "etcdfile/replay.h"
+#include "etcd/file/import.h"
+#include "etcd/file/members.h"
+#include "etcd/file/replay.h"
 #include "kv/import.h"
 #include "replica/origin.h"
 #include "unit/support/bolt_file.h"

@@ -3,14 +3,14 @@
  * takes FIRST_SEED COUNT. Real etcd: tests/system/86_etcd_snapshots.sh.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
-#include "etcdfile/writer.h"
+#include "etcd/file/writer.h"
 
 #include "base/memory.h"
-#include "etcdfile/census.h"
-#include "etcdfile/import.h"
-#include "etcdfile/native.h"
-#include "etcdfile/rows.h"
-#include "etcdfile/snapshot.h"
+#include "etcd/file/census.h"
+#include "etcd/file/import.h"
+#include "etcd/file/native.h"
+#include "etcd/file/rows.h"
+#include "etcd/file/snapshot.h"
 #include "kv/etcd.h"
 #include "kv/record.h"
 #include "kv/save.h"

@@ -1,8 +1,8 @@
 /*
- * The handler without a server. This file replaces front/etcd: a test says what the next turn of
+ * The handler without a server. This file replaces etcd/api: a test says what the next turn of
  * the link does to the call.
  */
-#include "front/gateway/gateway.h"
+#include "etcd/gateway/gateway.h"
 
 #include "base/memory.h"
 #include "net/refusal.h"

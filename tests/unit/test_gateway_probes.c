@@ -1,5 +1,5 @@
 /* The health paths: which troubles fail which of them. */
-#include "front/gateway/probes.h"
+#include "etcd/gateway/probes.h"
 
 #include "base/text.h"
 #include "wire/cluster.h"

@@ -1,7 +1,7 @@
 // also under: tsan
 // The gRPC transport with a fake of etcd's calls. The test writes frames, and reads a transcript.
 #include "base/descriptors.h"
-#include "front/grpc/grpc.h"
+#include "etcd/grpc/grpc.h"
 
 #include "base/log.h"
 #include "net/channel.h"

@@ -1,7 +1,7 @@
 /* Large gRPC messages: requests, a response in parts, and unread events. */
 #include "unit/support/grpc_rig.h"
 
-#include "front/grpc/stream.h"
+#include "etcd/grpc/stream.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /*
  * etcd's directory: which files a takeover refuses (C12), and how it closes them to etcd (C13).
  */
-#include "etcdfile/layout.h"
+#include "etcd/file/layout.h"
 #include "node/takeover.h"
 #include "node/takeover_files.h"
 #include "unit/support/bolt_file.h"

@@ -1,4 +1,4 @@
-#include "proto/json.h"
+#include "etcd/proto/json.h"
 
 #include "base/text.h"
 

@@ -1,5 +1,5 @@
 /* The limits of decoding, and the arena that holds the result. */
-#include "proto/message.h"
+#include "etcd/proto/message.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* A response in parts has the bytes of the whole one. */
-#include "proto/parts.h"
+#include "etcd/proto/parts.h"
 
-#include "proto/json.h"
+#include "etcd/proto/json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

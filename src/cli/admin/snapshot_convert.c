@@ -6,7 +6,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/output.h"
-#include "etcdfile/writer.h"
+#include "etcd/file/writer.h"
 #include "kv/record.h"
 #include "node/backup.h"
 #include "snapshot/file.h"

@@ -6,7 +6,7 @@
 #ifndef CONSENS_CLI_ADMIN_SNAPSHOT_SURVEY_H
 #define CONSENS_CLI_ADMIN_SNAPSHOT_SURVEY_H
 
-#include "etcdfile/survey.h"
+#include "etcd/file/survey.h"
 
 #include <stdio.h>
 

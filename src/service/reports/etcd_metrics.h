@@ -1,6 +1,6 @@
 /*
  * etcd_metrics.h - the engine's part of /metrics on the etcd port: those of etcd's series that have
- * a true counterpart. front/etcd/metrics.c adds the rest.
+ * a true counterpart. etcd/api/metrics.c adds the rest.
  *
  * Thread: engine only.
  */

@@ -1,7 +1,7 @@
 #include "unit/support/bolt_file.h"
 
 #include "base/check.h"
-#include "etcdfile/layout.h"
+#include "etcd/file/layout.h"
 
 #include <openssl/evp.h>
 #include <unistd.h>

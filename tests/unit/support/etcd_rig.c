@@ -2,8 +2,8 @@
 
 #include "base/check.h"
 #include "base/level.h"
+#include "etcd/proto/json.h"
 #include "front/zmq/router.h"
-#include "proto/json.h"
 #include "service/state.h"
 #include "unit/support/fake_bcrypt.h"
 #include "wire/client_request.h"

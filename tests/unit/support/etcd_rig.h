@@ -12,7 +12,7 @@
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_ETCD_RIG_H
 #define CONSENS_TESTS_UNIT_SUPPORT_ETCD_RIG_H
 
-#include "front/etcd/etcd.h"
+#include "etcd/api/etcd.h"
 #include "unit/support/nodes.h"
 
 struct etcd_rig {

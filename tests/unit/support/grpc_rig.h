@@ -1,5 +1,5 @@
 /*
- * grpc_rig.h - a fake of front/etcd for tests of the gRPC transport. It defines the functions of
+ * grpc_rig.h - a fake of etcd/api for tests of the gRPC transport. It defines the functions of
  * etcd.h, so one file of a program includes it. They check the rules of that interface.
  *
  * Every method echoes its requests, one for each response of its link. A request's `lease` is the
@@ -9,8 +9,8 @@
 #define CONSENS_TESTS_GRPC_RIG_H
 
 #include "base/check.h"
-#include "front/grpc/hub.h"
-#include "front/grpc/session.h"
+#include "etcd/grpc/hub.h"
+#include "etcd/grpc/session.h"
 #include "unit/support/grpc_handler.h"
 
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /*
- * raft_file.h - writes protobuf messages, and segments of etcd's WAL (etcdfile/raft_log.h).
+ * raft_file.h - writes protobuf messages, and segments of etcd's WAL (etcd/file/raft_log.h).
  */
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_RAFT_FILE_H
 #define CONSENS_TESTS_UNIT_SUPPORT_RAFT_FILE_H
 
-#include "etcdfile/raft_log.h"
+#include "etcd/file/raft_log.h"
 
 enum {
     RAFT_FILE_IDS = 1,

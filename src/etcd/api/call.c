@@ -1,0 +1,588 @@
+/*
+ * call.c - the life of a call: its credential, its requests to the engine, and its end. The engine
+ * responds to each request exactly once and within its timeout, so a link needs no timers.
+ */
+#include "etcd/api/call.h"
+
+#include "api/login.h"
+#include "api/token.h"
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/memory.h"
+#include "base/recycler.h"
+#include "base/text.h"
+#include "front/inproc/inproc.h"
+
+#include <stdalign.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    HELD_BYTES_MIN = 64 * 1024, // a call may hold this much even if the budget is spent
+    SPARE_SHARE =
+        8, // of the memory for transfers: large holders leave it to the other calls
+};
+
+struct etcd_link {
+    struct etcd *etcd;
+    struct inproc *inproc;
+    struct lane *lane; // or NULL
+    struct etcd_call
+        *last_call; // of the last response, until the link is drained; or NULL
+};
+
+struct call_block {
+    struct etcd_call call;
+    alignas(max_align_t) uint8_t state[];
+};
+
+bool etcd_is_loading(const struct etcd *etcd)
+{
+    return !atomic_load(&etcd->progress->is_over);
+}
+
+bool etcd_is_ending(const struct etcd *etcd)
+{
+    return atomic_load(&etcd->progress->is_ending);
+}
+
+/* ---- links ---- */
+
+struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
+{
+    struct inproc *inproc = inproc_open(etcd->zmq_context, poll, event_data);
+    if (inproc == NULL) {
+        return NULL;
+    }
+    struct etcd_link *link = alloc_bytes(sizeof *link);
+    *link = (struct etcd_link){.etcd = etcd, .inproc = inproc};
+    return link;
+}
+
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
+{
+    struct etcd_link *link = alloc_bytes(sizeof *link);
+    *link = (struct etcd_link){.etcd = etcd,
+                               .inproc = inproc_open_lane(etcd->zmq_context, lane),
+                               .lane = lane};
+    return link;
+}
+
+void etcd_link_close(struct etcd_link **link)
+{
+    if (*link != NULL) {
+        inproc_close(&(*link)->inproc);
+        free(*link);
+        *link = NULL;
+    }
+}
+
+// A shared link sends its requests together, when it is read next. Near the engine's end each goes
+// at once, so that its call learns of a failure. False: the engine has stopped.
+static bool maybe_flush(struct etcd_link *link)
+{
+    return (link->lane == NULL && !etcd_is_ending(link->etcd)) ||
+           inproc_flush(link->inproc);
+}
+
+static void cancel(struct etcd_link *link, uint32_t ticket)
+{
+    inproc_cancel(link->inproc, ticket);
+    (void)maybe_flush(link); // an engine that has stopped has ended the request
+}
+
+// Cancels the call's requests. Their responses will name no call.
+static void abandon(struct etcd_call *call)
+{
+    struct etcd_link *link = call->link;
+    link->last_call = link->last_call == call ? NULL : link->last_call;
+    while (call->first_ticket != 0) {
+        // The end of a lane cancels all its watches with one message.
+        if (link->lane == NULL ||
+            inproc_find(link->inproc, call->first_ticket)->operation != OP_WATCH) {
+            cancel(link, call->first_ticket);
+        }
+        inproc_abandon(link->inproc, call->first_ticket);
+    }
+}
+
+/* ---- output ---- */
+
+void call_send(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    if (!call->has_ended) {
+        call->sink->send(call->sink, message);
+    }
+}
+
+struct cs_buffer *call_extend(struct etcd_call *call)
+{
+    return call->has_ended ? NULL : call->sink->extend(call->sink);
+}
+
+void call_end(struct etcd_call *call, struct failure failure)
+{
+    if (!call->has_ended) {
+        if (call->sink->may_have_written && failure.code != ETCD_OK &&
+            !failure_is_timeout(failure)) {
+            failure = FAILURE_TIMED_OUT;
+        }
+        if (call->has_written && failure.code != ETCD_OK &&
+            !failure_is_timeout(failure)) {
+            failure = FAILURE_RESULTS_DROPPED;
+        }
+        call->has_ended = true;
+        call->has_succeeded = failure.code == ETCD_OK;
+        call->sink->end(call->sink, failure.code, failure.text);
+    }
+}
+
+void call_reply(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    call_send(call, message);
+    call_end(call, FAILURE_NONE);
+}
+
+void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, ...)
+{
+    char text[ERROR_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    call_end(call, (struct failure){code, text});
+}
+
+struct failure call_failure_of(const struct etcd_call *call,
+                               const struct response *response,
+                               struct error *storage)
+{
+    enum cs_status status = response->result.status;
+    bool has_waited = status == CS_TIMED_OUT || status == CS_UNKNOWN ||
+                      status == CS_STARTING || status == CS_NO_LEADER ||
+                      status == CS_NO_QUORUM;
+    bool is_late =
+        has_waited && call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
+    return is_late ? FAILURE_DEADLINE
+                   : failure_of(response, call->credential.kind, storage);
+}
+
+void call_refuse(struct etcd_call *call, const struct response *response)
+{
+    struct error storage = {0};
+    call_end(call, call_failure_of(call, response, &storage));
+}
+
+bool call_check(struct etcd_call *call, const struct response *response)
+{
+    if (response_is_error(response->result.status)) {
+        call_refuse(call, response);
+    }
+    return !call->has_ended;
+}
+
+bool call_pass(struct etcd_call *call, struct failure failure)
+{
+    if (failure.code != ETCD_OK) {
+        call_end(call, failure);
+    }
+    return !call->has_ended;
+}
+
+void call_reply_header(struct etcd_call *call,
+                       void *context,
+                       const struct response *response)
+{
+    (void)context;
+    Pb__HeaderResponse reply = PB__HEADER_RESPONSE__INIT;
+    reply.header = &call->header;
+    if (call_check(call, response)) {
+        call_reply(call, &reply.base);
+    }
+}
+
+void call_pause(struct etcd_call *call,
+                void (*resume)(struct etcd_call *call, void *context),
+                void *context)
+{
+    call->resume = resume;
+    call->resume_context = context;
+}
+
+bool call_watch_signal(struct etcd_call *call, int signal)
+{
+    return call->link->lane != NULL && lane_watch_signal(call->link->lane, signal);
+}
+
+void call_count(struct etcd_call *call, uint64_t bytes)
+{
+    memory_count(MEMORY_TRANSFERS, &call->held_bytes, bytes);
+}
+
+uint64_t call_hold_max(void)
+{
+    uint64_t bytes = memory_for_transfers();
+    return bytes - bytes / SPARE_SHARE;
+}
+
+bool call_try_hold(struct etcd_call *call, uint64_t bytes)
+{
+    bool has_room =
+        bytes <= call->held_bytes || bytes <= HELD_BYTES_MIN ||
+        memory_used(MEMORY_TRANSFERS) - call->held_bytes + bytes <= call_hold_max();
+    if (has_room) {
+        call_count(call, bytes);
+    }
+    return has_room;
+}
+
+bool call_hold(struct etcd_call *call, uint64_t bytes)
+{
+    return call_pass(call,
+                     call_try_hold(call, bytes) ? FAILURE_NONE : FAILURE_OVERLOADED);
+}
+
+/* Follows every entry into a handler, whose state must outlast its own functions. */
+static void maybe_release(struct etcd_call *call)
+{
+    if (!call->has_ended || call->is_released) {
+        return;
+    }
+    const struct etcd_handler *handler = call->method->handler;
+    call->is_released = true;
+    abandon(call);
+    if (handler != NULL && handler->close != NULL) {
+        handler->close(call);
+    }
+    arena_fini(&call->arena);
+    call_count(call, 0);
+}
+
+/* ---- native requests ---- */
+
+/* Keeps the steps that the handler has set. */
+static void set_caller(const struct etcd_call *call, struct request *request)
+{
+    struct caller caller = credential_caller(&call->credential);
+    caller.undo_step = request->caller.undo_step;
+    caller.source = request->caller.source;
+    caller.undo_id = request->caller.undo_id;
+    caller.scan = request->caller.scan;
+    request->caller = caller;
+}
+
+uint32_t call_ask_now(struct etcd_call *call,
+                      struct request *request,
+                      call_callback *callback,
+                      void *context)
+{
+    request->timeout_ms = ETCD_TIMEOUT_MS;
+    request->wants_leader = call->needs_leader;
+    if (call->deadline_ms != 0) {
+        uint64_t now_ms = clock_now_ms();
+        if (now_ms >= call->deadline_ms) {
+            call_end(call, FAILURE_DEADLINE);
+        } else if (call->deadline_ms - now_ms < request->timeout_ms) {
+            request->timeout_ms = call->deadline_ms - now_ms;
+        }
+    }
+    if (call->has_ended) {
+        return 0;
+    }
+    set_caller(call, request);
+    const struct inproc_pending pending = {.owner = call,
+                                           .tickets = &call->first_ticket,
+                                           .callback = (void (*)(void))callback,
+                                           .context = context,
+                                           .operation = request->command.op.number};
+    uint32_t ticket = inproc_ask(call->link->inproc, request, &pending);
+    if (!maybe_flush(call->link)) {
+        call_end(call, FAILURE_STOPPED);
+        return 0;
+    }
+    return ticket;
+}
+
+uint32_t call_ask(struct etcd_call *call,
+                  struct request *request,
+                  call_callback *callback,
+                  void *context)
+{
+    request->is_etcd = true;
+    return call_ask_now(call, request, callback, context);
+}
+
+void call_cancel(struct etcd_call *call, uint32_t ticket)
+{
+    if (!call->has_ended) {
+        cancel(call->link, ticket);
+    }
+}
+
+void call_tell(struct etcd_call *call, struct request *request)
+{
+    set_caller(call, request);
+    request->ticket = 1;
+    request->timeout_ms = 1;
+    inproc_tell(call->link->inproc, request);
+    (void)maybe_flush(call->link); // a stopped engine needs no message
+}
+
+/* The service gives these responses only to a caller whom it knows. */
+static bool proves_credential(uint32_t operation, enum cs_status status)
+{
+    return op_row_of(operation)->right != NEEDS_NOTHING &&
+           (response_is_result(status) || status == CS_FORBIDDEN ||
+            status_applied(status) == CS_APPLIED_UNKNOWN);
+}
+
+/* A call may last longer than its login token, as a watch or a lock does. */
+static void trust(struct etcd_call *call)
+{
+    call->is_trusted = true;
+    if (call->credential.kind == CREDENTIAL_LOGIN) {
+        call->credential.kind = CREDENTIAL_KEPT_LOGIN;
+    }
+}
+
+static void note_header(Pb__Header *header, const struct response *response)
+{
+    uint64_t revision =
+        response->current_revision != 0 ? response->current_revision : response->revision;
+    header->revision = revision != 0 ? (int64_t)revision : header->revision;
+    header->cluster_id =
+        response->cluster_id != 0 ? response->cluster_id : header->cluster_id;
+    header->raft_term = response->term != 0 ? response->term : header->raft_term;
+}
+
+/* True if the handler ran: it may have sent a request, after which the link must be read again. */
+static bool maybe_drain(struct etcd_link *link)
+{
+    struct etcd_call *call = link->last_call;
+    link->last_call = NULL;
+    if (call == NULL || call->method->handler->drain == NULL) {
+        return false;
+    }
+    call->method->handler->drain(call);
+    maybe_release(call);
+    return true;
+}
+
+bool etcd_link_receive(struct etcd_link *link)
+{
+    struct response response;
+    struct inproc_pending pending;
+    (void)inproc_flush(link->inproc);
+    if (!inproc_take(link->inproc, &response, &pending)) {
+        return maybe_drain(link);
+    }
+    struct etcd_call *call = pending.owner;
+    if (call != NULL) {
+        link->last_call = call;
+        if (call->sink->notice != NULL) {
+            call->sink->notice(call->sink);
+        }
+        if ((!call->is_trusted || call->credential.kind == CREDENTIAL_LOGIN) &&
+            proves_credential(pending.operation, response.result.status)) {
+            trust(call);
+        }
+        note_header(&call->header, &response);
+        if (response.member_id != 0 && response.member_id != call->header.member_id) {
+            call->etcd->member_id = call->header.member_id = response.member_id;
+        }
+        ((call_callback *)pending.callback)(call, pending.context, &response);
+        maybe_release(call);
+    }
+    return true;
+}
+
+/* ---- the transport's side ---- */
+
+static struct cs_view without_scheme(struct cs_view field)
+{
+    struct cs_view scheme = {0};
+    struct cs_view rest = field;
+    (void)text_take_part(&rest, ' ', &scheme);
+    return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
+}
+
+static struct failure
+read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
+{
+    struct error ignored = {0};
+    if (!is_tls) {
+        return FAILURE_PLAIN_TOKEN;
+    }
+    return credential_set_token(token, &call->credential, &ignored) ? FAILURE_NONE
+                                                                    : FAILURE_BAD_TOKEN;
+}
+
+/*
+ * Only the service knows whether auth is enabled, so it also gets a token that is none of ours. A
+ * mixed node ignores such a token in favor of a certificate.
+ */
+static struct failure read_credential(struct etcd_call *call,
+                                      const struct etcd_caller *caller)
+{
+    const enum settings_security security = call->etcd->security;
+    const struct cs_view token = without_scheme(caller->token);
+    bool has_name = caller->client_name.data != NULL;
+    bool is_login = view_begins_with(token, view_of_text(LOGIN_PREFIX));
+    struct error ignored = {0};
+    if (security == SETTINGS_SECURE
+            ? token.bytes > 0 && !is_login
+            : security == SETTINGS_MIXED && token_has_prefix(token)) {
+        return read_token(call, token, caller->is_tls);
+    }
+    if (is_login || (token.bytes > 0 && !(security == SETTINGS_MIXED && has_name))) {
+        credential_set_login(token, &call->credential);
+        return FAILURE_NONE;
+    }
+    if (has_name &&
+        credential_set_name(caller->client_name, &call->credential, &ignored)) {
+        return FAILURE_NONE;
+    }
+    return security == SETTINGS_SECURE || (security == SETTINGS_MIXED && has_name)
+               ? FAILURE_NO_USER
+               : FAILURE_NONE;
+}
+
+static void admit(struct etcd_call *call, const struct etcd_caller *caller)
+{
+    const struct etcd_method *method = call->method;
+    if (method->handler == NULL ||
+        (method->advice != NULL && !call->etcd->settings->as_etcd.is_on)) {
+        call_fail(call, ETCD_UNIMPLEMENTED, "consens does not offer %s: %s",
+                  strrchr(method->grpc_path, '/') + 1, method->advice);
+        return;
+    }
+    struct failure failure = read_credential(call, caller);
+    if (failure.code != ETCD_OK && !method->is_public) {
+        call_end(call, failure);
+    } else if (etcd_is_loading(call->etcd) && !method->serves_early) {
+        call_end(call, FAILURE_TIMED_OUT);
+    }
+}
+
+struct etcd_call *etcd_call_open(struct etcd_link *link,
+                                 const struct etcd_method *method,
+                                 const struct etcd_caller *caller,
+                                 struct etcd_sink *sink)
+{
+    struct etcd *etcd = link->etcd;
+    size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
+    struct call_block *block = recycler_alloc(sizeof *block + state_bytes);
+    struct caller anonymous = {.address = view_of_text(caller->address)};
+    struct etcd_call *call = &block->call;
+    *call = (struct etcd_call){
+        .etcd = etcd,
+        .state = memset(block->state, 0, state_bytes),
+        .header = PB__HEADER__INIT,
+        .credential = credential_of(&anonymous),
+        .is_tls = caller->is_tls,
+        .needs_leader = caller->needs_leader,
+        .link = link,
+        .method = method,
+        .sink = sink,
+        .deadline_ms = caller->timeout_ms == 0 ? 0 : clock_now_ms() + caller->timeout_ms,
+        .is_trusted = etcd->security != SETTINGS_SECURE,
+    };
+    call->header.member_id = etcd->member_id;
+    if (method->handler != NULL && method->handler->open != NULL) {
+        method->handler->open(call, caller);
+    }
+    admit(call, caller);
+    maybe_release(call);
+    return call;
+}
+
+void etcd_call_receive(struct etcd_call *call,
+                       ProtobufCMessage *request,
+                       size_t wire_bytes,
+                       struct arena *arena)
+{
+    const struct etcd_method *method = call->method;
+    CHECK(call->has_ended || request->descriptor == method->request);
+    if (call->has_ended || (call->has_request && !method->takes_stream)) {
+        arena_fini(arena);
+        return;
+    }
+    call->has_request = true;
+    if (!method->takes_stream) {
+        call->arena = *arena;
+        *arena = (struct arena){0};
+    }
+    if (wire_bytes > LIMIT_ETCD_REQUEST_BYTES) {
+        call_end(call, FAILURE_TOO_LARGE);
+    } else {
+        method->handler->receive(call, request);
+    }
+    arena_fini(arena);
+    maybe_release(call);
+}
+
+bool etcd_call_is_busy(const struct etcd_call *call)
+{
+    return call->is_busy && !call->has_ended;
+}
+
+void etcd_call_resume(struct etcd_call *call)
+{
+    void (*resume)(struct etcd_call *, void *) = call->resume;
+    if (resume != NULL && !call->has_ended) {
+        call->resume = NULL;
+        resume(call, call->resume_context);
+        maybe_release(call);
+    }
+}
+
+void etcd_call_end_input(struct etcd_call *call)
+{
+    if (call->has_ended) {
+        return;
+    }
+    if (!call->method->takes_stream && !call->has_request) {
+        call_fail(call, ETCD_INTERNAL, "consens: the call has no request message");
+    } else if (call->method->handler->end_input != NULL) {
+        call->method->handler->end_input(call);
+    }
+    maybe_release(call);
+}
+
+bool etcd_call_is_trusted(const struct etcd_call *call)
+{
+    return call->is_trusted;
+}
+
+static void
+check_caller(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    // Once a request is under way, only its own response may say that it was not applied.
+    if (!call->has_request) {
+        (void)call_check(call, response);
+    }
+}
+
+void etcd_call_authenticate(struct etcd_call *call)
+{
+    if (call->has_ended || call->is_trusted || call->method->is_public) {
+        return;
+    }
+    struct request request = {.command.op.number = OP_WHOAMI};
+    (void)call_ask(call, &request, check_caller, NULL);
+    maybe_release(call);
+}
+
+void etcd_call_close(struct etcd_call **call)
+{
+    struct etcd_call *closing = *call;
+    *call = NULL;
+    if (closing != NULL) {
+        closing->has_ended = true;
+        maybe_release(closing);
+        recycler_free(closing);
+    }
+}

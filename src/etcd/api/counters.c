@@ -1,0 +1,222 @@
+#include "etcd/api/counters.h"
+
+#include "base/alloc.h"
+#include "etcd/api/handlers.h"
+#include "wire/exposition.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { CODES = ETCD_UNAUTHENTICATED + 1 };
+
+// clang-format off
+static const char *const CODE_NAMES[CODES] = {
+    "OK", "Canceled", "Unknown", "InvalidArgument", "DeadlineExceeded", "NotFound",
+    "AlreadyExists", "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+    "Aborted", "OutOfRange", "Unimplemented", "Internal", "Unavailable", "DataLoss",
+    "Unauthenticated"};
+// clang-format on
+
+struct method_counters {
+    _Atomic uint64_t started;
+    _Atomic uint64_t handled[CODES];
+    _Atomic uint64_t durations[TIMINGS_BOUNDS + 1];
+    _Atomic uint64_t sum_us;
+};
+
+struct counters {
+    _Atomic uint64_t received_bytes;
+    _Atomic uint64_t sent_bytes;
+    _Atomic uint64_t health_successes;
+    _Atomic uint64_t health_failures;
+    struct method_counters methods[]; // by their rows
+};
+
+struct counters *counters_new(void)
+{
+    return alloc_zeroed(1, sizeof(struct counters) +
+                               ETCD_METHOD_COUNT * sizeof(struct method_counters));
+}
+
+/* ---- counting ---- */
+
+static struct method_counters *counters_of(struct etcd *etcd,
+                                           const struct etcd_method *method)
+{
+    return &etcd->counters->methods[method - ETCD_METHODS];
+}
+
+void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
+{
+    (void)atomic_fetch_add(&counters_of(etcd, method)->started, 1);
+}
+
+void etcd_count_end(struct etcd *etcd,
+                    const struct etcd_method *method,
+                    enum etcd_code code,
+                    uint64_t took_us)
+{
+    struct method_counters *counters = counters_of(etcd, method);
+    (void)atomic_fetch_add(&counters->handled[code], 1);
+    (void)atomic_fetch_add(&counters->durations[timings_index_of(took_us)], 1);
+    (void)atomic_fetch_add(&counters->sum_us, took_us);
+}
+
+void etcd_count_received(struct etcd *etcd, uint64_t bytes)
+{
+    (void)atomic_fetch_add(&etcd->counters->received_bytes, bytes);
+}
+
+void etcd_count_sent(struct etcd *etcd, uint64_t bytes)
+{
+    (void)atomic_fetch_add(&etcd->counters->sent_bytes, bytes);
+}
+
+void etcd_count_health(struct etcd *etcd, bool is_healthy)
+{
+    struct counters *counters = etcd->counters;
+    (void)atomic_fetch_add(
+        is_healthy ? &counters->health_successes : &counters->health_failures, 1);
+}
+
+/* ---- writing ---- */
+
+struct sample { // of one method
+    const struct etcd_method *method;
+    uint64_t started;
+    uint64_t handled[CODES];
+    struct timings timings;
+    char service[64];
+    struct metric_label labels[5]; // the first one is grpc_code
+};
+
+/* The ends are read first, so that no more calls have ended than begun. */
+static void add_row(struct sample *sample, const struct method_counters *row)
+{
+    for (size_t code = 0; code < CODES; code++) {
+        sample->handled[code] += atomic_load(&row->handled[code]);
+    }
+    for (size_t i = 0; i <= TIMINGS_BOUNDS; i++) {
+        sample->timings.counts[i] += atomic_load(&row->durations[i]);
+    }
+    sample->timings.sum_us += atomic_load(&row->sum_us);
+    sample->started += atomic_load(&row->started);
+}
+
+static void set_labels(struct sample *sample)
+{
+    const struct etcd_method *method = sample->method;
+    const char *name = strrchr(method->grpc_path, '/') + 1;
+    const char *type = method->takes_stream   ? "bidi_stream"
+                       : method->gives_stream ? "server_stream"
+                                              : "unary";
+    (void)snprintf(sample->service, sizeof sample->service, "%.*s",
+                   (int)(name - method->grpc_path - 2), method->grpc_path + 1);
+    sample->labels[1] = (struct metric_label){"grpc_method", name};
+    sample->labels[2] = (struct metric_label){"grpc_service", sample->service};
+    sample->labels[3] = (struct metric_label){"grpc_type", type};
+}
+
+/*
+ * Sums the adjacent rows of one method. An offered method has samples before its first call, or
+ * rate() would miss its first errors. Returns the number of samples.
+ */
+static size_t collect(const struct counters *counters, struct sample *samples)
+{
+    size_t count = 0;
+    for (size_t row = 0; row < ETCD_METHOD_COUNT;) {
+        struct sample *sample = &samples[count];
+        *sample = (struct sample){.method = &ETCD_METHODS[row]};
+        while (row < ETCD_METHOD_COUNT &&
+               strcmp(ETCD_METHODS[row].grpc_path, sample->method->grpc_path) == 0) {
+            add_row(sample, &counters->methods[row++]);
+        }
+        set_labels(sample);
+        count += sample->method->handler != NULL || sample->started > 0 ? 1 : 0;
+    }
+    return count;
+}
+
+static void write_calls(struct sample *samples, size_t count, struct cs_buffer *out)
+{
+    struct metric started = metric_of(out, "counter", "grpc_server_started_total",
+                                      "Calls that have begun, over gRPC or as JSON.");
+    struct metric handled = metric_of(out, "counter", "grpc_server_handled_total",
+                                      "Calls that have ended, by code.");
+    for (size_t i = 0; i < count; i++) {
+        metric_add(&started, samples[i].labels + 1, samples[i].started);
+    }
+    for (size_t i = 0; i < count; i++) {
+        for (size_t code = 0; code < CODES; code++) {
+            samples[i].labels[0] = (struct metric_label){"grpc_code", CODE_NAMES[code]};
+            metric_add(&handled, samples[i].labels, samples[i].handled[code]);
+        }
+    }
+}
+
+static bool is_hash(const struct etcd_method *method)
+{
+    return method->handler == &etcd_hash_handler ||
+           method->handler == &etcd_hash_kv_handler;
+}
+
+/* A stream, a wait for a lock and a hash of all data take long without being slow. */
+static void
+write_durations(const struct sample *samples, size_t count, struct cs_buffer *out)
+{
+    struct metric durations =
+        metric_of(out, "histogram", "grpc_server_handling_seconds",
+                  "Time from the start of a unary call to its end.");
+    durations.has_alert_bound = true;
+    for (const struct sample *sample = samples; sample < samples + count; sample++) {
+        const struct etcd_method *method = sample->method;
+        if (sample->started > 0 && !method->gives_stream && !method->is_lasting &&
+            !is_hash(method)) {
+            metric_add_timings(&durations, sample->labels + 1, &sample->timings);
+        }
+    }
+}
+
+static void write_special(const struct sample *sample, struct cs_buffer *out)
+{
+    const struct etcd_handler *handler = sample->method->handler;
+    if (handler == &etcd_watch_handler) {
+        uint64_t open_count = sample->started;
+        for (size_t code = 0; code < CODES; code++) {
+            open_count -= sample->handled[code];
+        }
+        metric_write_untyped(out, "etcd_debugging_mvcc_watch_stream_total",
+                             "Number of open watch streams.", open_count);
+    } else if (is_hash(sample->method)) {
+        struct metric durations = metric_of(out, "histogram",
+                                            handler == &etcd_hash_handler
+                                                ? "etcd_mvcc_hash_duration_seconds"
+                                                : "etcd_mvcc_hash_rev_duration_seconds",
+                                            "Time to hash the keys.");
+        metric_add_timings(&durations, NULL, &sample->timings);
+    }
+}
+
+void counters_write(const struct counters *counters, struct cs_buffer *out)
+{
+    struct sample *samples = alloc_zeroed(ETCD_METHOD_COUNT, sizeof *samples);
+    size_t count = collect(counters, samples);
+    write_calls(samples, count, out);
+    write_durations(samples, count, out);
+    for (size_t i = 0; i < count; i++) {
+        write_special(&samples[i], out);
+    }
+    free(samples);
+    metric_write_counter(out, "etcd_network_client_grpc_received_bytes_total",
+                         "Bytes of the messages from clients, as gRPC or JSON.",
+                         atomic_load(&counters->received_bytes));
+    metric_write_counter(out, "etcd_network_client_grpc_sent_bytes_total",
+                         "Bytes of the messages to clients, as gRPC or JSON.",
+                         atomic_load(&counters->sent_bytes));
+    metric_write_untyped(out, "etcd_server_health_success",
+                         "Requests for /health that have succeeded.",
+                         atomic_load(&counters->health_successes));
+    metric_write_untyped(out, "etcd_server_health_failures",
+                         "Requests for /health that have failed.",
+                         atomic_load(&counters->health_failures));
+}

@@ -1,0 +1,95 @@
+#include "etcd/api/failure.h"
+
+bool failure_is_timeout(struct failure failure)
+{
+    return failure.code == ETCD_DEADLINE_EXCEEDED ||
+           strcmp(failure.text, FAILURE_TIMED_OUT.text) == 0;
+}
+
+struct failure failure_of_verdict(enum auth_verdict verdict)
+{
+#define X(NAME, text) [AUTH_##NAME] = "etcdserver: " text,
+    static const char *const TEXTS[AUTH_VERDICT_COUNT] = {AUTH_VERDICTS(X)};
+#undef X
+    if (verdict == AUTH_PASSWORD_UNUSED) { // etcd gives this one no code
+        return (struct failure){
+            ETCD_UNKNOWN,
+            "auth: authentication failed, password was given for no password user"};
+    }
+    if (verdict == AUTH_OK || verdict > AUTH_ETCD_LAST) {
+        return FAILURE_NONE;
+    }
+    return (struct failure){verdict >= AUTH_USER_EMPTY ? ETCD_INVALID_ARGUMENT
+                                                       : ETCD_FAILED_PRECONDITION,
+                            TEXTS[verdict]};
+}
+
+static struct failure find_known(enum cs_status status, enum credential_kind credential)
+{
+    switch ((int)status) {
+    case CS_NO_QUORUM:
+    case CS_NO_LEADER:
+        return FAILURE_NO_LEADER;
+    case CS_STOPPING:
+        return FAILURE_STOPPED;
+    case CS_STARTING: // the cluster may well have a leader
+    case CS_TIMED_OUT:
+    case CS_UNKNOWN:
+        return FAILURE_TIMED_OUT;
+    case CS_OVERLOADED:
+        return FAILURE_OVERLOADED;
+    case CS_DISK_FULL:
+    case CS_MEMORY_FULL:
+        return FAILURE_NO_SPACE;
+    case CS_TOO_LARGE:
+        return FAILURE_TOO_LARGE;
+    case CS_WRITTEN_TWICE:
+        return FAILURE_DUPLICATE_KEY;
+    case CS_CHANGES_LOST:
+        return FAILURE_COMPACTED;
+    case CS_FUTURE_REVISION:
+        return FAILURE_FUTURE;
+    case CS_NO_KEY:
+        return FAILURE_NO_KEY;
+    case CS_NO_LEASE:
+        return FAILURE_NO_LEASE;
+    case CS_FORBIDDEN:
+        return FAILURE_DENIED;
+    case CS_UNAUTHORIZED: // clients authenticate again after the first two
+        return credential == CREDENTIAL_NONE   ? FAILURE_NO_USER
+               : credential != CREDENTIAL_NAME ? FAILURE_BAD_TOKEN
+                                               : FAILURE_DENIED;
+    default:
+        return FAILURE_NONE;
+    }
+}
+
+static enum etcd_code code_of(enum cs_status status)
+{
+    if (status_applied(status) != CS_APPLIED_NO) {
+        return ETCD_UNKNOWN;
+    }
+    if (status_is_retryable(status)) {
+        return ETCD_UNAVAILABLE;
+    }
+    bool is_invalid = status == CS_MALFORMED || status == CS_KEY_TOO_LONG;
+    return is_invalid ? ETCD_INVALID_ARGUMENT : ETCD_FAILED_PRECONDITION;
+}
+
+struct failure failure_of(const struct response *response,
+                          enum credential_kind credential,
+                          struct error *storage)
+{
+    enum cs_status status = response->result.status;
+    struct failure known = status == CS_CHANGE_REFUSED
+                               ? failure_of_verdict(auth_verdict_of(response->detail))
+                               : find_known(status, credential);
+    if (known.code != ETCD_OK) {
+        return known;
+    }
+    struct cs_view detail =
+        response->detail.bytes > 0 ? response->detail : view_of_text(status_text(status));
+    (void)error_set(storage, "consens: %.*s", (int)detail.bytes,
+                    (const char *)detail.data);
+    return (struct failure){code_of(status), storage->text};
+}

@@ -1,0 +1,38 @@
+/*
+ * keys.h - converts between etcd's keys and ranges and the native ones.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_ETCD_API_KEYS_H
+#define CONSENS_ETCD_API_KEYS_H
+
+#include "api/range.h"
+#include "api/response.h"
+#include "etcd/proto/message.h"
+
+/*
+ * Returns the native range with exactly the keys that etcd's `key` and `range_end` cover. Without
+ * an end, the result is a single key, NOT a prefix. Both parts fit LIMIT_KEY_BYTES, and point into
+ * the arguments or the arena. If no key can match, the end equals the key. An empty key counts as
+ * "\0".
+ */
+struct key_range keys_range_of(ProtobufCBinaryData key,
+                               ProtobufCBinaryData range_end,
+                               struct arena *arena);
+
+/*
+ * Replaces bounds above LIMIT_SHORT_KEY_BYTES, which the log takes only from LEVEL_LONG_KEYS on,
+ * with short ones. They cover the same keys only while no long key exists.
+ */
+void keys_shorten(ProtobufCBinaryData *key,
+                  ProtobufCBinaryData *range_end,
+                  struct arena *arena);
+/* The same for all compares, ranges and deletions of a txn that has passed checks_txn(). */
+void keys_shorten_txn(const Pb__TxnRequest *txn, struct arena *arena);
+
+/* The results borrow their bytes from the arguments. */
+Pb__KeyValue keys_pair_of_item(const struct response_item *item);
+/* Of a `get` that has found the key. */
+Pb__KeyValue keys_pair_of_result(struct cs_view key, const struct key_result *result);
+
+#endif

@@ -1,0 +1,378 @@
+/*
+ * txn.c - Txn and DeleteRange. A txn is one native transaction (plan.h), which gives the path and a
+ * revision, and then a scan of each range that it has left out.
+ *
+ * A txn without writes leaves out all ranges, and stays out of the log. One with writes leaves out
+ * those of a past revision. If the engine refuses it as too large, it leaves out all that it can
+ * (late.h). A DeleteRange that is refused in this way becomes such a txn.
+ */
+#include "base/level.h"
+#include "etcd/api/checks.h"
+#include "etcd/api/delivery.h"
+#include "etcd/api/handlers.h"
+#include "etcd/api/plan.h"
+#include "etcd/api/writes.h"
+#include "wire/client_response.h"
+
+struct txn_state {
+    const Pb__TxnRequest *request;
+    struct plan plan;
+    struct plan_outline outline;
+    bool is_deletion; // the call is a DeleteRange, and `request` has only that step
+    bool is_large;    // the engine has refused the first attempt
+    struct cs_buffer packed;
+    int64_t revision;
+    int64_t revision_before;
+    struct selection *selections; // one for each leaf; only ranges use theirs
+    size_t leaf_index;            // of the range being scanned
+    struct scan scan;
+    struct delivery delivery;
+};
+
+static void close_txn(struct etcd_call *call)
+{
+    struct txn_state *state = call->state;
+    buffer_fini(&state->packed);
+    delivery_fini(&state->delivery);
+    scan_fini(call, &state->scan);
+}
+
+static void reply(struct etcd_call *call)
+{
+    struct txn_state *state = call->state;
+    call->header.revision = state->revision;
+    ProtobufCMessage *message = &state->outline.response->base;
+    state->outline.response->header = &call->header;
+    if (state->is_deletion) {
+        Pb__DeleteResponse *deletion =
+            state->outline.leaves->result->response_delete_range;
+        deletion->header = &call->header;
+        message = &deletion->base;
+    }
+    delivery_begin(call, &state->delivery, &state->scan, message);
+}
+
+/* Within a txn, a header has only the revision. */
+static Pb__Header *new_header(struct etcd_call *call, int64_t revision)
+{
+    Pb__Header *header = message_new(&pb__header__descriptor, &call->arena);
+    header->revision = revision;
+    return header;
+}
+
+static Pb__RangeResponse *
+set_range(struct etcd_call *call, Pb__Header *header, Pb__StepResult *out)
+{
+    out->kind_case = PB__STEP_RESULT__KIND_RESPONSE_RANGE;
+    out->response_range = message_new(&pb__range_response__descriptor, &call->arena);
+    out->response_range->header = header;
+    return out->response_range;
+}
+
+/* ---- the native results ---- */
+
+struct headers {
+    Pb__Header *before; // of the steps before the first change
+    Pb__Header *after;
+    bool has_changed;
+};
+
+static void set_result(struct etcd_call *call,
+                       size_t index,
+                       const struct key_result *result,
+                       struct headers *headers)
+{
+    const struct txn_state *state = call->state;
+    const Pb__Step *step = state->outline.leaves[index].step;
+    Pb__StepResult *out = state->outline.leaves[index].result;
+    if (step->kind_case == PB__STEP__KIND_REQUEST_PUT) {
+        out->kind_case = PB__STEP_RESULT__KIND_RESPONSE_PUT;
+        out->response_put = message_new(&pb__put_response__descriptor, &call->arena);
+        writes_finish_put(result, &call->arena, out->response_put);
+        headers->has_changed = true;
+        out->response_put->header = headers->after;
+    } else if (step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE) {
+        Pb__DeleteResponse *deletion =
+            message_new(&pb__delete_response__descriptor, &call->arena);
+        out->kind_case = PB__STEP_RESULT__KIND_RESPONSE_DELETE_RANGE;
+        out->response_delete_range = deletion;
+        writes_finish_delete(result, &call->arena, deletion);
+        headers->has_changed = headers->has_changed || deletion->deleted > 0;
+        deletion->header = headers->has_changed ? headers->after : headers->before;
+    } else {
+        struct selection *selection = &state->selections[index];
+        struct cs_view last_key;
+        selection_init(selection, step->request_range, &call->arena);
+        selection_add(selection, result, &last_key);
+        Pb__Header *header = headers->has_changed ? headers->after : headers->before;
+        selection_finish(selection, &call->arena, set_range(call, header, out));
+    }
+}
+
+/* False: the call has ended. The response points into the results. */
+static bool take_results(struct etcd_call *call, struct cs_view results)
+{
+    struct txn_state *state = call->state;
+    struct headers headers = {.before = new_header(call, state->revision),
+                              .after = new_header(call, state->revision)};
+    for (size_t i = 0; i < state->outline.leaf_count; i++) {
+        const struct plan_leaf *leaf = &state->outline.leaves[i];
+        struct key_result result;
+        if (leaf->source != LATE_NEVER &&
+            leaf->step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
+            (void)set_range(call, headers.has_changed ? headers.after : headers.before,
+                            leaf->result);
+        } else if (call_pass(call, key_result_take(&results, &result)
+                                       ? writes_check(&result)
+                                       : FAILURE_RESULTS_DROPPED)) {
+            set_result(call, i, &result, &headers);
+        } else {
+            return false;
+        }
+    }
+    headers.before->revision -= headers.has_changed ? 1 : 0;
+    state->revision_before = headers.before->revision;
+    return true;
+}
+
+/* ---- the ranges that were left out ---- */
+
+/* For a deletion, the range of its previous keys. */
+static const Pb__RangeRequest *range_of(const Pb__Step *step, struct arena *arena)
+{
+    if (step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
+        return step->request_range;
+    }
+    Pb__RangeRequest *range = message_new(&pb__range_request__descriptor, arena);
+    range->key = step->request_delete_range->key;
+    range->range_end = step->request_delete_range->range_end;
+    return range;
+}
+
+static void scan_next(struct etcd_call *call)
+{
+    struct txn_state *state = call->state;
+    while (state->leaf_index < state->outline.leaf_count &&
+           state->outline.leaves[state->leaf_index].source == LATE_NEVER) {
+        state->leaf_index++;
+    }
+    if (state->leaf_index == state->outline.leaf_count) {
+        reply(call);
+        return;
+    }
+    const struct plan_leaf *leaf = &state->outline.leaves[state->leaf_index];
+    const Pb__RangeRequest *range = range_of(leaf->step, &call->arena);
+    if (range->revision > state->revision) {
+        call_end(call, FAILURE_FUTURE);
+        return;
+    }
+    struct scan *scan = &state->scan;
+    int64_t own = leaf->source == LATE_BEFORE ? state->revision_before : state->revision;
+    scan->selection = &state->selections[state->leaf_index];
+    scan->revision = (uint64_t)(range->revision > 0 ? range->revision : own);
+    scan->is_local = true;
+    selection_init(scan->selection, range, &call->arena);
+    scan_begin(call, scan);
+}
+
+static void finish_scan(struct etcd_call *call)
+{
+    struct txn_state *state = call->state;
+    struct selection *selection = state->scan.selection;
+    if (!scan_keep(call, &state->scan)) {
+        return;
+    }
+    Pb__StepResult *result = state->outline.leaves[state->leaf_index++].result;
+    if (result->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE) {
+        selection_finish(selection, &call->arena, result->response_range);
+    } else {
+        Pb__RangeResponse *range =
+            message_new(&pb__range_response__descriptor, &call->arena);
+        selection_finish(selection, &call->arena, range);
+        selection->deletion = result->response_delete_range;
+        selection->deletion->n_prev_kvs = range->n_kvs;
+        selection->deletion->prev_kvs = range->kvs;
+    }
+    scan_next(call);
+}
+
+/* ---- the native transaction ---- */
+
+static void begin(struct etcd_call *call);
+
+static uint32_t level_of(const struct etcd_call *call)
+{
+    return atomic_load(&call->etcd->progress->level);
+}
+
+/* The level cannot rise while this node holds it. Another holder may let go at any time. */
+static bool has_short_keys(const struct etcd_call *call)
+{
+    uint32_t held = call->etcd->settings->level_max;
+    return held != 0 && held < LEVEL_LONG_KEYS && level_of(call) == LEVEL_MEMBERS;
+}
+
+/* True if the request was not applied, and the engine may take it in another form. */
+static bool is_too_large(const struct etcd_call *call, const struct response *response)
+{
+    const struct txn_state *state = call->state;
+    return response->result.status == CS_TOO_MANY && !state->is_large &&
+           level_of(call) >= LEVEL_GUARDS;
+}
+
+static void
+take_outcome(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct txn_state *state = context;
+    if (is_too_large(call, response)) {
+        state->is_large = true;
+        begin(call);
+        return;
+    }
+    if (response->result.status == CS_OLD_RELEASE && state->plan.path_count == 0) {
+        call_end(
+            call,
+            OWN_FAILURE(FAILED_PRECONDITION,
+                        "until all nodes run release 0.6.0, a txn that writes "
+                        "reads no past revision, and has at most 16 paths with "
+                        "1024 compares, 1024 operations and 1.5 MiB in total: "
+                        "split it, or finish the upgrade and remove cluster/max-level"));
+    }
+    if (!call_check(call, response)) {
+        return;
+    }
+    call->has_written = state->plan.has_writes;
+    state->revision = call->header.revision;
+    state->outline =
+        plan_outline(state->request, &state->plan, response->branch, &call->arena);
+    state->selections =
+        arena_alloc(&call->arena, state->outline.leaf_count * sizeof(struct selection));
+    state->scan.selections = state->selections;
+    state->scan.selection_count = state->outline.leaf_count;
+    struct cs_view results = response->results;
+    if (state->plan.late.count > 0) { // the reply comes later
+        results.data = arena_copy(&call->arena, results);
+    }
+    if (take_results(call, results)) {
+        scan_next(call);
+    }
+}
+
+static void ask_txn(struct etcd_call *call, struct txn_state *state)
+{
+    // Only in the log can compares pause (Q4), and a txn that may wait goes there.
+    bool needs_log = state->is_large && !state->plan.has_writes;
+    struct request request = {
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&state->packed)},
+        .consistency =
+            state->plan.is_local && !needs_log ? REQUEST_LOCAL : REQUEST_LINEARIZABLE,
+        .wait_ms = needs_log ? 1 : 0,
+        .caller.scan = state->scan.step,
+    };
+    (void)call_ask(call, &request, take_outcome, state);
+    buffer_fini(&state->packed);
+}
+
+/* The revisions of the late reads exist. From here on the engine keeps them. */
+static void
+take_revision(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct txn_state *state = context;
+    if (call_check(call, response) &&
+        call_pass(call, state->plan.late.revision_max > call->header.revision
+                            ? FAILURE_FUTURE
+                            : FAILURE_NONE)) {
+        (void)scan_hold(call, &state->scan, response->revision);
+        ask_txn(call, state);
+    }
+}
+
+/* Reads any key that the txn may read, at the oldest revision that it needs. */
+static void ask_revision(struct etcd_call *call, struct txn_state *state)
+{
+    const Pb__RangeRequest *range = range_of(state->plan.late.reads->step, &call->arena);
+    struct request request = {
+        .command.op = {.number = OP_HEAD,
+                       .key =
+                           keys_range_of(range->key, range->range_end, &call->arena).key},
+        .past.revision = (uint64_t)state->plan.late.revision_min,
+    };
+    (void)call_ask(call, &request, take_revision, state);
+}
+
+static void begin(struct etcd_call *call)
+{
+    struct txn_state *state = call->state;
+    enum late_scope scope = state->is_large ? LATE_ALL_POSSIBLE : LATE_NAMED_REVISIONS;
+    bool has_account = call->credential.kind != CREDENTIAL_NONE &&
+                       call->credential.kind != CREDENTIAL_HASH;
+    const struct plan_terms terms = {level_of(call), scope, has_account,
+                                     has_short_keys(call)};
+    state->leaf_index = 0;
+    if (call->has_written) { // a scan has lost its revision, or its memory
+        call_end(call, FAILURE_RESULTS_DROPPED);
+    } else if (call_pass(call, plan_make(state->request, terms, &call->arena,
+                                         &state->plan, &state->packed))) {
+        (state->plan.late.count > 0 ? ask_revision : ask_txn)(call, state);
+    }
+}
+
+static void receive_txn(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    struct txn_state *state = call->state;
+    state->request = (const Pb__TxnRequest *)message;
+    state->scan = (struct scan){.finish = finish_scan, .restart = begin};
+    begin(call);
+}
+
+const struct etcd_handler etcd_txn_handler = {.state_bytes = sizeof(struct txn_state),
+                                              .receive = receive_txn,
+                                              .close = close_txn};
+
+/* ---- DeleteRange ---- */
+
+static void delete_in_txn(struct etcd_call *call, Pb__DeleteRequest *deletion)
+{
+    struct txn_state *state = call->state;
+    Pb__Step *step = message_new(&pb__step__descriptor, &call->arena);
+    Pb__TxnRequest *txn = message_new(&pb__txn_request__descriptor, &call->arena);
+    step->kind_case = PB__STEP__KIND_REQUEST_DELETE_RANGE;
+    step->request_delete_range = deletion;
+    txn->n_success = 1;
+    txn->success = arena_reserve(&call->arena, sizeof(Pb__Step *));
+    txn->success[0] = step;
+    state->is_deletion = state->is_large = true;
+    receive_txn(call, &txn->base);
+}
+
+static void
+take_deletion(struct etcd_call *call, void *context, const struct response *response)
+{
+    Pb__DeleteResponse deletion = PB__DELETE_RESPONSE__INIT;
+    deletion.header = &call->header;
+    if (is_too_large(call, response)) {
+        delete_in_txn(call, context);
+    } else if (call_check(call, response) &&
+               call_pass(call, writes_check(&response->result))) {
+        writes_finish_delete(&response->result, &call->arena, &deletion);
+        call_reply(call, &deletion.base);
+    }
+}
+
+static void receive_delete(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    Pb__DeleteRequest *deletion = arena_reserve(&call->arena, sizeof *deletion);
+    *deletion = *(const Pb__DeleteRequest *)message;
+    if (call_pass(call, checks_delete(deletion))) {
+        if (has_short_keys(call)) {
+            keys_shorten(&deletion->key, &deletion->range_end, &call->arena);
+        }
+        struct request request = {.command.op =
+                                      writes_delete_operation(deletion, &call->arena)};
+        (void)call_ask(call, &request, take_deletion, deletion);
+    }
+}
+
+const struct etcd_handler etcd_delete_handler = {.state_bytes = sizeof(struct txn_state),
+                                                 .receive = receive_delete,
+                                                 .close = close_txn};

@@ -1,0 +1,47 @@
+/*
+ * watch_events.h - collects the native changes of one watch, and sends them as etcd's events.
+ *
+ * Clients resume after the last revision that they have seen, so a response holds whole revisions,
+ * unless the client has asked for fragments, or the revision is too large to be collected.
+ *
+ * Thread: that of the call's link.
+ */
+#ifndef CONSENS_ETCD_API_WATCH_EVENTS_H
+#define CONSENS_ETCD_API_WATCH_EVENTS_H
+
+#include "etcd/api/call.h"
+
+struct watch_events { // starts zeroed, apart from the options
+    bool omits_puts;
+    bool omits_deletes;
+    bool may_fragment;
+    bool is_fragmented;     // a part of the current revision has been sent
+    struct cs_buffer items; // packed, of one or more revisions
+    struct cs_buffer
+        revisions; // for each complete one, its number and its end in `items`
+    size_t item_count;
+};
+
+static inline Pb__WatchResponse watch_response_empty(void)
+{
+    Pb__WatchResponse response;
+    pb__watch_response__init(&response);
+    return response;
+}
+
+/* Adds a `changes` event. Its revision is complete unless the response has `more`. */
+void watch_events_add(struct watch_events *events, const struct response *response);
+/* Sends and frees the events of one incomplete revision, which follows the response's. */
+void watch_events_send_part(struct watch_events *events,
+                            struct etcd_call *call,
+                            int64_t id,
+                            const struct response *response);
+/*
+ * Sends and frees the events, whose last revision must be complete. Returns that revision, or 0 if
+ * the filters have left nothing to send.
+ */
+uint64_t
+watch_events_send(struct watch_events *events, struct etcd_call *call, int64_t id);
+void watch_events_fini(struct watch_events *events);
+
+#endif

@@ -1,0 +1,334 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): F_OFD_GETLK
+#include "etcd/file/directory.h"
+
+#include "base/digest.h"
+#include "etcd/file/layout.h"
+#include "fs/files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HEX4   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
+#define NUMBER HEX4 HEX4 HEX4 HEX4
+
+#define REPLACE_ADVICE                                                                   \
+    "Start etcd on it again. If etcd fails too, replace this member in etcd, or "        \
+    "restore a snapshot with etcdutl snapshot restore"
+
+enum { SNAP_BYTES_MAX = 1024 * 1024 * 1024 }; // it holds all keys of the v2 API
+
+struct path {
+    char text[2 * ETCD_PATH_BYTES];
+};
+
+struct listing { // sorted
+    struct dirent **names;
+    int count; // negative: errno has the cause
+};
+
+static struct path path_of(const char *directory, const char *name)
+{
+    struct path path;
+    (void)snprintf(path.text, sizeof path.text, "%s/%s", directory, name);
+    return path;
+}
+
+static int is_segment(const struct dirent *entry)
+{
+    return fnmatch(NUMBER "-" NUMBER ".wal", entry->d_name, 0) == 0;
+}
+
+static int is_received(const struct dirent *entry)
+{
+    return fnmatch(NUMBER ".snap.db", entry->d_name, 0) == 0;
+}
+
+static struct listing list(const char *path, int (*filter)(const struct dirent *))
+{
+    struct listing listing = {0};
+    listing.count = scandir(path, &listing.names, filter, alphasort);
+    return listing;
+}
+
+static void listing_fini(struct listing *listing)
+{
+    for (int i = 0; i < listing->count; i++) {
+        free(listing->names[i]);
+    }
+    free(listing->names);
+}
+
+static uint64_t number_at(const struct listing *listing, int position)
+{
+    return strtoull(listing->names[position]->d_name, NULL, 16);
+}
+
+bool etcd_directory_has_segments(const char *wal_path)
+{
+    struct listing segments = list(wal_path, is_segment);
+    listing_fini(&segments);
+    return segments.count > 0;
+}
+
+/* ---- changes ---- */
+
+static uint64_t add_file(uint64_t sum, const char *path)
+{
+    struct stat status = {0};
+    (void)stat(path, &status);
+    const uint64_t words[] = {sum, status.st_ino, (uint64_t)status.st_size,
+                              (uint64_t)status.st_mtim.tv_sec,
+                              (uint64_t)status.st_mtim.tv_nsec};
+    return digest_words(words, sizeof words / sizeof *words).low;
+}
+
+static uint64_t take_fingerprint(const struct etcd_directory *directory)
+{
+    struct listing segments = list(directory->wal_path, is_segment);
+    uint64_t sum = add_file(0, directory->database_path);
+    for (int i = 0; i < segments.count; i++) {
+        sum = add_file(sum, path_of(directory->wal_path, segments.names[i]->d_name).text);
+    }
+    listing_fini(&segments);
+    return sum;
+}
+
+bool etcd_directory_is_unchanged(const struct etcd_directory *directory)
+{
+    return take_fingerprint(directory) == directory->fingerprint;
+}
+
+/* ---- messages ---- */
+
+static enum etcd_opening fail_to_read(const char *path, struct error *out_error)
+{
+    int error = errno;
+    (void)error_set(
+        out_error, "%s cannot be read: %s. %s", path, files_strerror(error).text,
+        error == EACCES ? "Run this program as etcd's user, or give this user "
+                          "the whole data directory with chown -R"
+                        : "Check the disk");
+    return ETCD_UNAVAILABLE;
+}
+
+static enum etcd_opening fail_in_use(const char *path, struct error *out_error)
+{
+    (void)error_set(out_error, "%s is in use: etcd is still running. Stop it first",
+                    path);
+    return ETCD_UNAVAILABLE;
+}
+
+void etcd_directory_explain_lag(const struct etcd_directory *directory,
+                                uint64_t index,
+                                struct error *out_error)
+{
+    (void)error_set(
+        out_error,
+        "%s may lack writes that etcd acknowledged: it ends at index %llu, and does not "
+        "show the effect of index %llu of the WAL. Start etcd again on all members, "
+        "stop the clients, write and delete a key (etcdctl put swap 1; etcdctl del "
+        "swap), and stop all members together with SIGTERM",
+        directory->database_path, (unsigned long long)directory->log.applied_index,
+        (unsigned long long)index);
+}
+
+/* ---- the database ---- */
+
+static enum etcd_opening open_database(struct etcd_directory *directory,
+                                       struct error *out_error)
+{
+    const char *path = directory->database_path;
+    struct bolt *bolt = &directory->bolt;
+    struct stat status;
+    bolt->descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (bolt->descriptor < 0 && (errno == ENOENT || errno == ENOTDIR)) {
+        (void)error_set(out_error,
+                        "etcd's database %s is missing, but its WAL in %s or other files "
+                        "are left. Put it back. To begin empty, or as a replaced member, "
+                        "remove the WAL and the data directory",
+                        path, directory->wal_path);
+        return ETCD_INCOMPLETE;
+    }
+    if (bolt->descriptor < 0 || flock(bolt->descriptor, LOCK_SH | LOCK_NB) != 0 ||
+        fstat(bolt->descriptor, &status) != 0) {
+        return (errno == EWOULDBLOCK ? fail_in_use : fail_to_read)(path, out_error);
+    }
+    directory->fingerprint = take_fingerprint(directory);
+    struct cs_buffer index = {0};
+    if (bolt_open(bolt, bolt->descriptor, (uint64_t)status.st_size) &&
+        bolt_get(bolt, "meta", "consistent_index", &index) && index.bytes == 8) {
+        directory->log.applied_index = load_big_u64(index.data);
+    }
+    buffer_fini(&index);
+    if (bolt->has_failed) {
+        (void)error_set(out_error, "%s %s. " REPLACE_ADVICE, path, bolt->why.text);
+    }
+    return bolt->has_failed ? ETCD_INCOMPLETE : ETCD_OPENED;
+}
+
+/* ---- the WAL ---- */
+
+/* During a defragmentation, etcd has no lock on its database for a moment. */
+static bool is_locked(int descriptor)
+{
+    struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
+    return fcntl(descriptor, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+static enum etcd_opening scan_segment(struct raft_log *log,
+                                      const char *path,
+                                      bool is_last,
+                                      struct error *out_error)
+{
+    struct stat status;
+    enum etcd_opening result = ETCD_OPENED;
+    FILE *file = fopen(path, "re");
+    if (file == NULL || fstat(fileno(file), &status) != 0) {
+        result = fail_to_read(path, out_error);
+    } else if (is_locked(fileno(file))) {
+        result = fail_in_use(path, out_error);
+    } else if (!raft_log_scan(log, file, (uint64_t)status.st_size, is_last)) {
+        (void)error_set(out_error,
+                        "the WAL segment %s %s, so it may hide acknowledged "
+                        "writes. " REPLACE_ADVICE,
+                        path, log->why.text);
+        result = ETCD_INCOMPLETE;
+    }
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    return result;
+}
+
+static enum etcd_opening scan_wal(struct etcd_directory *directory,
+                                  struct error *out_error)
+{
+    const char *path = directory->wal_path;
+    struct listing segments = list(path, is_segment);
+    enum etcd_opening result = ETCD_OPENED;
+    if (segments.count < 0 && errno != ENOENT) {
+        result = fail_to_read(path, out_error);
+    } else if (segments.count <= 0) {
+        (void)error_set(
+            out_error,
+            "%s has no WAL, so nothing shows that etcd's database %s has all "
+            "acknowledged writes. If the WAL is elsewhere, set wal-dir. If only the "
+            "database is left, make a new data directory from it with etcdutl snapshot "
+            "restore --skip-hash-check",
+            path, directory->database_path);
+        result = ETCD_INCOMPLETE;
+    }
+    for (int i = 0; result == ETCD_OPENED && i < segments.count; i++) {
+        const struct path segment = path_of(path, segments.names[i]->d_name);
+        if (i > 0 && number_at(&segments, i) != number_at(&segments, i - 1) + 1) {
+            (void)error_set(out_error,
+                            "the WAL lacks the segment before %s. " REPLACE_ADVICE,
+                            segment.text);
+            result = ETCD_INCOMPLETE;
+        } else {
+            result = scan_segment(&directory->log, segment.text, i + 1 == segments.count,
+                                  out_error);
+        }
+    }
+    listing_fini(&segments);
+    return result;
+}
+
+/* A follower stores a leader's database as INDEX.snap.db, and renames it later. */
+static enum etcd_opening compare_indexes(const struct etcd_directory *directory,
+                                         struct error *out_error)
+{
+    const struct raft_log *log = &directory->log;
+    struct listing received = list(directory->snap_path, is_received);
+    if (received.count < 0) {
+        return fail_to_read(directory->snap_path, out_error);
+    }
+    uint64_t newest = received.count > 0 ? number_at(&received, received.count - 1) : 0;
+    listing_fini(&received);
+    newest = newest > log->snapshot.index ? newest : log->snapshot.index;
+    if (newest > log->applied_index) {
+        etcd_directory_explain_lag(directory, newest, out_error);
+        return ETCD_INCOMPLETE;
+    }
+    if (log->applied_index > log->last_index &&
+        log->applied_index > log->snapshot.index) {
+        (void)error_set(out_error,
+                        "the WAL in %s ends at index %llu, before the database's %llu: "
+                        "its end is lost, or it is another member's. " REPLACE_ADVICE,
+                        directory->wal_path, (unsigned long long)log->last_index,
+                        (unsigned long long)log->applied_index);
+        return ETCD_INCOMPLETE;
+    }
+    return ETCD_OPENED;
+}
+
+/* ---- the members ---- */
+
+/* The WAL of etcd 3.4 only names the file that has a snapshot's members. */
+static bool read_snap(struct etcd_directory *directory, struct error *out_error)
+{
+    struct raft_snapshot *snapshot = &directory->log.snapshot;
+    char name[FILES_NAME_BYTES];
+    (void)snprintf(name, sizeof name, "%016llx-%016llx.snap",
+                   (unsigned long long)snapshot->term,
+                   (unsigned long long)snapshot->index);
+    FILE *file = fopen(path_of(directory->snap_path, name).text, "re");
+    if (file == NULL) {
+        return error_set(out_error, "%s cannot be read: %s", name,
+                         files_strerror(errno).text);
+    }
+    struct cs_buffer content = {0};
+    for (size_t got = 1; got > 0 && content.bytes < SNAP_BYTES_MAX;) {
+        got = fread(buffer_reserve(&content, BUFSIZ), 1, BUFSIZ, file);
+        content.bytes += got;
+    }
+    (void)fclose(file);
+    struct cs_view members = etcd_members_of_snap(view_of_buffer(&content));
+    buffer_append(&snapshot->members, members.data, members.bytes);
+    buffer_fini(&content);
+    return members.bytes > 0 || error_set(out_error, "%s is damaged", name);
+}
+
+static enum etcd_opening read_members(struct etcd_directory *directory,
+                                      struct error *out_error)
+{
+    const struct raft_snapshot *snapshot = &directory->log.snapshot;
+    struct error why;
+    bool needs_file = snapshot->index > 0 && snapshot->members.bytes == 0;
+    if ((!needs_file || read_snap(directory, &why)) &&
+        etcd_members_read(&directory->bolt, &directory->log, &directory->members, &why)) {
+        return ETCD_OPENED;
+    }
+    (void)error_set(out_error,
+                    "%s and its WAL do not show etcd's members: %.500s. " REPLACE_ADVICE,
+                    directory->snap_path, why.text);
+    return ETCD_INCOMPLETE;
+}
+
+/* ---- the whole ---- */
+
+enum etcd_opening etcd_directory_open(struct etcd_directory *directory,
+                                      struct error *out_error)
+{
+    (void)snprintf(directory->database_path, sizeof directory->database_path, "%s/db",
+                   directory->snap_path);
+    enum etcd_opening result = open_database(directory, out_error);
+    result = result == ETCD_OPENED ? scan_wal(directory, out_error) : result;
+    result = result == ETCD_OPENED ? compare_indexes(directory, out_error) : result;
+    return result == ETCD_OPENED ? read_members(directory, out_error) : result;
+}
+
+void etcd_directory_close(struct etcd_directory *directory)
+{
+    if (directory->bolt.descriptor >= 0) {
+        (void)close(directory->bolt.descriptor);
+    }
+    directory->bolt.descriptor = -1;
+    raft_log_fini(&directory->log);
+}

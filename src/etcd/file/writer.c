@@ -1,0 +1,186 @@
+/*
+ * The meta pages come first and name the last page. So the trees are built twice: once without
+ * values, to count the pages, and once for the output.
+ */
+#include "etcd/file/writer.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/memory.h"
+#include "etcd/file/builder.h"
+#include "etcd/file/native.h"
+#include "etcd/file/rows.h"
+#include "etcd/file/sorter.h"
+
+#include <openssl/evp.h>
+
+enum {
+    INDEX_BYTES_MIN = 1024 * 1024,
+    INDEX_BYTES_MAX = 64 * 1024 * 1024,
+    INDEX_SHARES = 4, // of the free memory
+};
+
+// etcd's tools expect all of its buckets.
+enum { AUTH = 1, ROLES, USERS, CONSENS = 5, KEY, LEASE, META = 10, BUCKET_COUNT };
+static const char *const BUCKETS[BUCKET_COUNT] = {
+    "alarm", "auth",  "authRoles", "authUsers",       "cluster", NATIVE_BUCKET,
+    "key",   "lease", "members",   "members_removed", "meta"};
+
+struct writer {
+    struct etcd_output *output;
+    struct source source;
+    struct census census;
+    struct sorter sorter;
+    struct builder builder;
+    EVP_MD_CTX *hash;
+};
+
+static bool write_bytes(void *context, struct cs_view bytes)
+{
+    struct writer *writer = context;
+    if (writer->sorter.has_failed) { // the leaf lacks a value
+        return false;
+    }
+    CHECK(EVP_DigestUpdate(writer->hash, bytes.data, bytes.bytes) == 1);
+    return writer->output->write(writer->output, bytes, writer->source.error);
+}
+
+static bool is_well(const struct writer *writer)
+{
+    return !writer->sorter.has_failed && !writer->builder.has_failed;
+}
+
+/* ---- buckets ---- */
+
+static void add_row(struct writer *writer, struct cs_view key, struct cs_view value)
+{
+    memcpy(builder_add(&writer->builder, key, value.bytes), value.data, value.bytes);
+}
+
+/* Returns the order of the last row; 0: there is none. */
+static uint64_t add_section(struct writer *writer, enum row_section section)
+{
+    struct row row = {0};
+    while (is_well(writer) && sorter_next(&writer->sorter, section, &row)) {
+        uint8_t key[ROW_KEY_BYTES_MAX];
+        size_t key_bytes = sorter_put_key(&row, key);
+        uint8_t *value =
+            builder_add(&writer->builder, view_of(key, key_bytes), row.value_bytes);
+        if (writer->builder.write != NULL && is_well(writer)) {
+            writer->sorter.has_failed = !sorter_put_value(&writer->sorter, &row, value);
+        }
+    }
+    return row.order;
+}
+
+/* `snapshot status` and --bump-revision take the revision from the last row. */
+static void add_keys(struct writer *writer)
+{
+    if (add_section(writer, ROWS_OF_KEYS) != writer->census.revision) {
+        const struct row deletion = {.order = writer->census.revision,
+                                     .section = ROWS_OF_KEYS,
+                                     .is_deletion = true};
+        uint8_t key[ROW_KEY_BYTES_MAX];
+        size_t key_bytes = sorter_put_key(&deletion, key);
+        (void)builder_add(&writer->builder, view_of(key, key_bytes), 0);
+    }
+}
+
+static void add_native_rows(struct writer *writer)
+{
+    const uint8_t key = NATIVE_HEAD;
+    struct snapshot_head head = writer->source.reader->head;
+    snapshot_pack_head(
+        builder_add(&writer->builder, view_of(&key, 1), SNAPSHOT_HEAD_BYTES), &head);
+    (void)add_section(writer, ROWS_OF_RECORDS);
+    (void)add_section(writer, ROWS_OF_TERMS);
+}
+
+/* Without these marks, etcd would serve the past with keys missing. */
+static void add_compaction(struct writer *writer)
+{
+    uint8_t mark[ETCD_REVISION_BYTES];
+    etcd_pack_revision(mark, writer->census.revision, 0);
+    add_row(writer, view_of_text("finishedCompactRev"), view_of(mark, sizeof mark));
+    add_row(writer, view_of_text("scheduledCompactRev"), view_of(mark, sizeof mark));
+}
+
+static void build(struct writer *writer)
+{
+    struct builder *builder = &writer->builder;
+    const struct auth_rows *auth = &writer->census.auth;
+    uint64_t roots[BUCKET_COUNT] = {0};
+    add_keys(writer);
+    roots[KEY] = builder_end_bucket(builder);
+    (void)add_section(writer, ROWS_OF_LEASES);
+    roots[LEASE] = builder_end_bucket(builder);
+    add_native_rows(writer);
+    roots[CONSENS] = builder_end_bucket(builder);
+    add_compaction(writer);
+    roots[META] = builder_end_bucket(builder);
+    if (auth->revision != 0) {
+        roots[AUTH] = auth_rows_build_status(auth, builder);
+        roots[ROLES] = auth_rows_build(&auth->roles, builder);
+        roots[USERS] = auth_rows_build(&auth->users, builder);
+    }
+    for (size_t i = 0; i < BUCKET_COUNT; i++) {
+        roots[i] = roots[i] != 0 ? roots[i] : builder_end_bucket(builder);
+    }
+    builder_end(builder, BUCKETS, roots, BUCKET_COUNT);
+}
+
+/* ---- the file ---- */
+
+static uint64_t choose_index_bytes(const struct etcd_output *output)
+{
+    uint64_t bytes = memory_room(MEMORY_TRANSFERS) / INDEX_SHARES;
+    bytes = bytes < INDEX_BYTES_MIN ? INDEX_BYTES_MIN : bytes;
+    bytes = bytes > INDEX_BYTES_MAX ? INDEX_BYTES_MAX : bytes;
+    return output->index_bytes_max != 0 ? output->index_bytes_max : bytes;
+}
+
+static bool write_file(struct writer *writer)
+{
+    struct etcd_output *output = writer->output;
+    if (!census_take(&writer->census, &writer->source) ||
+        !sorter_init(&writer->sorter, &writer->census, choose_index_bytes(output))) {
+        return false;
+    }
+    builder_begin(&writer->builder, 0, NULL, NULL);
+    build(writer);
+    if (!is_well(writer) || !sorter_rewind(&writer->sorter)) {
+        return false;
+    }
+    uint64_t page_count = writer->builder.page_count;
+    output->has_tokens = writer->census.has_tokens;
+    output->has_auth = writer->census.auth.is_enabled;
+    output->revision = writer->census.revision;
+    output->bytes = page_count * BUILDER_PAGE_BYTES;
+    writer->source.meter = NULL; // the caller shows the bytes written
+    builder_begin(&writer->builder, page_count, write_bytes, writer);
+    build(writer);
+    CHECK(!is_well(writer) || writer->builder.page_count == page_count);
+    return is_well(writer);
+}
+
+bool etcd_write(struct snapshot_reader *reader,
+                struct etcd_output *output,
+                struct error *out_error)
+{
+    struct writer writer = {.output = output, .hash = EVP_MD_CTX_new()};
+    if (writer.hash == NULL || EVP_DigestInit_ex(writer.hash, EVP_sha256(), NULL) != 1) {
+        alloc_fail();
+    }
+    writer.source = (struct source){.reader = reader,
+                                    .is_cancelled = output->is_cancelled,
+                                    .meter = output->meter,
+                                    .error = out_error};
+    bool is_written = source_open(&writer.source) && write_file(&writer);
+    CHECK(!is_written || EVP_DigestFinal_ex(writer.hash, output->hash, NULL) == 1);
+    EVP_MD_CTX_free(writer.hash);
+    builder_fini(&writer.builder);
+    sorter_fini(&writer.sorter);
+    census_fini(&writer.census);
+    source_close(&writer.source);
+    return is_written;
+}

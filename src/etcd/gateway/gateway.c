@@ -1,0 +1,544 @@
+/*
+ * gateway.c - the handler: checks a request's head and its caller, then runs the call on a
+ * link of the session, or hands it to a stream.
+ */
+#include "etcd/gateway/gateway.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/text.h"
+#include "etcd/api/failure.h"
+#include "etcd/gateway/cors.h"
+#include "etcd/gateway/errors.h"
+#include "etcd/gateway/paths.h"
+#include "etcd/gateway/relay.h"
+#include "etcd/gateway/scrape.h"
+#include "etcd/gateway/stream.h"
+#include "etcd/proto/json.h"
+#include "net/host.h"
+#include "wire/cluster.h"
+
+#include <stdlib.h>
+
+enum {
+    BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
+    STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
+    STRANGER_BODY_BYTES_MAX = 4096,
+    CALL_MS = 15 * 1000, // without progress; reached only if the engine is stuck
+};
+
+struct gateway {
+    struct etcd *etcd;
+    const struct settings *settings;
+    atomic_uint unpooled_count; // of exchanges that wait for the engine outside a pool
+};
+
+struct line {               // a link, and its state
+    struct etcd_link *link; // NULL until the first call
+    bool may_have_input;
+};
+
+struct session {
+    struct gateway *gateway;
+    int poll;
+    void *event_data;
+    // A link of their own keeps health checks from waiting behind large responses.
+    struct line pooled;
+    struct line unpooled;
+};
+
+struct exchange { // one request
+    struct session *session;
+    const struct http_request *request;
+    struct target target;
+    struct etcd_caller caller;
+    struct cs_buffer password; // holds its token, if that came as Basic credentials
+    struct relay relay;
+    struct line *line;    // of the relay
+    uint64_t deadline_ms; // of the current wait; 0: none has begun
+    bool is_running;      // the relay belongs to the current step
+    bool is_unpooled;     // it counts in gateway.unpooled_count
+    bool is_trusted;      // the node demands no credential, or has accepted this one
+    bool is_refused;
+    struct refusal refusal;
+    struct cs_buffer body;
+    struct cs_buffer fields;
+    struct http_reply reply;
+};
+
+struct gateway *gateway_new(struct etcd *etcd, const struct settings *settings)
+{
+    struct gateway *gateway = alloc_bytes(sizeof *gateway);
+    *gateway = (struct gateway){.etcd = etcd, .settings = settings};
+    return gateway;
+}
+
+void gateway_destroy(struct gateway **gateway)
+{
+    free(*gateway);
+    *gateway = NULL;
+}
+
+/* ---- the session ------------------------------------------------------------------- */
+
+static void *open_session(void *gateway, int poll, void *event_data)
+{
+    struct session *session = alloc_bytes(sizeof *session);
+    *session =
+        (struct session){.gateway = gateway, .poll = poll, .event_data = event_data};
+    return session;
+}
+
+// The responses become JSON here, so the time is limited. True: more may be left.
+static bool receive_some(struct line *line, bool has_event)
+{
+    line->may_have_input = line->link != NULL && (line->may_have_input || has_event);
+    uint64_t until_us = line->may_have_input ? clock_now_us() + HTTP_TURN_US : 0;
+    while (line->may_have_input) {
+        line->may_have_input = etcd_link_receive(line->link);
+        if (clock_now_us() >= until_us) {
+            break;
+        }
+    }
+    return line->may_have_input;
+}
+
+static bool advance_session(void *state, bool has_event)
+{
+    struct session *session = state;
+    bool has_more = receive_some(&session->unpooled, has_event);
+    return receive_some(&session->pooled, has_event) || has_more;
+}
+
+static void close_session(void *state)
+{
+    struct session *session = state;
+    etcd_link_close(&session->pooled.link);
+    etcd_link_close(&session->unpooled.link);
+    free(session);
+}
+
+/* ---- a call on a link of the session ------------------------------------------------- */
+
+static void close_call(struct exchange *exchange)
+{
+    if (exchange->line != NULL) {
+        exchange->line->may_have_input = true; // a cancellation may consume the edge
+    }
+    relay_close(&exchange->relay);
+}
+
+static bool open_call(struct exchange *exchange, struct line *line, uint64_t timeout_ms)
+{
+    const struct session *session = exchange->session;
+    struct etcd_caller caller = exchange->caller;
+    caller.timeout_ms = timeout_ms;
+    if (etcd_is_ending(session->gateway->etcd)) {
+        // Later, the outcome would be unknown.
+        return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
+    }
+    if (line->link == NULL) {
+        line->link =
+            etcd_link_open(session->gateway->etcd, session->poll, session->event_data);
+    }
+    if (line->link == NULL) {
+        return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
+    }
+    close_call(exchange);
+    relay_open(&exchange->relay, session->gateway->etcd, line->link,
+               exchange->target.method, &caller);
+    exchange->relay.client = exchange->request->client;
+    exchange->line = line;
+    exchange->is_running = true;
+    return true;
+}
+
+// False: many exchanges wait outside the pools already.
+static bool enter_unpooled(struct exchange *exchange)
+{
+    struct gateway *gateway = exchange->session->gateway;
+    exchange->is_unpooled = true;
+    return atomic_fetch_add(&gateway->unpooled_count, 1) <
+           gateway->settings->http_threads;
+}
+
+static void leave_unpooled(struct exchange *exchange)
+{
+    if (exchange->is_unpooled) {
+        (void)atomic_fetch_sub(&exchange->session->gateway->unpooled_count, 1);
+        exchange->is_unpooled = false;
+    }
+}
+
+// Calls in no pool stop waiting for the cluster once there are many.
+static bool open_unpooled_call(struct exchange *exchange)
+{
+    uint64_t timeout_ms = enter_unpooled(exchange) ? 0 : 1;
+    return open_call(exchange, &exchange->session->unpooled, timeout_ms);
+}
+
+static bool has_ended(const struct relay *relay)
+{
+    return relay->has_ended;
+}
+
+static bool has_output(const struct relay *relay)
+{
+    return relay->has_ended || relay->is_full;
+}
+
+static bool is_judged(const struct relay *relay)
+{
+    return relay->has_ended || etcd_call_is_trusted(relay->call);
+}
+
+static bool must_give_up(struct exchange *exchange)
+{
+    struct relay *relay = &exchange->relay;
+    uint64_t now_ms = clock_now_ms();
+    bool is_new = exchange->deadline_ms == 0;
+    if (is_new || relay->is_noticed) {
+        exchange->deadline_ms = now_ms + CALL_MS;
+        relay->is_noticed = false;
+    }
+    // The engine has sent its last response before the server stops.
+    if (now_ms >= exchange->deadline_ms || atomic_load(exchange->request->is_stopping)) {
+        return !receive_some(exchange->line, true) && !relay->is_noticed;
+    }
+    return !is_new && relay->sink.has_left(&relay->sink);
+}
+
+// False: later.
+static bool run_until(struct exchange *exchange, bool (*is_done)(const struct relay *))
+{
+    struct relay *relay = &exchange->relay;
+    while (!is_done(relay) && relay_step(relay)) {
+        relay->is_noticed = true;
+    }
+    exchange->line->may_have_input = true; // sending may consume the edge
+    if (!is_done(relay) && must_give_up(exchange)) {
+        relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
+    }
+    relay_count(relay);
+    if (!is_done(relay)) {
+        return false;
+    }
+    exchange->is_trusted = exchange->is_trusted || etcd_call_is_trusted(relay->call);
+    exchange->is_running = false;
+    exchange->deadline_ms = 0;
+    return true;
+}
+
+/* ---- the head ---------------------------------------------------------------------- */
+
+// etcd's gateway passes on Authorization, and any field behind the prefix Grpc-Metadata-.
+static struct etcd_caller caller_of(const struct http_request *request)
+{
+    struct etcd_caller caller = {.client_name = request->client_name,
+                                 .address = request->address,
+                                 .authority = host_of(request),
+                                 .default_port = host_default_port(request),
+                                 .descriptor = request->descriptor,
+                                 .is_tls = request->is_tls};
+    for (size_t i = 0; i < request->field_count; i++) {
+        struct cs_view name = request->fields[i].name;
+        struct cs_view value = request->fields[i].value;
+        if (text_equals_any_case(name, "Authorization") ||
+            text_equals_any_case(name, "Grpc-Metadata-Authorization") ||
+            text_equals_any_case(name, "Grpc-Metadata-Token")) {
+            caller.token = value;
+        } else if (text_equals_any_case(name, "Grpc-Metadata-Hasleader")) {
+            caller.needs_leader = view_is_text(value, "true");
+        }
+    }
+    return caller;
+}
+
+static bool check_head(struct exchange *exchange)
+{
+    const struct settings *settings = exchange->session->gateway->settings;
+    const struct http_request *request = exchange->request;
+    const struct host_head head = host_head_of(request);
+    struct refusal *refusal = &exchange->refusal;
+    if (request->refusal == NULL && cors_allows(settings, &head)) {
+        return paths_find_target(request, &exchange->target, refusal);
+    }
+    return request->refusal == NULL && host_check(&head, settings, refusal) &&
+           paths_find_target(request, &exchange->target, refusal) &&
+           (exchange->target.page != PAGE_NONE || host_check_origin(&head, refusal));
+}
+
+// True if the call goes straight to the engine, and follows one of a known caller.
+static bool is_ordinary(const struct exchange *exchange)
+{
+    const struct http_request *request = exchange->request;
+    return !request->is_stranger && request->has_whole_body &&
+           !exchange->target.method->gives_stream && !exchange->target.method->is_lasting;
+}
+
+// Precedes admission and the body. If it fails, the relay or the refusal has the error.
+static enum http_step verify(struct exchange *exchange)
+{
+    if (!exchange->is_running && open_unpooled_call(exchange)) {
+        etcd_call_authenticate(exchange->relay.call);
+    }
+    if (exchange->is_running && !run_until(exchange, is_judged)) {
+        return HTTP_STEP_LATER;
+    }
+    leave_unpooled(exchange);
+    exchange->is_refused = !exchange->is_trusted;
+    return exchange->is_refused ? HTTP_STEP_FAILED : HTTP_STEP_DONE;
+}
+
+// The engine cannot hold a call before it runs. This wait is in no pool either.
+static bool awaits_engine(struct exchange *exchange)
+{
+    bool is_loading = etcd_is_loading(exchange->session->gateway->etcd);
+    if (is_loading && !exchange->is_unpooled && enter_unpooled(exchange)) {
+        exchange->deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;
+    }
+    if (is_loading && clock_now_ms() < exchange->deadline_ms &&
+        !atomic_load(exchange->request->is_stopping)) {
+        return true;
+    }
+    exchange->deadline_ms = 0;
+    leave_unpooled(exchange);
+    return false;
+}
+
+static void *begin(void *state, const struct http_request *request)
+{
+    struct session *session = state;
+    struct exchange *exchange = alloc_bytes(sizeof *exchange);
+    *exchange = (struct exchange){
+        .session = session,
+        .request = request,
+        .caller = caller_of(request),
+        .is_trusted = settings_security(session->gateway->settings) != SETTINGS_SECURE};
+    exchange->is_refused = !check_head(exchange);
+    if (exchange->target.page == PAGE_METRICS) {
+        exchange->caller.token =
+            scrape_token_of(exchange->caller.token, &exchange->password);
+    }
+    return exchange;
+}
+
+static enum http_step plan(void *state, struct http_plan *out)
+{
+    struct exchange *exchange = state;
+    const struct etcd_method *method = exchange->target.method;
+    if (exchange->is_refused) {
+        return HTTP_STEP_FAILED;
+    }
+    if (exchange->target.page == PAGE_NONE && !exchange->is_running &&
+        awaits_engine(exchange)) {
+        return HTTP_STEP_LATER;
+    }
+    out->body_name = "request"; // Patroni sends one even with GET /version
+    if (exchange->target.page != PAGE_NONE ||
+        (!exchange->is_trusted && method->is_public)) {
+        out->is_stranger = true;
+        out->body_bytes_max = STRANGER_BODY_BYTES_MAX;
+        return HTTP_STEP_DONE;
+    }
+    out->pool = HTTP_POOL_REGULAR;
+    out->body_bytes_max = method->takes_stream ? STREAM_BODY_BYTES_MAX : BODY_BYTES_MAX;
+    return exchange->is_trusted || is_ordinary(exchange) ? HTTP_STEP_DONE
+                                                         : verify(exchange);
+}
+
+/* ---- the reply --------------------------------------------------------------------- */
+
+static void put_output(struct exchange *exchange)
+{
+    exchange->reply = relay_head(&exchange->relay);
+    exchange->reply.body = view_of_buffer(&exchange->relay.output);
+    if (exchange->relay.announced_bytes > 0) {
+        exchange->reply.more_bytes =
+            exchange->relay.announced_bytes - exchange->reply.body.bytes;
+    }
+}
+
+static bool begin_call(struct exchange *exchange)
+{
+    bool is_unpooled = !exchange->is_trusted && exchange->target.method->is_public;
+    if (!(is_unpooled ? open_unpooled_call(exchange)
+                      : open_call(exchange, &exchange->session->pooled, 0))) {
+        return false;
+    }
+    relay_read_body(&exchange->relay, exchange->request->body);
+    return true;
+}
+
+static enum http_step serve_call(struct exchange *exchange)
+{
+    if (!exchange->is_running && !begin_call(exchange)) {
+        return HTTP_STEP_FAILED;
+    }
+    if (!run_until(exchange, has_output)) {
+        return HTTP_STEP_LATER;
+    }
+    put_output(exchange);
+    return HTTP_STEP_DONE;
+}
+
+static void put_probe(struct exchange *exchange)
+{
+    const struct probe *probe = &exchange->target.probe;
+    const struct relay *relay = &exchange->relay;
+    bool has_result = relay->has_ended && relay->code == ETCD_OK;
+    uint32_t troubles =
+        has_result ? relay->output.data[0] : TROUBLE_UNREADABLE | TROUBLE_UNREADY;
+    exchange->reply = probes_reply(probe, troubles, &exchange->body);
+    if (probe->is_json) {
+        etcd_count_health(exchange->session->gateway->etcd,
+                          exchange->reply.status == 200);
+    }
+}
+
+static enum http_step serve_page(struct exchange *exchange)
+{
+    const struct target *target = &exchange->target;
+    if (target->method != NULL && !exchange->is_running) {
+        if (open_unpooled_call(exchange)) {
+            relay_read_body(&exchange->relay, view_of(NULL, 0));
+        } else if (target->page == PAGE_METRICS) {
+            return HTTP_STEP_FAILED;
+        }
+    }
+    if (exchange->is_running && !run_until(exchange, has_ended)) {
+        return HTTP_STEP_LATER;
+    }
+    if (target->page == PAGE_PROBE) {
+        put_probe(exchange);
+    } else if (target->page == PAGE_METRICS) {
+        exchange->reply = scrape_reply(&exchange->relay);
+    } else {
+        exchange->reply = (struct http_reply){.status = 200,
+                                              .content_fields = GATEWAY_JSON_FIELDS,
+                                              .body = view_of_text(PATHS_VERSION)};
+    }
+    return HTTP_STEP_DONE;
+}
+
+// A single renewal is an ordinary request, whose connection can be used again.
+static bool needs_stream(const struct etcd_method *method, struct cs_view body)
+{
+    if (method->is_lasting || !method->takes_stream || body.bytes == 0) {
+        return method->is_lasting;
+    }
+    size_t first_bytes = json_first_bytes(body);
+    return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
+}
+
+static enum http_step serve(struct exchange *exchange)
+{
+    const struct etcd_method *method = exchange->target.method;
+    if (exchange->target.page != PAGE_NONE) {
+        return serve_page(exchange);
+    }
+    if (exchange->is_running || !needs_stream(method, exchange->request->body)) {
+        return serve_call(exchange);
+    }
+    exchange->reply.stream = stream_open(exchange->session->gateway->etcd, method,
+                                         &exchange->caller, exchange->request);
+    cors_put_fields(exchange->session->gateway->settings, exchange->request,
+                    stream_fields(exchange->reply.stream));
+    return HTTP_STEP_DONE;
+}
+
+static void put_refusal(struct exchange *exchange, const struct refusal *refusal)
+{
+    exchange->fields.bytes = 0;
+    if (refusal->allow != NULL) {
+        text_append(&exchange->fields, "Allow: ");
+        text_append(&exchange->fields, refusal->allow);
+        text_append(&exchange->fields, "\r\n");
+    }
+    errors_put(&exchange->body, errors_code_of(refusal), refusal_detail(refusal));
+    exchange->reply = (struct http_reply){.status = status_http(refusal->status),
+                                          .content_fields = GATEWAY_JSON_FIELDS,
+                                          .fields = view_of_buffer(&exchange->fields),
+                                          .body = view_of_buffer(&exchange->body),
+                                          .must_close = refusal->must_close};
+}
+
+static void add_cors(struct exchange *exchange)
+{
+    struct cs_buffer fields = {0};
+    cors_put_fields(exchange->session->gateway->settings, exchange->request, &fields);
+    if (fields.bytes > 0) {
+        buffer_append(&fields, exchange->reply.fields.data, exchange->reply.fields.bytes);
+        buffer_fini(&exchange->fields);
+        exchange->fields = fields;
+        exchange->reply.fields = view_of_buffer(&fields);
+    }
+}
+
+static const struct http_reply *respond(void *state)
+{
+    struct exchange *exchange = state;
+    enum http_step step = HTTP_STEP_DONE;
+    if (exchange->request->refusal != NULL) {
+        put_refusal(exchange, exchange->request->refusal);
+    } else if (exchange->is_refused && exchange->relay.has_ended) {
+        put_output(exchange);
+    } else {
+        step = exchange->is_refused ? HTTP_STEP_FAILED : serve(exchange);
+    }
+    if (step == HTTP_STEP_LATER) {
+        return NULL;
+    }
+    if (step == HTTP_STEP_FAILED) {
+        put_refusal(exchange, &exchange->refusal);
+    }
+    leave_unpooled(exchange);
+    add_cors(exchange);
+    exchange->reply.is_stranger = !exchange->is_trusted;
+    // Its clients may lack the certificate that the API demands, so they keep no place.
+    if (exchange->request->is_metrics_port) {
+        exchange->reply.must_close = true;
+        exchange->reply.is_stranger =
+            exchange->reply.body.bytes <= HTTP_STRANGER_BODY_BYTES_MAX;
+    }
+    return &exchange->reply;
+}
+
+// After an error the connection closes, and the client sees that the body is too short.
+static enum http_step read_more(void *state, struct cs_view *out_part)
+{
+    struct exchange *exchange = state;
+    if (!exchange->is_running) {
+        exchange->is_running = true;
+        relay_clear_output(&exchange->relay);
+    }
+    if (!run_until(exchange, has_output)) {
+        return HTTP_STEP_LATER;
+    }
+    *out_part = view_of_buffer(&exchange->relay.output);
+    return exchange->relay.code == ETCD_OK ? HTTP_STEP_DONE : HTTP_STEP_FAILED;
+}
+
+static void finish(void *state)
+{
+    struct exchange *exchange = state;
+    leave_unpooled(exchange);
+    close_call(exchange);
+    buffer_fini(&exchange->password);
+    buffer_fini(&exchange->body);
+    buffer_fini(&exchange->fields);
+    free(exchange);
+}
+
+const struct http_handler gateway_handler = {
+    .open = open_session,
+    .advance = advance_session,
+    .close = close_session,
+    .begin = begin,
+    .plan = plan,
+    .respond = respond,
+    .read_more = read_more,
+    .finish = finish,
+};

@@ -1,0 +1,142 @@
+#include "etcd/gateway/probes.h"
+
+#include "base/text.h"
+#include "etcd/gateway/errors.h"
+#include "wire/cluster.h"
+
+struct check {
+    const char *root;
+    const char *name;  // in its path, and for `exclude`
+    uint32_t troubles; // with which it fails
+    const char *reason;
+};
+
+// A node whose data differs halts, so data_corruption never fails. Neither does /livez: a restart
+// does not help a node that is loading or has lost its quorum.
+static const struct check CHECKS[] = {
+    {"/health", "NOSPACE", TROUBLE_FULL, "ALARM NOSPACE"},
+    {"/health", NULL, TROUBLE_UNREADY, "RAFT NO LEADER"},
+    {"/livez", "serializable_read", 0, NULL},
+    {"/readyz", "data_corruption", 0, NULL},
+    {"/readyz", "serializable_read", TROUBLE_UNREADABLE, "the node has not caught up"},
+    {"/readyz", "linearizable_read", TROUBLE_UNREADY, "no leader"},
+    {"/readyz", "non_learner", TROUBLE_NO_VOTE, "not supported for learner"},
+};
+
+enum { CHECK_COUNT = sizeof CHECKS / sizeof *CHECKS };
+
+static bool has_value(struct cs_view query, const char *name, const char *wanted)
+{
+    struct cs_view value = {0};
+    struct cs_view key = {0};
+    while (text_take_part(&query, '&', &value)) {
+        uint8_t decoded[32];
+        size_t bytes = 0;
+        if (text_take_part(&value, '=', &key) && view_is_text(key, name) &&
+            text_decode_percent(value, decoded, sizeof decoded, &bytes) &&
+            bytes <= sizeof decoded && view_is_text(view_of(decoded, bytes), wanted)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_excluded(const struct check *check, struct cs_view query)
+{
+    return (check->name != NULL && has_value(query, "exclude", check->name)) ||
+           (check->troubles == TROUBLE_UNREADY &&
+            has_value(query, "serializable", "true"));
+}
+
+static bool is_path_of(const struct check *check, struct cs_view path)
+{
+    size_t bytes = strlen(check->root);
+    return check->name != NULL && strcmp(check->root, "/health") != 0 &&
+           path.bytes > bytes && view_begins_with(path, view_of_text(check->root)) &&
+           path.data[bytes] == '/' &&
+           view_is_text(view_of(path.data + bytes + 1, path.bytes - bytes - 1),
+                        check->name);
+}
+
+bool probes_find(struct cs_view path, struct cs_view query, struct probe *out)
+{
+    bool is_root = false;
+    *out = (struct probe){.is_json = view_is_text(path, "/health"),
+                          .is_verbose = text_has_option(query, "verbose")};
+    for (uint32_t i = 0; i < CHECK_COUNT; i++) {
+        if (view_is_text(path, CHECKS[i].root)) {
+            is_root = true;
+            out->checks |= is_excluded(&CHECKS[i], query) ? 0 : 1u << i;
+        } else if (is_path_of(&CHECKS[i], path)) {
+            out->is_single = true;
+            out->checks = 1u << i;
+        }
+    }
+    return is_root || out->is_single;
+}
+
+const struct etcd_method *probes_method_of(const struct probe *probe)
+{
+    uint32_t troubles = 0;
+    for (uint32_t i = 0; i < CHECK_COUNT; i++) {
+        troubles |= (probe->checks >> i & 1u) != 0 ? CHECKS[i].troubles : 0;
+    }
+    return (troubles & TROUBLE_UNREADY) != 0 ? &etcd_full_probe
+           : troubles != 0                   ? &etcd_local_probe
+                                             : NULL;
+}
+
+// Unlike etcd's learners, a replica serves all requests, so /readyz does not ask for its vote.
+static bool is_made(const struct probe *probe, uint32_t index, uint32_t troubles)
+{
+    bool is_replica = (troubles & (TROUBLE_NO_VOTE | TROUBLE_JOINING)) == TROUBLE_NO_VOTE;
+    return (probe->checks >> index & 1u) != 0 &&
+           (probe->is_single || !is_replica || CHECKS[index].troubles != TROUBLE_NO_VOTE);
+}
+
+static void put_lines(const struct probe *probe, uint32_t troubles, struct cs_buffer *out)
+{
+    for (uint32_t i = 0; i < CHECK_COUNT; i++) {
+        bool has_failed = (CHECKS[i].troubles & troubles) != 0;
+        if (is_made(probe, i, troubles)) {
+            text_append(out, has_failed ? "[-]" : "[+]");
+            text_append(out, CHECKS[i].name);
+            text_append(out, has_failed ? " failed: " : " ok");
+            text_append(out, has_failed ? CHECKS[i].reason : "");
+            text_append(out, "\n");
+        }
+    }
+}
+
+// NULL: all checks pass.
+static const char *find_reason(const struct probe *probe, uint32_t troubles)
+{
+    for (uint32_t i = 0; i < CHECK_COUNT; i++) {
+        if (is_made(probe, i, troubles) && (CHECKS[i].troubles & troubles) != 0) {
+            return CHECKS[i].reason;
+        }
+    }
+    return NULL;
+}
+
+struct http_reply
+probes_reply(const struct probe *probe, uint32_t troubles, struct cs_buffer *body)
+{
+    const char *reason = find_reason(probe, troubles);
+    if (probe->is_json) {
+        text_append(body, reason == NULL ? "{\"health\":\"true\",\"reason\":\""
+                                         : "{\"health\":\"false\",\"reason\":\"");
+        text_append(body, reason == NULL ? "" : reason);
+        text_append(body, "\"}");
+    } else {
+        if (reason != NULL || probe->is_verbose) {
+            put_lines(probe, troubles, body);
+        }
+        text_append(body, reason == NULL ? "ok\n" : "\n");
+    }
+    return (struct http_reply){
+        .status = reason == NULL ? 200 : 503,
+        .content_fields = probe->is_json ? GATEWAY_JSON_FIELDS
+                                         : "Content-Type: text/plain; charset=utf-8\r\n",
+        .body = view_of_buffer(body)};
+}

@@ -1,0 +1,32 @@
+#include "etcd/gateway/scrape.h"
+
+#include "base/json.h"
+#include "base/text.h"
+
+struct cs_view scrape_token_of(struct cs_view field, struct cs_buffer *storage)
+{
+    struct cs_view rest = field;
+    struct cs_view part = {0};
+    if (!text_take_part(&rest, ' ', &part) || !text_equals_any_case(part, "Basic") ||
+        !json_decode_base64(text_trim(rest), storage)) {
+        return field;
+    }
+    rest = view_of_buffer(storage);
+    (void)text_take_part(&rest, ':', &part);
+    return rest;
+}
+
+struct http_reply scrape_reply(const struct relay *relay)
+{
+    struct http_reply reply = relay_head(relay);
+    reply.body = view_of_buffer(&relay->output);
+    if (relay->code == ETCD_OK) {
+        reply.content_fields =
+            "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
+    } else if (relay->code == ETCD_INVALID_ARGUMENT ||
+               relay->code == ETCD_UNAUTHENTICATED) {
+        reply.status = 401; // the first is etcd's code for a missing credential
+        reply.fields = view_of_text("WWW-Authenticate: Bearer realm=\"consens\"\r\n");
+    }
+    return reply;
+}

@@ -1,0 +1,136 @@
+#include "etcd/gateway/stream.h"
+
+#include "base/alloc.h"
+#include "base/memory.h"
+#include "base/text.h"
+#include "etcd/api/failure.h"
+#include "etcd/gateway/errors.h"
+#include "etcd/gateway/relay.h"
+
+#include <stdlib.h>
+
+enum {
+    STEPS_MAX = 64, // in one read(), so that the other streams get their turn
+    // Delays the refusal of a node that stops: Patroni repeats its watch without a pause.
+    UNAVAILABLE_MS = 1000,
+    STREAM_BYTES = 3072, // its state, its link and its call
+};
+
+struct stream {
+    struct http_stream http; // must come first
+    struct etcd_link *link;
+    struct relay relay;
+    size_t taken_bytes; // of the relay's output
+    struct http_reply reply;
+    struct cs_buffer fields; // of the reply
+    bool needs_leader;
+    const atomic_bool *is_stopping;
+};
+
+static bool is_ready(const struct relay *relay)
+{
+    return relay->has_ended || (relay->method->gives_stream && relay->output.bytes > 0);
+}
+
+static const struct http_reply *begin(struct http_stream *http, uint64_t waited_ms)
+{
+    struct stream *stream = (struct stream *)http;
+    struct relay *relay = &stream->relay;
+    bool may_advance = true;
+    while (may_advance && !is_ready(relay)) {
+        may_advance = relay_advance(relay);
+    }
+    bool is_delayed = relay->code == ETCD_UNAVAILABLE && !relay->has_response &&
+                      !stream->needs_leader && waited_ms < UNAVAILABLE_MS;
+    if (atomic_load(stream->is_stopping)) {
+        relay_fail(relay, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
+    } else if (!is_ready(relay) || is_delayed) {
+        return NULL;
+    }
+    stream->reply = relay_head(relay);
+    if (relay->method->gives_stream && relay->has_response) {
+        stream->reply.stream = http;
+        text_append(&stream->fields, "X-Accel-Buffering: no\r\n"); // for nginx
+    } else {
+        stream->reply.body = view_of_buffer(&relay->output);
+    }
+    stream->reply.fields = view_of_buffer(&stream->fields);
+    return &stream->reply;
+}
+
+// Some clients parse each chunk by itself, and each read() becomes one chunk.
+static void take_object(struct stream *stream, struct cs_buffer *out)
+{
+    struct cs_buffer *output = &stream->relay.output;
+    const uint8_t *from = output->data + stream->taken_bytes;
+    size_t left_bytes = output->bytes - stream->taken_bytes;
+    const uint8_t *newline = memchr(from, '\n', left_bytes);
+    size_t bytes = newline != NULL ? (size_t)(newline - from) + 1 : left_bytes;
+    buffer_append(out, from, bytes);
+    stream->taken_bytes += bytes;
+    if (stream->taken_bytes == output->bytes) {
+        stream->taken_bytes = 0;
+        buffer_fini(output);
+    }
+    memory_count(MEMORY_TRANSFERS, &stream->relay.counted_bytes, output->bytes);
+}
+
+static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)
+{
+    struct stream *stream = (struct stream *)http;
+    struct relay *relay = &stream->relay;
+    for (int i = 0; i < STEPS_MAX && !is_ready(relay); i++) {
+        if (!relay_advance(relay)) {
+            return HTTP_FLOW_IDLE;
+        }
+    }
+    if (relay->output.bytes > 0) {
+        take_object(stream, out);
+    }
+    return relay->has_ended && relay->output.bytes == 0 ? HTTP_FLOW_END : HTTP_FLOW_MORE;
+}
+
+// The client has lost its right to the responses that it has not yet read.
+static void refuse_stream(struct http_stream *http, const struct refusal *refusal)
+{
+    struct stream *stream = (struct stream *)http;
+    stream->taken_bytes = 0;
+    stream->relay.output.bytes = 0;
+    stream->relay.has_ended = false;
+    relay_fail(&stream->relay, errors_code_of(refusal), refusal_detail(refusal));
+}
+
+static void destroy(struct http_stream *http)
+{
+    struct stream *stream = (struct stream *)http;
+    relay_close(&stream->relay);
+    etcd_link_close(&stream->link);
+    lane_close(&http->lane);
+    buffer_fini(&stream->fields);
+    free(stream);
+}
+
+struct cs_buffer *stream_fields(struct http_stream *stream)
+{
+    return &((struct stream *)stream)->fields;
+}
+
+struct http_stream *stream_open(struct etcd *etcd,
+                                const struct etcd_method *method,
+                                const struct etcd_caller *caller,
+                                const struct http_request *request)
+{
+    struct stream *stream = alloc_bytes(sizeof *stream);
+    *stream = (struct stream){.http = {.begin = begin,
+                                       .read = read_part,
+                                       .refuse = refuse_stream,
+                                       .destroy = destroy,
+                                       .bytes = STREAM_BYTES + 2 * request->body.bytes},
+
+                              .needs_leader = caller->needs_leader,
+                              .is_stopping = request->is_stopping};
+    stream->link = etcd_link_open_lane(etcd, &stream->http.lane);
+    relay_open(&stream->relay, etcd, stream->link, method, caller);
+    relay_read_body(&stream->relay, request->body);
+    return &stream->http;
+}

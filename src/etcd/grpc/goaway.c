@@ -1,0 +1,92 @@
+#include "etcd/grpc/goaway.h"
+
+#include "base/log.h"
+
+#include <stdio.h>
+
+enum { LOG_PERIOD_MS = 10 * 1000, LOG_PERIOD_LINES = 16, REASON_BYTES = 128 };
+
+static void submit(struct session *session, uint32_t code, const char *reason)
+{
+    if (!session->is_draining) {
+        session->is_draining = true;
+        session->served_id = nghttp2_session_get_last_proc_stream_id(session->http2);
+    }
+    (void)nghttp2_submit_goaway(session->http2, NGHTTP2_FLAG_NONE, session->served_id,
+                                code, (const uint8_t *)reason, strlen(reason));
+    state_mark_dirty(session);
+}
+
+void goaway_drain(struct session *session, const char *reason)
+{
+    if (!session->is_draining) {
+        submit(session, NGHTTP2_NO_ERROR, reason);
+    }
+}
+
+void goaway_fail(struct session *session, uint32_t code, const char *reason)
+{
+    if (!session->is_broken) {
+        session->is_broken = true;
+        goaway_log(session, code, reason);
+        submit(session, code, reason);
+    }
+}
+
+static const char *explain(uint32_t code)
+{
+    switch (code) {
+    case NGHTTP2_FRAME_SIZE_ERROR:
+        return "a frame has the wrong size for its type";
+    case NGHTTP2_COMPRESSION_ERROR:
+        return "a header field is malformed, or larger than 64 KiB";
+    case NGHTTP2_FLOW_CONTROL_ERROR:
+        return "a flow-control window is exceeded, or too large";
+    default:
+        return "a frame violates HTTP/2";
+    }
+}
+
+void goaway_notice(struct session *session, const nghttp2_goaway *frame)
+{
+    char reason[REASON_BYTES];
+    if (frame->opaque_data_len == 0) {
+        session->owed_reason = explain(frame->error_code);
+        (void)snprintf(reason, sizeof reason, "%s", session->owed_reason);
+    } else {
+        (void)snprintf(reason, sizeof reason, "%.*s", (int)frame->opaque_data_len,
+                       (const char *)frame->opaque_data);
+    }
+    if (frame->error_code != NGHTTP2_NO_ERROR && !session->is_broken) {
+        session->is_broken = true;
+        goaway_log(session, frame->error_code, reason);
+    }
+}
+
+void goaway_complete(struct session *session, struct cs_buffer *out, size_t start)
+{
+    if (session->owed_reason != NULL) {
+        text_append(out, session->owed_reason);
+        // The lowest byte of the length is enough.
+        out->data[start + 2] = (uint8_t)(out->bytes - start - FRAME_HEAD_BYTES);
+        session->owed_reason = NULL;
+    }
+}
+
+void goaway_log(struct session *session, uint32_t code, const char *reason)
+{
+    struct hub *hub = session->hub;
+    if (hub->now_ms >= hub->log_period_end_ms) {
+        hub->log_period_end_ms = hub->now_ms + LOG_PERIOD_MS;
+        hub->logged_count = 0;
+    }
+    if (hub->logged_count == LOG_PERIOD_LINES) {
+        hub->unlogged_count++;
+        return;
+    }
+    log_line(LOG_LEVEL_WARN,
+             "event=grpc_goaway address=%s code=%s reason=\"%s\" skipped=%u",
+             session->address, nghttp2_http2_strerror(code), reason, hub->unlogged_count);
+    hub->logged_count++;
+    hub->unlogged_count = 0;
+}

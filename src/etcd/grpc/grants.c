@@ -1,0 +1,113 @@
+#include "etcd/grpc/grants.h"
+
+#include "base/check.h"
+
+enum {
+    REQUEST_COPIES = 3
+}; // of a large request: the call's, the engine's, and a previous value
+
+void grants_trust(struct session *session)
+{
+    if (!session->is_trusted) {
+        session->is_trusted = true;
+        session->hub->strangers_bytes -= session->memory_bytes;
+        session->hub->has_released = true;
+    }
+}
+
+bool grants_wait(struct stream *stream)
+{
+    stream->awaited_ms = 0;
+    state_queue(stream, &stream->session->hub->waiting);
+    return false;
+}
+
+// Memory is reserved for a whole request. With shares of it, each stream could wait for the others.
+enum granting grants_reserve(struct stream *stream, size_t bytes)
+{
+    struct session *session = stream->session;
+    size_t running_bytes = session->hub->reserved_bytes;
+    bool has_share =
+        session->reserved_bytes + bytes <= LIMIT_GRPC_CONNECTION_INPUT_BYTES &&
+        running_bytes + bytes <= state_share_bytes();
+    // An excess would cost clients their connections. Running calls will free their memory.
+    bool has_room =
+        session->hub->memory_bytes + running_bytes <= MEMORY_OWN_BYTES ||
+        REQUEST_COPIES * (running_bytes + bytes) <= memory_room(MEMORY_TRANSFERS);
+    if (!has_share || (!has_room && running_bytes > 0)) {
+        (void)grants_wait(stream);
+        return GRANT_LATER;
+    }
+    if (!has_room) {
+        return GRANT_REFUSED;
+    }
+    stream->reserved_bytes = bytes;
+    session->reserved_bytes += bytes;
+    session->hub->reserved_bytes += bytes;
+    return GRANT_GIVEN;
+}
+
+void grants_release(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (stream->reserved_bytes > 0) {
+        session->reserved_bytes -= stream->reserved_bytes;
+        session->hub->reserved_bytes -= stream->reserved_bytes;
+        session->hub->has_released = true;
+        stream->reserved_bytes = 0;
+    }
+}
+
+void grants_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
+{
+    nghttp2_session *http2 = stream->session->http2;
+    int32_t open = nghttp2_session_get_stream_local_window_size(http2, stream->id);
+    size_t granted_bytes = buffered_bytes + (open > 0 ? (size_t)open : 0);
+    size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
+    if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
+        (void)nghttp2_submit_window_update(http2, NGHTTP2_FLAG_NONE, stream->id,
+                                           (int32_t)(allowed_bytes - granted_bytes));
+        state_mark_dirty(stream->session);
+    }
+}
+
+void grants_announce(struct session *session)
+{
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, session->streams_max},
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_GRPC_HEADER_BYTES}};
+    CHECK(nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, settings,
+                                  sizeof settings / sizeof settings[0]) == 0);
+    state_mark_dirty(session);
+}
+
+bool grants_open_end(struct stream *stream, size_t bytes)
+{
+    struct session *session = stream->session;
+    // Refused renewals would cost a client its leases, so they may use the room of connections.
+    if ((stream->is_lasting ? memory_room_for_watches()
+                            : memory_room(MEMORY_CONNECTIONS)) == 0) {
+        return false;
+    }
+    stream->standing_bytes = bytes;
+    session->open_ended_bytes += bytes;
+    session->open_ended_count++;
+    state_count_standing(session);
+    // Clients wait at the announced limit of streams, so it rises with the open-ended ones.
+    if (session->open_ended_count + LIMIT_GRPC_CALLS / 2 > session->streams_max) {
+        session->streams_max = session->open_ended_count + LIMIT_GRPC_CALLS;
+        grants_announce(session);
+    }
+    return true;
+}
+
+void grants_close_end(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (state_is_open_ended(stream)) {
+        session->open_ended_bytes -= stream->standing_bytes;
+        session->open_ended_count--;
+        stream->standing_bytes = 0;
+        state_count_standing(session);
+    }
+}

@@ -1,0 +1,36 @@
+/*
+ * grpc.h - serves gRPC and JSON on the HTTP/2 connections that the listener hands over.
+ *
+ * Thread: main, except grpc_take(). One thread of its own serves all connections.
+ */
+#ifndef CONSENS_ETCD_GRPC_GRPC_H
+#define CONSENS_ETCD_GRPC_GRPC_H
+
+#include "etcd/api/etcd.h"
+
+struct channel;      // net/channel.h
+struct http_handler; // net/http.h
+
+struct grpc_setup {
+    struct etcd *etcd;
+    // Receives the numbers of connections and streams. While it has `is_catching_up`, new
+    // connections wait and others get GOAWAY.
+    struct progress *progress;
+    const struct http_handler *handler; // of all requests that are not gRPC
+    void *handler_context;
+    uint32_t requests_max; // of those that run at once
+    bool has_strangers;    // the node demands a credential
+};
+
+/* The pointers in `setup` must outlive the result. NULL: no thread or socket is available. */
+struct grpc *grpc_start(const struct grpc_setup *setup);
+/* For struct http_fronts. Once the server drains, it closes the channel. Any thread. */
+void grpc_take(void *grpc, struct channel *channel);
+/* Tells the clients to send further calls elsewhere (GOAWAY). Running calls go on. */
+void grpc_drain(struct grpc *grpc);
+/* Ends the remaining calls, and closes all channels. Takes up to half a second. */
+void grpc_stop(struct grpc *grpc);
+/* After grpc_stop(), once no thread can call grpc_take(). */
+void grpc_destroy(struct grpc **grpc);
+
+#endif

@@ -1,0 +1,320 @@
+#include "etcd/grpc/session.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/recycler.h"
+#include "etcd/grpc/exchange.h"
+#include "etcd/grpc/filter.h"
+#include "etcd/grpc/goaway.h"
+#include "etcd/grpc/grants.h"
+#include "etcd/grpc/response.h"
+#include "etcd/grpc/stream.h"
+
+enum {
+    QUEUED_FRAME_BYTES = 256,
+    QUEUED_FRAMES_MAX = 3 * LIMIT_GRPC_CALLS,
+    STRANGER_GRACE_MS = 2000, // from its GOAWAY until it is closed
+};
+
+/* ---- nghttp2's callbacks ---- */
+
+static int
+on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
+{
+    struct session *session = context;
+    // GOAWAY may still be queued. The client will repeat this call, so it must not run here.
+    if (session->is_draining) {
+        return 0;
+    }
+    if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+        int32_t id = frame->hd.stream_id;
+        buffer_fini(&session->kept);
+        CHECK(nghttp2_session_set_stream_user_data(http2, id, stream_new(session, id)) ==
+              0);
+    }
+    return 0;
+}
+
+// NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
+static int on_header(nghttp2_session *http2,
+                     const nghttp2_frame *frame,
+                     const uint8_t *name,
+                     size_t name_bytes,
+                     const uint8_t *value,
+                     size_t value_bytes,
+                     uint8_t flags,
+                     void *context)
+{
+    (void)flags;
+    struct session *session = context;
+    struct stream *stream =
+        nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
+    if (stream == NULL || stream->has_fields) { // trailers are ignored
+        return 0;
+    }
+    struct fields *fields = &stream->fields;
+    fields_add(fields, view_of(name, name_bytes), view_of(value, value_bytes));
+    if (view_is_text(view_of(name, name_bytes), ":authority")) {
+        session->authority_bytes =
+            value_bytes <= sizeof session->authority ? value_bytes : 0;
+        memcpy(session->authority, value, session->authority_bytes);
+    }
+    if (fields->method == NULL && fields->bytes <= LIMIT_GRPC_HEADER_BYTES) {
+        exchange_keep_field(&session->kept, view_of(name, name_bytes),
+                            view_of(value, value_bytes));
+    }
+    return 0;
+}
+
+static int on_data(nghttp2_session *http2,
+                   uint8_t flags,
+                   int32_t id,
+                   const uint8_t *data,
+                   size_t bytes,
+                   void *context)
+{
+    (void)flags;
+    struct session *session = context;
+    struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
+    session->received_ms = session->hub->now_ms;
+    if (stream != NULL) {
+        stream_receive(stream, view_of(data, bytes));
+    }
+    return 0;
+}
+
+static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
+{
+    struct session *session = context;
+    struct stream *stream =
+        nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
+    if (stream == NULL ||
+        (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)) {
+        return 0;
+    }
+    if (!stream->has_fields) {
+        stream_begin(stream);
+        buffer_fini(&session->kept);
+    }
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+        stream->has_input_ended = true;
+    }
+    state_wake(stream);
+    return 0;
+}
+
+static int
+on_frame_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
+{
+    if (frame->hd.type == NGHTTP2_GOAWAY) {
+        goaway_notice(context, &frame->goaway);
+    }
+    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) {
+        return 0;
+    }
+    state_earn(context, CREDIT_PER_RESPONSE_FRAME);
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+        struct stream *stream =
+            nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
+        if (stream != NULL && !stream->has_input_ended) {
+            response_discard_input(stream);
+        }
+    }
+    return 0;
+}
+
+static int
+on_stream_closed(nghttp2_session *http2, int32_t id, uint32_t error, void *context)
+{
+    (void)error;
+    (void)context;
+    struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
+    if (stream != NULL) {
+        stream_destroy(stream);
+    }
+    return 0;
+}
+
+/* ---- nghttp2's memory ---- */
+
+static void *allocate(size_t bytes, void *context)
+{
+    (void)context;
+    return recycler_alloc(bytes);
+}
+
+static void release(void *memory, void *context)
+{
+    (void)context;
+    recycler_free(memory);
+}
+
+static void *allocate_zeroed(size_t count, size_t bytes, void *context)
+{
+    (void)context;
+    return alloc_zeroed(count, bytes);
+}
+
+static void *resize(void *memory, size_t bytes, void *context)
+{
+    (void)context;
+    return alloc_resize(memory, bytes);
+}
+
+/* ---- the session ---- */
+
+static void open_http2(struct session *session)
+{
+    nghttp2_session_callbacks *callbacks = NULL;
+    nghttp2_option *option = NULL;
+    nghttp2_mem memory = {NULL, allocate, release, allocate_zeroed, resize};
+    CHECK(nghttp2_session_callbacks_new(&callbacks) == 0 &&
+          nghttp2_option_new(&option) == 0);
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
+    // Its checks would reject etcdctl 3.4, which sends a URL as `:authority`.
+    nghttp2_option_set_no_http_messaging(option, 1);
+    nghttp2_option_set_no_auto_window_update(option, 1);
+    nghttp2_option_set_no_closed_streams(option, 1);
+    // The credit replaces its limits of resets and pings, which busy clients exceed.
+    nghttp2_option_set_max_outbound_ack(option, SIZE_MAX);
+    nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
+    CHECK(nghttp2_session_server_new3(&session->http2, callbacks, session, option,
+                                      &memory) == 0);
+    nghttp2_option_del(option);
+    nghttp2_session_callbacks_del(callbacks);
+}
+
+void session_init(struct session *session)
+{
+    TAILQ_INIT(&session->streams);
+    session->credit = CREDIT_MAX;
+    session->streams_max = LIMIT_GRPC_CALLS;
+    session->opened_ms = session->hub->now_ms;
+    session->active_ms = session->hub->now_ms;
+    open_http2(session);
+    grants_announce(session);
+    filter_init(session);
+    session_count(session, 0);
+}
+
+void session_fini(struct session *session)
+{
+    struct stream *stream = NULL;
+    struct stream *next = NULL;
+    nghttp2_session_del(session->http2); // calls no callback
+    TAILQ_FOREACH_SAFE(stream, &session->streams, siblings, next)
+    {
+        stream_destroy(stream);
+    }
+    buffer_fini(&session->kept);
+    state_count(session, &session->counted_bytes, 0);
+    state_set_standing(session, 0);
+    state_mark_clean(session);
+}
+
+bool session_wants_input(const struct session *session)
+{
+    return nghttp2_session_get_outbound_queue_size(session->http2) < QUEUED_FRAMES_MAX;
+}
+
+void session_receive(struct session *session, struct cs_view bytes)
+{
+    filter_take(session, bytes);
+    state_mark_dirty(session);
+}
+
+void session_send(struct session *session, struct cs_buffer *out, size_t bytes)
+{
+    if (session->is_withheld && !session->is_broken) {
+        return;
+    }
+    while (out->bytes < bytes) {
+        const uint8_t *frame = NULL;
+        ssize_t got = nghttp2_session_mem_send(session->http2, &frame);
+        if (got <= 0) {
+            session->is_broken = session->is_broken || got < 0;
+            return;
+        }
+        buffer_append(out, frame, (size_t)got);
+        goaway_complete(session, out, out->bytes - (size_t)got);
+    }
+}
+
+void session_count(struct session *session, size_t unsent_bytes)
+{
+    size_t frames = nghttp2_session_get_outbound_queue_size(session->http2);
+    size_t stranger_bytes = session->is_trusted ? 0 : SESSION_BYTES;
+    state_count_standing(session);
+    state_count(session, &session->counted_bytes,
+                stranger_bytes + frames * QUEUED_FRAME_BYTES + unsent_bytes);
+}
+
+bool session_is_over(const struct session *session)
+{
+    return session->is_draining && TAILQ_EMPTY(&session->streams) &&
+           nghttp2_session_want_write(session->http2) == 0;
+}
+
+void session_tick(struct session *session)
+{
+    uint64_t age_ms = session->hub->now_ms - session->opened_ms;
+    struct stream *stream = NULL;
+    state_earn(session, CREDIT_PER_TICK);
+    TAILQ_FOREACH(stream, &session->streams, siblings)
+    {
+        stream_tick(stream);
+    }
+    session->has_sent_data = session->has_drained = false;
+    if (!session->is_trusted && age_ms >= LIMIT_GRPC_STRANGER_MS) {
+        session_drain(session, "no call has had a valid credential for 30 s");
+        session->is_broken =
+            session->is_broken || age_ms >= LIMIT_GRPC_STRANGER_MS + STRANGER_GRACE_MS;
+        state_mark_dirty(session);
+    }
+}
+
+void session_drain(struct session *session, const char *reason)
+{
+    goaway_drain(session, reason);
+}
+
+void session_distrust(struct session *session, const char *reason)
+{
+    struct stream *stream = NULL;
+    if (session->is_distrusted) {
+        return;
+    }
+    session->is_distrusted = true;
+    goaway_log(session, NGHTTP2_NO_ERROR, reason);
+    session_drain(session, reason);
+    TAILQ_FOREACH(stream, &session->streams, siblings)
+    {
+        if (stream->is_json) {
+            state_wake(stream);
+        } else if (!stream_is_undecided(stream)) {
+            (void)response_fail(stream, ETCD_UNAUTHENTICATED, "%s", reason);
+        }
+    }
+}
+
+void session_stop(struct session *session)
+{
+    struct stream *stream = NULL;
+    atomic_store(&session->hub->is_stopping, true);
+    session_drain(session, REASON_STOPPING);
+    TAILQ_FOREACH(stream, &session->streams, siblings)
+    {
+        if (stream->is_json) {
+            state_wake(stream);
+            continue;
+        }
+        (void)response_fail(stream, ETCD_UNAVAILABLE, "etcdserver: %s",
+                            stream_is_undecided(stream) ? "request timed out"
+                                                        : "server stopped");
+    }
+}
