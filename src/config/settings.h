@@ -10,8 +10,8 @@
 #ifndef CONSENS_CONFIG_SETTINGS_H
 #define CONSENS_CONFIG_SETTINGS_H
 
-#include "config/as_etcd.h"
 #include "config/environment.h"
+#include "config/etcd/as_etcd.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,8 +1,8 @@
 #include "node/takeover.h"
 
 #include "base/log.h"
-#include "config/as_etcd_members.h"
-#include "config/as_etcd_urls.h"
+#include "config/etcd/members.h"
+#include "config/etcd/urls.h"
 #include "config/names.h"
 #include "fs/owner.h"
 #include "node/book_store.h"

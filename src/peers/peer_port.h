@@ -11,7 +11,7 @@
 
 #include "base/error.h"
 #include "base/shared.h"
-#include "config/as_etcd.h"
+#include "config/etcd/as_etcd.h"
 #include "handshake/zap.h"
 #include "peers/keys.h"
 

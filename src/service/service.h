@@ -81,7 +81,7 @@ struct service_settings {
     // These ports within the nodes' network, if they advertise another address; or NULL or "".
     const char *inner_etcd_url;
     const char *inner_client;
-    // Of a node that was started as etcd (config/as_etcd.h); otherwise NULL.
+    // Of a node that was started as etcd (config/etcd/as_etcd.h); otherwise NULL.
     const char *peer_urls;
     const char *client_urls;
     const char *initial_cluster;

@@ -9,8 +9,8 @@
 #include "fuzz/input.h"
 
 #include "base/log.h"
-#include "config/as_etcd_apply.h"
-#include "config/as_etcd_members.h"
+#include "config/etcd/apply.h"
+#include "config/etcd/members.h"
 
 #include <netdb.h>
 

@@ -1,7 +1,7 @@
-#include "config/as_etcd_apply.h"
+#include "config/etcd/apply.h"
 
 #include "base/log.h"
-#include "config/as_etcd_members.h"
+#include "config/etcd/members.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 #include "cli/admin/offline.h"
 
 #include "cli/commands.h"
-#include "config/as_etcd_given.h"
+#include "config/etcd/given.h"
 #include "node/book_store.h"
 #include "node/directory.h"
 #include "node/takeover_files.h"

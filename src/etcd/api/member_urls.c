@@ -1,7 +1,7 @@
 #include "etcd/api/member_urls.h"
 
 #include "base/text.h"
-#include "config/as_etcd_urls.h"
+#include "config/etcd/urls.h"
 #include "config/members.h"
 #include "config/program.h"
 #include "wire/announcement.h"

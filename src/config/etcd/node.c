@@ -1,9 +1,9 @@
-/* as_etcd_node.c - the name, listeners and URLs of a node that starts as etcd (as_etcd_apply.h). */
-#include "config/as_etcd_apply.h"
+/* etcd/node.c - the name, listeners and URLs of a node that starts as etcd (etcd/apply.h). */
+#include "config/etcd/apply.h"
 
 #include "base/text.h"
-#include "config/as_etcd_members.h"
-#include "config/as_etcd_urls.h"
+#include "config/etcd/members.h"
+#include "config/etcd/urls.h"
 #include "config/machine.h"
 #include "config/variables.h"
 

@@ -1,5 +1,5 @@
-/* as_etcd_report.c - refuses or logs the settings of etcd that have no effect (as_etcd_apply.h). */
-#include "config/as_etcd_apply.h"
+/* etcd/report.c - refuses or logs the settings of etcd that have no effect (etcd/apply.h). */
+#include "config/etcd/apply.h"
 
 #include "base/limits.h"
 #include "base/log.h"

@@ -1,4 +1,4 @@
-#include "config/as_etcd_given.h"
+#include "config/etcd/given.h"
 
 #include "base/alloc.h"
 #include "base/check.h"

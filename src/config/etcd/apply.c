@@ -1,8 +1,8 @@
-#include "config/as_etcd_apply.h"
+#include "config/etcd/apply.h"
 
 #include "base/log.h"
 #include "base/text.h"
-#include "config/as_etcd_urls.h"
+#include "config/etcd/urls.h"
 
 enum {
     PROGRESS_MS_MIN = 100, // the range of server/watch-progress-notify-interval

@@ -1,4 +1,4 @@
-#include "config/as_etcd_table.h"
+#include "config/etcd/table.h"
 
 #include "base/check.h"
 

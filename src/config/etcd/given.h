@@ -1,17 +1,17 @@
 /*
- * as_etcd_given.h - collects the settings that etcd's flags, variables or file give, as texts.
+ * etcd/given.h - collects the settings that etcd's flags, variables or file give, as texts.
  *
  * A flag overrides its variable, and the last of repeated flags counts. A file replaces both. Each
  * value has been checked against the type of its row.
  *
  * Thread: any.
  */
-#ifndef CONSENS_CONFIG_AS_ETCD_GIVEN_H
-#define CONSENS_CONFIG_AS_ETCD_GIVEN_H
+#ifndef CONSENS_CONFIG_ETCD_GIVEN_H
+#define CONSENS_CONFIG_ETCD_GIVEN_H
 
 #include "base/bytes.h"
 #include "base/error.h"
-#include "config/as_etcd_table.h"
+#include "config/etcd/table.h"
 
 enum {
     AS_ETCD_VALUES_BYTES = 64 * 1024,

@@ -1,13 +1,13 @@
 /*
- * as_etcd_members.h - the members of a node that was started as etcd, and the secret of its peers.
+ * etcd/members.h - the members of a node that was started as etcd, and the secret of its peers.
  *
  * settings_load() yields only the own node, because the directory decides which list counts
  * (node/takeover.h). That code calls these functions, in this order.
  *
  * Thread: main, before the node runs.
  */
-#ifndef CONSENS_CONFIG_AS_ETCD_MEMBERS_H
-#define CONSENS_CONFIG_AS_ETCD_MEMBERS_H
+#ifndef CONSENS_CONFIG_ETCD_MEMBERS_H
+#define CONSENS_CONFIG_ETCD_MEMBERS_H
 
 #include "base/error.h"
 #include "config/settings.h"

@@ -1,12 +1,12 @@
 /*
- * as_etcd_table.h - every setting of etcd 3.4 to 3.7, and what a node does with it.
+ * etcd/table.h - every setting of etcd 3.4 to 3.7, and what a node does with it.
  *
  * A test compares the table with config/as-etcd.md, and with the flags of the installed etcd.
  *
  * Thread: any.
  */
-#ifndef CONSENS_CONFIG_AS_ETCD_TABLE_H
-#define CONSENS_CONFIG_AS_ETCD_TABLE_H
+#ifndef CONSENS_CONFIG_ETCD_TABLE_H
+#define CONSENS_CONFIG_ETCD_TABLE_H
 
 #include "base/log.h"
 #include "config/names.h"

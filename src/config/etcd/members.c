@@ -1,8 +1,8 @@
-#include "config/as_etcd_members.h"
+#include "config/etcd/members.h"
 
 #include "base/log.h"
 #include "base/text.h"
-#include "config/as_etcd_urls.h"
+#include "config/etcd/urls.h"
 #include "config/names.h"
 #include "config/program.h"
 

@@ -1,14 +1,14 @@
 /*
- * as_etcd_urls.h - parses the URLs in etcd's settings, and lists that are separated by commas.
+ * etcd/urls.h - parses the URLs in etcd's settings, and lists that are separated by commas.
  *
  * Thread: any. Nothing is resolved.
  */
-#ifndef CONSENS_CONFIG_AS_ETCD_URLS_H
-#define CONSENS_CONFIG_AS_ETCD_URLS_H
+#ifndef CONSENS_CONFIG_ETCD_URLS_H
+#define CONSENS_CONFIG_ETCD_URLS_H
 
 #include "base/bytes.h"
 #include "config/address.h"
-#include "config/as_etcd.h"
+#include "config/etcd/as_etcd.h"
 
 struct as_etcd_url {
     bool is_tls;

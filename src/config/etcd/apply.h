@@ -1,17 +1,17 @@
 /*
- * as_etcd_apply.h - translates etcd's settings into `struct settings`, and reports the rest.
+ * etcd/apply.h - translates etcd's settings into `struct settings`, and reports the rest.
  *
  * Thread: any.
  */
-#ifndef CONSENS_CONFIG_AS_ETCD_APPLY_H
-#define CONSENS_CONFIG_AS_ETCD_APPLY_H
+#ifndef CONSENS_CONFIG_ETCD_APPLY_H
+#define CONSENS_CONFIG_ETCD_APPLY_H
 
-#include "config/as_etcd_given.h"
+#include "config/etcd/given.h"
 #include "config/settings.h"
 
 /*
  * For settings_load(), which has applied our own file and variables. Makes the own node the only
- * one (as_etcd_members.h), and resolves the hosts on which it listens.
+ * one (etcd/members.h), and resolves the hosts on which it listens.
  */
 bool as_etcd_apply(const struct settings_source *source,
                    struct settings *settings,

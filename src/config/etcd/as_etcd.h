@@ -4,8 +4,8 @@
  *
  * Thread: any; built before the threads start, constant afterwards.
  */
-#ifndef CONSENS_CONFIG_AS_ETCD_H
-#define CONSENS_CONFIG_AS_ETCD_H
+#ifndef CONSENS_CONFIG_ETCD_AS_ETCD_H
+#define CONSENS_CONFIG_ETCD_AS_ETCD_H
 
 #include <stdbool.h>
 #include <stdint.h>

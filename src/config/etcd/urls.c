@@ -1,4 +1,4 @@
-#include "config/as_etcd_urls.h"
+#include "config/etcd/urls.h"
 
 #include "base/text.h"
 

@@ -1,10 +1,10 @@
 /*
- * as_etcd_yaml.c - etcd's configuration file (as_etcd_given.h).
+ * etcd/yaml.c - etcd's configuration file (etcd/given.h).
  *
  * As in etcd, keys ignore case, the last of equal keys counts, and an unknown key is no error. A
  * list means its items with commas. Aliases share nodes, so only merges (`<<`) can multiply work.
  */
-#include "config/as_etcd_given.h"
+#include "config/etcd/given.h"
 
 #include "base/alloc.h"
 #include "base/text.h"
