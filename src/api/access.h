@@ -83,7 +83,7 @@ struct user {    // views are borrowed
     uint32_t grant_count;
     struct grant grants[LIMIT_USER_GRANTS];
     const struct account
-        *account; // kv/accounts.h; it replaces the grants. NULL: a token.
+        *account; // kv/auth/accounts.h; it replaces the grants. NULL: a token.
     // Only in a request to add the user:
     bool replaces;             // a different user of this name is removed
     struct cs_view token_text; // over HTTP: the caller's own token; empty: none

@@ -1,6 +1,6 @@
 #include "kv/etcd.h"
 
-#include "kv/account_rights.h"
+#include "kv/auth/account_rights.h"
 #include "kv/state.h"
 
 static bool is_admin(const struct kv *kv, uint64_t id)

@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/work.h"
 #include "kv/pace.h"
-#include "kv/page.h"
+#include "kv/store/list_page.h"
 
 static const struct kv_item NO_ITEM = {0};
 

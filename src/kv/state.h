@@ -7,18 +7,18 @@
 #ifndef CONSENS_KV_STATE_H
 #define CONSENS_KV_STATE_H
 
-#include "kv/account_table.h"
-#include "kv/deletions.h"
+#include "kv/auth/account_table.h"
+#include "kv/auth/users.h"
 #include "kv/etcd.h"
-#include "kv/guards.h"
-#include "kv/history.h"
-#include "kv/idempotency.h"
-#include "kv/items.h"
-#include "kv/member_table.h"
-#include "kv/record.h"
-#include "kv/sessions.h"
-#include "kv/urls.h"
-#include "kv/users.h"
+#include "kv/history/deletions.h"
+#include "kv/history/history.h"
+#include "kv/records/record.h"
+#include "kv/store/idempotency.h"
+#include "kv/store/items.h"
+#include "kv/store/member_table.h"
+#include "kv/store/sessions.h"
+#include "kv/store/urls.h"
+#include "kv/txn/guards.h"
 #include "wire/branches.h"
 
 enum txn_stage { TXN_DONE = 0, TXN_TESTING, TXN_WRITING };
@@ -45,7 +45,7 @@ struct scratch { // working memory; it may change while the state is const
     struct cs_buffer items;                // of one result
     struct cs_buffer results;              // packed
     uint64_t work;                         // of conditions and checks
-    LIST_HEAD(scan_list, page_scan) scans; // in progress (page.h)
+    LIST_HEAD(scan_list, page_scan) scans; // in progress (list_page.h)
 };
 
 struct kv {

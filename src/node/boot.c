@@ -8,7 +8,7 @@
 #include "config/outgoing.h"
 #include "fs/owner.h"
 #include "fs/parents.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/backup.h"
 #include "node/explain.h"
 #include "node/peering.h"

@@ -1,8 +1,8 @@
 #include "node/engine.h"
 #include "base/alloc.h"
 #include "crypto/passwords.h"
-#include "kv/accounts.h"
-#include "kv/history.h"
+#include "kv/auth/accounts.h"
+#include "kv/history/history.h"
 
 #include "base/check.h"
 #include "base/clock.h"

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "config/address.h"
-#include "kv/member_table.h"
+#include "kv/store/member_table.h"
 #include "node/boot.h"
 #include "paxos/member.h"
 #include "replica/tickets.h"

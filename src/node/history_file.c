@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/digest.h"
-#include "kv/history_pack.h"
+#include "kv/history/history_pack.h"
 #include "snapshot/head.h"
 #include "wal/segment.h"
 #include "wal/snapshot_files.h"

@@ -1,12 +1,13 @@
 /*
- * history_file.h - the file `history-N`, which carries the history (kv/history.h) across a restart.
- * It has the changes up to the snapshot of slot N; the log's replay adds the later ones (V4).
+ * history_file.h - the file `history-N`, which carries the history (kv/history/history.h) across a
+ * restart. It has the changes up to the snapshot of slot N; the log's replay adds the later ones
+ * (V4).
  *
  * The file is a head and a series of blocks, the newest first, so that any beginning is of use.
  * Each begins at a multiple of 4 KiB. Fields are little endian, and have 8 bytes.
  *
  *   head   "cshist01"; the cluster's id (2); N; chain(N) (2); the snapshot's revision; digest
- *   block  floor; bytes of the records; their digest; digest; records (kv/history_pack.h)
+ *   block  floor; bytes of the records; their digest; digest; records (kv/history/history_pack.h)
  *
  * `digest` is XXH3 of the fields before it, seeded with the previous `digest`. `floor` is the
  * revision of the change before the block's first. A block without records ends the file.

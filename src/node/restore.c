@@ -1,6 +1,6 @@
 #include "node/restore.h"
 
-#include "kv/member_table.h"
+#include "kv/store/member_table.h"
 #include "node/boot.h"
 #include "node/state_file.h"
 #include "replica/origin.h"

@@ -1,9 +1,9 @@
 #include "node/state_file.h"
 
-#include "kv/backup.h"
-#include "kv/load.h"
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/backup.h"
+#include "kv/records/load.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "replica/origin.h"
 #include "snapshot/worker.h"
 #include "wal/fields.h"

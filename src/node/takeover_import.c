@@ -4,8 +4,8 @@
 
 #include "etcd/file/import.h"
 #include "etcd/file/replay.h"
-#include "kv/import.h"
-#include "kv/member_table.h"
+#include "kv/records/import.h"
+#include "kv/store/member_table.h"
 #include "node/boot.h"
 #include "node/notify.h"
 #include "node/restore.h"

@@ -4,7 +4,7 @@
  * lies at the end of a heap, so one surviving allocation can pin all that clients have used.
  *
  * Trimming blocks allocations for up to 4 microseconds per hole in a heap. The data lives elsewhere
- * (kv/cells.h), so the number of holes does not grow with it.
+ * (kv/memory/cells.h), so the number of holes does not grow with it.
  *
  * Thread: main.
  */

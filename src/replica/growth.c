@@ -6,7 +6,7 @@
  * nodes' states would differ. Each write in flight counts as a new key, so that many small ones
  * cannot pass the limit together.
  */
-#include "kv/renewal.h"
+#include "kv/txn/renewal.h"
 #include "replica/internal.h"
 
 enum {

@@ -6,7 +6,7 @@
  * than the TTL. Each write allows some time to pass, so keys that nobody renews still expire.
  */
 #include "base/extremes.h"
-#include "kv/renewal.h"
+#include "kv/txn/renewal.h"
 #include "replica/internal.h"
 
 enum {

@@ -5,7 +5,7 @@
  * Without a response, its clients would give up leases that the cluster has renewed.
  */
 #include "base/level.h"
-#include "kv/renewal.h"
+#include "kv/txn/renewal.h"
 #include "paxos/fitness.h"
 #include "replica/internal.h"
 #include "wire/client_response.h"

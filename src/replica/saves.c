@@ -1,12 +1,13 @@
 /*
  * saves.c - takes snapshots of this node's state, so that the log can be compacted.
  *
- * A walk through the state runs in slices, one per turn (kv/save.h). The snapshot worker writes the
- * file (snapshot/worker.h). Once that is durable, the log is compacted up to it (wal_set_base()).
+ * A walk through the state runs in slices, one per turn (kv/records/save.h). The snapshot worker
+ * writes the file (snapshot/worker.h). Once that is durable, the log is compacted up to it
+ * (wal_set_base()).
  */
 #include "base/check.h"
 #include "base/memory.h"
-#include "kv/save.h"
+#include "kv/records/save.h"
 #include "replica/internal.h"
 
 enum {

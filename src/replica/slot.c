@@ -2,7 +2,7 @@
 
 #include "base/level.h"
 #include "kv/pace.h"
-#include "kv/save.h"
+#include "kv/records/save.h"
 
 void slot_begin(struct slot_run *run,
                 struct kv *kv,

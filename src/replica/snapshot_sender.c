@@ -3,7 +3,7 @@
  * One range at a time is read for each peer. A request that arrives meanwhile is dropped, and the
  * peer repeats it.
  */
-#include "kv/backup.h"
+#include "kv/records/backup.h"
 #include "replica/internal.h"
 
 // A backup's read has this cookie plus its request id. A peer's read has its seat.

@@ -1,7 +1,7 @@
 #include "replica/tickets.h"
 
 #include "base/check.h"
-#include "kv/member_table.h"
+#include "kv/store/member_table.h"
 #include "replica/internal.h"
 #include "wal/fields.h"
 #include "wire/reader.h"

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/prefetch.h"
-#include "kv/renewal.h"
+#include "kv/txn/renewal.h"
 
 #include <stdlib.h>
 

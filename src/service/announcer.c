@@ -1,7 +1,7 @@
 #include "service/announcer.h"
 
 #include "kv/etcd.h"
-#include "kv/urls.h"
+#include "kv/store/urls.h"
 #include "paxos/member.h"
 #include "service/members/obstacles.h"
 #include "service/members/seats.h"

@@ -1,7 +1,7 @@
 #include "service/logins.h"
 
 #include "base/alloc.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "service/pending/login_queue.h"
 #include "wire/auth_change.h"
 

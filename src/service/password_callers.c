@@ -2,7 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "service/members/obstacles.h"
 #include "wire/password.h"
 

@@ -1,6 +1,6 @@
 /*
- * member_entry.h - an entry of the member table (kv/member_table.h), and the value of the operation
- * `member_entry`, which changes that table. Both are msgpack.
+ * member_entry.h - an entry of the member table (kv/store/member_table.h), and the value of the
+ * operation `member_entry`, which changes that table. Both are msgpack.
  *
  *   entry   97 id stage is_learner is_updated name peer_urls client_urls
  *   change  93 kind learners_max [entry...]

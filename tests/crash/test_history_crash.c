@@ -2,7 +2,7 @@
 #include "node/history_file.h"
 
 #include "base/digest.h"
-#include "kv/history.h"
+#include "kv/history/history.h"
 #include "snapshot/worker.h"
 #include "support/disk.h"
 #include "unit/support/cases_rig.h"

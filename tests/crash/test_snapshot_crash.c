@@ -4,8 +4,8 @@
  *
  * One command a slot makes the state, so the revision says which slot a state belongs to.
  */
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "node/state_file.h"
 #include "snapshot/worker.h"
 #include "support/log_fixture.h"

@@ -6,9 +6,9 @@
  */
 #include "fuzz/input.h"
 
-#include "kv/account_records.h"
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/auth/account_records.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
 #include "kv/state.h"
 #include "wire/auth_change.h"
 

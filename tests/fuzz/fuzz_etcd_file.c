@@ -13,9 +13,9 @@
 
 #include "etcd/file/import.h"
 #include "etcd/file/layout.h"
-#include "kv/accounts.h"
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/auth/accounts.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
 #include "unit/support/bolt_file.h"
 
 #include <sys/mman.h>

@@ -13,8 +13,8 @@
 #include "etcd/file/layout.h"
 #include "etcd/file/native.h"
 #include "etcd/file/rows.h"
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 
 #include <sys/mman.h>
 #include <unistd.h>

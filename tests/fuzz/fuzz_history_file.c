@@ -11,7 +11,7 @@
 #include "fuzz/input.h"
 
 #include "base/digest.h"
-#include "kv/history.h"
+#include "kv/history/history.h"
 #include "node/history_file.h"
 #include "support/disk.h"
 #include "unit/support/cases_rig.h"

@@ -7,8 +7,8 @@
  */
 #include "fuzz/input.h"
 
-#include "kv/record.h"
-#include "kv/users.h"
+#include "kv/auth/users.h"
+#include "kv/records/record.h"
 #include "wire/user.h"
 
 static bool has_grant(const struct user *user, const struct grant *grant)

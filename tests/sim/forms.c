@@ -1,6 +1,6 @@
 #include "sim/forms.h"
 
-#include "kv/history.h"
+#include "kv/history/history.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"
 

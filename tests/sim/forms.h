@@ -25,7 +25,10 @@ void forms_pack_seat(struct cs_buffer *out,
 /* The flags of a command. */
 uint64_t forms_flags(bool keeps_life_and_owner);
 
-/* The oldest revision to watch from, or to read at. kv/history.h has another struct history. */
+/*
+ * The oldest revision to watch from, or to read at. kv/history/history.h has another struct
+ * history.
+ */
 uint64_t forms_oldest_revision(const struct kv *kv, bool needs_old_values);
 
 /* The next result of a txn. False: there is none. */

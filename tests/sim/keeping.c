@@ -6,7 +6,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/saved_history.h"
 #include "node/state_file.h"
 

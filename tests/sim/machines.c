@@ -1,7 +1,7 @@
 #include "sim/machines.h"
 
 #include "base/check.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "wal/members_file.h"

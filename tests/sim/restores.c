@@ -6,7 +6,7 @@
 #include "sim/restores.h"
 
 #include "base/check.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "node/survivor.h"

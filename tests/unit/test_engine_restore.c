@@ -1,8 +1,8 @@
 /* A start from a snapshot (node/boot.h), and from a directory that has lost its own. */
 #include "node/boot.h"
 
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "snapshot/worker.h"
 #include "support/log_fixture.h"
 

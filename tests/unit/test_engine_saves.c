@@ -3,7 +3,7 @@
  * and when the log begins behind them.
  */
 #include "base/memory.h"
-#include "kv/save.h"
+#include "kv/records/save.h"
 #include "node/state_file.h"
 #include "replica/internal.h"
 #include "unit/support/nodes.h"

@@ -4,7 +4,7 @@
 #include "etcd/file/import.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/newest.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "kv/etcd.h"
 #include "node/restore.h"
 #include "node/state_file.h"

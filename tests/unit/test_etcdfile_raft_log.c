@@ -4,7 +4,7 @@
 #include "etcd/file/import.h"
 #include "etcd/file/members.h"
 #include "etcd/file/replay.h"
-#include "kv/import.h"
+#include "kv/records/import.h"
 #include "replica/origin.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"

@@ -1,7 +1,7 @@
 /* Accounts in the state: their rights (U8), the check of writes (U9), limits and saved states. */
-#include "kv/account_rights.h"
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/auth/account_rights.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
 #include "kv/state.h"
 #include "wire/auth_change.h"
 #include "wire/branches.h"

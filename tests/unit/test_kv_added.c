@@ -1,5 +1,5 @@
 /* The names of the keys that the adds of one transaction make. */
-#include "kv/added.h"
+#include "kv/txn/sequential_keys.h"
 
 #include "base/level.h"
 #include "unit/support/txn_rig.h"

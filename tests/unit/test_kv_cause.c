@@ -1,10 +1,10 @@
 /* The course of a transaction: its branch, the cause of its refusal, and both in a replay. */
-#include "kv/cause.h"
+#include "kv/txn/cause.h"
 
 #include "base/level.h"
 #include "base/state_record.h"
-#include "kv/idempotency.h"
 #include "kv/state.h"
+#include "kv/store/idempotency.h"
 #include "unit/support/txn_rig.h"
 
 #include <setjmp.h>

@@ -1,10 +1,10 @@
 /* Compaction (Q7): the memory follows the data, and nothing else shows that cells have moved. */
-#include "kv/compact.h"
+#include "kv/memory/compact.h"
 
 #include "base/work.h"
 #include "kv/etcd.h"
 #include "kv/pace.h"
-#include "kv/save.h"
+#include "kv/records/save.h"
 #include "kv/state.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"

@@ -1,10 +1,10 @@
-/* Counts from the tree of keys (kv/item_tree.c) are exact, and cost no walk. */
-#include "kv/items.h"
+/* Counts from the tree of keys (kv/store/item_tree.c) are exact, and cost no walk. */
+#include "kv/store/items.h"
 
 #include "base/level.h"
 #include "base/work.h"
 #include "kv/pace.h"
-#include "kv/page.h"
+#include "kv/store/list_page.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
 #include "wire/client_response.h"

@@ -1,12 +1,12 @@
 /* Leases (N1, N2), the compaction mark and the nodes' URLs (N3) in the state and in its records. */
 #include "kv/etcd.h"
 
-#include "kv/import.h"
-#include "kv/load.h"
 #include "kv/pace.h"
-#include "kv/record.h"
-#include "kv/save.h"
-#include "kv/urls.h"
+#include "kv/records/import.h"
+#include "kv/records/load.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
+#include "kv/store/urls.h"
 #include "wire/branches.h"
 #include "wire/user.h"
 

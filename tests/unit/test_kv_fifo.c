@@ -1,6 +1,6 @@
-#include "kv/fifo.h"
+#include "kv/memory/fifo.h"
 
-#include "kv/huge.h"
+#include "kv/memory/huge.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,10 @@
-/* The hash index (kv/hash_index.c) finds exactly its items while it grows and shrinks in steps. */
-#include "kv/hash_index.h"
-#include "kv/huge.h"
-#include "kv/items.h"
+/*
+ * The hash index (kv/store/hash_index.c) finds exactly its items while it grows and shrinks in
+ * steps.
+ */
+#include "kv/memory/huge.h"
+#include "kv/store/hash_index.h"
+#include "kv/store/items.h"
 
 #include "unit/support/draw.h"
 

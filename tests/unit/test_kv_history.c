@@ -1,12 +1,12 @@
 /* The history, and the pages that are read from it (V1, V2). */
-#include "kv/history.h"
+#include "kv/history/history.h"
 
 #include "base/limits.h"
 #include "base/work.h"
-#include "kv/load.h"
 #include "kv/pace.h"
-#include "kv/page.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
+#include "kv/store/list_page.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
 #include "wire/client_response.h"

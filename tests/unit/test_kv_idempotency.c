@@ -1,10 +1,10 @@
 /* The table of idempotency keys: its limits, and the keys that libconsens makes (X6). */
-#include "kv/idempotency.h"
+#include "kv/store/idempotency.h"
 
 #include "base/level.h"
 #include "base/limits.h"
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
 #include "unit/support/nodes.h"
 #include "wire/branches.h"
 #include "wire/slot_key.h"

@@ -1,8 +1,8 @@
 /* Keys above 1,024 bytes in the state machine: their level, stored names, and limits (J5). */
 #include "base/level.h"
-#include "kv/cause.h"
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
+#include "kv/txn/cause.h"
 #include "unit/support/txn_rig.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"

@@ -3,8 +3,8 @@
 
 #include "base/limits.h"
 #include "base/work.h"
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
 #include "support/kv_next.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"

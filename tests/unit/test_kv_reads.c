@@ -1,5 +1,5 @@
 /* Reads, ranges and the newer options of transactions (J2-J4), from JSON to their results. */
-#include "kv/reads.h"
+#include "kv/txn/reads.h"
 
 #include "kv/pace.h"
 #include "unit/support/cases_rig.h"

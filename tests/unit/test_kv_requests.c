@@ -3,10 +3,10 @@
  * example, then random ones while the state is saved and loaded. Each command goes through the
  * bytes of the log.
  */
-#include "kv/txn.h"
+#include "kv/txn/txn.h"
 
-#include "kv/load.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/save.h"
 #include "unit/support/draw.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"

@@ -1,10 +1,10 @@
 /* How much the history holds, for how long, and what a page of the past costs (V1, V7). */
-#include "kv/history.h"
+#include "kv/history/history.h"
 
 #include "base/limits.h"
 #include "base/work.h"
-#include "kv/compact.h"
-#include "kv/page.h"
+#include "kv/memory/compact.h"
+#include "kv/store/list_page.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
 #include "wire/client_response.h"

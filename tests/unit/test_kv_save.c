@@ -2,9 +2,9 @@
  * Saving: random commands between the slices of a save. What is loaded afterwards must be a
  * copy that was kept at the beginning, and go on as the saved state went on.
  */
-#include "kv/save.h"
+#include "kv/records/save.h"
 
-#include "kv/load.h"
+#include "kv/records/load.h"
 #include "kv/state.h"
 #include "support/kv_next.h"
 #include "unit/support/draw.h"

@@ -1,6 +1,6 @@
 #include "kv/surplus.h"
 
-#include "kv/import.h"
+#include "kv/records/import.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

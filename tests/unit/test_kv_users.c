@@ -1,9 +1,9 @@
 /* Users in the state: the table, revocation (U4), sessions and keys (U5), saved states (U6). */
-#include "kv/users.h"
+#include "kv/auth/users.h"
 
-#include "kv/load.h"
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "kv/state.h"
 #include "node/restore.h"
 #include "replica/internal.h"

@@ -1,7 +1,7 @@
 /* The writes of a branch (J1), against a comparison of every key with every operation. */
-#include "kv/written.h"
+#include "kv/txn/written.h"
 
-#include "kv/operations.h"
+#include "kv/txn/operations.h"
 #include "unit/support/draw.h"
 
 #include <setjmp.h>

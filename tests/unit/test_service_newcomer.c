@@ -1,5 +1,5 @@
 /* A node that has never caught up grants nothing by the past that it is replaying (U13). */
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "replica/inspect.h"
 #include "unit/support/accounts_rig.h"
 

@@ -1,5 +1,5 @@
 /* The member table, and the admission of nodes that start as etcd (Z15). */
-#include "kv/member_table.h"
+#include "kv/store/member_table.h"
 #include "replica/internal.h"
 #include "service/members/seats.h"
 #include "unit/support/nodes.h"

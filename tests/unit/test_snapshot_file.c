@@ -3,7 +3,7 @@
  */
 #include "snapshot/file.h"
 
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/scratch.h"
 

@@ -1,8 +1,8 @@
 /* A snapshot that is sent as a backup has no login key, and the lowest level that suffices. */
-#include "kv/account_records.h"
-#include "kv/backup.h"
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/auth/account_records.h"
+#include "kv/records/backup.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "kv/state.h"
 #include "node/state_file.h"
 #include "snapshot/worker.h"

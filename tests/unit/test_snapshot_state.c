@@ -1,7 +1,7 @@
 /* A state travels through the file: saved while writes go on, damaged, loaded. */
-#include "kv/load.h"
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/load.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "node/state_file.h"
 #include "snapshot/worker.h"
 #include "unit/support/draw.h"

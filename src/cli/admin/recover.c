@@ -11,7 +11,7 @@
 #include "cli/output.h"
 #include "config/program.h"
 #include "config/settings.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/refound.h"
 #include "node/state_file.h"
 #include "node/survivor.h"

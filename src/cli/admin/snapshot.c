@@ -11,7 +11,7 @@
 #include "cli/console.h"
 #include "cli/remote/remote.h"
 #include "config/settings.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/restore.h"
 #include "snapshot/file.h"
 

@@ -7,7 +7,7 @@
 #include "cli/console.h"
 #include "cli/output.h"
 #include "etcd/file/writer.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "node/backup.h"
 #include "snapshot/file.h"
 

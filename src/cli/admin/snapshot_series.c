@@ -1,7 +1,7 @@
 #include "cli/admin/snapshot_series.h"
 
 #include "base/clock.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "snapshot/file.h"
 #include "wal/fields.h"
 

@@ -3,8 +3,8 @@
 #include "base/alloc.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/rows.h"
-#include "kv/account_records.h"
-#include "kv/record.h"
+#include "kv/auth/account_records.h"
+#include "kv/records/record.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 #include "etcd/file/census.h"
 
 #include "base/alloc.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "etcd/file/writer.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "snapshot/file.h"
 #include "wal/snapshot_files.h"
 

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/newest.h"
-#include "kv/import.h"
+#include "kv/records/import.h"
 
 enum {
     MS_PER_S = 1000,

@@ -2,8 +2,8 @@
 
 #include "etcd/file/layout.h"
 #include "etcd/file/rows.h"
-#include "kv/load.h"
-#include "kv/record.h"
+#include "kv/records/load.h"
+#include "kv/records/record.h"
 
 bool native_is_valid(struct bolt *bolt)
 {

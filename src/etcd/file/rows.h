@@ -7,7 +7,7 @@
 #define CONSENS_ETCD_FILE_ROWS_H
 
 #include "etcd/file/bolt.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 
 struct etcd_change {
     uint64_t revision;

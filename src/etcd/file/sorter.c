@@ -5,8 +5,8 @@
 #include "etcd/file/layout.h"
 #include "etcd/file/native.h"
 #include "etcd/file/rows.h"
-#include "kv/account_records.h"
-#include "kv/record.h"
+#include "kv/auth/account_records.h"
+#include "kv/records/record.h"
 
 #include <stdlib.h>
 

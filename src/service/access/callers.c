@@ -1,7 +1,7 @@
 #include "service/access/callers.h"
 
 #include "base/check.h"
-#include "kv/account_rights.h"
+#include "kv/auth/account_rights.h"
 #include "wire/branches.h"
 
 static const struct user ROOT = {

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/tree.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "replica/inspect.h"
 
 #include <openssl/crypto.h>

@@ -1,9 +1,9 @@
 #include "service/access/new_users.h"
 
 #include "base/level.h"
-#include "kv/accounts.h"
-#include "kv/cause.h"
-#include "kv/users.h"
+#include "kv/auth/accounts.h"
+#include "kv/auth/users.h"
+#include "kv/txn/cause.h"
 #include "wire/user.h"
 
 static const char IS_ROOT[] =

@@ -7,7 +7,7 @@
 #ifndef CONSENS_SERVICE_RIGHTS_H
 #define CONSENS_SERVICE_RIGHTS_H
 
-#include "kv/account_rights.h"
+#include "kv/auth/account_rights.h"
 
 /* `branches` are those of a transaction, and empty otherwise. False: a right is missing. */
 bool rights_suffice(const struct user *user,

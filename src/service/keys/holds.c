@@ -1,7 +1,7 @@
 #include "service/keys/holds.h"
 
 #include "base/memory.h"
-#include "kv/history.h"
+#include "kv/history/history.h"
 
 #define ROOM_BYTES_MAX ((uint64_t)1 << 48) // stands for a node without a budget
 

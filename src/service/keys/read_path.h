@@ -6,8 +6,9 @@
  * connection. Lanes are served round-robin, so a thousand lists from one client delay another
  * client by only one list (Q1).
  *
- * A count, an owner's keys and a past revision need a scan (kv/page.h), which runs in slices. Only
- * READ_SCANS_MAX scans last beyond their first slice; further reads wait without holding a page.
+ * A count, an owner's keys and a past revision need a scan (kv/store/list_page.h), which runs in
+ * slices. Only READ_SCANS_MAX scans last beyond their first slice; further reads wait without
+ * holding a page.
  *
  * Thread: engine only.
  */

@@ -1,6 +1,6 @@
 #include "service/members/registrar.h"
 
-#include "kv/member_table.h"
+#include "kv/store/member_table.h"
 #include "replica/tickets.h"
 #include "service/members/obstacles.h"
 #include "service/members/seats.h"

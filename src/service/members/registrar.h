@@ -1,7 +1,7 @@
 /*
- * registrar.h - keeps the member table (kv/member_table.h) up to date (Z15). A node that started as
- * etcd writes its own entry. The leader, however it started, makes the table follow Config, and
- * gives each member the vote that its entry asks for.
+ * registrar.h - keeps the member table (kv/store/member_table.h) up to date (Z15). A node that
+ * started as etcd writes its own entry. The leader, however it started, makes the table follow
+ * Config, and gives each member the vote that its entry asks for.
  *
  * Each step follows from the state and from Config, so a new leader continues where another ended.
  *

@@ -1,7 +1,7 @@
 #include "service/pending/cluster.h"
 
 #include "kv/etcd.h"
-#include "kv/member_table.h"
+#include "kv/store/member_table.h"
 #include "service/members/obstacles.h"
 #include "service/members/seats.h"
 #include "wire/cluster.h"

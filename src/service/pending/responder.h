@@ -13,7 +13,7 @@
 #ifndef CONSENS_SERVICE_RESPONDER_H
 #define CONSENS_SERVICE_RESPONDER_H
 
-#include "kv/page.h"
+#include "kv/store/list_page.h"
 #include "service/access/audit.h"
 #include "service/pending/long_polls.h"
 #include "service/results/misses.h"

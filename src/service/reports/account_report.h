@@ -7,7 +7,7 @@
 #define CONSENS_SERVICE_ACCOUNT_REPORT_H
 
 #include "base/json.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 
 enum { ACCOUNT_REPORT_PREFIXES_MAX = 256 }; // for each of the two rights
 

@@ -1,7 +1,7 @@
 #include "service/results/auth_reads.h"
 
 #include "base/work.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "wire/auth_change.h"
 
 enum { VISIT_BYTES = 8 }; // of a result, for each unit of work

@@ -1,10 +1,10 @@
 #include "service/results/lease_reads.h"
 
 #include "base/work.h"
-#include "kv/accounts.h"
+#include "kv/auth/accounts.h"
 #include "kv/etcd.h"
 #include "kv/pace.h"
-#include "kv/page.h"
+#include "kv/store/list_page.h"
 #include "wire/client_response.h"
 
 struct key_page {

@@ -1,7 +1,7 @@
 #include "service/results/misses.h"
 
 #include "base/limits.h"
-#include "kv/history.h"
+#include "kv/history/history.h"
 #include "wire/traffic.h"
 
 enum { MEBIBYTE = 1048576 };

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/work.h"
-#include "kv/history.h"
+#include "kv/history/history.h"
 #include "kv/pace.h"
 #include "service/results/auth_reads.h"
 #include "service/results/lease_reads.h"

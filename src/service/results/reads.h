@@ -8,7 +8,7 @@
 #define CONSENS_SERVICE_READS_H
 
 #include "base/error.h"
-#include "kv/page.h"
+#include "kv/store/list_page.h"
 #include "replica/inspect.h"
 
 struct read { // the part of a request that determines its result

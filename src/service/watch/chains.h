@@ -1,7 +1,7 @@
 /*
  * chains.h - for each watched key or prefix, a linked list of its positions in the history
- * (kv/history.h), so that a watcher reads only its own changes. All chains share one ring of links,
- * in which new links overwrite the oldest.
+ * (kv/history/history.h), so that a watcher reads only its own changes. All chains share one ring
+ * of links, in which new links overwrite the oldest.
  *
  * Thread: engine only.
  */

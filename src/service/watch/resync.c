@@ -1,8 +1,8 @@
 /*
  * resync.c - a watcher that has missed changes scans its keys in order, one slice at a time. It
  * receives the items and deletions that are newer than its last complete revision. Deletions are
- * retained for a limited time (kv/deletions.h). After that, the watcher gets a reset: its client
- * must discard all keys that the scan does not send.
+ * retained for a limited time (kv/history/deletions.h). After that, the watcher gets a reset: its
+ * client must discard all keys that the scan does not send.
  *
  * Writes continue meanwhile. Changes of keys before the cursor are sent as events (watches.c); the
  * scan finds the others. If those events are overwritten before the client has read them, another

@@ -1,10 +1,10 @@
 /*
  * watches.c - schedules changes, and sends them to watchers.
  *
- * A change is in the history (kv/history.h), and is linked for each watched key or prefix that it
- * matches. At the end of a turn, watchers with changes are served in order, within a work budget,
- * so that thousands of them do not delay requests. A watcher whose next change has been overwritten
- * is resynchronized (resync.c, recovery.c).
+ * A change is in the history (kv/history/history.h), and is linked for each watched key or prefix
+ * that it matches. At the end of a turn, watchers with changes are served in order, within a work
+ * budget, so that thousands of them do not delay requests. A watcher whose next change has been
+ * overwritten is resynchronized (resync.c, recovery.c).
  *
  * The client has all changes up to the revision of each message, and can resume from that revision
  * on any node (K7).

@@ -14,7 +14,7 @@
 #define CONSENS_SERVICE_WATCHES_H
 
 #include "api/range.h"
-#include "kv/history.h"
+#include "kv/history/history.h"
 #include "service/pending/responder.h"
 #include "service/watch/chains.h"
 

@@ -1,8 +1,8 @@
 #include "unit/support/backup_file.h"
 
 #include "base/check.h"
-#include "kv/record.h"
-#include "kv/save.h"
+#include "kv/records/record.h"
+#include "kv/records/save.h"
 #include "snapshot/worker.h"
 #include "wal/snapshot_files.h"
 

@@ -1,7 +1,7 @@
 #include "unit/support/nodes.h"
 
 #include "base/check.h"
-#include "kv/record.h"
+#include "kv/records/record.h"
 #include "replica/internal.h"
 #include "support/address_book.h"
 #include "wal/record.h"

@@ -1,0 +1,32 @@
+/*
+ * account_rights.h - the rights of an account, by etcd's rules (U8). The service tests them when a
+ * request arrives and when it responds, and the state machine when it applies a write.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_AUTH_ACCOUNT_RIGHTS_H
+#define CONSENS_KV_AUTH_ACCOUNT_RIGHTS_H
+
+#include "api/txn.h"
+#include "kv/auth/accounts.h"
+
+struct lease;
+
+struct missing_right {
+    const char *right; // "read", "write", "monitor" or "admin"
+    const char *role; // of the key in the request, such as "owner"; NULL: there is no key
+    struct cs_view key; // points into the command
+    struct cs_view end; // of a range; empty: none
+};
+
+/* `branches` are those of a transaction. A watch of one key is tested as a get. */
+bool account_may_run(const struct account *account,
+                     const struct command *command,
+                     const struct branches *branches,
+                     struct missing_right *out_missing);
+/* True if the account has that right, PERMISSION_READ or PERMISSION_WRITE, on all its keys. */
+bool account_covers_lease(const struct account *account,
+                          const struct lease *lease,
+                          enum permission_type type);
+
+#endif

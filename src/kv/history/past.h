@@ -1,0 +1,65 @@
+/*
+ * past.h - the items of a past revision that have changed since, in key order.
+ *
+ * A walk reads them from an index of the history by key. Walks build that index as they need it,
+ * and share it, so writes pay nothing for it. It is freed when nobody reads the past.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_HISTORY_PAST_H
+#define CONSENS_KV_HISTORY_PAST_H
+
+#include "kv/history/history.h"
+
+struct past_range {
+    /* Negative: the key precedes the range. Positive: it follows. Fixed until a walk is ready. */
+    int (*place)(const void *context, struct cs_view key);
+    const void *context;
+};
+
+struct past_walk {
+    const struct history *history;
+    struct past_range range;
+    uint64_t revision;
+    uint64_t start; // it covers the records from here to `end`
+    uint64_t end;
+    uint64_t position; // the records from here on are not in the heap yet
+    int64_t growth; // once it is ready: their creations minus deletions within the range
+    struct cs_buffer heap;
+    uint32_t skip_count; // past_walk_skip_new() pays after so many new items in a row
+};
+
+/* Covers the changes that the history has now. The revision must not be below its floor. */
+void past_walk_init(struct past_walk *walk,
+                    const struct history *history,
+                    uint64_t revision,
+                    struct past_range range);
+/* Also takes a zeroed walk, which is ready and has no items. */
+void past_walk_fini(struct past_walk *walk);
+
+/* True if the history has dropped a record that it may need. Then it can only be ended. */
+bool past_walk_is_lost(const struct past_walk *walk);
+/* Adds its work to *work, and stops at about work_max. True: the walk is ready. */
+bool past_walk_prepare(struct past_walk *walk, uint64_t work_max, uint64_t *work);
+/* The position of the record whose old item is the next one. 0: there is none. */
+uint64_t past_walk_peek(const struct past_walk *walk);
+void past_walk_advance(struct past_walk *walk);
+/*
+ * Returns a live item, from this one on, up to which the walk's revision has no further key. No
+ * key may be marked (pace.h).
+ */
+struct item *past_walk_skip_new(const struct past_walk *walk,
+                                struct item *item,
+                                uint64_t work_max,
+                                uint64_t *work);
+
+/* ---- for the history ---- */
+
+struct past_index *past_index_new(void);
+void past_index_destroy(struct past_index **index);
+uint64_t past_index_bytes(const struct past_index *index);
+bool past_index_needs_trim(const struct history *history, uint64_t time_ms);
+/* Frees the parts whose records are dropped, or all if it is unused. Returns the work. */
+uint64_t past_index_trim(struct history *history, uint64_t time_ms, uint64_t work_max);
+
+#endif

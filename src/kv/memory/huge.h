@@ -1,0 +1,21 @@
+/*
+ * huge.h - allocates large tables on huge pages, which save page faults and TLB misses.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_KV_MEMORY_HUGE_H
+#define CONSENS_KV_MEMORY_HUGE_H
+
+#include <stddef.h>
+
+enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+
+/*
+ * Returns uninitialized memory for free(). A size of at least HUGE_PAGE_BYTES is aligned to that,
+ * and gets huge pages if the kernel has them.
+ */
+void *huge_allocate(size_t bytes);
+/* Returns whole pages to the system. They stay allocated, and lose their content. */
+void huge_release(void *memory, size_t bytes);
+
+#endif

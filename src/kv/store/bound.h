@@ -1,0 +1,25 @@
+/*
+ * bound.h - a place between two keys, at which a page begins or a scan continues.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_STORE_BOUND_H
+#define CONSENS_KV_STORE_BOUND_H
+
+#include "kv/store/items.h"
+#include "kv/store/list_page.h"
+
+struct bound {
+    enum { BEFORE_KEY, AFTER_KEY, AFTER_PREFIX } side;
+    struct cs_view key;
+};
+
+/* The key up to and including the first delimiter after the range's prefix; empty: none. */
+struct cs_view common_prefix_of(const struct page_query *query, struct cs_view key);
+
+struct bound bound_at_start(const struct page_query *query);
+bool bound_precedes(struct bound bound, struct cs_view key);
+/* The first item after it, even a marked one. NULL: there is none. */
+struct item *bound_find_item(struct bound bound, const struct items *items);
+
+#endif

@@ -1,0 +1,60 @@
+#include "kv/txn/renewal.h"
+
+#include "kv/etcd.h"
+#include "kv/state.h"
+
+/* A value of 0 means none. */
+static void lower(uint64_t *least, uint64_t value)
+{
+    *least = value != 0 && value < *least ? value : *least;
+}
+
+static void add_operation(const struct kv *kv,
+                          uint64_t user,
+                          const struct operation *operation,
+                          struct kv_renewal *renewal)
+{
+    struct kv_lease lease = {0};
+    struct kv_item item = {0};
+    if (operation->number == OP_LEASE_GRANT) {
+        lower(&renewal->ttl_ms, (uint64_t)operation->amount);
+    } else if (operation->number == OP_LEASE_RENEW) {
+        if (kv_find_lease(kv, user, operation->lease, &lease) == CAUSE_NONE) {
+            lower(&renewal->ttl_ms, lease.ttl_ms);
+            lower(&renewal->deadline_ms, lease.deadline_ms);
+        }
+    } else if (kv_may_renew(operation)) {
+        lower(&renewal->ttl_ms, operation->ttl_ms);
+        if (kv_get(kv, operation->key, &item) == CS_OK) {
+            lower(&renewal->ttl_ms, item.ttl_ms);
+            lower(&renewal->deadline_ms, item.deadline_ms);
+        }
+    }
+}
+
+struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *command)
+{
+    struct kv_renewal renewal = {UINT64_MAX, UINT64_MAX};
+    struct branches branches;
+    if (state_decode(kv, command, &branches)) {
+        for (uint32_t i = 0; i < branches.total.operation_count; i++) {
+            add_operation(kv, command->user, &branches.operations[i], &renewal);
+        }
+    }
+    return renewal;
+}
+
+bool kv_only_renews(const struct kv *kv, const struct command *command)
+{
+    struct branches branches;
+    if (!state_decode(kv, command, &branches)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < branches.total.operation_count; i++) {
+        uint32_t number = branches.operations[i].number;
+        if (number != OP_TOUCH && number != OP_LEASE_RENEW) {
+            return false;
+        }
+    }
+    return branches.total.operation_count > 0;
+}

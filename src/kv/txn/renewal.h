@@ -1,0 +1,30 @@
+/*
+ * renewal.h - the TTLs that a write would set or renew, before it is applied.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_TXN_RENEWAL_H
+#define CONSENS_KV_TXN_RENEWAL_H
+
+#include "kv/kv.h"
+
+struct kv_renewal {       // over all branches of a transaction; UINT64_MAX: there is none
+    uint64_t ttl_ms;      // the shortest TTL that it starts
+    uint64_t deadline_ms; // the earliest present deadline of the keys or the lease
+};
+
+/* False if kv_renewal_of() certainly finds nothing. It needs no lookup. */
+static inline bool kv_may_renew(const struct operation *operation)
+{
+    uint32_t number = operation->number;
+    return operation->ttl_ms > 0 || (operation->flags & OPERATION_KEEPS) != 0 ||
+           number == OP_TOUCH || number == OP_TXN || number == OP_LEASE_GRANT ||
+           number == OP_LEASE_RENEW;
+}
+
+struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *command);
+
+/* True if all its operations are touches or lease renewals, which change no value or revision. */
+bool kv_only_renews(const struct kv *kv, const struct command *command);
+
+#endif
