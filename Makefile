@@ -258,8 +258,8 @@ LDCONFIG = $(if $(DESTDIR),,-@PATH="$$PATH:/sbin:/usr/sbin" ldconfig 2>/dev/null
 # The program writes its own completions. After a cross build an emulator or a native one can.
 COMPLETER ?= $(PROGRAM)
 # The manuals are installed in one directory, and config/README.md as operations.md.
-MANUALS    = $(filter-out %/README.md,$(wildcard include/consens/*.md config/*.md))
-FLAT_LINKS = s,\.\./(\.\./config|include/consens)/,,g; s,README\.md,operations.md,g; s,(tests/interop|prometheus|grafana)/,,
+MANUALS    = $(wildcard config/docs/*.md)
+FLAT_LINKS = s,\]\((\.\.|docs)/,](,g; s,README\.md,operations.md,g; s,(tests/interop|prometheus|grafana)/,,
 
 install: program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
 	install -d "$(TO)/bin" "$(TO_LIB)/pkgconfig" "$(TO)/include/consens" "$(DOC)" "$(MAN)" \

@@ -1,5 +1,5 @@
 /*
- * message.h - the client's side of include/consens/protocol.md, as far as a load test
+ * message.h - the client's side of config/docs/protocol.md, as far as a load test
  * needs it.
  *
  * Thread: any.

@@ -1,4 +1,6 @@
-/* level.c - the first release of each cluster level. config/upgrading.md has the same table. */
+/*
+ * level.c - the first release of each cluster level. config/docs/upgrading.md has the same table.
+ */
 #include "base/level.h"
 
 #include <stddef.h>

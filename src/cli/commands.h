@@ -8,7 +8,7 @@
 
 #include "cli/options.h"
 
-/* Exit codes. config/settings.md explains those of the server. */
+/* Exit codes. config/docs/settings.md explains those of the server. */
 enum {
     CLI_OK = 0,
     CLI_NOT_FOUND = 1,

@@ -1,5 +1,5 @@
 /*
- * client_request.h - the request messages of the client protocol (include/consens/protocol.md).
+ * client_request.h - the request messages of the client protocol (config/docs/protocol.md).
  *
  * client_message_open() validates the whole message; client_message_take() then returns each
  * request. Decoding is lenient: it accepts any msgpack form that holds the value.

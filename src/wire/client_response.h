@@ -1,6 +1,6 @@
 /*
  * client_response.h - packs and unpacks the responses of the client protocol
- * (include/consens/protocol.md). Unpacking does not trust its input.
+ * (config/docs/protocol.md). Unpacking does not trust its input.
  *
  * Thread: any.
  */

@@ -1,6 +1,6 @@
 /*
  * endpoints.h - the result of the operation `endpoints`: the client ports of the present members.
- * include/consens/protocol.md has the format. Unpacking does not trust its input.
+ * config/docs/protocol.md has the format. Unpacking does not trust its input.
  *
  * Thread: any.
  */

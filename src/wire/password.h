@@ -1,6 +1,6 @@
 /*
  * password.h - the name and the password of an account, as a CREDENTIAL_PASSWORD and before a
- * message on the plain client port (include/consens/protocol.md).
+ * message on the plain client port (config/docs/protocol.md).
  *
  *   credential   name, 0, password
  *   prefix       0xc1, 'U', credential, 0

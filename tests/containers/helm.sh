@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # helm.sh [PART...]: the chart under real Helm and Kubernetes' real control plane, with kubelet.py for the rest. The parts are
 # `files` (the chart and the compose file are valid), `life` (upgrades, resizing and faults under a checked load) and `rescue`
-# (a rollback, one node, recovery, a restore). The commands are those of config/containers.md. It needs root.
+# (a rollback, one node, recovery, a restore). The commands are those of config/docs/containers.md. It needs root.
 if [ -z "${IS_ISOLATED:-}" ]; then
     cd "$(dirname "$0")/../.." && tests/kubernetes/tools.sh kube-apiserver kubectl helm docker-compose || exit 1
     IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 1800 bash tests/containers/helm.sh "$@"

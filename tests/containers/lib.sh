@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2154 # work, here and consens are those of system/lib.sh
 source_root=$(realpath "$here/../..")
 containers=$source_root/tests/containers
-manual=$source_root/config/containers.md
+manual=$source_root/config/docs/containers.md
 export no_proxy='*' PYTHONDONTWRITEBYTECODE=1
 mount -t tmpfs tmpfs /run # it hides the sockets of this machine's daemons
 

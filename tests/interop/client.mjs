@@ -1,4 +1,4 @@
-// client.mjs ENDPOINT=PID...: include/consens/protocol.md as a stranger would use it, with the npm
+// client.mjs ENDPOINT=PID...: config/docs/protocol.md as a stranger would use it, with the npm
 // packages zeromq and @msgpack/msgpack and nothing of ours. The endpoints are those of one cluster,
 // all nodes up, each with its process: two are stopped for a while, the leader's is killed at the end.
 // Prints `ok` or `FAIL` for each check; closes with `N passed, N failed`.

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-# client.py ENDPOINT...: include/consens/protocol.md as a stranger would use it, with pyzmq and
+# client.py ENDPOINT...: config/docs/protocol.md as a stranger would use it, with pyzmq and
 # msgpack-python and nothing of ours. The endpoints are those of one cluster, all nodes up. Prints
 # `ok` or `FAIL` for each check; closes with `N passed, N failed`.
 import json

@@ -1,4 +1,4 @@
-"""The store as its contract describes it, one request after another: include/consens/http.md and
+"""The store as its contract describes it, one request after another: config/docs/http.md and
 protocol.md. Nothing here follows the code of the store.
 
 A request is a dict: `op`, `key` and the options under the names of the client protocol. An answer has

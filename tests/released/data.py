@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The data of a released directory, over the client port (include/consens/protocol.md).
+"""The data of a released directory, over the client port (config/docs/protocol.md).
 
 data.py write ENDPOINT              fills an empty cluster, prints as JSON what must be found again
 data.py check ENDPOINT JSON.xz [N]  prints each difference; N keys were added since (0)

@@ -63,15 +63,15 @@ examples() {
     done < <(sed '/^```console$/,/^```$/d' "$root/$1") # those need a secure cluster
     is "$1 has examples" yes "$([ $count -ge 5 ] && echo yes)"
 }
-examples include/consens/http.md # on a new cluster: it shows revisions
-examples config/admin-api.md
-examples include/consens/recipes.md
+examples config/docs/http.md # on a new cluster: it shows revisions
+examples config/docs/admin-api.md
+examples config/docs/recipes.md
 
-program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/include/consens/protocol.md")
+program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/config/docs/protocol.md")
 is "the example of protocol.md" "$(sed -n 's/.*# \(\[.*\]\)$/\1/p' <<<"$program" | tr -s 0-9 N)" \
     "$(/usr/bin/python3 -c "$(here_and_now "$program")" 2>&1 | tr -s 0-9 N)"
 is "its table of operations" "21 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
-    "$root/include/consens/protocol.md" "tcp://127.0.0.1:$((ports[0] + 20000))" "n$(($(find_leader) + 1))" 2>&1)"
+    "$root/config/docs/protocol.md" "tcp://127.0.0.1:$((ports[0] + 20000))" "n$(($(find_leader) + 1))" 2>&1)"
 
 # lacks PAGE WORD...: those that the page does not have between backquotes.
 lacks() {
@@ -80,11 +80,11 @@ lacks() {
 }
 mapfile -t fields < <(command curl -sS "$(url 0)/-/status" | python3 -c 'import json, sys; print("\n".join(json.load(sys.stdin)))')
 is "there are fields" yes "$([ ${#fields[@]} -gt 20 ] && echo yes)"
-is "admin-api.md explains every field of the status" '' "$(lacks config/admin-api.md "${fields[@]}")"
+is "admin-api.md explains every field of the status" '' "$(lacks config/docs/admin-api.md "${fields[@]}")"
 
 mapfile -t settings < <("$consens" config show | sed -n 's/^ *\([a-z-]*\) = .*/\1/p' | sort -u)
 is "there are settings" yes "$([ ${#settings[@]} -gt 10 ] && echo yes)"
-is "config/settings.md explains every setting" '' "$(lacks config/settings.md "${settings[@]}")"
+is "config/docs/settings.md explains every setting" '' "$(lacks config/docs/settings.md "${settings[@]}")"
 mapfile -t options < <("$consens" help server | grep -oE -- '--[a-z-]+|\b(CONSENS_[A-Z]+|PORT|CLUSTER|JOIN)\b' | sort -u)
 is "there are options" yes "$([ ${#options[@]} -gt 10 ] && echo yes)"
-is "and every option and variable" '' "$(lacks config/settings.md "${options[@]}")"
+is "and every option and variable" '' "$(lacks config/docs/settings.md "${options[@]}")"

@@ -2,7 +2,7 @@
 # Clients that do not get what they ask for: each recipe of recipes.md with the curl lines that stand there, where
 # it cannot succeed (recipes.c does that in C); and clients that have gone (in_vain.py).
 . "$(dirname "$0")/lib.sh"
-recipes=$here/../../include/consens/recipes.md
+recipes=$here/../../config/docs/recipes.md
 
 free_ports 1
 start 0

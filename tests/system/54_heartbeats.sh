@@ -11,7 +11,7 @@ cd "$work" || exit
 hung=$((($(find_leader) + 1) % 3))
 other=$(((hung + 1) % 3))
 
-loop=$(sed -n '/^while read -rt 3 /,/^kill /p' "$here/../../include/consens/http.md")
+loop=$(sed -n '/^while read -rt 3 /,/^kill /p' "$here/../../config/docs/http.md")
 timeout -s KILL 60 bash -c "${loop//localhost:3000/$(url "$hung")}" >lines 2>&1 &
 helpers+=($!)
 curl -sN -m 60 -H 'Accept: text/event-stream' "$(url "$hung")/a/?watch&heartbeat=500ms" >events &

@@ -32,8 +32,8 @@ examples() {
     done < <(sed -En '/^\x60{3}console$/,/^\x60{3}$/p' "$here/../../$1")
     below "$1 has examples" "$count" 4
 }
-examples include/consens/http.md
-examples config/admin-api.md
+examples config/docs/http.md
+examples config/docs/admin-api.md
 is "the deleted token was one, and is refused" "cs1_ 401" \
     "${TOKEN:0:4} $(code --oauth2-bearer "$TOKEN" "$node/jobs/x")"
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # HTTPS with curl, Python and openssl: what works, the words for what fails, the operator's own
-# certificates, and the commands of config/certificates.md.
+# certificates, and the commands of config/docs/certificates.md.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-manual=$here/../../config/certificates.md
+manual=$here/../../config/docs/certificates.md
 export no_proxy='*' # all names lead to loopback
 cd "$work" || exit 1
 secure_init 1 || exit 1

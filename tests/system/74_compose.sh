@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The image's files, started as config/compose.yaml says, and the commands of config/containers.md for both.
+# The image's files, started as config/compose.yaml says, and the commands of config/docs/containers.md for both.
 # IMAGE names a directory with those files; by default they are assembled from this machine's.
 # needs: root
 [ -n "${IS_ISOLATED:-}" ] || IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 280 bash "$0"

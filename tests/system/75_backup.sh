@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# The commands of config/backup.md and members.md, as they stand there: a backup of a cluster that
+# The commands of config/docs/backup.md and members.md, as they stand there: a backup of a cluster that
 # is written to, and a new cluster that begins with it.
 . "$(dirname "$0")/lib.sh"
-pages=("$here"/../../config/{backup,members}.md)
+pages=("$here"/../../config/docs/{backup,members}.md)
 
 free_ports 3
 {

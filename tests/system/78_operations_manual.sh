@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the operations manuals as they are written: the file and every command, with the unit, on three machines that are namespaces.
-# The cluster is secure: it is set up, and used by four clients, as config/security.md says.
+# The cluster is secure: it is set up, and used by four clients, as config/docs/security.md says.
 # systemctl.py stands in for systemd. A block or command of the pages that is not run here is a failure.
 # needs: root
 # shellcheck disable=SC2016 # the machines' shells expand these
@@ -9,15 +9,15 @@
 [ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mnpf --mount-proc --kill-child bash "$0"
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
-config=$here/../../config
-pages=("$config"/{README,network,capacity,monitoring,backup,members,recovery,settings}.md)
+docs=$here/../../config/docs
+pages=("$docs"/{../README,network,capacity,monitoring,backup,members,recovery,settings}.md)
 cd "$work" || exit 1
 
 # ---- the pages
 mkdir blocks used
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$config"/{security,tokens}.md
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$config/upgrading.md"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$docs"/{security,tokens}.md
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/upgrading.md"
 block() { # PATTERN [security|upgrading]: prints the one block that matches
     local found name
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)

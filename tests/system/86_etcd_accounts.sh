@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands of config/etcd-auth.md on three nodes: passwords, rights on all ports, and login tokens.
+# The commands of config/docs/etcd-auth.md on three nodes: passwords, rights on all ports, and login tokens.
 # needs: tools
 . "$(dirname "$0")/lib.sh"
 export ETCDCTL_API=3 no_proxy='*'
@@ -15,7 +15,7 @@ has_text() { grep -qs "$2" "$1"; }
 curl -sN -m 60 "$(url 1)/service/?watch" >anonymous &
 helpers+=($!)
 until_true 10 has_text anonymous .
-example=$(awk '/^```/ { fences++; next } fences == 1' "$here/../../config/etcd-auth.md")
+example=$(awk '/^```/ { fences++; next } fences == 1' "$here/../../config/docs/etcd-auth.md")
 like 'the example of the manual runs' 'Authentication Enabled.OK$' \
     "$(ETCDCTL_ENDPOINTS=$(etcd_address 0) ETCDCTL_COMMAND_TIMEOUT=15s timeout 60 bash -ec "$example" 2>&1 | xargs)"
 until_true 10 has_text anonymous unauthorized

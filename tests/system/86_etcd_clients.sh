@@ -14,7 +14,7 @@ has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
 
 # The code blocks of a section of the manual, with our addresses.
 code_of() {
-    sed -n "/^## $1/,/^## /p" "$here/../../include/consens/etcd.md" | awk '/^ *```/ { inside = !inside; next } inside' |
+    sed -n "/^## $1/,/^## /p" "$here/../../config/docs/etcd.md" | awk '/^ *```/ { inside = !inside; next } inside' |
         sed "s/localhost:2479/$(etcd_address 1)/; s|localhost:3000|$(url 0)|"
 }
 

@@ -8,7 +8,7 @@ fi
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 ip link set lo up
-sed -n '/^ *\[Service\]/,/^ *ExecStart=./s/^ *//p' "$here/../../config/move-from-etcd.md" >"$work/consens.conf"
+sed -n '/^ *\[Service\]/,/^ *ExecStart=./s/^ *//p' "$here/../../config/docs/move-from-etcd.md" >"$work/consens.conf"
 # shellcheck source=tests/system/lib_patroni.sh
 . "$here/lib_patroni.sh"
 declare -a units=()

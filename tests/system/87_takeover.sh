@@ -31,7 +31,7 @@ ctl 0 snapshot save early.db &>/dev/null
 like "and so is a restore into its directory" 'holds the files of etcd' "$("$consens" snapshot restore early.db --data-dir d0 2>&1)"
 stop
 files=$(fingerprint 0)
-go_back() { (cd "$1" && eval "$(grep '^cd member' "$here/../../config/move-from-etcd.md")") 2>/dev/null; }
+go_back() { (cd "$1" && eval "$(grep '^cd member' "$here/../../config/docs/move-from-etcd.md")") 2>/dev/null; }
 python3 -uSc '
 import socket
 notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -80,7 +80,7 @@ stop
 mv d0/member/consens aside
 like "a node without its files does not begin empty" '^65 .*is gone' "$(refusal consens 0)"
 mv aside d0/member/consens
-(cd d0 && eval "$(grep '^cd member' "$here/../../config/move-from-etcd.md")")
+(cd d0 && eval "$(grep '^cd member' "$here/../../config/docs/move-from-etcd.md")")
 all_as etcd
 is "etcd starts again on the files that were kept" "$before" "$(dump 0)"
 is_taken_over "and is taken over again"

@@ -8,7 +8,7 @@
 # scenario NAME PORT...: each line of secure_port.py is a check.
 scenario() {
     local what expected got
-    /usr/bin/python3 "$here/secure_port.py" "$here/../../include/consens/protocol.md" "$work" \
+    /usr/bin/python3 "$here/secure_port.py" "$here/../../config/docs/protocol.md" "$work" \
         "$root_token" "$@" >"$work/checks"
     is "the scenario $1 runs to its end" 0 $?
     while IFS='|' read -r what expected got; do is "$what" "$expected" "$got"; done <"$work/checks"

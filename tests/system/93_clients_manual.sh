@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands of config/tokens.md, and "Clients" of config/security.md, run as they are written.
+# The commands of config/docs/tokens.md, and "Clients" of config/docs/security.md, run as they are written.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -13,7 +13,7 @@ ln -s "$consens" consens
 export PATH=$work:$PATH
 
 # Block N goes to the file N.LANGUAGE, with the addresses of this cluster.
-{ sed '/^## Rights/q' "$root/config/tokens.md" && sed -n '/^## Clients/,/^## /p' "$root/config/security.md"; } |
+{ sed '/^## Rights/q' "$root/config/docs/tokens.md" && sed -n '/^## Clients/,/^## /p' "$root/config/docs/security.md"; } |
     sed -e "s/kv1.example.org:3000/127.0.0.1:${ports[0]}/g" \
         -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
         -e "s/kv2.example.org:3000/127.0.0.1:${ports[1]}/g" |

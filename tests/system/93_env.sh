@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# consens env with a real node, the report of watch, and the examples of config/configuration.md.
+# consens env with a real node, the report of watch, and the examples of config/docs/configuration.md.
 # shellcheck disable=SC2016,SC2119 # other shells expand these; the node needs no settings
 . "$(dirname "$0")/lib.sh"
 . "$here/lib_deliver.sh"
@@ -90,7 +90,7 @@ printf '#!/bin/sh\necho "$*: $(cat conf/tls/*)" >>reloads\n' >bin/systemctl
 printf '#!/bin/sh\necho "$LOG_LEVEL" >>levels\nexec sleep 60\n' >server
 chmod +x bin/systemctl server
 awk '/^```sh/ { n++; file = "example-" n; next } /^```/ { file = "" } file { print >file }' \
-    "$here/../../config/configuration.md"
+    "$here/../../config/docs/configuration.md"
 is 'each example has its check below' 6 "$(find . -name 'example-*' | wc -l)"
 is 'the first example' 'created created listen 8080;' "$(bash -e example-1 | xargs)"
 eval "$(cat example-2)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows "Secure a running cluster" and "Rotate the secret" of config/secret.md on a cluster of release d24b885,
+# Follows "Secure a running cluster" and "Rotate the secret" of config/docs/secret.md on a cluster of release d24b885,
 # while clients write. Every block runs as it is written, except for paths, addresses and the service's user.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -9,7 +9,7 @@ earlier=${EARLIER:-$("$here/../released/build.sh" d24b885)} || exit 1
 free_ports 6
 extra=("${ports[@]:3}") # their client ports serve as client-secure
 ports=("${ports[@]:0:3}")
-page=$here/../../config/secret.md
+page=$here/../../config/docs/secret.md
 cd "$work" || exit 1
 
 # ---- the manual

@@ -1,4 +1,4 @@
-# lib_move.sh: three machines, on which config/move-from-etcd.md moves by snapshot and back as it is written. Source it
+# lib_move.sh: three machines, on which config/docs/move-from-etcd.md moves by snapshot and back as it is written. Source it
 # after lib.sh. A machine is the directory $work/mN, and functions stand in for systemd and for the users of the services.
 # Both stores use the same client ports and certificates, and admit only clients with a certificate.
 # shellcheck shell=bash disable=SC2154,SC2034 # work, here, consens and ports are those of lib.sh
@@ -90,7 +90,7 @@ trap 'end_machines; finish; exit $?' EXIT
 # ---- the manual ----
 
 mkdir "$work/blocks"
-sed -n '/^## Move by snapshot/,/^## /p; /^## Move back to etcd/,/^## /p' "$here/../../config/move-from-etcd.md" |
+sed -n '/^## Move by snapshot/,/^## /p; /^## Move back to etcd/,/^## /p' "$here/../../config/docs/move-from-etcd.md" |
     awk -v to="$work/blocks/" '/^ *```/ { inside = !inside; count += inside; next } inside { print > (to count) }'
 
 run_block() { # its number, machine

@@ -1,5 +1,5 @@
 /*
- * recipes LIVE DEAD: uses each function of include/consens/recipes-c.md as recipes.md says, then
+ * recipes LIVE DEAD: uses each function of config/docs/recipes-c.md as recipes.md says, then
  * where it cannot succeed, and at an endpoint without a node. Prints the first check that fails.
  */
 #include <consens/client.h>

@@ -1,5 +1,5 @@
 # watch.py PID ENDPOINT ENDPOINT ENDPOINT: a client that keeps a copy of some keys from nothing but the
-# lines of a watch (include/consens/protocol.md). PID is the first node's; it is killed on the way.
+# lines of a watch (config/docs/protocol.md). PID is the first node's; it is killed on the way.
 import os
 import signal
 import sys

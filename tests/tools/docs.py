@@ -70,12 +70,12 @@ def check_tree():
     os.chdir(ROOT)
     yield from check_links(Path("README.md"))
     yield from check_manual(Path("README.md"), README_LINES_MAX)
-    for top in ("config", "include", "loadtest", "src", "tests"):
+    for top in ("config", "loadtest", "src", "tests"):
         for directory, folders, files in os.walk(top):
             folders[:] = sorted(set(folders) - {"node_modules"})
             for page in (Path(directory, name) for name in sorted(files) if name.endswith(".md")):
                 yield from check_links(page)
-                if top in ("config", "include"):
+                if top == "config":
                     yield from check_manual(page, MANUAL_LINES_MAX)
 
 

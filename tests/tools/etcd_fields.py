@@ -16,7 +16,7 @@ def main():
     messages = {body.split()[0].lower(): re.findall(r"([\w.]+) (\w+) = \d+;", body)
                 for body in re.split(r"^message ", read("src/etcd/proto/etcd.proto"), flags=re.M)[1:]}
     code = read("src/etcd/api/*.c")
-    differences = read("include/consens/etcd.md").split("## Differences from etcd")[1]
+    differences = read("config/docs/etcd.md").split("## Differences from etcd")[1]
     requests = [name.replace("_", "") for name in re.findall(r'METHOD\([^,]*"[^,]*,[^,]*,\s*(\w+),', code)]
     assert "txnrequest" in requests, "the table of methods has changed its form"
     ignored = set()

@@ -1,4 +1,4 @@
-// Runs the recipes of config/proxies.md with real proxies on loopback, and a stand-in for oauth2-proxy.
+// Runs the recipes of config/docs/proxies.md with real proxies on loopback, and a stand-in for oauth2-proxy.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ const PASSWORD_HASH = '$2a$04$abcdefghijklmnopqrstuujZkTwHUiJ9XdZPwKfcfDo7dMp5Dj
 // Together they exceed the 16 KiB that a node allows for other headers.
 const COOKIES = [0, 1, 2, 3, 4].map((i) => `session_${i}=${'c'.repeat(3500)}`);
 
-const manual = fs.readFileSync(path.join(root, 'config/proxies.md'), 'utf8');
+const manual = fs.readFileSync(path.join(root, 'config/docs/proxies.md'), 'utf8');
 
 /** Each turns a recipe into the files and the command line of a proxy that uses only `port` on loopback. */
 const PROXIES = {

@@ -1,4 +1,4 @@
-// The recipes of config/proxies.md. PROXIES names the proxies, and all recipes then run with each of them.
+// The recipes of config/docs/proxies.md. PROXIES names the proxies, and all recipes then run with each of them.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { button, pane, stored } from './keys_support.mjs';

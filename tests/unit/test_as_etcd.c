@@ -531,7 +531,7 @@ static void a_message_with_our_flags_says_what_to_use(void **state)
 
 int main(void)
 {
-    FILE *file = fopen("config/as-etcd.md", "r");
+    FILE *file = fopen("config/docs/as-etcd.md", "r");
     if (file == NULL || fread(manual, 1, sizeof manual - 1, file) == 0 ||
         fclose(file) != 0) {
         return 1;

@@ -1,6 +1,6 @@
 /*
  * inproc.h - the client of the engine that the fronts share: a DEALER socket or a lane that speaks
- * the client protocol (include/consens/protocol.md), and the table of its pending requests.
+ * the client protocol (config/docs/protocol.md), and the table of its pending requests.
  *
  * Nothing here blocks. The engine responds to each request exactly once, and a ticket is reused
  * only after that response. So a late response never reaches a later request.

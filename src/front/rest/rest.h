@@ -1,5 +1,5 @@
 /*
- * rest.h - the REST API (include/consens/http.md), as a handler for the HTTP server.
+ * rest.h - the REST API (config/docs/http.md), as a handler for the HTTP server.
  *
  * Thread: main creates and destroys it; the server's threads call the handler.
  */

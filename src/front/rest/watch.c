@@ -9,7 +9,7 @@
  * with it misses nothing. It does not advance between `skipped` or `reset` and `sync`.
  *
  * While the client does not read, events queue at the engine, which then skips changes
- * (include/consens/protocol.md).
+ * (config/docs/protocol.md).
  *
  * Thread: watch_serve() runs on a worker, everything else on the server's stream thread.
  */

@@ -1,5 +1,5 @@
 /*
- * router.h - a ROUTER socket that serves the client protocol (include/consens/protocol.md).
+ * router.h - a ROUTER socket that serves the client protocol (config/docs/protocol.md).
  *
  * Each client has a share of the pending requests, of their bytes and of the unread responses
  * (clients.h). Messages have a maximum size (limits.h). A request that exceeds a limit is refused

@@ -1,5 +1,5 @@
 /*
- * backups.c - sends snapshots to clients, in parts (include/consens/protocol.md, "Backup").
+ * backups.c - sends snapshots to clients, in parts (config/docs/protocol.md, "Backup").
  *
  * A backup begins with a linearizable read (barrier.h), unless it is local. It then waits for a
  * snapshot that includes the slot confirmed for that read (R5). Slots are compared instead of
