@@ -168,9 +168,9 @@ ASSETS := $(sort $(wildcard $(addprefix src/ui/*.,html css js svg) src/front/res
 $(B)/assets.list: FORCE
 	@mkdir -p $(@D)
 	@echo '$(ASSETS)' | cmp -s - $@ || echo '$(ASSETS)' >$@
-$(B)/assets.c: config/embed.sh $(ASSETS) $(B)/assets.list
+$(B)/assets.c: config/scripts/embed.sh $(ASSETS) $(B)/assets.list
 	@$(call report,GEN  $@)
-	@config/embed.sh $(ASSETS) >$@
+	@config/scripts/embed.sh $(ASSETS) >$@
 $(B)/assets.o: $(B)/assets.c $(B)/flags
 	@$(COMPILE) $(SHARED) -c $< -o $@
 -include $(OBJECTS:.o=.d) $(MAIN:.o=.d)
@@ -238,7 +238,7 @@ run: deps all ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
 	@build/consens dev 3
 
 demo: deps all ## put on one node, get from all three, stop: exits 0 if it works
-	@config/demo.sh
+	@config/scripts/demo.sh
 
 deb: ## build the Debian packages consens, libconsens0 and libconsens-dev into build/deb
 	@config/deps.sh run deb

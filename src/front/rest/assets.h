@@ -1,6 +1,6 @@
 /*
  * assets.h - the files that are built into the program: the web page, and openapi.json.
- * config/embed.sh generates the table.
+ * config/scripts/embed.sh generates the table.
  *
  * Thread: any.
  */
