@@ -1,6 +1,6 @@
 /*
  * marks.h - coverage marks: they show whether a simulator run reached the rare branch of a rule.
- * MARK(P2) marks that branch of rule P2 (src/paxos/rules.md); `make sim` fails if a long run misses
+ * MARK(P2) marks that branch of rule P2 (src/rules.md); `make sim` fails if a long run misses
  * a mark.
  *
  * In the simulator's build (PROBES is defined) a mark increments mark_hits. In all other builds it

@@ -1,7 +1,7 @@
 /*
  * core.h - the internal interface between the files of this folder.
  *
- * README.md describes each file. rules.md explains the rule ids.
+ * README.md describes each file. rules.md and membership.md explain the rule ids.
  *
  * Thread: the core's caller.
  */

@@ -3,7 +3,7 @@
  *
  * A monitor follows one node. It is told how the node began and, step by step, what came
  * in, what went out and what the node then says of itself; it keeps a model of the node
- * of its own, written from src/paxos/rules.md and not from the code, and says the first
+ * of its own, written from src/rules.md and not from the code, and says the first
  * time that a step does what the rules forbid. Where they leave freedom (when to send,
  * what to drop) it accepts everything.
  *
@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The rules judged, by their ids in src/paxos/rules.md. README.md says what is judged. */
+/* The rules judged, by their ids in src/rules.md. README.md says what is judged. */
 #define MONITOR_RULES(X)                                                                 \
     X(T3, "T3")                                                                          \
     X(D2, "D2")                                                                          \

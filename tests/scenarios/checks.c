@@ -2,7 +2,7 @@
 #include "support/message_names.h"
 
 /*
- * What must hold of the whole world (src/paxos/rules.md), looked at after every step and
+ * What must hold of the whole world (src/rules.md), looked at after every step and
  * every durable record. The disks are the witnesses: a slot is chosen once an accept
  * quorum of them has held it under one accepted ballot (I2), whatever the cores
  * believe.

@@ -86,10 +86,10 @@ END {
 }
 ' "$@" || bad=1
 
-# Every rule that is cited stands in src/paxos/rules.md, once, and nothing is cited that only stands
-# outside the repository. A rule's id is a letter of that page with a number; marks begin with one.
+# Every rule that is cited stands once on a page of rules, and nothing is cited that only stands
+# outside the repository. A rule's id is a letter of those pages with a number; marks begin with one.
 # Other letters with a number are taken for an id in brackets and in the tables of mutants.
-rules=src/paxos/rules.md
+rules=src/rules.md
 search() {
     grep -rnoIP --exclude-dir=corpus --exclude-dir=released "$@" \
         README.md Makefile config include loadtest src tests
@@ -97,7 +97,7 @@ search() {
 if search '^(<{7}|>{7}) .*'; then # a merge's conflict, committed with its marks
     bad=1
 fi
-known=$(sed -nE 's/^(### |\| \*\*)([A-Z][A-Z0-9_]+)(:|\*\*).*/\2/p' $rules)
+known=$(sed -nE 's/^(### |\| \*\*)([A-Z][A-Z0-9_]+)(:|\*\*).*/\2/p' $rules src/*/rules.md src/paxos/membership.md)
 letters=$(grep -oE '^[A-Z][0-9]' <<<"$known" | cut -c 1 | sort -u | tr -d '\n')
 words='C11 C99 P50 P90 P99 U32 U64 X11 X86 Z0 Z85' # no rules
 documents='PAXOS|PRODUCT|DESIGN|TESTING|IDENTITY|STYLE|BENCH|FACTS'
