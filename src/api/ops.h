@@ -104,7 +104,7 @@ enum op_target { // of an HTTP request
  * A reader of the table prefixes a column that it uses with COLUMN_, and defines that macro.
  */
 // clang-format off
-#define KEY_OPS(X) /* apply_NAME() in kv/txn/operations.c */                                 \
+#define KEY_OPS(X) /* apply_NAME() in kv/txn/operations.c */                             \
     X(PUT, put, 1, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                                \
       CHANGES_KEY | TAKES_SESSION | TAKES_VALUE | TAKES_TTL | TAKES_OWNER |              \
       TAKES_FLAGS | TAKES_LEASE | TAKES_PREVIOUS,                                        \
@@ -163,7 +163,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(MEMBERS, members, 13, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,      \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
-#define USER_OPS(X) /* the key is a user's name; kv/auth/users.h, wire/user.h */              \
+#define USER_OPS(X) /* the key is a user's name; kv/auth/users.h, wire/user.h */         \
     X(TOKEN_ADD, token_add, 20, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                  \
       TAKES_KEY | TAKES_VALUE | TAKES_SESSION,                                           \
       RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \

@@ -1,5 +1,5 @@
 /*
- * etcd/apply.h - translates etcd's settings into `struct settings`, and reports the rest.
+ * apply.h - translates etcd's settings into `struct settings`, and reports the rest.
  *
  * Thread: any.
  */
@@ -11,7 +11,7 @@
 
 /*
  * For settings_load(), which has applied our own file and variables. Makes the own node the only
- * one (etcd/members.h), and resolves the hosts on which it listens.
+ * one (members.h), and resolves the hosts on which it listens.
  */
 bool as_etcd_apply(const struct settings_source *source,
                    struct settings *settings,

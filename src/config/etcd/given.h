@@ -1,5 +1,5 @@
 /*
- * etcd/given.h - collects the settings that etcd's flags, variables or file give, as texts.
+ * given.h - collects the settings that etcd's flags, variables or file give, as texts.
  *
  * A flag overrides its variable, and the last of repeated flags counts. A file replaces both. Each
  * value has been checked against the type of its row.

@@ -1,5 +1,5 @@
 /*
- * etcd/members.h - the members of a node that was started as etcd, and the secret of its peers.
+ * members.h - the members of a node that was started as etcd, and the secret of its peers.
  *
  * settings_load() yields only the own node, because the directory decides which list counts
  * (node/takeover.h). That code calls these functions, in this order.

@@ -1,4 +1,4 @@
-/* etcd/node.c - the name, listeners and URLs of a node that starts as etcd (etcd/apply.h). */
+/* node.c - the name, listeners and URLs of a node that starts as etcd (apply.h). */
 #include "config/etcd/apply.h"
 
 #include "base/text.h"

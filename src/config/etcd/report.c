@@ -1,4 +1,4 @@
-/* etcd/report.c - refuses or logs the settings of etcd that have no effect (etcd/apply.h). */
+/* report.c - refuses or logs the settings of etcd that have no effect (apply.h). */
 #include "config/etcd/apply.h"
 
 #include "base/limits.h"

@@ -1,5 +1,5 @@
 /*
- * etcd/urls.h - parses the URLs in etcd's settings, and lists that are separated by commas.
+ * urls.h - parses the URLs in etcd's settings, and lists that are separated by commas.
  *
  * Thread: any. Nothing is resolved.
  */

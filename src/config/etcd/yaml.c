@@ -1,5 +1,5 @@
 /*
- * etcd/yaml.c - etcd's configuration file (etcd/given.h).
+ * yaml.c - etcd's configuration file (given.h).
  *
  * As in etcd, keys ignore case, the last of equal keys counts, and an unknown key is no error. A
  * list means its items with commas. Aliases share nodes, so only merges (`<<`) can multiply work.

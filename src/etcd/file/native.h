@@ -4,7 +4,7 @@
  *
  *   'h'                          the backup's header (snapshot/head.c)
  *   'r', place 8                 a record (kv/records/record.h) that is no item, in the backup's
- *   order;
+ *                                order;
  *                                AUTH lacks its key
  *   't', the key's row in `key`  of an item with a TTL or an owner: ttl (ms) 8; deadline (log time,
  *                                ms) 8, both little endian; the owner. Its lease only serves etcd.
