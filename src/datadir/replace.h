@@ -13,7 +13,7 @@
 enum datadir_fate { // of the old files
     FATE_DROP,      // they have never voted
     FATE_RECOVERY,  // they are kept as before-recovery-N
-    FATE_REJOIN, // likewise as before-rejoin-N, unless the new files are of the same cluster
+    FATE_REJOIN,    // as before-rejoin-N, unless the new files are of the same cluster
 };
 
 /* The directory must be settled. The caller fills the stage durably, and closes it. */

@@ -6,29 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum fate { FATE_DO, FATE_FAIL, FATE_LOSE_POWER, FATE_IS_OFF };
-
-/* ---- directory changes ------------------------------------------------------------- */
-
-static void set_text(char to[FILES_NAME_BYTES], const char *text)
-{
-    size_t bytes = strlen(text) + 1;
-    CHECK(bytes <= FILES_NAME_BYTES);
-    memcpy(to, text, bytes);
-}
-
-static void make_change(struct sim_disk *disk,
-                        enum change_kind kind,
-                        const char *from,
-                        const char *to,
-                        int inode)
-{
-    struct change change = {.kind = kind, .inode = inode};
-    set_text(change.from, from);
-    set_text(change.to, to);
-    disk_store_change(&disk->store, &change);
-}
-
 /* ---- power and faults -------------------------------------------------------------- */
 
 static bool strikes(struct fault *fault, enum sim_disk_call kind)
@@ -45,7 +22,7 @@ static bool strikes(struct fault *fault, enum sim_disk_call kind)
     return true;
 }
 
-static enum fate begin_call(struct sim_disk *disk, enum sim_disk_call kind)
+enum fate disk_begin_call(struct sim_disk *disk, enum sim_disk_call kind)
 {
     if (disk->is_off) {
         return FATE_IS_OFF;
@@ -62,7 +39,7 @@ static enum fate begin_call(struct sim_disk *disk, enum sim_disk_call kind)
     return strikes(&disk->fault, kind) ? FATE_FAIL : FATE_DO;
 }
 
-static int error_of(const struct sim_disk *disk, enum fate fate)
+int disk_error_of(const struct sim_disk *disk, enum fate fate)
 {
     bool is_named_error = fate == FATE_FAIL && disk->fault.error > 0;
     return is_named_error ? -disk->fault.error : -EIO;
@@ -158,7 +135,7 @@ static struct inode *inode_of(struct sim_disk *disk, int id)
     return handle == NULL ? NULL : disk->store.inodes[handle->inode];
 }
 
-static int add_handle(struct sim_disk *disk, int inode)
+int disk_add_handle(struct sim_disk *disk, int inode)
 {
     size_t at = 0;
     while (at < disk->handle_count && disk->handles[at].inode != NONE) {
@@ -174,35 +151,12 @@ static int add_handle(struct sim_disk *disk, int inode)
     return disk->handles[at].id;
 }
 
-static int open_file(void *context, const char *name, bool is_new)
-{
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_OPEN);
-    const struct name *found = disk_store_find_name(&disk->store.cache, name);
-    if (fate == FATE_LOSE_POWER && is_new && found == NULL &&
-        disk_store_toss(&disk->store)) {
-        make_change(disk, CHANGE_CREATE, "", name, disk_store_take_inode(&disk->store));
-    }
-    if (fate != FATE_DO) {
-        return error_of(disk, fate);
-    }
-    if (is_new) {
-        if (found != NULL) {
-            return -EEXIST;
-        }
-        int inode = disk_store_take_inode(&disk->store);
-        make_change(disk, CHANGE_CREATE, "", name, inode);
-        return add_handle(disk, inode);
-    }
-    return found == NULL ? -ENOENT : add_handle(disk, found->inode);
-}
-
 static int close_file(void *context, int handle)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_CLOSE);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_CLOSE);
     if (fate == FATE_IS_OFF || fate == FATE_LOSE_POWER) {
-        return error_of(disk, fate);
+        return disk_error_of(disk, fate);
     }
     struct handle *closed = find_handle(disk, handle);
     if (closed == NULL) {
@@ -210,16 +164,17 @@ static int close_file(void *context, int handle)
     }
     disk->store.inodes[closed->inode]->handle_count--;
     closed->inode = NONE; // also when the close fails, as on Linux
-    return fate == FATE_DO ? 0 : error_of(disk, fate);
+    return fate == FATE_DO ? 0 : disk_error_of(disk, fate);
 }
 
 static int64_t
 read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_READ);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_READ);
     if (fate != FATE_DO) {
-        return fate == FATE_FAIL ? error_of(disk, fate) : -ENXIO; // no single sector's
+        return fate == FATE_FAIL ? disk_error_of(disk, fate)
+                                 : -ENXIO; // no single sector's
     }
     CHECK(offset % PAGE_BYTES == 0);
     CHECK(bytes % PAGE_BYTES == 0);
@@ -277,13 +232,13 @@ static int64_t write_partly(struct sim_disk *disk,
                         disk_store_toss(&disk->store);
         put_span(disk, inode, span, span->bytes, !is_whole);
     }
-    return error_of(disk, fate);
+    return disk_error_of(disk, fate);
 }
 
 static int64_t
 write_span_at(struct sim_disk *disk, int handle, const struct span *span, bool is_through)
 {
-    enum fate fate = begin_call(disk, SIM_DISK_WRITE);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_WRITE);
     if (fate == FATE_IS_OFF) {
         return -EIO;
     }
@@ -322,23 +277,23 @@ static int64_t
 write_at(void *context, int handle, const void *data, size_t bytes, uint64_t offset)
 {
     const struct span span = {.data = data, .bytes = bytes, .offset = offset};
-    return write_span_at(context, handle, &span, false);
+    return write_span_at(disk_of(context), handle, &span, false);
 }
 
 static int64_t
 write_through(void *context, int handle, const void *data, size_t bytes, uint64_t offset)
 {
     const struct span span = {.data = data, .bytes = bytes, .offset = offset};
-    return write_span_at(context, handle, &span, true);
+    return write_span_at(disk_of(context), handle, &span, true);
 }
 
 /* A call that fails may have allocated a part. */
 static int allocate(void *context, int handle, uint64_t bytes)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_ALLOCATE);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_ALLOCATE);
     if (fate == FATE_IS_OFF || (fate == FATE_FAIL && disk->fault.error == EOPNOTSUPP)) {
-        return error_of(disk, fate);
+        return disk_error_of(disk, fate);
     }
     struct inode *inode = inode_of(disk, handle);
     if (inode == NULL) {
@@ -351,7 +306,7 @@ static int allocate(void *context, int handle, uint64_t bytes)
     if (fate != FATE_DO) {
         inode->cache_bytes =
             disk_store_draw_below(&disk->store, bytes / PAGE_BYTES) * PAGE_BYTES;
-        return error_of(disk, fate);
+        return disk_error_of(disk, fate);
     }
     inode->cache_bytes = bytes;
     return 0;
@@ -360,8 +315,8 @@ static int allocate(void *context, int handle, uint64_t bytes)
 /* A call that fails may have taken effect. */
 static int shrink(void *context, int handle, uint64_t bytes)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_SHRINK);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_SHRINK);
     if (fate == FATE_IS_OFF) {
         return -EIO;
     }
@@ -372,13 +327,13 @@ static int shrink(void *context, int handle, uint64_t bytes)
     if (fate == FATE_DO || disk_store_toss(&disk->store)) {
         disk_store_shrink(&disk->store, inode, bytes);
     }
-    return fate == FATE_DO ? 0 : error_of(disk, fate);
+    return fate == FATE_DO ? 0 : disk_error_of(disk, fate);
 }
 
 static int sync_file(void *context, int handle)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_SYNC);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_SYNC);
     if (fate == FATE_IS_OFF) {
         return -EIO;
     }
@@ -395,15 +350,15 @@ static int sync_file(void *context, int handle)
         disk_store_flush(&disk->store, inode, FLUSH_NONE);
     }
     // When power is lost, what was dirty stays so: the crash decides about it.
-    return error_of(disk, fate);
+    return disk_error_of(disk, fate);
 }
 
 static int64_t size_of(void *context, int handle)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_SIZE);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_SIZE);
     if (fate != FATE_DO) {
-        return error_of(disk, fate);
+        return disk_error_of(disk, fate);
     }
     const struct inode *inode = inode_of(disk, handle);
     return inode == NULL ? -EBADF : (int64_t)inode->cache_bytes;
@@ -411,99 +366,42 @@ static int64_t size_of(void *context, int handle)
 
 static int identify(void *context, int handle, struct files_identity *out_place)
 {
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_SIZE);
+    struct sim_disk *disk = disk_of(context);
+    enum fate fate = disk_begin_call(disk, SIM_DISK_SIZE);
     if (fate != FATE_DO) {
-        return error_of(disk, fate);
+        return disk_error_of(disk, fate);
     }
-    const struct inode *inode = handle == FILES_DIRECTORY ? NULL : inode_of(disk, handle);
-    if (handle != FILES_DIRECTORY && inode == NULL) {
+    uint64_t number = ((const struct disk_view *)context)->directory;
+    bool is_top = handle == FILES_DIRECTORY && number == 0;
+    const struct inode *inode =
+        handle == FILES_DIRECTORY
+            ? disk_store_find_directory(&disk->store, &disk->store.cache, number)
+            : inode_of(disk, handle);
+    if (!is_top && inode == NULL) {
         return -EBADF;
     }
-    out_place->id = inode == NULL ? disk->store.place : inode->place;
+    out_place->id = is_top ? disk->store.place : inode->place;
     out_place->link_count = 1;
-    return 0;
-}
-
-static int rename_file(void *context, const char *from, const char *to)
-{
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_RENAME);
-    bool is_there = disk_store_find_name(&disk->store.cache, from) != NULL;
-    if (fate == FATE_LOSE_POWER && is_there && disk_store_toss(&disk->store)) {
-        make_change(disk, CHANGE_RENAME, from, to, NONE);
-    }
-    if (fate != FATE_DO) {
-        return error_of(disk, fate);
-    }
-    if (!is_there) {
-        return -ENOENT;
-    }
-    make_change(disk, CHANGE_RENAME, from, to, NONE);
-    return 0;
-}
-
-static int remove_file(void *context, const char *name)
-{
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_REMOVE);
-    bool is_there = disk_store_find_name(&disk->store.cache, name) != NULL;
-    if (fate == FATE_LOSE_POWER && is_there && disk_store_toss(&disk->store)) {
-        make_change(disk, CHANGE_REMOVE, name, "", NONE);
-    }
-    if (fate != FATE_DO) {
-        return error_of(disk, fate);
-    }
-    if (!is_there) {
-        return -ENOENT;
-    }
-    make_change(disk, CHANGE_REMOVE, name, "", NONE);
-    return 0;
-}
-
-static int sync_directory(void *context)
-{
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_SYNC_DIRECTORY);
-    if (fate != FATE_DO) {
-        return error_of(disk, fate);
-    }
-    disk->counters.syncs++;
-    disk_store_sync_directory(&disk->store);
-    return 0;
-}
-
-static int list(void *context, const struct files_listing *listing)
-{
-    struct sim_disk *disk = context;
-    enum fate fate = begin_call(disk, SIM_DISK_LIST);
-    if (fate != FATE_DO) {
-        return error_of(disk, fate);
-    }
-    for (size_t i = 0; i < disk->store.cache.count; i++) {
-        listing->on_name(listing->context, disk->store.cache.names[i].text);
-    }
     return 0;
 }
 
 static uint64_t free_bytes(void *context)
 {
-    const struct sim_disk *disk = context;
+    const struct sim_disk *disk = disk_of(context);
     return disk->says_room ? disk_store_free_bytes(&disk->store, disk->capacity_bytes)
                            : UINT64_MAX;
 }
 
 static bool is_direct(void *context)
 {
-    const struct sim_disk *disk = context;
+    const struct sim_disk *disk = disk_of(context);
     return disk->is_direct;
 }
 
 struct files sim_disk_files(struct sim_disk *disk)
 {
-    return (struct files){
-        .context = disk,
-        .open_file = open_file,
+    return disk_with_names((struct files){
+        .context = &disk->top,
         .close_file = close_file,
         .read_at = read_at,
         .write_at = write_at,
@@ -513,13 +411,9 @@ struct files sim_disk_files(struct sim_disk *disk)
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,
-        .rename_file = rename_file,
-        .remove_file = remove_file,
-        .sync_directory = sync_directory,
-        .list = list,
         .free_bytes = free_bytes,
         .is_direct = is_direct,
-    };
+    });
 }
 
 /* ---- the disk itself --------------------------------------------------------------- */
@@ -527,7 +421,7 @@ struct files sim_disk_files(struct sim_disk *disk)
 struct sim_disk *sim_disk_new(uint64_t seed, uint64_t capacity_bytes)
 {
     struct sim_disk *disk = disk_store_grow(NULL, 1, sizeof *disk);
-    *disk = (struct sim_disk){.capacity_bytes = capacity_bytes};
+    *disk = (struct sim_disk){.top.disk = disk, .capacity_bytes = capacity_bytes};
     sim_disk_reset(disk, seed);
     return disk;
 }

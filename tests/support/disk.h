@@ -11,6 +11,11 @@
  *                   change not synced survives or not, independently; then the cache is
  *                   the media
  *
+ * A sync covers only the entries of its own directory: a subdirectory whose name is lost
+ * takes its synced files along. A move between two directories is atomic, and durable once
+ * either is synced. A new subdirectory needs free space. Making or opening one counts as
+ * SIM_DISK_OPEN. The names that the functions below take may be SUBDIRECTORY/FILE.
+ *
  * Reads see the cache: what the operating system answers while it is up. Pages that were
  * never written (or only with zeros) take no memory, and sim_disk_reset() keeps what was
  * allocated. All chance comes from the disk's own generator: same seed and same calls,

@@ -1,6 +1,6 @@
 /*
- * disk_parts.h - what a simulated disk consists of, for disk.c (calls, faults, power) and
- * disk_rest.c (what happens to its bytes while nobody calls).
+ * disk_parts.h - what a simulated disk consists of, for disk.c (calls, faults, power),
+ * disk_names.c (calls on directories) and disk_rest.c (rot, images, copies).
  *
  * Thread: any one at a time.
  */
@@ -23,7 +23,13 @@ struct handle {
     int inode; // NONE: closed
 };
 
+struct disk_view { // the context of a table
+    struct sim_disk *disk;
+    uint64_t directory;
+};
+
 struct sim_disk {
+    struct disk_view top; // first, so that the disk itself is a context too
     struct disk_store store;
     struct disk_store image; // of an earlier time
     uint64_t capacity_bytes;
@@ -39,5 +45,21 @@ struct sim_disk {
     size_t handle_count;
     int last_handle_id;
 };
+
+enum fate { FATE_DO, FATE_FAIL, FATE_LOSE_POWER, FATE_IS_OFF };
+
+static inline struct sim_disk *disk_of(void *context)
+{
+    return ((const struct disk_view *)context)->disk;
+}
+
+enum fate disk_begin_call(struct sim_disk *disk, enum sim_disk_call kind);
+int disk_error_of(const struct sim_disk *disk, enum fate fate);
+int disk_add_handle(struct sim_disk *disk, int inode);
+
+/* Adds the calls on directories to a table. */
+struct files disk_with_names(struct files files);
+/* The listing may change the directory. */
+void disk_list(const struct disk_view *view, const struct files_listing *listing);
 
 #endif

@@ -14,7 +14,8 @@ bool sim_disk_overwrite(struct sim_disk *disk,
                         const void *data,
                         size_t bytes)
 {
-    const struct name *found = disk_store_find_name(&disk->store.cache, name);
+    const struct name *found =
+        disk_store_find_name(&disk->store, &disk->store.cache, name);
     if (found == NULL || offset + bytes > disk->store.inodes[found->inode]->cache_bytes) {
         return false;
     }
@@ -34,7 +35,8 @@ bool sim_disk_overwrite(struct sim_disk *disk,
 bool sim_disk_make_unreadable(struct sim_disk *disk, const char *name, uint64_t offset)
 {
     CHECK(offset % PAGE_BYTES == 0);
-    const struct name *found = disk_store_find_name(&disk->store.cache, name);
+    const struct name *found =
+        disk_store_find_name(&disk->store, &disk->store.cache, name);
     if (found == NULL || offset >= disk->store.inodes[found->inode]->cache_bytes) {
         return false;
     }
@@ -45,14 +47,16 @@ bool sim_disk_make_unreadable(struct sim_disk *disk, const char *name, uint64_t 
 
 bool sim_disk_remove(struct sim_disk *disk, const char *name)
 {
-    if (disk_store_find_name(&disk->store.cache, name) == NULL) {
+    const struct name *found =
+        disk_store_find_name(&disk->store, &disk->store.cache, name);
+    if (found == NULL) {
         return false;
     }
-    struct change change = {.kind = CHANGE_REMOVE, .inode = NONE};
-    CHECK(strlen(name) < sizeof change.from);
-    memcpy(change.from, name, strlen(name) + 1);
+    const struct change change = {.kind = CHANGE_REMOVE,
+                                  .from = found->path,
+                                  .to = found->path};
     disk_store_change(&disk->store, &change);
-    disk_store_sync_directory(&disk->store);
+    disk_store_sync_directory(&disk->store, change.from.directory);
     return true;
 }
 
@@ -70,7 +74,7 @@ void sim_disk_put_image_back(struct sim_disk *disk)
 void sim_disk_put_image_beside(struct sim_disk *disk, const char *kept)
 {
     struct disk_store *store = &disk->store;
-    const struct name *name = disk_store_find_name(&store->media, kept);
+    const struct name *name = disk_store_find_name(store, &store->media, kept);
     CHECK(name != NULL);
     const struct inode *before = store->inodes[name->inode];
     uint64_t place = before->place;
@@ -79,7 +83,7 @@ void sim_disk_put_image_beside(struct sim_disk *disk, const char *kept)
     CHECK(sim_disk_read_media(disk, kept, 0, data, bytes));
     sim_disk_put_image_back(disk);
     CHECK(sim_disk_overwrite(disk, kept, 0, data, bytes));
-    name = disk_store_find_name(&store->media, kept);
+    name = disk_store_find_name(store, &store->media, kept);
     store->inodes[name->inode]->place = place;
     free(data);
 }
@@ -101,7 +105,8 @@ bool sim_disk_read_media(const struct sim_disk *disk,
                          void *data,
                          size_t bytes)
 {
-    const struct name *found = disk_store_find_name(&disk->store.media, name);
+    const struct name *found =
+        disk_store_find_name(&disk->store, &disk->store.media, name);
     if (found == NULL || offset + bytes > disk->store.inodes[found->inode]->media_bytes) {
         return false;
     }
@@ -123,7 +128,5 @@ bool sim_disk_read_media(const struct sim_disk *disk,
 
 void sim_disk_list(const struct sim_disk *disk, const struct files_listing *listing)
 {
-    for (size_t i = 0; i < disk->store.cache.count; i++) {
-        listing->on_name(listing->context, disk->store.cache.names[i].text);
-    }
+    disk_list(&disk->top, listing);
 }

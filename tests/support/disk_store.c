@@ -89,6 +89,7 @@ static void free_inode(struct disk_store *store, struct inode *inode)
     inode->cache_bytes = 0;
     inode->media_bytes = 0;
     inode->handle_count = 0;
+    inode->directory = 0;
     inode->is_used = false;
 }
 
@@ -111,26 +112,76 @@ int disk_store_take_inode(struct disk_store *store)
 
 /* ---- directory --------------------------------------------------------------------- */
 
-struct name *disk_store_find_name(const struct directory *directory, const char *text)
+static bool is_same_path(const struct path *a, const struct path *b)
+{
+    return a->directory == b->directory && strcmp(a->text, b->text) == 0;
+}
+
+struct name *disk_store_find_path(const struct directory *directory,
+                                  const struct path *path)
 {
     for (size_t i = 0; i < directory->count; i++) {
-        if (strcmp(directory->names[i].text, text) == 0) {
+        if (is_same_path(&directory->names[i].path, path)) {
             return &directory->names[i];
         }
     }
     return NULL;
 }
 
-static void set_text(char to[FILES_NAME_BYTES], const char *text)
+bool disk_store_resolve(const struct disk_store *store,
+                        const struct directory *directory,
+                        const char *text,
+                        struct path *path)
 {
-    size_t bytes = strlen(text) + 1;
-    CHECK(bytes <= FILES_NAME_BYTES);
-    memcpy(to, text, bytes);
+    for (;;) {
+        size_t bytes = strcspn(text, "/");
+        CHECK(bytes < sizeof path->text);
+        memcpy(path->text, text, bytes);
+        path->text[bytes] = '\0';
+        if (text[bytes] == '\0') {
+            return true;
+        }
+        const struct name *name = disk_store_find_path(directory, path);
+        if (name == NULL || store->inodes[name->inode]->directory == 0) {
+            return false;
+        }
+        path->directory = store->inodes[name->inode]->directory;
+        text += bytes + 1;
+    }
 }
 
-static void put_name(struct directory *directory, const char *text, int inode)
+struct name *disk_store_find_name(const struct disk_store *store,
+                                  const struct directory *directory,
+                                  const char *text)
 {
-    struct name *name = disk_store_find_name(directory, text);
+    struct path path = {0};
+    return disk_store_resolve(store, directory, text, &path)
+               ? disk_store_find_path(directory, &path)
+               : NULL;
+}
+
+const struct inode *disk_store_find_directory(const struct disk_store *store,
+                                              const struct directory *directory,
+                                              uint64_t number)
+{
+    for (size_t i = 0; i < directory->count; i++) {
+        const struct inode *inode = store->inodes[directory->names[i].inode];
+        if (inode->directory == number) {
+            return inode;
+        }
+    }
+    return NULL;
+}
+
+static bool is_reachable(const struct disk_store *store, const struct name *name)
+{
+    return name->path.directory == 0 ||
+           disk_store_find_directory(store, &store->media, name->path.directory) != NULL;
+}
+
+static void put_name(struct directory *directory, const struct path *path, int inode)
+{
+    struct name *name = disk_store_find_path(directory, path);
     if (name == NULL) {
         if (directory->count == directory->capacity) {
             directory->capacity = directory->capacity * 2 + 8;
@@ -138,14 +189,14 @@ static void put_name(struct directory *directory, const char *text, int inode)
                                                sizeof *directory->names);
         }
         name = &directory->names[directory->count++];
-        set_text(name->text, text);
+        name->path = *path;
     }
     name->inode = inode;
 }
 
-static void drop_name(struct directory *directory, const char *text)
+static void drop_name(struct directory *directory, const struct path *path)
 {
-    struct name *name = disk_store_find_name(directory, text);
+    struct name *name = disk_store_find_path(directory, path);
     if (name != NULL) {
         *name = directory->names[--directory->count];
     }
@@ -153,20 +204,20 @@ static void drop_name(struct directory *directory, const char *text)
 
 static void apply_change(struct directory *directory, const struct change *change)
 {
-    const struct name *from = disk_store_find_name(directory, change->from);
+    const struct name *from = disk_store_find_path(directory, &change->from);
     switch (change->kind) {
     case CHANGE_CREATE:
-        put_name(directory, change->to, change->inode);
+        put_name(directory, &change->to, change->inode);
         break;
     case CHANGE_RENAME:
         if (from != NULL) {
             int inode = from->inode;
-            drop_name(directory, change->from);
-            put_name(directory, change->to, inode);
+            drop_name(directory, &change->from);
+            put_name(directory, &change->to, inode);
         }
         break;
     case CHANGE_REMOVE:
-        drop_name(directory, change->from);
+        drop_name(directory, &change->from);
         break;
     }
 }
@@ -186,7 +237,7 @@ static void copy_directory(struct directory *to, const struct directory *from)
 {
     to->count = 0;
     for (size_t i = 0; i < from->count; i++) {
-        put_name(to, from->names[i].text, from->names[i].inode);
+        put_name(to, &from->names[i].path, from->names[i].inode);
     }
 }
 
@@ -200,15 +251,24 @@ static bool is_named(const struct directory *directory, int inode)
     return false;
 }
 
-/*
- * Call when no changes are pending: files that no name and no handle leads to are gone.
- */
+static bool is_pending(const struct disk_store *store, int inode)
+{
+    for (size_t i = 0; i < store->change_count; i++) {
+        if (store->changes[i].kind == CHANGE_CREATE && store->changes[i].inode == inode) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Files that no name and no handle leads to are gone. */
 static void drop_lost_inodes(struct disk_store *store)
 {
     for (size_t i = 0; i < store->inode_count; i++) {
         struct inode *inode = store->inodes[i];
         if (inode->is_used && inode->handle_count == 0 &&
-            !is_named(&store->cache, (int)i) && !is_named(&store->media, (int)i)) {
+            !is_named(&store->cache, (int)i) && !is_named(&store->media, (int)i) &&
+            !is_pending(store, (int)i)) {
             free_inode(store, inode);
         }
     }
@@ -393,14 +453,42 @@ void disk_store_crash(struct disk_store *store)
         }
     }
     store->change_count = 0;
+    for (size_t i = store->media.count; i-- > 0;) {
+        if (!is_reachable(store, &store->media.names[i])) {
+            drop_name(&store->media, &store->media.names[i].path);
+        }
+    }
     copy_directory(&store->cache, &store->media);
     drop_lost_inodes(store);
 }
 
-void disk_store_sync_directory(struct disk_store *store)
+static bool touches(const struct change *change, const struct path *path)
 {
-    copy_directory(&store->media, &store->cache);
+    return is_same_path(&change->from, path) || is_same_path(&change->to, path);
+}
+
+/* A move between directories takes the earlier changes of its two names along. */
+void disk_store_sync_directory(struct disk_store *store, uint64_t number)
+{
+    size_t count = store->change_count;
+    for (size_t i = count; i-- > 0;) {
+        struct change *change = &store->changes[i];
+        change->is_synced =
+            change->from.directory == number || change->to.directory == number;
+        for (size_t k = i + 1; k < count && !change->is_synced; k++) {
+            const struct change *later = &store->changes[k];
+            change->is_synced = later->is_synced && (touches(change, &later->from) ||
+                                                     touches(change, &later->to));
+        }
+    }
     store->change_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (store->changes[i].is_synced) {
+            apply_change(&store->media, &store->changes[i]);
+        } else {
+            store->changes[store->change_count++] = store->changes[i];
+        }
+    }
     drop_lost_inodes(store);
 }
 
@@ -451,6 +539,7 @@ void disk_store_move(struct disk_store *store)
 static void copy_file(struct disk_store *to, struct inode *copy, const struct inode *file)
 {
     copy->place = file->place;
+    copy->directory = file->directory;
     copy->cache_bytes = file->media_bytes;
     copy->media_bytes = file->media_bytes;
     for (size_t i = 0; i < file->page_count; i++) {
@@ -471,10 +560,13 @@ void disk_store_copy_media(struct disk_store *to, const struct disk_store *from)
         from->last_place > to->last_place ? from->last_place : to->last_place;
     for (size_t i = 0; i < from->media.count; i++) {
         const struct name *name = &from->media.names[i];
+        if (!is_reachable(from, name)) {
+            continue;
+        }
         int inode = disk_store_take_inode(to);
         copy_file(to, to->inodes[inode], from->inodes[name->inode]);
-        put_name(&to->cache, name->text, inode);
-        put_name(&to->media, name->text, inode);
+        put_name(&to->cache, &name->path, inode);
+        put_name(&to->media, &name->path, inode);
     }
 }
 

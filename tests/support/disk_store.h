@@ -28,6 +28,7 @@ struct page {
 
 struct inode {
     bool is_used;
+    uint64_t directory; // the number of a subdirectory, which copies keep; 0: a file
     uint32_t handle_count;
     uint64_t place; // what files.identify answers: another one in every copy of a file
     uint64_t cache_bytes; // the file's size
@@ -39,12 +40,17 @@ struct inode {
     size_t dirty_capacity;
 };
 
-struct name {
+struct path {
+    uint64_t directory; // 0: the data directory
     char text[FILES_NAME_BYTES];
+};
+
+struct name {
+    struct path path;
     int inode;
 };
 
-struct directory {
+struct directory { // with the names in its subdirectories
     struct name *names;
     size_t count;
     size_t capacity;
@@ -55,8 +61,9 @@ enum change_kind { CHANGE_CREATE, CHANGE_RENAME, CHANGE_REMOVE };
 struct change { // of the directory, not yet durable
     enum change_kind kind;
     int inode; // CREATE
-    char from[FILES_NAME_BYTES];
-    char to[FILES_NAME_BYTES];
+    struct path from;
+    struct path to; // the same, unless it is a RENAME
+    bool is_synced;
 };
 
 struct disk_store {
@@ -93,11 +100,25 @@ uint64_t disk_store_draw_below(struct disk_store *store, uint64_t bound);
 
 int disk_store_take_inode(struct disk_store *store);
 
+/* Follows SUBDIRECTORY/FILE from the directory in `path`. False: there is no such subdirectory. */
+bool disk_store_resolve(const struct disk_store *store,
+                        const struct directory *directory,
+                        const char *text,
+                        struct path *path);
 /* NULL: there is no such name. */
-struct name *disk_store_find_name(const struct directory *directory, const char *text);
+struct name *disk_store_find_path(const struct directory *directory,
+                                  const struct path *path);
+/* Both steps, from the data directory. */
+struct name *disk_store_find_name(const struct disk_store *store,
+                                  const struct directory *directory,
+                                  const char *text);
+/* The subdirectory of this number; NULL if it has no name. */
+const struct inode *disk_store_find_directory(const struct disk_store *store,
+                                              const struct directory *directory,
+                                              uint64_t number);
 void disk_store_change(struct disk_store *store, const struct change *change);
-/* The directory as the cache has it becomes durable. */
-void disk_store_sync_directory(struct disk_store *store);
+/* The directory of this number becomes durable as the cache has it. */
+void disk_store_sync_directory(struct disk_store *store, uint64_t number);
 
 /*
  * Writes whole sectors into the cache: all of the first `taken` bytes, or of them any

@@ -379,6 +379,55 @@ static void chance_is_the_seeds_alone(void **state)
     assert_memory_equal(first, fixture->page, PAGE);
 }
 
+static void a_sync_covers_only_its_own_directory(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct files *top = &fixture->files;
+    for (unsigned syncs = 1; syncs <= 3; syncs++) {
+        unsigned survivals = 0;
+        for (uint64_t seed = 0; seed < ROUNDS; seed++) {
+            struct files sub;
+            begin(fixture, seed);
+            assert_int_equal(top->make_directory(top->context, "sub"), 0);
+            assert_int_equal(top->open_inside(top->context, "sub", &sub), 0);
+            assert_true(sub.open_file(sub.context, "file", true) >= 0);
+            assert_true((syncs & 1) == 0 || top->sync_directory(top->context) == 0);
+            assert_true((syncs & 2) == 0 || sub.sync_directory(sub.context) == 0);
+            sub.close_inside(sub.context);
+            sim_disk_crash(fixture->disk);
+            survivals += top->open_file(top->context, "sub/file", false) >= 0;
+        }
+        assert_true(survivals > 0);
+        assert_int_equal(survivals == ROUNDS, syncs == 3);
+    }
+}
+
+static void a_renamed_subdirectory_keeps_its_files_and_identity(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct files *top = &fixture->files;
+    struct files sub;
+    struct files_identity ids[3];
+    begin(fixture, 1);
+    assert_int_equal(top->rename_file(top->context, "file", "a/file"), -ENOENT);
+    assert_int_equal(top->make_directory(top->context, "a"), 0);
+    assert_int_equal(top->make_directory(top->context, "a"), -EEXIST);
+    assert_int_equal(top->open_inside(top->context, "a", &sub), 0);
+    assert_int_equal(top->identify(top->context, FILES_DIRECTORY, &ids[0]), 0);
+    assert_int_equal(sub.identify(sub.context, FILES_DIRECTORY, &ids[1]), 0);
+    assert_int_equal(top->rename_file(top->context, "file", "a/file"), 0);
+    assert_int_equal(top->rename_file(top->context, "a", "b"), 0);
+    assert_int_equal(top->sync_directory(top->context), 0);
+    sim_disk_keep_image(fixture->disk);
+    sim_disk_put_image_back(fixture->disk);
+    assert_int_equal(sub.identify(sub.context, FILES_DIRECTORY, &ids[2]), 0);
+    assert_true(ids[0].id != ids[1].id && ids[1].id == ids[2].id);
+    assert_int_equal(top->remove_directory(top->context, "b"), -ENOTEMPTY);
+    assert_int_equal(sub.remove_file(sub.context, "file"), 0);
+    assert_int_equal(top->remove_directory(top->context, "b"), 0);
+    sub.close_inside(sub.context);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +446,8 @@ int main(void)
         TEST(an_image_put_back_is_the_media_of_its_time),
         TEST(a_page_that_cannot_be_read_is_healed_by_a_write),
         TEST(a_torn_write_may_not_heal_a_page),
+        TEST(a_sync_covers_only_its_own_directory),
+        TEST(a_renamed_subdirectory_keeps_its_files_and_identity),
         TEST(chance_is_the_seeds_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
