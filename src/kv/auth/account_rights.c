@@ -82,79 +82,15 @@ bool account_covers_lease(const struct account *account,
 
 /* ---- commands ---- */
 
-struct inquiry {
-    const struct account *account;
-    struct missing_right *missing;
-};
-
-static const char *word_of(enum permission_type type)
+/* The right to write does not include reading. No key is empty, so that name needs no right. */
+static bool account_allows(const void *account, const struct key_use *use)
 {
-    return type == PERMISSION_READ ? "read" : "write";
-}
-
-/* An empty key is an option that is not given. */
-static bool has_key(const struct inquiry *inquiry,
-                    enum permission_type type,
-                    struct cs_view key,
-                    const char *role)
-{
-    *inquiry->missing =
-        (struct missing_right){.right = word_of(type), .role = role, .key = key};
-    return key.bytes == 0 || find_longest(inquiry->account, type, key) != NULL;
-}
-
-static bool has_range(const struct inquiry *inquiry,
-                      enum permission_type type,
-                      struct key_range range)
-{
-    *inquiry->missing =
-        (struct missing_right){word_of(type), "prefix", range.key, range.end};
-    return covers(inquiry->account, type, range);
-}
-
-static bool has_target(const struct inquiry *inquiry,
-                       enum permission_type type,
-                       const struct operation *operation)
-{
-    bool is_range = op_takes(operation->number, TAKES_PREFIX) ||
-                    op_effect(operation->number) == EFFECT_CREATES;
-    return is_range ? has_range(inquiry, type,
-                                (struct key_range){operation->key, operation->end})
-                    : has_key(inquiry, type, operation->key, "key");
-}
-
-/* The right to write does not include reading, so a write must not return a stored value. */
-static bool may_apply(const struct inquiry *inquiry, const struct operation *operation)
-{
-    if (!op_is_write(operation->number)) {
-        return has_target(inquiry, PERMISSION_READ, operation) &&
-               has_key(inquiry, PERMISSION_READ, operation->listing.owner, "owner");
+    bool is_write = use->access == ACCESS_WRITE;
+    enum permission_type type = is_write ? PERMISSION_WRITE : PERMISSION_READ;
+    if (use->is_range) {
+        return covers(account, type, use->keys);
     }
-    bool reads = operation->number == OP_INCR ||
-                 (operation->flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) != 0;
-    return has_target(inquiry, PERMISSION_WRITE, operation) &&
-           (!reads || has_target(inquiry, PERMISSION_READ, operation)) &&
-           has_key(inquiry, PERMISSION_WRITE, operation->owner, "owner");
-}
-
-/* Covers all branches: the one that runs depends on the state. */
-static bool may_branch(const struct inquiry *inquiry, const struct branches *branches)
-{
-    for (uint32_t i = 0; i < branches->total.condition_count; i++) {
-        const struct condition *condition = &branches->conditions[i];
-        const struct key_range range = {condition->key, condition->end};
-        bool is_range = condition->what == CONDITION_COUNT || condition->end.bytes > 0;
-        if (is_range ? !has_range(inquiry, PERMISSION_READ, range)
-                     : !has_key(inquiry, PERMISSION_READ, condition->key, "key")) {
-            return false;
-        }
-    }
-    for (uint32_t i = 0; i < branches->total.operation_count; i++) {
-        if (!may_apply(inquiry, &branches->operations[i])) {
-            return false;
-        }
-    }
-    return true;
+    return use->keys.key.bytes == 0 || find_longest(account, type, use->keys.key) != NULL;
 }
 
 /* Any account may ask about itself and its own roles. */
@@ -166,30 +102,23 @@ static bool may_ask(const struct account *account, const struct operation *opera
             account_has_role(account, operation->key));
 }
 
-static bool has_right_of_row(const struct inquiry *inquiry,
-                             const struct command *command,
-                             const struct branches *branches)
+static bool has_right_of_row(const struct account *account,
+                             const struct operation *operation)
 {
-    const struct operation *operation = &command->op;
-    *inquiry->missing = (struct missing_right){.right = "admin"};
     switch (op_row_of(operation->number)->right) {
     case NEEDS_NOTHING:
+    case NEEDS_READ:
+    case NEEDS_WRITE:
+    case NEEDS_BRANCHES:
         return true;
     case NEEDS_USER:
         return operation->number != OP_PERMIT || operation->amount == 0;
-    case NEEDS_READ:
-    case NEEDS_WRITE:
-        return may_apply(inquiry, operation) &&
-               (command->condition == COMMAND_ALWAYS ||
-                has_key(inquiry, PERMISSION_READ, operation->key, "key"));
-    case NEEDS_BRANCHES:
-        return may_branch(inquiry, branches);
     case NEEDS_MONITOR:
     case NEEDS_ADMIN:
     case NEEDS_TOKENS:
         break;
     }
-    return operation->number == OP_AUTH_READ && may_ask(inquiry->account, operation);
+    return operation->number == OP_AUTH_READ && may_ask(account, operation);
 }
 
 bool account_may_run(const struct account *account,
@@ -197,8 +126,11 @@ bool account_may_run(const struct account *account,
                      const struct branches *branches,
                      struct missing_right *out_missing)
 {
-    const struct inquiry inquiry = {account, out_missing};
-    return account->user->is_admin ||
-           (has_right_of_row(&inquiry, command, branches) &&
-            has_key(&inquiry, PERMISSION_READ, command->fence, "fence"));
+    if (account->user->is_admin) {
+        return true;
+    }
+    const struct key_policy policy = {account_allows, account, out_missing};
+    *out_missing = (struct missing_right){.right = "admin"};
+    return has_right_of_row(account, &command->op) &&
+           key_uses_are_allowed(&policy, command, branches);
 }

@@ -7,17 +7,10 @@
 #ifndef CONSENS_KV_AUTH_ACCOUNT_RIGHTS_H
 #define CONSENS_KV_AUTH_ACCOUNT_RIGHTS_H
 
-#include "api/txn.h"
 #include "kv/auth/accounts.h"
+#include "kv/auth/key_uses.h"
 
 struct lease;
-
-struct missing_right {
-    const char *right; // "read", "write", "monitor" or "admin"
-    const char *role; // of the key in the request, such as "owner"; NULL: there is no key
-    struct cs_view key; // points into the command
-    struct cs_view end; // of a range; empty: none
-};
 
 /* `branches` are those of a transaction. A watch of one key is tested as a get. */
 bool account_may_run(const struct account *account,
