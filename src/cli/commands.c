@@ -361,6 +361,7 @@ static const struct cli_command COMMANDS[] = {
       "                            [--http HOST:PORT] [--secret FILE] [--partial]\n"
       "                            [--data-dir DIR] [--json]\n"
       "       consens recover --force [the same options]\n"
+      "       consens recover --newest FILE... [--json]\n"
       "\n"
       "Reads the data directory of a stopped node without modifying it, and writes a\n"
       "backup that includes its entire log to FILE (- for stdout). Reports which\n"
@@ -369,7 +370,8 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "\n"
       "Exit codes: 0 success, 2 usage error, 65 the directory is damaged, 73 it is\n"
-      "missing, empty or in use, 74 FILE or the directory cannot be written.\n",
+      "missing, empty or in use, 74 FILE or the directory cannot be written.\n"
+      "With --newest: 3 the files do not decide, 65 a backup is damaged.\n",
      .options = cli_recover_options,
      .run = cli_run_recover},
     {.name = "config",

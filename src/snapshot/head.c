@@ -27,7 +27,8 @@
  *  148   4  the cluster level
  *  152      zeros up to 4 KiB
  *
- * The index has 24 bytes per piece: its XXH3-128 and its size.
+ * The index has 24 bytes per piece: its XXH3-128 and its size. Readers ignore its padding, in which
+ * a recovered backup has a label (cli/admin/recover_figures.h).
  */
 #include "snapshot/head.h"
 

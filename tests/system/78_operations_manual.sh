@@ -324,5 +324,5 @@ for i in 1 2 3; do on $i 'systemctl stop consens'; done
 # ---- nothing is left out
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
-    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|version|snapshot (save|restore))' |
+    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|init --secret FILE --ca FILE)')"

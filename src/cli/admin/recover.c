@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "cli/admin/offline.h"
+#include "cli/admin/recover_newest.h"
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "cli/output.h"
@@ -28,6 +29,7 @@ struct recovery {
     struct settings settings;
     const char *data_dir;
     bool is_forced;
+    bool is_newest;
     bool is_partial;
     bool is_json;
     struct output output;
@@ -125,6 +127,16 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
         return error_set(out_error, "%s failed verification after it was written: %s",
                          output->path, report.error);
     }
+    const struct survivor *survivor = &recovery->survivor;
+    const struct log_figures figures = {.head = report.head,
+                                        .accepted = survivor->accepted,
+                                        .decided = survivor->decided,
+                                        .is_partial = survivor->damage.text[0] != '\0'};
+    int error = recover_write_label(output->staging, &figures);
+    if (error != 0) {
+        return error_set(out_error, "%s cannot be written: %s", output->path,
+                         files_strerror(error).text);
+    }
     return output_commit(output, out_error);
 }
 
@@ -201,10 +213,10 @@ static struct error describe_loss(const struct recovery *recovery)
                   (unsigned long long)survivor->decided_revision);
     }
     if (survivor->damage.text[0] != '\0') {
-        error_add(
-            &loss,
-            " The log is damaged, and the recovered state ends before the damage: %s.",
-            survivor->damage.text);
+        error_add(&loss,
+                  " " REPORT_DAMAGE
+                  ", and the recovered state ends before the damage: %s.",
+                  survivor->damage.text);
     }
     if (survivor->is_learner) {
         error_add(&loss, " The node was a learner, so its log may be far behind.");
@@ -224,13 +236,13 @@ static void format_ballot(struct paxos_ballot ballot, struct error *out)
     (void)error_set(out, "%u.%u.%u", ballot.epoch, ballot.round, ballot.node);
 }
 
-// A learner can fetch decided slots of a later ballot than the one it has accepted (A8).
+// The rule of recover_choose().
 static const char CHOICE[] =
-    "If several nodes still have their data, run consens recover on "
-    "each. Choose the file with the highest accepted ballot (compare "
-    "its numbers from left to right), and among those the one with the "
-    "greatest length. However, if another file's decided slot exceeds "
-    "that length, that file is newer: choose it instead.";
+    REPORT_CHOICE ", run consens recover on "
+                  "each. Choose the file with the highest accepted ballot (compare "
+                  "its numbers from left to right), and among those the one with the "
+                  "greatest length. However, if another file's decided slot exceeds "
+                  "that length, that file is newer: choose it instead.";
 
 static void put_survivor(struct json *json, const struct recovery *recovery)
 {
@@ -256,6 +268,8 @@ static bool print_json(const struct recovery *recovery)
     struct json json = json_over(&line);
     json_open_object(&json, NULL);
     put_survivor(&json, recovery);
+    json_put_text(&json, "cluster_id",
+                  recover_format_cluster(recovery->survivor.head.cluster_id).text);
     json_put_text(&json, "choice", CHOICE);
     json_put_bytes_flat(
         &json, "next",
@@ -270,15 +284,19 @@ static bool print_text(const struct recovery *recovery)
     FILE *stream = output_messages(&recovery->output);
     struct error ballot = {0};
     format_ballot(survivor->accepted, &ballot);
-    (void)fprintf(stream,
-                  "%s: revision %llu, %llu keys, written to %s\n"
-                  "accepted ballot: %s\nlength: %llu\ndecided: %llu\n\n%s\n\n%s\n\n",
-                  settings->nodes[settings->node_index].name,
-                  (unsigned long long)survivor->head.revision,
-                  (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
-                  ballot.text, (unsigned long long)survivor->head.slot,
-                  (unsigned long long)survivor->decided, describe_loss(recovery).text,
-                  CHOICE);
+    (void)fprintf(
+        stream,
+        "%s: revision %llu, %llu keys, written to %s\n"
+        "accepted ballot: %s\nlength: %llu\ndecided: %llu\ncluster_id: %s\n\n"
+        "%s\n\n%s\n"
+        "consens recover --newest FILE... chooses among reports or backups.\n\n",
+        settings->nodes[settings->node_index].name,
+        (unsigned long long)survivor->head.revision,
+        (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
+        ballot.text, (unsigned long long)survivor->head.slot,
+        (unsigned long long)survivor->decided,
+        recover_format_cluster(survivor->head.cluster_id).text,
+        describe_loss(recovery).text, CHOICE);
     (void)fputs("Next, stop all nodes and move their data directories aside; do not "
                 "delete them. ",
                 stream);
@@ -443,6 +461,24 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
     return code;
 }
 
+static int name_newest(const struct recovery *recovery, const struct cli_arguments *files)
+{
+    struct error error = {0};
+    int code = CLI_USAGE;
+    if (recovery->is_forced || recovery->is_partial) {
+        (void)error_set(&error,
+                        "--newest only compares files: omit --force and --partial");
+    } else if (files->count == 0) {
+        (void)error_set(&error, "--newest needs the report or backup of each survivor");
+    } else {
+        code = recover_print_newest(files, recovery->is_json, &error);
+    }
+    if (code != CLI_OK) {
+        log_message("consens recover: %s", error.text);
+    }
+    return code;
+}
+
 #define FIELD(name) CLI_FIELD(struct recovery, name)
 const struct cli_option cli_recover_options[] = {
     {.help =
@@ -456,6 +492,9 @@ const struct cli_option cli_recover_options[] = {
     {"force", NULL, FIELD(is_forced),
      "write no backup, but make this node a new cluster of one,\n"
      "which the others join empty. Its old files are kept"},
+    {"newest", NULL, FIELD(is_newest),
+     "compare the reports or backups of several survivors,\n"
+     "name the newest, and say why. Changes nothing"},
     {"partial", NULL, FIELD(is_partial),
      "if the log is damaged, save the state before the damage"},
     {"json", NULL, FIELD(is_json), "print the report as one JSON object"},
@@ -473,6 +512,9 @@ int cli_run_recover(int argc, char **argv)
     int code = cli_parse(argc, argv, cli_recover_options, &recovery, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
+    }
+    if (recovery.is_newest) {
+        return name_newest(&recovery, &arguments);
     }
     if (recovery.is_forced
             ? !cli_allow_arguments(argv[0], &arguments, 0,
