@@ -360,7 +360,7 @@ circles: $(OBJECTS) ## do more than three files outside the core call each other
 	@tests/tools/circles.py $(filter-out $(B)/src/paxos/%,$(OBJECTS))
 
 purity: $(OBJECTS) ## does the core call anything but mem* and the CHECK handler?
-	@tests/tools/purity.sh $(filter $(B)/src/paxos/%,$(OBJECTS))
+	@tests/tools/purity.sh $(filter $(B)/src/paxos/% $(B)/src/start/table.o,$(OBJECTS))
 
 tidy: ## sizes, banned calls, tabs, threads named, known rules, mutants that apply, ignored fields, docs
 	@tests/tools/etcd_fields.py

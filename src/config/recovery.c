@@ -9,24 +9,49 @@ enum { ID_BYTES = 16 };
 
 /* A node that was started with PORT is named after its address, so a name may contain colons. */
 static const char NAME_LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                   "0123456789._-:[]";
+                                   "0123456789._-:[],";
+
+/* The last colon that a whole id follows, or NULL. */
+static const char *find_id(const char *text, uint8_t out_id[ID_BYTES])
+{
+    for (const char *at = text + strlen(text); at > text; at--) {
+        if (*at == ':' &&
+            hex_decode(view_of(at + 1, strcspn(at + 1, ":")), out_id, ID_BYTES)) {
+            return at;
+        }
+    }
+    return NULL;
+}
 
 bool recovery_parse(const char *text, struct recovery_value *out_value)
 {
-    const char *colon = strrchr(text, ':');
     uint8_t id[ID_BYTES];
+    const char *colon = find_id(text, id);
     *out_value = (struct recovery_value){0};
-    if (colon == NULL || colon == text || colon - text >= SETTINGS_NAME_BYTES ||
-        text[strspn(text, NAME_LETTERS)] != '\0' ||
-        !hex_decode(view_of_text(colon + 1), id, sizeof id)) {
+    if (colon == NULL || colon - text >= SETTINGS_NAME_BYTES ||
+        text[strspn(text, NAME_LETTERS)] != '\0' || text + strcspn(text, ",") < colon) {
         return false;
     }
+    const char *last = strchr(colon + 1, ':');
+    out_value->given_up = last != NULL ? last + 1 : NULL;
     memcpy(out_value->node, text, (size_t)(colon - text));
     for (size_t i = 0; i < ID_BYTES / 2; i++) {
         out_value->id_high = out_value->id_high << 8 | id[i];
         out_value->id_low = out_value->id_low << 8 | id[ID_BYTES / 2 + i];
     }
     return out_value->id_high != 0 || out_value->id_low != 0;
+}
+
+bool recovery_gives_up(const struct recovery_value *value, const char *name)
+{
+    for (const char *at = value->given_up; at != NULL && *at != '\0';) {
+        size_t bytes = strcspn(at, ",");
+        if (bytes > 0 && view_is_text(view_of(at, bytes), name)) {
+            return true;
+        }
+        at += bytes + (at[bytes] == ',');
+    }
+    return false;
 }
 
 bool recovery_check(const char *text, struct error *out_error)
@@ -40,7 +65,7 @@ bool recovery_check(const char *text, struct error *out_error)
     return error_set(
         out_error,
         "server/recover (CONSENS_RECOVER): \"%s\" is invalid: expected "
-        "NODE:CLUSTER_ID, with the 32 hexadecimal digits of cluster_id in the "
+        "NODE:CLUSTER_ID:[NAME,...], with the 32 hexadecimal digits of cluster_id in the "
         "status of a node that has data",
         shown);
 }

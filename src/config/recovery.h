@@ -1,5 +1,5 @@
 /*
- * recovery.h - the value of server/recover: NODE:CLUSTER_ID.
+ * recovery.h - the value of server/recover: NODE:CLUSTER_ID, or NODE:CLUSTER_ID:[NAME,...].
  *
  * Thread: any.
  */
@@ -13,10 +13,13 @@ struct recovery_value {
     char node[SETTINGS_NAME_BYTES];
     uint64_t id_high;
     uint64_t id_low;
+    const char *given_up; // the names, within the parsed text; NULL for the first form
 };
 
 /* False: the text is empty or malformed. */
 bool recovery_parse(const char *text, struct recovery_value *out_value);
+
+bool recovery_gives_up(const struct recovery_value *value, const char *name);
 
 /* False, with a message: the text is neither empty nor a value. */
 bool recovery_check(const char *text, struct error *out_error);

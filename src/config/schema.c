@@ -522,7 +522,8 @@ void schema_format(const struct schema_key *key,
         break;
     case VALUE_JOIN:
         value.number = settings->is_join ? 1 : 0;
-        memcpy(value.text, settings->join_url, sizeof settings->join_url);
+        (void)snprintf(value.text, sizeof value.text, "%s",
+                       settings->is_join_only ? "only" : settings->join_url);
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:

@@ -33,7 +33,6 @@ enum {
 struct as_etcd_given;
 struct fault_switch;
 struct keyring;
-struct rejoining;
 struct takeover;
 
 enum settings_security {
@@ -81,7 +80,7 @@ struct settings {
     bool is_replica;                    // it joins as a member that never votes
     bool is_adopt;                      // the directory is trusted even if it is a copy
     bool adopts_once;          // `consens server`: the flag may be left in a unit (M6)
-    bool is_restart;           // the node restarts within its process
+    bool is_join_only;         // an empty directory founds no cluster
     char data[1024];           // server/data, or its default
     char data_directory[4096]; // this node's own
     uint32_t http_threads;
@@ -120,8 +119,7 @@ struct settings {
     struct as_etcd as_etcd;
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
     struct keyring *keyring;           // of a running node with a secret; otherwise NULL
-    struct rejoining *rejoining;       // of a running node; otherwise NULL
-    struct takeover *takeover;         // likewise, if it was started as etcd
+    struct takeover *takeover;         // of a node that runs as etcd; otherwise NULL
 };
 
 struct settings_source {

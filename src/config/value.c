@@ -171,8 +171,9 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
         return parse_bool(text, out);
     case VALUE_JOIN:
         out->number = 1;
-        return strchr(text, ':') != NULL ? parse_text(rule, text, out)
-                                         : parse_bool(text, out);
+        return strchr(text, ':') != NULL || strcmp(text, "only") == 0
+                   ? parse_text(rule, text, out)
+                   : parse_bool(text, out);
     case VALUE_LEVEL:
         return parse_level(text, out);
     case VALUE_COUNT:
@@ -233,7 +234,7 @@ static void describe_expected(const struct value_rule *rule, char *out_expected)
         (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1");
         break;
     case VALUE_JOIN:
-        (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1, or a member's URL");
+        (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1, only, or a member's URL");
         break;
     case VALUE_COUNT:
         (void)snprintf(out_expected, EXPECTED_BYTES, "a whole number from %llu to %llu",

@@ -9,6 +9,17 @@
 #include "base/error.h"
 #include "fs/files.h"
 
+// etcd's files are not all moved yet (C13).
+#define NOTE_IMPORTING "taking-over"
+// The peer address of the settings, if etcd's data had another.
+#define NOTE_URL "outdated-url"
+// A value of server/recover with which the cluster has had a quorum (Z13).
+#define NOTE_OUTLIVED "recover-outlived"
+// A larger cluster has the same predecessor (Z13).
+#define NOTE_TWICE "recovered-twice"
+// The id of a successor beside which the cluster serves (Z16).
+#define NOTE_STAYED "served-beside"
+
 /* ENOENT: there is no such note. `out` is empty after any failure. */
 int note_read(const struct files *files, const char *name, struct error *out);
 /* These two are durable on return. A missing note counts as removed. */

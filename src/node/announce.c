@@ -5,7 +5,6 @@
 #include "config/outgoing.h"
 #include "config/transport.h"
 #include "node/notify.h"
-#include "node/takeover.h"
 
 #include <string.h>
 
@@ -124,6 +123,4 @@ void announce_ready(const struct settings *settings,
     } else if (own->etcd[0] != '\0') {
         log_message("etcd's API on %s%s", scheme, own->etcd);
     }
-    bool waits = takeover_is_pending(settings) || takeover_is_listening(settings);
-    (void)notify_send(waits ? NOTIFY_WAITING : NOTIFY_READY);
 }

@@ -118,3 +118,10 @@ void book_store_fini(struct book_store *store)
     }
     buffer_fini(&store->newest);
 }
+
+void book_store_read(const struct files *files, struct address_book *out_book)
+{
+    struct book_store store = {0};
+    book_store_load(&store, files, out_book);
+    book_store_fini(&store);
+}

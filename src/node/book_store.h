@@ -32,4 +32,7 @@ void book_store_tick(struct book_store *store, uint64_t now_ms);
 /* Waits until the newest book is written, or that has failed. Call it before closing the files. */
 void book_store_fini(struct book_store *store);
 
+/* Only reads the file, like book_store_load(). */
+void book_store_read(const struct files *files, struct address_book *out_book);
+
 #endif

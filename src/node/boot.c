@@ -6,23 +6,18 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "config/outgoing.h"
-#include "fs/owner.h"
-#include "fs/parents.h"
 #include "kv/records/record.h"
 #include "node/backup.h"
+#include "node/directory.h"
 #include "node/explain.h"
 #include "node/peering.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
-#include "wal/halted.h"
 #include "wal/shown.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum {
     READY_SEGMENTS = 2, // log segments that are preallocated
@@ -39,12 +34,6 @@ enum {
     // a disk has lost (G2).
     BOOT_STEP_BITS = 24,
 };
-
-struct paxos_id boot_draw_id(void)
-{
-    struct paxos_id id = {.high = entropy_draw_u64(), .low = entropy_draw_u64()};
-    return id;
-}
 
 static enum engine_exit exit_code_of(enum wal_status status)
 {
@@ -65,58 +54,10 @@ static enum engine_exit exit_code_of(enum wal_status status)
     return ENGINE_EXIT_DIRECTORY;
 }
 
-/* A manual restore or --join has no effect on a service that uses another directory. */
-static void warn_default_directory(const struct settings *settings)
-{
-    char here[sizeof settings->data_directory];
-    log_line(
-        LOG_LEVEL_WARN,
-        "event=data_in_working_directory directory=%s/%s meaning=\"a service that runs "
-        "in another working directory, or with --data, will not find this new data "
-        "directory. For a service, set server/data to an absolute path\"",
-        getcwd(here, sizeof here) != NULL ? here : ".",
-        settings->data_directory + strlen("./"));
-}
-
-enum engine_exit boot_make_parent(const struct settings *settings,
-                                  struct error *out_error)
-{
-    int refusal = settings->as_etcd.is_on ? parents_make(settings->data_directory) : 0;
-    if (refusal != 0) {
-        (void)error_set(out_error,
-                        "cannot create %.1100s: %s; check data-dir and its owner",
-                        settings->data_directory, files_strerror(refusal).text);
-        return ENGINE_EXIT_DIRECTORY;
-    }
-    size_t bytes = strlen(settings->data);
-    bool is_parent = bytes > 0 &&
-                     strncmp(settings->data, settings->data_directory, bytes) == 0 &&
-                     settings->data_directory[bytes] == '/';
-    bool is_default = strcmp(settings->data, SETTINGS_DATA_DEFAULT) == 0;
-    if (is_parent && is_default && access(settings->data_directory, F_OK) != 0) {
-        warn_default_directory(settings);
-    }
-    bool exists = is_parent && (mkdir(settings->data, 0700) == 0 || errno == EEXIST);
-    if (exists) {
-        owner_make_directory(settings->data, settings->data_directory);
-    }
-    int error = exists ? files_sync_parent(settings->data) : 0;
-    if (error != 0) {
-        (void)error_set(out_error, "cannot sync the data directory %s to disk: %s",
-                        settings->data, files_strerror(error).text);
-        return ENGINE_EXIT_DIRECTORY;
-    }
-    return ENGINE_EXIT_OK;
-}
-
 enum engine_exit boot_open_directory(struct engine *engine, struct error *out_error)
 {
     const struct settings *settings = engine->settings;
-    char why[HALTED_BYTES];
-    enum engine_exit code = founding_check_directory(settings, out_error);
-    if (code == ENGINE_EXIT_OK) {
-        code = boot_make_parent(settings, out_error);
-    }
+    enum engine_exit code = directory_make_parent(settings, out_error);
     if (code == ENGINE_EXIT_OK) {
         code = directory_open(&engine->files, settings->data_directory, out_error);
     }
@@ -125,13 +66,7 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
     }
     engine->has_files = true;
     files_inject_faults(&engine->files, settings->faults);
-    if (halted_read(&engine->files, why)) {
-        return explain_halted_before(engine, why, out_error);
-    }
-    engine->membership.sources.settings = settings;
-    book_store_load(&engine->book_store, &engine->files,
-                    &engine->membership.sources.stored);
-    return ENGINE_EXIT_OK;
+    return starting_lock(engine, out_error);
 }
 
 /* ---- opening the log ---- */
@@ -160,7 +95,7 @@ static void log_damage(const struct engine *engine)
 static void log_adoption(const struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    if (!settings->is_adopt || settings->is_restart ||
+    if (!settings->is_adopt || starting_has(engine->starting, WAS_RUN) ||
         engine_count_members(engine) == 1) {
         return;
     }
@@ -193,12 +128,12 @@ static void fill_wal_settings(struct engine *engine)
         .window_entries = LIMIT_WINDOW_ENTRIES,
         .is_alone = founder_count == 1 && !settings->is_join,
         .boot_step = 1 + (entropy_draw_u64() >> (64 - BOOT_STEP_BITS)),
-        .fresh_incarnation = boot_draw_id(),
+        .fresh_incarnation = directory_draw_id(),
         .seat = seat,
         .name = card_name_digest(settings->nodes[settings->node_index].name),
         .adopts = engine->settings->is_adopt,
         .adopts_once = engine->settings->adopts_once,
-        .is_restart = engine->settings->is_restart,
+        .is_restart = starting_has(engine->starting, WAS_RUN),
         .progress = engine->progress,
     };
 }
@@ -214,13 +149,15 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
         return exit_code_of(status);
     }
     log_damage(engine);
-    enum engine_exit code = membership_find_seat(engine, out_error);
-    if (code == ENGINE_EXIT_OK) {
-        code = founding_prepare(engine, out_error);
-    }
+    enum engine_exit code = starting_seat(engine, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
+    if (recovery->core.config.member_count > 0 && !engine->settings->as_etcd.is_on &&
+        !starting_has(engine->starting, WAS_RUN)) {
+        membership_warn_of_other_list(engine->settings, &engine->membership.seating);
+    }
+    founding_prepare(engine);
     if (recovery->fault_count > 0 && engine_count_members(engine) == 1) {
         explain_unrepairable(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
@@ -251,7 +188,7 @@ enum wal_status boot_adopt_base(struct engine *engine)
 
 enum wal_status boot_mark_stale(struct engine *engine)
 {
-    int error = wal_mark_stale(&engine->files, boot_draw_id());
+    int error = wal_mark_stale(&engine->files, directory_draw_id());
     if (error != 0) {
         log_message(
             "cannot mark the data directory %s as out of date: %s. Do not start this "
@@ -268,14 +205,14 @@ static struct paxos_id draw_cluster_id(const struct engine *engine)
 {
     struct paxos_id origin = engine->recovery.base.origin;
     if (!origin_is_one(origin)) {
-        return boot_draw_id();
+        return directory_draw_id();
     }
     uint64_t site = 0;
     for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
         const char *address = engine->settings->nodes[seat].peer_advertise;
         site = digest_128(address, strlen(address), site).low;
     }
-    return origin_draw_cluster_id(origin, site, clock_wall_us(), boot_draw_id());
+    return origin_draw_cluster_id(origin, site, clock_wall_us(), directory_draw_id());
 }
 
 static void fill_core_settings(const struct engine *engine,
@@ -309,7 +246,10 @@ static void fill_core_settings(const struct engine *engine,
         .joins = seating->joins,
         .has_moved = seating->home.has_moved,
         .is_replica = settings->is_replica,
-        .restores = engine->declared.holds_forming,
+        .restores = starting_has(engine->starting, SET_RESTORE) ||
+                    (!engine->starting->may_found &&
+                     !starting_has(engine->starting, DISK_CONFIG) &&
+                     !starting_has(engine->starting, DISK_RESTORED)),
         .adopts = engine->recovery.is_adopted,
         .level_max = settings->level_max,
     };
@@ -456,9 +396,9 @@ static void create_replica(struct engine *engine, const struct kv *kv)
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
-    if (rejoining_is_applying(engine->settings)) {
+    if (starting_has(engine->starting, WAS_STAGED)) {
         settings.returning.is_applying = true;
-        settings.returning.former = engine->settings->rejoining->former;
+        settings.returning.former = engine->starting->former;
     }
     // Later snapshots have no origin. But a restore marks the cluster id, or else makes revisions
     // larger than any other cluster has (C10).

@@ -2,7 +2,7 @@
  * boot.h - the startup steps of a node, from its data directory to open sockets, and the struct
  * engine that they fill in.
  *
- * Thread: main for boot_make_parent(), boot_open_directory() and the two functions that follow a
+ * Thread: main for boot_open_directory() and the two functions that follow a
  * stop; the engine thread for the rest.
  */
 #ifndef CONSENS_NODE_BOOT_H
@@ -14,7 +14,6 @@
 #include "front/zmq/router.h"
 #include "handshake/zap.h"
 #include "node/book_store.h"
-#include "node/declared.h"
 #include "node/engine.h"
 #include "node/entering.h"
 #include "node/finder.h"
@@ -23,8 +22,8 @@
 #include "node/operator_log.h"
 #include "node/own_urls.h"
 #include "node/realm.h"
-#include "node/rejoining.h"
 #include "node/security.h"
+#include "node/starting.h"
 #include "node/step_trace.h"
 #include "peers/peers.h"
 #include "service/service.h"
@@ -59,7 +58,7 @@ struct engine {
     struct entering entering;
     struct finder finder;
     struct founding founding;
-    struct declared declared;
+    struct starting *starting; // owned by the server
     struct book_store book_store;
     struct files files;
     bool has_files;
@@ -91,17 +90,8 @@ struct engine {
 struct replica_callbacks callbacks_of_replica(struct engine *engine);
 struct service_callbacks callbacks_of_service(struct engine *engine);
 
-/* A random id, for an incarnation or a cluster. Thread: any. */
-struct paxos_id boot_draw_id(void);
-
 /* The steps, in order. A step that fails sets out_error. */
 
-/*
- * Creates DATA of DATA/NAME, but not its parents, so that a mistyped path is an error. If DATA
- * cannot be created, files_open_directory() reports the reason.
- */
-enum engine_exit boot_make_parent(const struct settings *settings,
-                                  struct error *out_error);
 /* Creates and locks the data directory. Fails if it records an earlier halt. */
 enum engine_exit boot_open_directory(struct engine *engine, struct error *out_error);
 /* Recovers the log, and finds this node's seat. */

@@ -187,8 +187,12 @@ static void describe(void *engine, struct security_figures *out)
     founding_describe(engine, out);
     const struct engine *own = engine;
     realm_explain(&own->realm, clock_now_ms(), &out->warnings[FIGURES_WARNING_REALM]);
-    out->warnings[FIGURES_WARNING_RESTORE] = own->declared.restore.notice.shown;
-    out->warnings[FIGURES_WARNING_RECOVER] = own->declared.recover.notice.shown;
+    out->warnings[FIGURES_WARNING_RESTORE] =
+        own->starting->notices[WARNING_OF_RESTORE].shown;
+    out->warnings[FIGURES_WARNING_RECOVER] =
+        own->starting->notices[WARNING_OF_RECOVER].shown;
+    out->warnings[FIGURES_WARNING_CLUSTERS] =
+        own->starting->notices[WARNING_OF_CLUSTERS].shown;
     descriptors_explain(&out->warnings[FIGURES_WARNING_FILES]);
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         const struct peers_sent sent = peers_sent_to(own->peers, seat);

@@ -10,7 +10,16 @@
 #include "datadir/replace.h"
 #include "node/engine.h"
 
-/* Creates it if it is missing, and locks it. After a failure `out` is closed. */
+/* A random id, for an incarnation or a cluster. */
+struct paxos_id directory_draw_id(void);
+
+/*
+ * Creates DATA of DATA/NAME, but not its parents, so that a mistyped path is an error. If DATA
+ * cannot be created, files_open_directory() reports the reason.
+ */
+enum engine_exit directory_make_parent(const struct settings *settings,
+                                       struct error *out_error);
+/* Creates the directory if it is missing, and locks it. After a failure `out` is closed. */
 enum engine_exit
 directory_open(struct files *out, const char *path, struct error *out_error);
 /*
@@ -19,10 +28,15 @@ directory_open(struct files *out, const char *path, struct error *out_error);
  */
 enum engine_exit directory_settle(const char *path, struct error *out_error);
 
-/* Returns ENGINE_EXIT_DISK_FAILED with a message. */
+enum engine_exit directory_replace(const struct files *files,
+                                   const char *path,
+                                   struct datadir_change *change,
+                                   struct error *out_error);
+/* Replaces the files by nothing, and drops them. */
 enum engine_exit
-directory_fail(const char *path, const char *why, struct error *out_error);
-/* The same, or ENGINE_EXIT_OK for the errno 0. */
+directory_drop(const struct files *files, const char *path, struct error *out_error);
+
+/* ENGINE_EXIT_OK for the errno 0, and otherwise ENGINE_EXIT_DISK_FAILED with a message. */
 enum engine_exit directory_check(const char *path, int error, struct error *out_error);
 
 #endif

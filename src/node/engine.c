@@ -58,15 +58,16 @@ static enum engine_exit open_step_trace(struct engine *engine, struct error *out
     return ENGINE_EXIT_OK;
 }
 
-struct engine *engine_open(const struct settings *settings,
+struct engine *engine_open(struct starting *starting,
                            struct progress *progress,
                            int *out_exit_code,
                            struct error *out_error)
 {
     struct engine *engine = alloc_zeroed(1, sizeof *engine);
-    engine->settings = settings;
+    engine->starting = starting;
+    engine->settings = starting->found.hearing.settings;
     engine->progress = progress;
-    realm_init(&engine->realm, settings->realm);
+    realm_init(&engine->realm, engine->settings->realm);
     atomic_store(&progress->is_catching_up, true);
     engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(engine->wake_fd >= 0);
@@ -82,32 +83,13 @@ struct engine *engine_open(const struct settings *settings,
     return engine;
 }
 
-void engine_reseat(struct engine *engine, const struct address_book *book)
-{
-    engine->membership.sources.told = *book;
-    engine->membership.sources.is_reseated = true;
-}
-
-bool engine_next_book(const struct engine *engine, struct address_book *out_book)
-{
-    const struct replica *replica = engine->replica;
-    if (replica == NULL || replica_halt(replica) != PAXOS_HALT_RESEATED) {
-        return false;
-    }
-    const struct paxos_config *config = paxos_latest_of(replica_core(replica));
-    seating_move(replica_book(replica), config, replica_halt_peer(replica), out_book);
-    // The replica keeps no card for the member that has this node's former seat.
-    seating_complete(&engine->membership.seating.book, config, out_book);
-    return true;
-}
-
 bool engine_load(struct engine *engine,
                  void *zmq_context,
                  const char *version,
                  int *out_exit_code,
                  struct error *out_error)
 {
-    enum engine_exit code = declared_prepare(engine, out_error);
+    enum engine_exit code = starting_prepare(engine, out_error);
     code = code == ENGINE_EXIT_OK ? boot_open_log(engine, out_error) : code;
     if (code == ENGINE_EXIT_OK) {
         code = boot_replay(engine, version, out_error);
@@ -152,6 +134,7 @@ int engine_close(struct engine **engine_slot)
     if (engine == NULL) {
         return ENGINE_EXIT_OK;
     }
+    starting_end(engine);
     bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
                        atomic_load(&engine->is_stop_requested);
     if (is_graceful) {
@@ -437,8 +420,7 @@ static void turn(struct engine *engine)
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
     entering_watch(engine, now_ms);
-    declared_watch(engine, now_ms);
-    rejoining_watch(engine, now_ms);
+    starting_watch(engine, now_ms);
 }
 
 /* True if later starts must also end, before the node can vote. */
@@ -488,7 +470,7 @@ static void halt(struct engine *engine)
     bool is_reseated = reason == PAXOS_HALT_RESEATED;
     bool is_clone =
         reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
-    bool rejoins = is_removed && rejoining_begin(engine->settings);
+    bool rejoins = is_removed && starting_rejoins(engine->starting);
     bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
     if (!entering_explain_halt(engine, &why)) {
         explain_halt(engine, &why);

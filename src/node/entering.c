@@ -18,31 +18,6 @@ static const struct settings_node *own_node(const struct engine *engine)
 
 /* ---- messages ---- */
 
-static void add_way_in(const struct engine *engine, struct error *out)
-{
-    error_add(
-        out,
-        "start this node with an empty data-dir and the variables that this command "
-        "prints on a member: etcdctl member add %s --peer-urls=%s",
-        own_node(engine)->name, engine->settings->as_etcd.peer_urls);
-}
-
-enum engine_exit entering_check(const struct engine *engine, struct error *out_error)
-{
-    const struct settings *settings = engine->settings;
-    if (!settings->as_etcd.is_on || !settings->is_join ||
-        engine->recovery.core.config.member_count > 0 ||
-        engine_count_members(engine) > 1) {
-        return ENGINE_EXIT_OK;
-    }
-    (void)error_set(out_error,
-                    "initial-cluster-state is existing, but the data directory is empty "
-                    "and initial-cluster names no other member. To found a cluster, set "
-                    "the state to new. To join one, ");
-    add_way_in(engine, out_error);
-    return ENGINE_EXIT_REFUSED;
-}
-
 static void
 explain_refusal(const struct engine *engine, uint32_t ticket, struct error *out)
 {
@@ -62,7 +37,7 @@ explain_refusal(const struct engine *engine, uint32_t ticket, struct error *out)
         "etcdctl member list shows its peer URL under another name, use that "
         "name or remove that member. Otherwise ",
         name);
-    add_way_in(engine, out);
+    findings_add_way_in(engine->settings, out);
 }
 
 bool entering_explain_halt(const struct engine *engine, struct error *out)
@@ -95,7 +70,7 @@ bool entering_explain_halt(const struct engine *engine, struct error *out)
     } else {
         return false;
     }
-    add_way_in(engine, out);
+    findings_add_way_in(engine->settings, out);
     return true;
 }
 

@@ -14,8 +14,6 @@ struct entering {
     uint64_t look_ms; // the member table is read again at this time
 };
 
-/* Before the log is replayed: refuses `existing` without another member to ask. */
-enum engine_exit entering_check(const struct engine *engine, struct error *out_error);
 /* Once before the first frame, and in each turn. It may set the engine's exit code. */
 void entering_watch(struct engine *engine, uint64_t now_ms);
 /* The message for a halt. False: the one for `consens server` applies. */

@@ -12,23 +12,6 @@ static const char *own_name(const struct engine *engine)
 
 /* ---- startup failures ---- */
 
-enum engine_exit
-explain_halted_before(const struct engine *engine, const char *why, struct error *out)
-{
-    if (halted_is_removal(why)) {
-        (void)error_set(out, "%s", why);
-        return ENGINE_EXIT_REMOVED;
-    }
-    (void)error_set(
-        out,
-        "%s halted in an earlier run, and a restart will not help. %s. Once its data "
-        "directory is safe to use again, remove %s/" HALTED_NAME " and start the node. "
-        "Deleting its volume also ends the halt, but loses all data that no other node "
-        "holds",
-        own_name(engine), why, engine->settings->data_directory);
-    return ENGINE_EXIT_DAMAGED;
-}
-
 /* After a change of members, a directory is tied to its node's name. */
 static void explain_misnamed(const struct engine *engine, struct error *out)
 {
@@ -125,7 +108,7 @@ void explain_stale_start(const struct engine *engine)
     struct error peers = {0};
     const struct seating *seating = &engine->membership.seating;
     uint32_t own = 1u << seating->book.own_seat;
-    membership_add_names(&seating->book, seating->members & ~own, &peers);
+    seating_add_names(&seating->book, seating->members & ~own, &peers);
     bool is_admitted = memcmp(&recovery->core.config.incarnation[seating->book.own_seat],
                               &recovery->incarnation, sizeof recovery->incarnation) == 0;
     if (is_learner && is_admitted && recovery->core.config.generation > 0) {

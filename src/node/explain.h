@@ -10,9 +10,6 @@
 
 /* ---- startup failures ---- */
 
-/* An earlier run halted or was removed with the message `why`. Returns the exit code. */
-enum engine_exit
-explain_halted_before(const struct engine *engine, const char *why, struct error *out);
 /* The directory was written with another member list, or by another member. */
 void explain_misplaced(const struct engine *engine, struct error *out);
 /* Slots are lost, and the node has no peers to repair them from. */

@@ -17,69 +17,6 @@ static const char *own_name(const struct settings *settings)
 
 /* ---- etcd's directory ---- */
 
-static bool is_in_etcd(const struct settings *settings)
-{
-    return !settings->as_etcd.is_on && (neighbors_is_etcd(settings->data) ||
-                                        neighbors_is_etcd(settings->data_directory));
-}
-
-static enum engine_exit refuse_etcd(const struct settings *settings,
-                                    struct error *out_error)
-{
-    if (!is_in_etcd(settings)) {
-        return ENGINE_EXIT_OK;
-    }
-    (void)error_set(
-        out_error,
-        "%s holds etcd's data, which consens server does not read. A new cluster there "
-        "would be empty, and clients would take all keys for deleted. To serve that "
-        "data, run consens etcd with etcd's flags. Choose another directory with --data "
-        "or server/data to restore a snapshot instead. move-from-etcd.md has both ways",
-        neighbors_is_etcd(settings->data) ? settings->data : settings->data_directory);
-    return ENGINE_EXIT_DAMAGED;
-}
-
-/* ---- a single node's directory ---- */
-
-/* Variables that are added or changed must not replace a single node by an empty cluster. */
-static enum engine_exit refuse_renaming(const struct settings *settings,
-                                        struct error *out_error)
-{
-    char single[sizeof settings->data + sizeof "/" SETTINGS_NAME_DEFAULT];
-    (void)snprintf(single, sizeof single, "%s/" SETTINGS_NAME_DEFAULT, settings->data);
-    bool is_hidden = neighbors_is_node(single);
-    for (uint32_t i = 0; i < settings->node_count; i++) {
-        is_hidden =
-            is_hidden && strcmp(settings->nodes[i].name, SETTINGS_NAME_DEFAULT) != 0;
-    }
-    if (!settings->is_from_variables || settings->is_unlisted ||
-        (!is_hidden && !neighbors_is_node(settings->data))) {
-        return ENGINE_EXIT_OK;
-    }
-    (void)error_set(
-        out_error,
-        "%s holds the data of %s, but %s would begin empty in %s. To keep the "
-        "data, give this node that name: set CONSENS_NODE=%s, or write "
-        "%s=HOST in CONSENS_NODES. Otherwise move the data elsewhere",
-        is_hidden ? single : settings->data,
-        is_hidden ? "node " SETTINGS_NAME_DEFAULT
-                  : "a node that is named after its address",
-        own_name(settings), settings->data_directory,
-        is_hidden ? SETTINGS_NAME_DEFAULT : "127.0.0.1:PORT",
-        is_hidden ? SETTINGS_NAME_DEFAULT : "127.0.0.1:PORT");
-    return ENGINE_EXIT_DAMAGED;
-}
-
-enum engine_exit founding_check_directory(const struct settings *settings,
-                                          struct error *out_error)
-{
-    bool may_found =
-        settings->join_url[0] == '\0' && !neighbors_is_node(settings->data_directory);
-    enum engine_exit code = may_found ? refuse_etcd(settings, out_error) : ENGINE_EXIT_OK;
-    return may_found && code == ENGINE_EXIT_OK ? refuse_renaming(settings, out_error)
-                                               : code;
-}
-
 static void explain_etcd(const struct settings *settings, struct error *out)
 {
     (void)error_set(
@@ -193,7 +130,7 @@ static void remind_of_first_member(const struct engine *engine)
 
 /* ---- the steps ---- */
 
-enum engine_exit founding_prepare(struct engine *engine, struct error *out_error)
+void founding_prepare(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     const struct address_book *book = &engine->membership.seating.book;
@@ -206,23 +143,17 @@ enum engine_exit founding_prepare(struct engine *engine, struct error *out_error
         note_neighbors(engine); // an earlier attempt to found may have left the file
         remind_of_first_member(engine);
     } else if (!origin_is_one(engine->recovery.base.origin)) {
-        // An earlier release or a failed join may have formatted the directory.
-        enum engine_exit code = refuse_etcd(settings, out_error);
-        if (code != ENGINE_EXIT_OK) {
-            return code;
-        }
         neighbors_find(settings, &founding->neighbors);
         note_neighbors(engine);
     }
     resolve_paths(settings, founding);
-    atomic_store(&founding->is_in_etcd, is_in_etcd(settings));
+    atomic_store(&founding->is_in_etcd, neighbors_find_etcd(settings) != NULL);
     founding_refresh(engine);
     if (atomic_load(&founding->is_in_etcd)) {
         struct error warning;
         explain_etcd(settings, &warning);
         log_line(LOG_LEVEL_WARN, "event=etcd_data_ignored meaning=\"%s\"", warning.text);
     }
-    return ENGINE_EXIT_OK;
 }
 
 void founding_watch(struct engine *engine)
@@ -264,7 +195,7 @@ void founding_refresh(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     struct founding *founding = &engine->founding;
-    if (atomic_load(&founding->is_in_etcd) && !is_in_etcd(settings)) {
+    if (atomic_load(&founding->is_in_etcd) && neighbors_find_etcd(settings) == NULL) {
         atomic_store(&founding->is_in_etcd, false);
     }
     uint32_t unused = 0;

@@ -1,7 +1,6 @@
 /*
- * founding.h - keeps an empty store from standing in for real data. A node refuses to found a
- * cluster in etcd's directory. It warns if it has founded one beside unused data, and if it would
- * found one after the loss of its disk.
+ * founding.h - warns if the node has founded a cluster beside unused data, and if it would found
+ * one after the loss of its disk.
  *
  * Thread: as noted. After founding_prepare(), the threads share only the atomic fields.
  */
@@ -31,12 +30,8 @@ struct founding {
     bool has_logged_alone;
 };
 
-/* Main thread, before anything is created: fails if a store would begin in etcd's directory. */
-enum engine_exit founding_check_directory(const struct settings *settings,
-                                          struct error *out_error);
-
-/* Engine thread, once the node has its seat. Fails likewise. */
-enum engine_exit founding_prepare(struct engine *engine, struct error *out_error);
+/* Engine thread, once the node has its seat. */
+void founding_prepare(struct engine *engine);
 
 /* Engine thread, after each turn: logs each warning once. */
 void founding_watch(struct engine *engine);

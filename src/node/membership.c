@@ -2,15 +2,17 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "config/recovery.h"
 #include "node/boot.h"
 #include "node/explain.h"
 #include "node/join.h"
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "wal/fields.h"
 #include "wal/halted.h"
 
 #include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 enum {
     ASK_AGAIN_MS = 100,
@@ -20,22 +22,6 @@ enum {
         5000, // the members report a stopped node as running for 2 s at most
 };
 
-void membership_add_names(const struct address_book *book,
-                          uint32_t seats,
-                          struct error *out)
-{
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if ((seats >> seat & 1u) != 0) {
-            const char *name = book->cards[seat].name;
-            uint32_t rest = seats >> seat >> 1;
-            error_add(out, "%s%s", name[0] != '\0' ? name : "?",
-                      rest == 0                  ? ""
-                      : (rest & (rest - 1)) == 0 ? " and "
-                                                 : ", ");
-        }
-    }
-}
-
 uint32_t engine_count_members(const struct engine *engine)
 {
     return (uint32_t)__builtin_popcount(engine->membership.seating.members);
@@ -44,7 +30,8 @@ uint32_t engine_count_members(const struct engine *engine)
 /* ---- at a start ---- */
 
 /* The book of an earlier attempt does not replace the URL: it may be that of another cluster. */
-static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
+enum engine_exit membership_ask_to_join(struct seating_sources *sources,
+                                        bool knows_members,
                                         struct error *out_error)
 {
     const struct settings *settings = sources->settings;
@@ -72,6 +59,11 @@ static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
         if (outcome == FETCH_REFUSED || now_ms >= until_ms) {
             (void)error_set(out_error, "%s cannot join through %s: %s", own.name,
                             settings->join_url, why.text);
+            if (knows_members) {
+                log_message("%s. It calls the members that it knows instead",
+                            out_error->text);
+                return ENGINE_EXIT_OK;
+            }
             return outcome == FETCH_REFUSED ? ENGINE_EXIT_SETTINGS
                                             : ENGINE_EXIT_PORT_BUSY;
         }
@@ -127,67 +119,60 @@ static bool is_wiped_member(const struct paxos_config *config,
            paxos_config_find(config, card_name_digest(cards[0].name)) < PAXOS_MEMBERS_MAX;
 }
 
-/* True if server/recover tells this node to join that cluster, which it then does (Z13). */
-static bool is_declared_recovery(const struct seating_sources *sources,
-                                 const struct join_listing *listing)
+void membership_ask_url(struct seating_sources *sources, struct hearing *hearing)
 {
-    struct paxos_id own = sources->config.cluster_id;
-    struct recovery_value value;
-    return recovery_parse(sources->settings->recover, &value) &&
-           value.id_high == own.high && value.id_low == own.low &&
-           origin_is_successor(listing->cluster_id, own);
-}
-
-/*
- * A member starts even if the URL is dead, but not if it leads to another cluster. That may be the
- * recovery of this one (Z10), and a majority of old directories would serve beside it.
- */
-static enum engine_exit ask_as_member(struct seating_sources *sources,
-                                      struct error *out_error)
-{
-    const struct settings *settings = sources->settings;
     const struct paxos_config *config = &sources->config;
+    bool *facts = hearing->start.facts;
     struct join_listing listing;
     struct error unused;
     bool may_open = false;
-    if (join_ask(settings, config->cluster_id, &listing, &may_open, &unused) !=
+    if (join_ask(sources->settings, config->cluster_id, &listing, &may_open, &unused) !=
             FETCH_OK ||
         id_is_none(listing.cluster_id)) {
-        return ENGINE_EXIT_OK;
+        return;
     }
-    if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) !=
-        0) {
-        if (is_wiped_member(config, &listing) ||
-            is_declared_recovery(sources, &listing) ||
-            (listing.is_restored && rejoining_begin(settings))) {
-            return ENGINE_EXIT_OK;
-        }
-        (void)error_set(
-            out_error,
-            "the data directory %s belongs to another cluster than %s. To keep this "
-            "node in its cluster, omit --join. To join the other one, choose an empty "
-            "directory with --data, or move this one aside",
-            settings->data_directory, settings->join_url);
-        return ENGINE_EXIT_DAMAGED;
+    facts[URL_OTHER] = !field_same_id(listing.cluster_id, config->cluster_id);
+    facts[URL_WIPED] = is_wiped_member(config, &listing);
+    facts[URL_RESTORED] = listing.is_restored;
+    facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);
+    facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
+    facts[URL_ABSENT] = is_absent(sources->settings, &listing.book);
+    facts[DISK_STAYED] = field_same_id(listing.cluster_id, hearing->stayed);
+    if (!facts[URL_OTHER]) {
+        sources->told = listing.book;
     }
-    if (!is_in_touch(sources, &listing.book) &&
-        !(is_absent(settings, &listing.book) && rejoining_begin(settings))) {
-        (void)error_set(
-            out_error,
-            "all members that the data directory %s knows have left the cluster "
-            "at %s, and the present ones do not call this address. If this node "
-            "has moved, start it once at its old address. Otherwise move the "
-            "directory aside to join again",
-            settings->data_directory, settings->join_url);
-        return ENGINE_EXIT_DAMAGED;
+}
+
+/* Members dial a silent peer at least every 220 ms. A port that is busy is reported later. */
+bool membership_is_dialed(const struct settings *settings)
+{
+    enum { LISTEN_MS = 300 };
+    struct address address;
+    struct sockaddr_storage bound;
+    struct error unused;
+    if (settings->as_etcd.is_peer_closed ||
+        !address_read("tcp://", settings->nodes[settings->node_index].peer, &address,
+                      &unused)) {
+        return false;
     }
-    sources->told = listing.book;
-    return ENGINE_EXIT_OK;
+    socklen_t bytes = address_to_socket(&address, &bound);
+    const int yes = 1;
+    struct pollfd port = {socket(bound.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN,
+                          0};
+    if (port.fd < 0) {
+        return false;
+    }
+    bool has_caller =
+        setsockopt(port.fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        bind(port.fd, (const struct sockaddr *)&bound, bytes) == 0 &&
+        listen(port.fd, 1) == 0 && poll(&port, 1, LISTEN_MS) > 0;
+    (void)close(port.fd);
+    return has_caller;
 }
 
 /* A node that was started with only its own address, or that others have joined, lists itself. */
-static void warn_of_other_list(const struct settings *settings,
-                               const struct seating *seating)
+void membership_warn_of_other_list(const struct settings *settings,
+                                   const struct seating *seating)
 {
     uint32_t listed = 0;
     uint32_t listed_count = 0;
@@ -202,62 +187,13 @@ static void warn_of_other_list(const struct settings *settings,
     if (settings->node_count > 1 &&
         (listed != seating->members || listed_count != settings->node_count)) {
         struct error names = {0};
-        membership_add_names(&seating->book, seating->members, &names);
+        seating_add_names(&seating->book, seating->members, &names);
         log_line(LOG_LEVEL_WARN,
                  "event=members_differ meaning=\"the settings list other nodes than the "
                  "members, which are %s. Settings only give addresses: a node becomes a "
                  "member with --join, and leaves with consens member rm\"",
                  names.text);
     }
-}
-
-enum engine_exit membership_find_seat(struct engine *engine, struct error *out_error)
-{
-    const struct settings *settings = engine->settings;
-    struct seating_sources *sources = &engine->membership.sources;
-    sources->settings = settings;
-    sources->config = engine->recovery.core.config;
-    sources->incarnation = engine->recovery.incarnation;
-    bool is_empty = sources->config.member_count == 0;
-    enum engine_exit code = ENGINE_EXIT_OK;
-    if (settings->join_url[0] != '\0' && is_empty &&
-        origin_is_one(engine->recovery.base.origin)) {
-        (void)error_set(
-            out_error,
-            "the data directory %s holds a restored backup, which begins a new "
-            "cluster. If that cluster already runs, join it with an empty directory. "
-            "Otherwise omit --join",
-            settings->data_directory);
-        code = ENGINE_EXIT_DAMAGED;
-    } else if (settings->join_url[0] != '\0' && is_empty && !sources->is_reseated) {
-        code = ask_as_newcomer(sources, out_error);
-        if (code != ENGINE_EXIT_OK && rejoining_is_applying(settings)) {
-            log_message("%s. It calls the members that it knows instead",
-                        out_error->text);
-            code = ENGINE_EXIT_OK;
-        }
-    } else if (settings->join_url[0] != '\0' && !settings->is_restart) {
-        code = ask_as_member(sources, out_error);
-    }
-    if (code != ENGINE_EXIT_OK) {
-        return code;
-    }
-    if (!seating_choose(sources, &engine->membership.seating)) {
-        explain_misplaced(engine, out_error);
-        return ENGINE_EXIT_DAMAGED;
-    }
-    // Alone, an empty directory would found a cluster (Z14).
-    if (rejoining_is_applying(settings) &&
-        mask_count(engine->membership.seating.members) == 1) {
-        (void)error_set(out_error,
-                        "server/rejoin knows no member to ask. List the members in the "
-                        "settings, or start the node with --join=URL");
-        return ENGINE_EXIT_SETTINGS;
-    }
-    if (!is_empty && !settings->is_restart && !settings->as_etcd.is_on) {
-        warn_of_other_list(settings, &engine->membership.seating);
-    }
-    return entering_check(engine, out_error);
 }
 
 /* ---- while it waits to be admitted ---- */
@@ -355,7 +291,7 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
     struct paxos_standing standing = paxos_standing_of(core);
     // A node that its settings list may be early, or may wait for its predecessor to stop.
     bool may_give_up = book->cards[book->own_seat].has_joined &&
-                       !rejoining_is_applying(engine->settings) &&
+                       !starting_has(engine->starting, WAS_STAGED) &&
                        paxos_config_of(core)->member_count == 0;
     membership->started_ms =
         membership->started_ms != 0 ? membership->started_ms : now_ms;

@@ -8,7 +8,7 @@
 #define CONSENS_NODE_MEMBERSHIP_H
 
 #include "node/engine.h"
-#include "node/seating.h"
+#include "start/hearing.h"
 
 struct membership {
     struct seating_sources sources;
@@ -17,15 +17,18 @@ struct membership {
     uint32_t logged_obstacle; // enum paxos_obstacle
 };
 
-/* Fills in the seating once the log is open. With --join=URL this may block for a while. */
-enum engine_exit membership_find_seat(struct engine *engine, struct error *out_error);
+/* Waits for the members at the URL of --join. With `knows_members`, a failure is only logged. */
+enum engine_exit membership_ask_to_join(struct seating_sources *sources,
+                                        bool knows_members,
+                                        struct error *out_error);
+/* For a directory with a Config: finds the facts URL_*. */
+void membership_ask_url(struct seating_sources *sources, struct hearing *hearing);
+/* Opens the peer port for a moment. */
+bool membership_is_dialed(const struct settings *settings);
+void membership_warn_of_other_list(const struct settings *settings,
+                                   const struct seating *seating);
 
 /* Call it after each turn. Anything but ENGINE_EXIT_OK: a new node gives up, and has said why. */
 enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms);
-
-/* Appends the names on the cards of these seats: "n1, n2 and n3". */
-void membership_add_names(const struct address_book *book,
-                          uint32_t seats,
-                          struct error *out);
 
 #endif

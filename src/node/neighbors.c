@@ -85,6 +85,8 @@ bool neighbors_is_etcd(const char *directory)
     bool is_closed =
         has(directory, "member") && !has(directory, "member/.") && errno == EACCES;
     return is_closed || has(directory, "member/snap") || has(directory, "member/wal") ||
+           has(directory, "member/consens/" SUPERBLOCK_NAME) ||
+           (has(directory, "snap") && has(directory, "consens/" SUPERBLOCK_NAME)) ||
            has(directory, "snap/db") || has_etcd_log(path_of(directory, "wal").text) ||
            (has(directory, "db") && has(directory, "../snap/db")) ||
            has_etcd_log(directory);
@@ -93,6 +95,27 @@ bool neighbors_is_etcd(const char *directory)
 bool neighbors_is_node(const char *directory)
 {
     return has(directory, SUPERBLOCK_NAME);
+}
+
+bool neighbors_has_node(const char *directory)
+{
+    uint32_t budget = NAMES_MAX;
+    DIR *listing = opendir(directory);
+    const char *name = ".";
+    while (name != NULL && !neighbors_is_node(path_of(directory, name).text)) {
+        name = next_match(listing, "*", &budget);
+    }
+    bool is_found = name != NULL;
+    close_listing(listing);
+    return is_found;
+}
+
+const char *neighbors_find_etcd(const struct settings *settings)
+{
+    return settings->as_etcd.is_on                       ? NULL
+           : neighbors_is_etcd(settings->data)           ? settings->data
+           : neighbors_is_etcd(settings->data_directory) ? settings->data_directory
+                                                         : NULL;
 }
 
 /* A node locks its directory, and etcd its database. */

@@ -39,6 +39,11 @@ bool neighbors_is_etcd(const char *directory);
 /* True if a node has formatted the directory. */
 bool neighbors_is_node(const char *directory);
 
+/* True if that holds for the directory, or for one in it. */
+bool neighbors_has_node(const char *directory);
+/* The directory of `consens server` that is also etcd's, or NULL. */
+const char *neighbors_find_etcd(const struct settings *settings);
+
 /* Searches around the data directory, which must exist. Directories in use are left out. */
 void neighbors_find(const struct settings *settings, struct neighbors *out);
 

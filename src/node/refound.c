@@ -2,11 +2,11 @@
 
 #include "base/clock.h"
 #include "node/book_store.h"
-#include "node/boot.h"
 #include "node/directory.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
+#include "start/hearing.h"
 #include "wal/restored.h"
 #include "wire/card.h"
 
@@ -24,14 +24,14 @@ static struct paxos_config draw_config(const struct settings *settings,
     uint32_t seat = settings->node_index;
     const struct settings_node *own = &settings->nodes[seat];
     uint64_t site = digest_128(own->peer_advertise, strlen(own->peer_advertise), 0).low;
-    struct paxos_id incarnation = boot_draw_id();
+    struct paxos_id incarnation = directory_draw_id();
     struct paxos_config config = {
         .cluster_id =
-            origin_draw_cluster_id(origin, site, clock_wall_us(), boot_draw_id()),
+            origin_draw_cluster_id(origin, site, clock_wall_us(), directory_draw_id()),
         .epoch = 1,
         .member_count = seat + 1,
         .started = 1,
-        .generation = REFOUND_GENERATION,
+        .generation = RECOVERY_GENERATION,
         .vacant = (1u << seat) - 1,
         .founders = incarnation.high ^ incarnation.low,
     };
@@ -70,7 +70,7 @@ static bool is_just_recovered(const struct refound *refound)
     const struct settings *settings = refound->settings;
     struct superblock found;
     return datadir_read_superblock(&refound->files, &found) && found.boot == 0 &&
-           found.config.generation == REFOUND_GENERATION &&
+           found.config.generation == RECOVERY_GENERATION &&
            found.config.name[settings->node_index] ==
                card_name_digest(settings->nodes[settings->node_index].name);
 }
@@ -81,10 +81,8 @@ static bool is_just_recovered(const struct refound *refound)
 static bool is_own_directory(const struct refound *refound, struct error *out_error)
 {
     const struct settings *settings = refound->settings;
-    struct book_store store = {0};
     struct address_book book;
-    book_store_load(&store, &refound->files, &book);
-    book_store_fini(&store);
+    book_store_read(&refound->files, &book);
     const char *name = book.cards[book.own_seat].name;
     const char *given = settings->nodes[settings->node_index].name;
     return name[0] == '\0' || strcmp(name, given) == 0 ||
@@ -132,14 +130,13 @@ int refound_write(struct refound *refound,
     struct founder founder = {refound->settings, survivor};
     struct datadir_change change = {FATE_RECOVERY, write_cluster, &founder,
                                     datadir_find_kept(&refound->files)};
-    struct error why = {0};
     bool is_done = change.kept.text[0] != '\0' && is_just_recovered(refound);
-    if (!is_done && !datadir_replace(&refound->files, &change, &why)) {
-        return (int)directory_fail(directory, why.text, out_error);
-    }
+    enum engine_exit code =
+        is_done ? ENGINE_EXIT_OK
+                : directory_replace(&refound->files, directory, &change, out_error);
     (void)snprintf(refound->kept, sizeof refound->kept, "%s/%s", directory,
                    change.kept.text);
-    return ENGINE_EXIT_OK;
+    return (int)code;
 }
 
 void refound_close(struct refound *refound)

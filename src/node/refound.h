@@ -11,8 +11,6 @@
 #include "config/settings.h"
 #include "node/survivor.h"
 
-enum { REFOUND_GENERATION = 1 }; // of the new cluster's first Config
-
 enum {
     REFOUND_PATH_BYTES =
         sizeof((struct settings *)0)->data_directory + (size_t)2 * FILES_NAME_BYTES

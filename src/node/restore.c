@@ -1,7 +1,7 @@
 #include "node/restore.h"
 
 #include "kv/store/member_table.h"
-#include "node/boot.h"
+#include "node/directory.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "wal/restored.h"
@@ -63,7 +63,7 @@ bool restore_write_cleared(const struct files *files,
 {
     struct wal_base base = snapshot_base_of(&backup->head);
     base.origin = backup->head.cluster_id;
-    int error = restored_format_cleared(files, &base, boot_draw_id());
+    int error = restored_format_cleared(files, &base, directory_draw_id());
     return error == 0 ? state_file_write(files, backup->kv, &backup->head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
@@ -76,14 +76,14 @@ static int write_directory(const struct settings *settings,
 {
     struct files files;
     struct error why = {0};
-    int code = (int)boot_make_parent(settings, out_error);
+    int code = (int)directory_make_parent(settings, out_error);
     if (code == ENGINE_EXIT_OK) {
         code = (int)directory_open(&files, settings->data_directory, out_error);
     }
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    code = restore_write(&files, kv, head, boot_draw_id(), meter, &why);
+    code = restore_write(&files, kv, head, directory_draw_id(), meter, &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
                         why.text);

@@ -18,17 +18,16 @@
 #include "front/rest/rest.h"
 #include "handshake/guard.h"
 #include "node/announce.h"
-#include "node/declared.h"
 #include "node/engine.h"
 #include "node/etcd_port.h"
 #include "node/founding.h"
 #include "node/notify.h"
-#include "node/rejoining.h"
 #include "node/resources.h"
+#include "node/starting.h"
+#include "node/takeover.h"
 #include "node/trim.h"
 #include "overrides/pid_cache.h"
 #include "overrides/self_test.h"
-#include "wire/card.h"
 #include "wire/endpoints.h"
 
 #include <errno.h>
@@ -43,15 +42,10 @@ enum { EXIT_CONFIGURATION = 2, EXIT_BY_SIGNAL = 128 };
 
 static bool was_removed;
 
-struct restart { // from one run of the process to the next
-    bool is_reseated;
-    struct address_book book;
-    struct declared declared;
-};
-
 struct run {
     void *zmq_context;
     const struct settings *settings;
+    const struct starting *starting;
     const char *version;
     struct engine *engine;
     struct http *http;
@@ -128,6 +122,9 @@ static void *run_engine(void *context)
                     &error)) {
         CHECK(sem_wait(&run->http_started) == 0);
         announce_ready(run->settings, run->version, engine_count_members(run->engine));
+        bool waits = takeover_is_pending(run->settings) ||
+                     starting_has(run->starting, PORT_DIALED);
+        (void)notify_send(waits ? NOTIFY_WAITING : NOTIFY_READY);
         run->exit_code = engine_run(run->engine);
     } else {
         (void)fail(&error, run->exit_code);
@@ -227,28 +224,23 @@ static void start_http(struct run *run, struct rest *rest)
     http_refresh(run->http, run->progress.expiries);
 }
 
-static int serve_once(void *context,
-                      const struct settings *settings,
-                      const char *version,
-                      struct restart *restart)
+static int serve_once(void *context, struct starting *starting, const char *version)
 {
+    const struct settings *settings = starting->found.hearing.settings;
     struct error error = {0};
     int code = 0;
     struct run run = {.zmq_context = context,
                       .progress.process_tag = endpoints_tag_of(entropy_draw_u64()),
                       .settings = settings,
+                      .starting = starting,
                       .version = version,
                       .main_thread = pthread_self()};
     block_signals(&run.signals);
     announce_start(settings, version);
     // Lock the directory first: "directory in use" explains more than "port in use".
-    run.engine = engine_open(settings, &run.progress, &code, &error);
+    run.engine = engine_open(starting, &run.progress, &code, &error);
     if (run.engine == NULL) {
         return fail(&error, code);
-    }
-    declared_resume(run.engine, &restart->declared);
-    if (restart->is_reseated) {
-        engine_reseat(run.engine, &restart->book);
     }
     // Check the port before opening the log, because that writes to it.
     if (!http_try_port(settings, &code, &error) || !start_engine(&run, &code, &error)) {
@@ -265,8 +257,6 @@ static int serve_once(void *context,
     http_stop(&run.http);
     etcd_port_fini(&run.etcd_port);
     rest_destroy(&rest);
-    restart->is_reseated = engine_next_book(run.engine, &restart->book);
-    declared_save(run.engine, &restart->declared);
     int closed = engine_close(&run.engine);
     // Do not restart if boot_mark_stale() failed: the directory must not be used again.
     code = code == 0 || (code == ENGINE_EXIT_AGAIN && closed != 0) ? closed : code;
@@ -276,27 +266,21 @@ static int serve_once(void *context,
 }
 
 // The node restarts in place, for example as a learner on a stale directory (M1).
-static int serve_runs(void *context, struct settings *settings, const char *version)
+static int serve_runs(void *context, const struct settings *settings, const char *version)
 {
-    struct restart restart = {0};
-    struct rejoining rejoining = {0};
+    struct starting starting = {0};
     int code = ENGINE_EXIT_AGAIN;
-    settings->rejoining = &rejoining;
     while (code == ENGINE_EXIT_AGAIN) {
         struct error error = {0};
-        code = (int)rejoining_prepare(&rejoining, settings, &error);
-        code = code == ENGINE_EXIT_OK
-                   ? serve_once(context, rejoining_choose(&rejoining, settings), version,
-                                &restart)
-                   : fail(&error, code);
-        settings->is_restart = true;
+        code = (int)starting_look(&starting, settings, &error);
+        code = code == ENGINE_EXIT_OK ? serve_once(context, &starting, version)
+                                      : fail(&error, code);
     }
-    rejoining_fini(&rejoining);
-    settings->rejoining = NULL;
+    files_close_directory(&starting.old_files);
     return code;
 }
 
-static int serve(struct settings *settings, const char *version)
+static int serve(const struct settings *settings, const char *version)
 {
     struct error error = {0};
     struct resource_needs needs = resources_count_needs(settings);

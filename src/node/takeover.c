@@ -4,27 +4,20 @@
 #include "config/etcd/members.h"
 #include "config/etcd/urls.h"
 #include "config/names.h"
+#include "datadir/notes.h"
 #include "fs/owner.h"
 #include "node/book_store.h"
-#include "node/boot.h"
+#include "node/directory.h"
+#include "node/findings.h"
 #include "node/neighbors.h"
 #include "node/takeover_files.h"
-#include "replica/origin.h"
-#include "wal/wal.h"
+#include "paxos/member.h"
 
 #include <errno.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define IN_ETCD "Start etcd again on all members, "
 
 struct own_files {
-    bool has_note;
-    bool has_config; // or cannot be read
-    bool is_restored;
-    bool is_started;
     struct card card; // its own, from the file `members`; or all zero
     struct error outdated_url;
 };
@@ -32,11 +25,6 @@ struct own_files {
 bool takeover_is_pending(const struct settings *settings)
 {
     return settings->takeover != NULL && settings->takeover->stage == TAKEOVER_PENDING;
-}
-
-bool takeover_is_listening(const struct settings *settings)
-{
-    return settings->takeover != NULL && settings->takeover->is_listening;
 }
 
 /* ---- the own node ---- */
@@ -62,13 +50,12 @@ static void set_advertised(struct settings *settings, const char *address)
            sizeof own->peer_advertise);
 }
 
-static enum engine_exit read_own_files(const struct settings *settings,
-                                       struct own_files *out,
-                                       struct error *out_error)
+static enum engine_exit
+read_own_files(struct findings *found, struct own_files *out, struct error *out_error)
 {
-    const char *path = settings->data_directory;
-    struct error note;
+    const char *path = found->hearing.settings->data_directory;
     struct files files;
+    struct address_book book;
     *out = (struct own_files){0};
     enum engine_exit code = directory_settle(path, out_error);
     if (code != ENGINE_EXIT_OK) {
@@ -80,24 +67,13 @@ static enum engine_exit read_own_files(const struct settings *settings,
         return error == ENOENT || error == ENOTDIR ? ENGINE_EXIT_OK
                                                    : ENGINE_EXIT_DIRECTORY;
     }
-    out->has_note = note_read(&files, TAKEOVER_NOTE_NAME, &note) == 0;
-    if (!neighbors_is_node(path)) {
-        files_close_directory(&files);
-        return ENGINE_EXIT_OK;
-    }
-    struct wal_recovery found = {0};
-    enum datadir_usage usage = datadir_find_usage(&files, &found);
-    out->is_started = usage == USAGE_STARTED;
-    out->has_config = usage != USAGE_NONE || found.core.config.member_count > 0;
-    out->is_restored = origin_is_one(found.base.origin);
-    struct book_store store = {0};
-    struct address_book book;
-    book_store_load(&store, &files, &book);
-    book_store_fini(&store);
+    error = findings_take_disk(found, &files);
+    book_store_read(&files, &book);
     out->card = book.cards[book.own_seat];
-    (void)note_read(&files, TAKEOVER_URL_NAME, &out->outdated_url);
+    (void)note_read(&files, NOTE_URL, &out->outdated_url);
     files_close_directory(&files);
-    return ENGINE_EXIT_OK;
+    // Opening the directory explains files of another user.
+    return directory_check(path, error == EACCES ? 0 : error, out_error);
 }
 
 /* ---- etcd's members ---- */
@@ -244,36 +220,9 @@ static enum engine_exit list_initial(struct settings *settings, struct error *ou
                                                             : ENGINE_EXIT_SETTINGS;
 }
 
-/* Members dial a silent peer at least every 220 ms. A port that is busy is reported later. */
-static bool is_dialed(const struct settings *settings)
-{
-    enum { LISTEN_MS = 300 };
-    struct address address;
-    struct sockaddr_storage bound;
-    struct error unused;
-    if (!address_read("tcp://", settings->nodes[settings->node_index].peer, &address,
-                      &unused)) {
-        return false;
-    }
-    socklen_t bytes = address_to_socket(&address, &bound);
-    const int yes = 1;
-    struct pollfd port = {socket(bound.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN,
-                          0};
-    if (port.fd < 0) {
-        return false;
-    }
-    bool has_caller =
-        setsockopt(port.fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
-        bind(port.fd, (const struct sockaddr *)&bound, bytes) == 0 &&
-        listen(port.fd, 1) == 0 && poll(&port, 1, LISTEN_MS) > 0;
-    (void)close(port.fd);
-    return has_caller;
-}
-
 static enum engine_exit
 resume(struct settings *settings, const struct own_files *own, struct error *out_error)
 {
-    settings->is_join = false;
     if (own->card.name[0] == '\0') {
         return list_initial(settings, out_error); // nothing else has the addresses
     }
@@ -284,55 +233,46 @@ resume(struct settings *settings, const struct own_files *own, struct error *out
     return ENGINE_EXIT_OK;
 }
 
-static enum engine_exit refuse_both(const struct takeover *takeover,
-                                    const struct member_files *files,
-                                    struct error *out_error)
-{
-    (void)error_set(
-        out_error,
-        "%s holds the data of consens, and also files of etcd (%s), as a restore leaves "
-        "them. Nothing was changed. To serve etcd's, replace the whole directory by the "
-        "restored one. To keep the data of consens, move etcd's files elsewhere",
-        takeover->member,
-        files->has_nested ? "member"
-        : files->has_snap ? "snap and wal"
-                          : "wal");
-    return ENGINE_EXIT_DAMAGED;
-}
-
 static enum engine_exit choose(struct settings *settings,
                                const struct member_files *files,
-                               const struct own_files *own,
                                struct error *out_error)
 {
     struct takeover *takeover = settings->takeover;
-    bool is_used = !own->has_note && (own->has_config || own->is_restored);
-    bool has_etcd = files->has_snap || files->has_wal;
-    if (files->has_nested || (is_used && has_etcd)) {
-        return refuse_both(takeover, files, out_error);
+    struct findings found = {0};
+    struct own_files own;
+    bool *facts = found.hearing.start.facts;
+    hearing_take_settings(&found.hearing, settings);
+    enum engine_exit code = read_own_files(&found, &own, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
     }
-    if (own->has_note && own->is_started && !files->has_snap && files->has_kept) {
-        takeover->stage = TAKEOVER_MOVING;
-        return resume(settings, own, out_error);
-    }
-    if (is_used) {
-        takeover->stage = files->is_closed ? TAKEOVER_CLOSED : TAKEOVER_OPEN;
-        return (own->has_config ? resume(settings, own, out_error)
-                                : list_initial(settings, out_error));
-    }
-    if (files->has_kept && !has_etcd && !own->has_note && !settings->is_join) {
-        (void)error_set(out_error,
-                        "%s was taken over from etcd, but the data in its directory "
-                        "consens is gone. To rejoin the other members, set "
-                        "initial-cluster-state=existing. Otherwise restore a snapshot; "
-                        "or, to begin empty, remove that whole directory",
-                        takeover->member);
-        return ENGINE_EXIT_DAMAGED;
-    }
-    bool has_own_wal =
+    facts[FILES_SNAP] = files->has_snap;
+    facts[FILES_ETCD] = files->has_snap || files->has_wal;
+    facts[FILES_WAL_DIR] =
         !files->is_closed && etcd_directory_has_segments(takeover->etcd.wal_path);
-    return has_etcd || has_own_wal || own->has_note ? begin_takeover(settings, out_error)
-                                                    : list_initial(settings, out_error);
+    facts[FILES_MOVED] = files->has_kept;
+    facts[FILES_NESTED] = files->has_nested;
+    facts[FILES_IN_NATIVE] = neighbors_has_node(settings->as_etcd.directory);
+    const struct start_plan plan = start_step(&found.hearing.start, START_AS_ETCD, 0);
+    if (plan.action == DO_REFUSE) {
+        (void)error_set(&found.detail, "%s",
+                        files->has_nested ? "member"
+                        : files->has_snap ? "snap and wal"
+                                          : "wal");
+        return findings_explain(&found, plan.reason, NULL, out_error);
+    }
+    if (plan.action == DO_TAKE_OVER) {
+        return begin_takeover(settings, out_error);
+    }
+    if (facts[DISK_CONFIG] || facts[DISK_RESTORED]) {
+        settings->is_join =
+            false; // as in etcd, the state means nothing for a directory with data
+        takeover->stage = facts[DISK_IMPORTING] ? TAKEOVER_MOVING
+                          : files->is_closed    ? TAKEOVER_CLOSED
+                                                : TAKEOVER_OPEN;
+    }
+    return plan.action == DO_RESUME ? resume(settings, &own, out_error)
+                                    : list_initial(settings, out_error);
 }
 
 static void set_paths(const struct as_etcd *given, struct takeover *takeover)
@@ -351,7 +291,6 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
 {
     static struct takeover takeover;
     struct member_files files;
-    struct own_files own;
     takeover = (struct takeover){0};
     settings->takeover = &takeover;
     set_paths(&settings->as_etcd, &takeover);
@@ -364,24 +303,16 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
                                         : "Check the disk");
         return ENGINE_EXIT_DIRECTORY;
     }
-    enum engine_exit code = read_own_files(settings, &own, out_error);
-    code = code == ENGINE_EXIT_OK ? choose(settings, &files, &own, out_error) : code;
+    enum engine_exit code = choose(settings, &files, out_error);
     if (code != ENGINE_EXIT_OK) {
         return (int)code;
     }
     if (takeover_is_pending(settings)) {
         owner_make_directory(takeover.member,
                              settings->data_directory); // for etcd's user
-    } else if (boot_make_parent(settings, out_error) != ENGINE_EXIT_OK) {
+    } else if (directory_make_parent(settings, out_error) != ENGINE_EXIT_OK) {
         return ENGINE_EXIT_DIRECTORY; // now, because the secret may have to be made there
     }
     bool is_alone = settings->node_count == 1 && !settings->is_join;
-    if (!as_etcd_check_secret(settings, is_alone, out_error)) {
-        return ENGINE_EXIT_SETTINGS;
-    }
-    // The first member's settings often name no other, also after the loss of its disk (Z8).
-    takeover.is_listening = is_alone && takeover.stage == TAKEOVER_OPEN &&
-                            !own.has_config && !settings->as_etcd.is_peer_closed &&
-                            is_dialed(settings);
-    return 0;
+    return as_etcd_check_secret(settings, is_alone, out_error) ? 0 : ENGINE_EXIT_SETTINGS;
 }

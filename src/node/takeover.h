@@ -10,11 +10,7 @@
 
 #include "config/settings.h"
 #include "etcd/file/directory.h"
-#include "node/declared_tools.h"
-
-// Notes in the node's directory.
-#define TAKEOVER_NOTE_NAME "taking-over"
-#define TAKEOVER_URL_NAME  "outdated-url"
+#include "node/engine.h"
 
 #define TAKEOVER_UNCHANGED ". etcd's files are unchanged"
 
@@ -31,9 +27,6 @@ struct takeover { // lasts as long as the process
     struct etcd_directory etcd;            // open while it is pending
     // The advertised peer address of the settings, if etcd's data has another; or "-".
     char outdated_url[SETTINGS_TEXT_BYTES];
-    bool is_bare;      // the import leaves out all in which equal members can differ
-    bool is_listening; // it would found a cluster alone, but somebody dials its peer port
-    struct declared_timer timer;
 };
 
 /* The settings have only the own node. Returns 0, or an exit code with a message. */
@@ -41,7 +34,5 @@ int takeover_prepare(struct settings *settings, struct error *out_error);
 
 /* True until the cluster has formed from etcd's files. The node is not ready meanwhile. */
 bool takeover_is_pending(const struct settings *settings);
-/* True until a new node has heard no member call it for a while. It founds no cluster meanwhile. */
-bool takeover_is_listening(const struct settings *settings);
 
 #endif

@@ -2,11 +2,13 @@
 
 #include "base/log.h"
 
+#include "datadir/notes.h"
 #include "etcd/file/import.h"
 #include "etcd/file/replay.h"
 #include "kv/records/import.h"
 #include "kv/store/member_table.h"
 #include "node/boot.h"
+#include "node/directory.h"
 #include "node/notify.h"
 #include "node/restore.h"
 #include "node/takeover.h"
@@ -84,8 +86,10 @@ static struct cs_digest digest_data(const struct etcd_directory *etcd, struct kv
     return sum;
 }
 
-static bool
-import_members(const struct takeover *takeover, struct kv *kv, struct error *out_error)
+static bool import_members(const struct takeover *takeover,
+                           bool is_bare,
+                           struct kv *kv,
+                           struct error *out_error)
 {
     const struct etcd_directory *etcd = &takeover->etcd;
     kv_import_cluster_id(kv, etcd->log.cluster_id);
@@ -96,7 +100,7 @@ import_members(const struct takeover *takeover, struct kv *kv, struct error *out
             .is_learner = member->is_learner,
             .name = view_of_text(member->name),
             .peer_urls = view_of_text(member->peer_urls),
-            .client_urls = view_of_text(takeover->is_bare ? "" : member->client_urls)};
+            .client_urls = view_of_text(is_bare ? "" : member->client_urls)};
         if (!kv_import_member(kv, &entry)) {
             return error_set(out_error,
                              "the URLs of etcd's member %llx are invalid, or are also "
@@ -146,10 +150,16 @@ static enum engine_exit write_state(struct engine *engine,
                                     struct error *out_error)
 {
     const struct takeover *takeover = engine->settings->takeover;
-    if (takeover->is_bare) {
+    bool is_bare = starting_has(engine->starting, WAS_BARE);
+    if (is_bare) {
+        log_line(
+            LOG_LEVEL_INFO,
+            "event=etcd_import_repeated meaning=\"the members have the same data, but "
+            "differ in details such as the compaction. Watchers that lag must list "
+            "again\"");
         kv_import_drop_past(backup->kv);
     }
-    if (!import_members(takeover, backup->kv, out_error)) {
+    if (!import_members(takeover, is_bare, backup->kv, out_error)) {
         return ENGINE_EXIT_DAMAGED;
     }
     backup->head.digest = kv_import_digest(backup->kv);
@@ -159,22 +169,21 @@ static enum engine_exit write_state(struct engine *engine,
     const char *directory = engine->settings->data_directory;
     struct staged_import import = {backup,
                                    engine->settings->log_segment_bytes + SPARE_BYTES};
-    // An earlier import goes first, because the disk may have no room for two.
-    struct datadir_change changes[] = {{.fate = FATE_DROP},
-                                       {FATE_DROP, fill_stage, .context = &import}};
-    int error = note_write(&engine->files, TAKEOVER_NOTE_NAME, INCOMPLETE);
-    error = error != 0
-                ? error
-                : note_write(&engine->files, TAKEOVER_URL_NAME, takeover->outdated_url);
+    struct datadir_change change = {FATE_DROP, fill_stage, .context = &import};
+    int error = note_write(&engine->files, NOTE_IMPORTING, INCOMPLETE);
+    error =
+        error != 0 ? error : note_write(&engine->files, NOTE_URL, takeover->outdated_url);
     enum engine_exit code = directory_check(directory, error, out_error);
-    for (size_t i = 0; i < sizeof changes / sizeof *changes && code == ENGINE_EXIT_OK;
-         i++) {
-        code = declared_replace(engine, &changes[i], out_error);
-    }
+    // An earlier import goes first, because the disk may have no room for two.
+    code = code == ENGINE_EXIT_OK ? directory_drop(&engine->files, directory, out_error)
+                                  : code;
+    code = code == ENGINE_EXIT_OK
+               ? directory_replace(&engine->files, directory, &change, out_error)
+               : code;
     return code != ENGINE_EXIT_OK
                ? code
                : directory_check(directory,
-                                 note_write(&engine->files, TAKEOVER_NOTE_NAME, note),
+                                 note_write(&engine->files, NOTE_IMPORTING, note),
                                  out_error);
 }
 
@@ -208,7 +217,7 @@ static enum engine_exit import(struct engine *engine,
     (void)error_set(&note, "member %llx, data %016llx%016llx\n",
                     (unsigned long long)etcd->log.member_id,
                     (unsigned long long)data.high, (unsigned long long)data.low);
-    (void)note_read(&engine->files, TAKEOVER_NOTE_NAME, &found);
+    (void)note_read(&engine->files, NOTE_IMPORTING, &found);
     if (!may_keep || strcmp(found.text, note.text) != 0 || !has_import(engine)) {
         code = write_state(engine, backup, data, note.text, out_error);
     }
@@ -218,68 +227,16 @@ static enum engine_exit import(struct engine *engine,
     return code;
 }
 
-enum engine_exit takeover_import_prepare(struct engine *engine,
-                                         enum declared_step step,
-                                         struct error *out_error)
+enum engine_exit
+takeover_import(struct engine *engine, bool may_keep, struct error *out_error)
 {
-    if (!takeover_is_pending(engine->settings) ||
-        (engine->settings->is_restart && step != DECLARED_IMPORT)) {
-        return ENGINE_EXIT_OK;
-    }
     struct backup backup = {0};
-    engine->settings->takeover->timer = (struct declared_timer){0};
-    enum engine_exit code = import(engine, step != DECLARED_IMPORT, &backup, out_error);
+    enum engine_exit code = import(engine, may_keep, &backup, out_error);
     backup_fini(&backup);
     if (code != ENGINE_EXIT_OK) {
         error_add(out_error, TAKEOVER_UNCHANGED);
     }
     return code;
-}
-
-/* ---- until the cluster has formed ---- */
-
-/* True if a peer has the same data, and differs in its compaction mark or its members' URLs. */
-static bool differs_in_details(const struct engine *engine, uint64_t now_ms)
-{
-    struct paxos_id own = engine->recovery.base.origin;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        struct paxos_id other = declared_see(engine, seat, now_ms).cluster_id;
-        if (origin_is_takeover(other) && other.high == own.high && other.low != own.low) {
-            return true;
-        }
-    }
-    return false;
-}
-
-enum declared_step takeover_import_watch(struct engine *engine, uint64_t now_ms)
-{
-    struct takeover *takeover = engine->settings->takeover;
-    const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
-    if (takeover_is_listening(engine->settings)) { // the core halts if a member calls
-        const struct declared_verdict restart = {DECLARED_RESTART, DECLARED_LISTEN_MS};
-        takeover->is_listening =
-            declared_await(&takeover->timer, restart, now_ms) == DECLARED_NONE;
-        return takeover->is_listening ? DECLARED_NONE : DECLARED_RESTART;
-    }
-    if (!takeover_is_pending(engine->settings) || config->started != 0) {
-        return DECLARED_NONE;
-    }
-    if (config->member_count > 0) { // it may name a directory that was replaced (C11)
-        const struct restore_facts facts = declared_restore_gather(engine, now_ms);
-        return declared_await(&takeover->timer, declared_judge_restore(&facts), now_ms) ==
-                       DECLARED_DISCARD
-                   ? DECLARED_IMPORT
-                   : DECLARED_NONE;
-    }
-    if (takeover->is_bare || !differs_in_details(engine, now_ms)) {
-        return DECLARED_NONE;
-    }
-    log_line(LOG_LEVEL_INFO,
-             "event=etcd_import_repeated meaning=\"the members have the same data, but "
-             "differ in details such as the compaction. Watchers that lag must list "
-             "again\"");
-    takeover->is_bare = true;
-    return DECLARED_IMPORT;
 }
 
 /* ---- the move ---- */
@@ -323,7 +280,7 @@ enum engine_exit takeover_import_finish(struct engine *engine, struct error *out
     }
     error = error == 0 && was_pending ? store_book(engine) : error;
     error = error != 0 ? error : takeover_files_close(takeover->member);
-    error = error != 0 ? error : note_remove(&engine->files, TAKEOVER_NOTE_NAME);
+    error = error != 0 ? error : note_remove(&engine->files, NOTE_IMPORTING);
     if (error != 0) {
         (void)error_set(out_error,
                         "%s cannot be closed to etcd: %s. Free space on its disk or "

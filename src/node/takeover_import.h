@@ -2,7 +2,7 @@
  * takeover_import.h - restores etcd's database into the node's directory, and moves etcd's files
  * once the cluster has formed (C12, C13).
  *
- * The note TAKEOVER_NOTE_NAME exists from before the import until after the move. A directory with
+ * The note NOTE_IMPORTING exists from before the import until after the move. A directory with
  * it has never voted. Once the import is complete, the note has a digest of etcd's data.
  *
  * Thread: engine only.
@@ -10,13 +10,11 @@
 #ifndef CONSENS_NODE_TAKEOVER_IMPORT_H
 #define CONSENS_NODE_TAKEOVER_IMPORT_H
 
-#include "node/declared_tools.h"
+#include "node/engine.h"
 
-/* See declared.h. */
-enum engine_exit takeover_import_prepare(struct engine *engine,
-                                         enum declared_step step,
-                                         struct error *out_error);
-enum declared_step takeover_import_watch(struct engine *engine, uint64_t now_ms);
+/* Before the log is opened. `may_keep`: a directory with the same data stays. */
+enum engine_exit
+takeover_import(struct engine *engine, bool may_keep, struct error *out_error);
 
 /*
  * Closes the directory to etcd if the Config has START. Call it before the core can learn that

@@ -41,7 +41,7 @@ cp -a d/n2 old2
 rm -r d/n0 d/n2
 cp plain.cfg c.cfg
 begin_all 0 1
-says 'a survivor shows its value' 1 "CONSENS_RECOVER=n1:$id .*accepted ballot [0-9.]+, length [0-9]+" status
+says 'a survivor shows its value' 1 "CONSENS_RECOVER=n1:$id: " status
 logs 'and logs it' 1 "CONSENS_RECOVER=n1:$id"
 set_value "n1:$id"
 kill_nine 1

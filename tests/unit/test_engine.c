@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "front/inproc/inproc.h"
 #include "node/engine.h"
+#include "node/starting.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,6 +29,7 @@ struct node {
     struct settings settings;
     void *context;
     struct engine *engine;
+    struct starting starting;
     struct progress progress;
     pthread_t thread;
     struct inproc *client;
@@ -120,8 +122,10 @@ static bool try_start(struct world *world, uint32_t seat, uint32_t node_count)
     node->settings.own_written = node->settings.nodes[node->settings.node_index];
     node->context = zmq_ctx_new();
     node->progress = (struct progress){0};
+    node->starting = (struct starting){0};
+    assert_int_equal(starting_look(&node->starting, &node->settings, &node->error), 0);
     node->engine =
-        engine_open(&node->settings, &node->progress, &node->exit_code, &node->error);
+        engine_open(&node->starting, &node->progress, &node->exit_code, &node->error);
     if (node->engine != NULL && !engine_load(node->engine, node->context, "0.0-test",
                                              &node->exit_code, &node->error)) {
         (void)engine_close(&node->engine);

@@ -1,6 +1,6 @@
 /* Which seat and addresses a node starts with: from its directory, its settings, or a URL. */
 #include "node/join.h"
-#include "node/seating.h"
+#include "start/seating.h"
 #include "support/address_book.h"
 
 #include <setjmp.h>

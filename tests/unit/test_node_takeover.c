@@ -1,6 +1,7 @@
 /*
  * etcd's directory: which files a takeover refuses (C12), and how it closes them to etcd (C13).
  */
+#include "datadir/notes.h"
 #include "etcd/file/layout.h"
 #include "node/takeover.h"
 #include "node/takeover_files.h"
@@ -91,7 +92,7 @@ static int prepare(void)
                                  .nodes[0].name = "given",
                                  .is_join = true,
                                  .data_directory = "member/consens",
-                                 .as_etcd.directory = "."};
+                                 .as_etcd = {.is_on = true, .directory = "."}};
     int code = takeover_prepare(&settings, &error);
     if (code == 0) {
         etcd_directory_close(&settings.takeover->etcd);
@@ -170,7 +171,7 @@ static void a_used_directory_beside_files_of_etcd_is_refused(void **state)
     assert_int_equal(mkdir("member/consens", 0700), 0);
     write_file("member/consens/superblock", view_of_text("unreadable, so perhaps used"));
     assert_int_equal(prepare(), ENGINE_EXIT_DAMAGED);
-    write_file("member/consens/" TAKEOVER_NOTE_NAME, view_of_text("incomplete"));
+    write_file("member/consens/" NOTE_IMPORTING, view_of_text("incomplete"));
     assert_int_equal(prepare(), 0);
 }
 

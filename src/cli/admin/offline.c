@@ -16,10 +16,8 @@ static void read_name(const char *data_dir, char out_name[SETTINGS_NAME_BYTES])
     (void)snprintf(path, sizeof path, "%s/member/consens", data_dir);
     (void)directory_settle(path, &unused);
     if (files_inspect_directory(&files, path, unused.text, sizeof unused.text) == 0) {
-        struct book_store store = {0};
         struct address_book book;
-        book_store_load(&store, &files, &book);
-        book_store_fini(&store);
+        book_store_read(&files, &book);
         memcpy(out_name, book.cards[book.own_seat].name, SETTINGS_NAME_BYTES);
     }
     files_close_directory(&files);

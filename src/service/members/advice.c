@@ -208,7 +208,8 @@ static void add_forming_steps(const struct replica *replica,
     if (survey->restores || survey->seats[AWAITING] != 0) {
         error_add(out,
                   ". Give all founders the same readable backup as server/restore, or "
-                  "remove that setting from all. They then go on by themselves");
+                  "remove that setting from all. They then go on by themselves, "
+                  "unless the status of one says why it founds no cluster");
         return;
     }
     if (survey->is_begun) {
@@ -274,14 +275,10 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     error_add(
         out,
         ". To recover from this node without a shell, restart all nodes with "
-        "CONSENS_RECOVER=%s:%016llx%016llx (server/recover). This node has accepted "
-        "ballot %u.%u.%u, length %llu and decided %llu. Of several survivors, choose "
-        "the highest ballot and then the greatest length, unless another one has "
-        "decided more than that length",
+        "CONSENS_RECOVER=%s:%016llx%016llx: (server/recover). It waits until every other "
+        "voter has responded, and names any that has newer data",
         replica_own_name(replica), (unsigned long long)config->cluster_id.high,
-        (unsigned long long)config->cluster_id.low, view->accepted.epoch,
-        view->accepted.round, view->accepted.node, (unsigned long long)view->length,
-        (unsigned long long)view->decided);
+        (unsigned long long)config->cluster_id.low);
 }
 
 static void add_recovery_steps(const struct replica *replica,

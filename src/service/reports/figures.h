@@ -22,6 +22,7 @@ enum figures_warning {
     FIGURES_WARNING_UNUSED,      // the cluster was founded beside unused data
     FIGURES_WARNING_ALONE,       // the settings would found a new cluster
     FIGURES_WARNING_REALM,       // a node of another realm has called
+    FIGURES_WARNING_CLUSTERS,    // another one runs, or none is founded
     FIGURES_WARNING_RESTORE,     // server/restore is set
     FIGURES_WARNING_RECOVER,     // server/recover is set
     FIGURES_WARNING_HISTORY,     // it is too small; the service adds this one (misses.h)

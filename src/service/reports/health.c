@@ -1,5 +1,6 @@
 #include "service/reports/health.h"
 #include "paxos/fitness.h"
+#include "paxos/member.h"
 #include "replica/whereabouts.h"
 #include "service/members/obstacles.h"
 #include "service/pending/errors.h"
@@ -47,6 +48,16 @@ enum cs_status health_probe(const struct replica *replica, struct error *out)
 {
     enum cs_status status = health_find_readiness(replica, out);
     uint32_t awaited = replica_awaited_voters(replica);
+    const struct kv *kv = replica_state(replica);
+    // The etcd port takes revision 1 without a write.
+    if (status == CS_OK && kv_revision(kv) <= 1 && kv_item_count(kv) == 0 &&
+        paxos_news_of(replica_core(replica)).is_called) { // Z17
+        (void)error_set(out,
+                        "this cluster is empty, and a member of another one calls %s "
+                        "by its name. /-/status has the remedy",
+                        replica_own_name(replica));
+        return CS_STARTING;
+    }
     if (status != CS_OK || awaited == 0) {
         return status;
     }

@@ -1,4 +1,4 @@
-#include "node/seating.h"
+#include "start/seating.h"
 
 #include "config/members.h"
 #include "config/transport.h"
@@ -255,7 +255,10 @@ bool seating_choose(const struct seating_sources *sources, struct seating *out)
     const struct paxos_config *config = &sources->config;
     bool is_seated = true;
     memset(out, 0, sizeof *out);
-    out->joins = sources->settings->is_join;
+    // etcd has no flag for a member that moves or is recovered. The member table decides (Z15).
+    out->joins = sources->settings->is_join ||
+                 (sources->settings->as_etcd.is_on &&
+                  (config->started != 0 || is_own(sources->settings, &sources->told)));
     if (config->member_count == 0) {
         name_without_config(sources, out);
     } else if (config->generation == 0) {
@@ -314,5 +317,19 @@ void seating_note_listed(const struct settings *settings, struct address_book *b
         const struct settings_node *node =
             find_node(settings, card_name_digest(book->cards[seat].name));
         set_address(book->listed[seat], node != NULL ? node->peer_advertise : "");
+    }
+}
+
+void seating_add_names(const struct address_book *book, uint32_t seats, struct error *out)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if ((seats >> seat & 1u) != 0) {
+            const char *name = book->cards[seat].name;
+            uint32_t rest = seats >> seat >> 1;
+            error_add(out, "%s%s", name[0] != '\0' ? name : "?",
+                      rest == 0                  ? ""
+                      : (rest & (rest - 1)) == 0 ? " and "
+                                                 : ", ");
+        }
     }
 }

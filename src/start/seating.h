@@ -7,9 +7,10 @@
  *
  * Thread: any. No I/O.
  */
-#ifndef CONSENS_NODE_SEATING_H
-#define CONSENS_NODE_SEATING_H
+#ifndef CONSENS_START_SEATING_H
+#define CONSENS_START_SEATING_H
 
+#include "base/error.h"
 #include "config/settings.h"
 #include "wire/card.h"
 
@@ -57,5 +58,10 @@ void seating_complete(const struct address_book *from,
 
 /* Sets `listed`, so that the next start can tell whether the settings were edited. */
 void seating_note_listed(const struct settings *settings, struct address_book *book);
+
+/* Appends the names on the cards of these seats: "n1, n2 and n3". */
+void seating_add_names(const struct address_book *book,
+                       uint32_t seats,
+                       struct error *out);
 
 #endif

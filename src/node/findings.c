@@ -1,0 +1,201 @@
+#include "node/findings.h"
+
+#include "datadir/notes.h"
+#include "node/directory.h"
+#include "node/neighbors.h"
+#include "replica/origin.h"
+#include "wal/halted.h"
+#include "wal/restored.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* ---- the node's directory ---- */
+
+static bool
+has_note(const struct files *files, const char *name, struct error *out, int *error)
+{
+    int result = note_read(files, name, out);
+    *error = result == 0 || result == ENOENT ? *error : result;
+    return result == 0;
+}
+
+/* This may read the whole log, so it is left out where no row asks. */
+static void take_usage(bool *facts, const struct files *files)
+{
+    struct wal_recovery log = {0};
+    if (!facts[DISK_NODE] ||
+        !(facts[SET_ETCD] || facts[SET_RESTORE] || facts[DISK_BY_SETTING])) {
+        return;
+    }
+    enum datadir_usage usage = datadir_find_usage(files, &log);
+    facts[DISK_STARTED] = usage == USAGE_STARTED;
+    facts[DISK_UNUSED] = usage == USAGE_NONE;
+    facts[DISK_CONFIG] = usage != USAGE_NONE || log.core.config.member_count > 0;
+    facts[DISK_RESTORED] = origin_is_one(log.base.origin);
+}
+
+int findings_take_disk(struct findings *found, const struct files *files)
+{
+    bool *facts = found->hearing.start.facts;
+    struct datadir_listing listing;
+    struct superblock superblock;
+    struct error note;
+    char why[HALTED_BYTES];
+    char *rest = NULL;
+    int error = datadir_list(files, &listing);
+    found->kept = datadir_find_kept(files);
+    facts[DISK_NODE] = listing.has[PART_SUPERBLOCK];
+    facts[DISK_KEPT] = listing.kept[KEPT_RECOVERY] > 0 || listing.kept[KEPT_REJOIN] > 0;
+    facts[DISK_READABLE] = datadir_read_superblock(files, &superblock);
+    found->stored_id = superblock.config.cluster_id;
+    facts[DISK_HALTED] = halted_read(files, why);
+    facts[DISK_REMOVED] = facts[DISK_HALTED] && halted_is_removal(why);
+    if (facts[DISK_HALTED]) {
+        (void)error_set(&found->detail, "%s", why);
+    }
+    facts[DISK_BY_SETTING] =
+        has_note(files, RESTORED_NOTE_NAME, &found->restored, &error);
+    facts[DISK_IMPORTING] = has_note(files, NOTE_IMPORTING, &note, &error);
+    facts[DISK_TWICE] = has_note(files, NOTE_TWICE, &note, &error);
+    facts[WAS_OUTLIVED] |= has_note(files, NOTE_OUTLIVED, &note, &error) &&
+                           strcmp(note.text, found->hearing.settings->recover) == 0;
+    (void)has_note(files, NOTE_STAYED, &note, &error);
+    found->hearing.stayed.high = strtoull(note.text, &rest, 16);
+    found->hearing.stayed.low = strtoull(rest, NULL, 16);
+    take_usage(facts, files);
+    return error;
+}
+
+int findings_note(struct findings *found,
+                  const struct files *files,
+                  enum start_action action)
+{
+    struct hearing *hearing = &found->hearing;
+    struct error note;
+    if (action == DO_NOTE_OUTLIVED || action == DO_YIELD) {
+        return note_write(files, action == DO_YIELD ? NOTE_TWICE : NOTE_OUTLIVED,
+                          hearing->settings->recover);
+    }
+    if (action != DO_NOTE_STAYED) {
+        return 0;
+    }
+    hearing->stayed = hearing->other;
+    (void)error_set(&note, "%016llx %016llx\n", (unsigned long long)hearing->other.high,
+                    (unsigned long long)hearing->other.low);
+    return note_write(files, NOTE_STAYED, note.text);
+}
+
+int findings_drop_outlived(const struct findings *found, const struct files *files)
+{
+    return found->hearing.start.facts[WAS_OUTLIVED] ? 0
+                                                    : note_remove(files, NOTE_OUTLIVED);
+}
+
+/* ---- the files around it ---- */
+
+/* Variables that are added or changed must not replace a single node by an empty cluster. */
+static bool find_renamed(struct findings *found)
+{
+    const struct settings *settings = found->hearing.settings;
+    char single[sizeof settings->data + sizeof "/" SETTINGS_NAME_DEFAULT];
+    (void)snprintf(single, sizeof single, "%s/" SETTINGS_NAME_DEFAULT, settings->data);
+    bool is_hidden = neighbors_is_node(single);
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        is_hidden =
+            is_hidden && strcmp(settings->nodes[i].name, SETTINGS_NAME_DEFAULT) != 0;
+    }
+    found->former_name = is_hidden ? SETTINGS_NAME_DEFAULT : "127.0.0.1:PORT";
+    (void)error_set(&found->detail, "%s holds the data of %s",
+                    is_hidden ? single : settings->data,
+                    is_hidden ? "node " SETTINGS_NAME_DEFAULT
+                              : "a node that is named after its address");
+    return settings->is_from_variables && !settings->is_unlisted &&
+           (is_hidden || neighbors_is_node(settings->data));
+}
+
+enum engine_exit findings_take_paths(struct findings *found, struct error *out_error)
+{
+    const struct settings *settings = found->hearing.settings;
+    bool *facts = found->hearing.start.facts;
+    struct files files;
+    struct error unused; // opening the directory reports it
+    enum engine_exit code = directory_settle(settings->data_directory, out_error);
+    facts[DISK_NODE] = neighbors_is_node(settings->data_directory);
+    if (code == ENGINE_EXIT_OK &&
+        files_inspect_directory(&files, settings->data_directory, unused.text,
+                                sizeof unused.text) == 0) {
+        (void)findings_take_disk(found, &files);
+        files_close_directory(&files);
+    }
+    const char *etcd = neighbors_find_etcd(settings);
+    facts[FILES_RENAMED] = find_renamed(found);
+    facts[FILES_IN_ETCD] = etcd != NULL;
+    if (etcd != NULL) {
+        (void)error_set(&found->detail, "%s", etcd);
+    }
+    return code;
+}
+
+/* ---- messages ---- */
+
+void findings_add_way_in(const struct settings *settings, struct error *out)
+{
+    if (!settings->as_etcd.is_on) {
+        error_add(out, "start this node with --join");
+        return;
+    }
+    error_add(
+        out,
+        "start this node with an empty data-dir and the variables that this command "
+        "prints on a member: etcdctl member add %s --peer-urls=%s",
+        settings->nodes[settings->node_index].name, settings->as_etcd.peer_urls);
+}
+
+static const char *format_id(struct paxos_id id, struct error *out)
+{
+    (void)error_set(out, "%016llx%016llx", (unsigned long long)id.high,
+                    (unsigned long long)id.low);
+    return out->text;
+}
+
+static const char *
+format_names(const struct address_book *book, uint32_t seats, struct error *out)
+{
+    seating_add_names(book, book != NULL ? seats : 0, out);
+    return out->text;
+}
+
+enum engine_exit findings_explain(const struct findings *found,
+                                  enum start_reason reason,
+                                  const struct address_book *book,
+                                  struct error *out)
+{
+    const struct hearing *hearing = &found->hearing;
+    const struct settings *settings = hearing->settings;
+    struct error texts[6] = {0};
+    findings_add_way_in(settings, &texts[0]);
+    const struct start_word words[] = {
+        {"join", texts[0].text},
+        {"cluster", format_id(hearing->cluster_id, &texts[1])},
+        {"other", format_id(hearing->other, &texts[2])},
+        {"newer", format_names(book, hearing->newer, &texts[3])},
+        {"unproven", format_names(book, hearing->unproven, &texts[4])},
+        {"unwilling", format_names(book, hearing->unwilling, &texts[5])},
+        {"later", hearing->later.text},
+        {"node", settings->nodes[settings->node_index].name},
+        {"directory", settings->data_directory},
+        {"data", settings->as_etcd.directory},
+        {"url", settings->join_url},
+        {"backup", settings->restore},
+        {"recover", settings->recover},
+        {"survivor", hearing->recovery.node},
+        {"kept", found->kept.text},
+        {"restored", found->restored.text},
+        {"detail", found->detail.text},
+        {"former", found->former_name},
+        {"failure", found->failure.text},
+        {0},
+    };
+    return start_explain(reason, words, out);
+}

@@ -1,0 +1,42 @@
+/*
+ * findings.h - the facts of a start that are on the disk, and the words for its messages.
+ *
+ * Thread: as in starting.h.
+ */
+#ifndef CONSENS_NODE_FINDINGS_H
+#define CONSENS_NODE_FINDINGS_H
+
+#include "datadir/inspect.h"
+#include "start/hearing.h"
+
+struct findings {
+    struct hearing hearing;
+    struct paxos_id stored_id; // the cluster in the superblock
+    struct datadir_name kept;
+    struct error restored; // when, and from which backup
+    struct error detail;   // of a refusal
+    const char *former_name;
+    struct error failure; // of a restore or recovery
+};
+
+/* The facts DISK_* of a settled directory whose log is closed. Returns 0 or an errno. */
+int findings_take_disk(struct findings *found, const struct files *files);
+/* The same by its path, and the facts of the files around it. It may be missing or in use. */
+enum engine_exit findings_take_paths(struct findings *found, struct error *out_error);
+
+/* Writes the note of such an action; any other needs none. Returns 0 or an errno. */
+int findings_note(struct findings *found,
+                  const struct files *files,
+                  enum start_action action);
+/* Removes the note for another value of server/recover. Returns 0 or an errno. */
+int findings_drop_outlived(const struct findings *found, const struct files *files);
+
+/* `book` names the peers, and may be NULL before the node runs. */
+enum engine_exit findings_explain(const struct findings *found,
+                                  enum start_reason reason,
+                                  const struct address_book *book,
+                                  struct error *out);
+/* Appends how an empty node joins a running cluster. */
+void findings_add_way_in(const struct settings *settings, struct error *out);
+
+#endif

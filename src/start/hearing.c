@@ -1,0 +1,251 @@
+#include "start/hearing.h"
+
+#include "paxos/member.h"
+#include "replica/origin.h"
+#include "wal/fields.h"
+
+enum { SEEN_MS = 1500 }; // nodes send Hello at least once a second (G4)
+
+static struct paxos_id lost_id(const struct hearing *hearing)
+{
+    return (struct paxos_id){.high = hearing->recovery.id_high,
+                             .low = hearing->recovery.id_low};
+}
+
+static bool is_listed(const struct settings *settings, uint64_t name)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        is_found = is_found || card_name_digest(settings->nodes[i].name) == name;
+    }
+    return is_found;
+}
+
+/* ---- before the node runs ---- */
+
+void hearing_take_settings(struct hearing *hearing, const struct settings *settings)
+{
+    bool *facts = hearing->start.facts;
+    const char *survivor = hearing->recovery.node;
+    memset(facts, 0, WAS_RUN * sizeof *facts);
+    hearing->settings = settings;
+    facts[SET_ETCD] = settings->as_etcd.is_on;
+    facts[SET_JOIN] = settings->is_join;
+    facts[SET_URL] = settings->join_url[0] != '\0';
+    facts[SET_JOIN_ONLY] = settings->is_join_only;
+    facts[SET_REJOIN] = settings->is_rejoin;
+    facts[SET_ADOPT] = settings->is_adopt;
+    facts[SET_RESTORE] = settings->restore[0] != '\0';
+    facts[SET_RECOVER] = recovery_parse(settings->recover, &hearing->recovery);
+    facts[SET_SURVIVOR] =
+        strcmp(survivor, settings->nodes[settings->node_index].name) == 0;
+    facts[SET_OUTSIDER] =
+        facts[SET_RECOVER] && !is_listed(settings, card_name_digest(survivor));
+    facts[SET_EVIDENCE] = hearing->recovery.given_up != NULL;
+}
+
+void hearing_take_config(struct hearing *hearing,
+                         const struct paxos_config *config,
+                         struct paxos_id origin)
+{
+    bool *facts = hearing->start.facts;
+    hearing->cluster_id = config->cluster_id;
+    facts[DISK_CONFIG] = config->member_count > 0;
+    facts[DISK_STARTED] = config->started != 0;
+    facts[DISK_RESTORED] = origin_is_one(origin);
+    facts[DISK_LOST] =
+        facts[SET_RECOVER] && field_same_id(config->cluster_id, lost_id(hearing));
+    facts[DISK_RECOVERED] = origin_is_successor(config->cluster_id, lost_id(hearing));
+    facts[DISK_GROWN] = config->generation > RECOVERY_GENERATION;
+    facts[SEAT_LEARNER] = config->is_guest != 0;
+}
+
+void hearing_take_seating(struct hearing *hearing, const struct seating *seating)
+{
+    bool *facts = hearing->start.facts;
+    facts[SEAT_ALONE] = mask_count(seating->members) == 1;
+    facts[SEAT_JOINED] = seating->book.cards[seating->book.own_seat].has_joined;
+    facts[SEAT_FOUNDER] = !hearing->settings->is_unlisted && !facts[SEAT_JOINED];
+}
+
+/* ---- survivors ---- */
+
+bool survivor_is_newer(const struct survivor_log *other, const struct survivor_log *own)
+{
+    if (other->decided > own->length) {
+        return true;
+    }
+    if (other->has_slots && own->decided > other->length) {
+        return false;
+    }
+    int order = paxos_ballot_compare(other->accepted, own->accepted);
+    if (other->accepted.round != 0 && order != 0) {
+        return order > 0;
+    }
+    return other->length > own->length;
+}
+
+/* Heartbeats carry the slots, and ROSTERs the ballot. A file copy sends neither. */
+static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
+{
+    const struct paxos_member member = paxos_member_of(core, seat);
+    struct survivor_log log = {.accepted = paxos_accepted_of(core, seat)};
+    if (member.is_known && member.is_answering) {
+        log.has_slots = true;
+        log.length = member.durable;
+        log.decided = member.decided;
+    }
+    return log;
+}
+
+static void hear_members(struct hearing *hearing,
+                         const struct replica *replica,
+                         const struct paxos_sight *sights)
+{
+    bool *facts = hearing->start.facts;
+    const struct paxos_core *core = replica_core(replica);
+    const struct paxos_view *view = replica_view(replica);
+    const struct address_book *book = replica_book(replica);
+    const struct survivor_log own = {view->accepted, true, view->length, view->decided};
+    uint32_t present = facts[SEAT_LEARNER] ? 0 : 1u << book->own_seat;
+    uint32_t empty = 0;
+    uint32_t proven = 1u << book->own_seat;
+    hearing->newer = 0;
+    facts[PEERS_SURVIVOR] = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const char *name = book->cards[seat].name;
+        const struct paxos_id id = sights[seat].cluster_id;
+        if (seat == book->own_seat) {
+            continue;
+        }
+        const struct survivor_log other = log_of(core, seat);
+        bool is_member = sights[seat].is_seen && !sights[seat].is_guest &&
+                         field_same_id(id, hearing->cluster_id);
+        present |= (uint32_t)is_member << seat;
+        empty |= (uint32_t)(sights[seat].is_seen && (id_is_none(id) || id_is_awaited(id)))
+                 << seat;
+        proven |=
+            (uint32_t)(other.has_slots || recovery_gives_up(&hearing->recovery, name))
+            << seat;
+        hearing->newer |= (uint32_t)survivor_is_newer(&other, &own) << seat;
+        facts[PEERS_SURVIVOR] |=
+            mask_has(view->members, seat) && strcmp(name, hearing->recovery.node) == 0;
+    }
+    uint32_t quorum = paxos_quorum_promise(mask_count(view->voters));
+    hearing->unproven = view->voters & ~(proven | empty);
+    facts[SEAT_FOLLOWS] = view->happy;
+    facts[PEERS_LEADER] = (view->happy && view->leader_seat < PAXOS_MEMBERS_MAX) ||
+                          paxos_news_of(core).has_leader;
+    facts[PEERS_QUORUM] =
+        facts[PEERS_LEADER] || mask_count(present & view->voters) >= quorum;
+    facts[PEERS_ALL] = (view->members & ~present) == 0;
+    facts[PEERS_EMPTY] = mask_count(view->voters & ~empty) < quorum;
+    facts[PEERS_EVIDENCE] = hearing->unproven == 0;
+    facts[PEERS_NEWER] = hearing->newer != 0;
+}
+
+/* ---- other clusters ---- */
+
+static void hear_clusters(struct hearing *hearing,
+                          const struct replica *replica,
+                          const struct paxos_sight *sights)
+{
+    bool *facts = hearing->start.facts;
+    const struct paxos_news news = paxos_news_of(replica_core(replica));
+    const struct paxos_id own = hearing->cluster_id;
+    bool is_other = !id_is_none(news.foreign_id) && !field_same_id(news.foreign_id, own);
+    hearing->other = news.foreign_id;
+    facts[PEERS_SUCCESSOR] = origin_is_successor(news.foreign_id, own);
+    facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (origin_is_successor(sights[seat].cluster_id, own)) {
+            hearing->other = sights[seat].cluster_id;
+            facts[PEERS_SUCCESSOR] = facts[PEERS_REPLACED] = true;
+        }
+    }
+    facts[DISK_STAYED] = field_same_id(hearing->other, hearing->stayed);
+    facts[PEERS_SIBLING] =
+        is_other && origin_is_successor(news.foreign_id, lost_id(hearing));
+    facts[PEERS_LARGER] =
+        facts[PEERS_SIBLING] && news.foreign_members > 1; // so at most one yields
+    facts[PEERS_CALL] = is_other && news.is_called;
+    facts[PEERS_OLD_LEADER] =
+        is_other && news.foreign_has_leader && origin_is_successor(own, news.foreign_id);
+}
+
+/* ---- founders ---- */
+
+/* Such a member may have newer data than a backup, also once it has fallen silent. */
+static void note_later_members(struct hearing *hearing, const struct replica *replica)
+{
+    const struct paxos_config *heard = paxos_latest_of(replica_core(replica));
+    uint32_t seats = 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(paxos_config_members(heard), seat) && heard->generation > 0 &&
+            !is_listed(hearing->settings, heard->name[seat])) {
+            seats |= 1u << seat;
+        }
+    }
+    if (seats != 0) {
+        hearing->later.text[0] = '\0';
+        seating_add_names(replica_book(replica), seats, &hearing->later);
+    }
+    hearing->start.facts[PEERS_LATER] = hearing->later.text[0] != '\0';
+}
+
+static void hear_founders(struct hearing *hearing,
+                          const struct replica *replica,
+                          const struct paxos_sight *sights,
+                          uint32_t others)
+{
+    bool *facts = hearing->start.facts;
+    const struct paxos_core *core = replica_core(replica);
+    const struct paxos_config *config = paxos_config_of(core);
+    const struct paxos_id origin = replica_settings_of(replica)->core.origin;
+    uint32_t unseen = others;
+    bool has_replaced = false;
+    hearing->unwilling = others;
+    facts[PEERS_DATA] = paxos_latest_of(core) != config || paxos_news_of(core).is_called;
+    facts[PEERS_DETAILS] = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct paxos_id id = sights[seat].cluster_id;
+        if (!mask_has(others, seat) || !sights[seat].is_seen) {
+            continue;
+        }
+        unseen &= ~(1u << seat);
+        hearing->unwilling &= ~((uint32_t)origin_is_one(id) << seat);
+        has_replaced |=
+            !field_same_id(sights[seat].incarnation, config->incarnation[seat]);
+        facts[PEERS_DATA] |=
+            !origin_is_one(id) && !id_is_none(id) && !sights[seat].names_us;
+        facts[PEERS_DETAILS] |=
+            origin_is_takeover(id) && id.high == origin.high && id.low != origin.low;
+    }
+    facts[PEERS_WILLING] = hearing->unwilling == 0;
+    facts[PEERS_VOID] = unseen == 0 && has_replaced;
+    note_later_members(hearing, replica);
+}
+
+void hearing_take_peers(struct hearing *hearing,
+                        const struct replica *replica,
+                        const struct seating *seating,
+                        uint64_t now_ms)
+{
+    const struct paxos_core *core = replica_core(replica);
+    struct paxos_sight sights[PAXOS_MEMBERS_MAX];
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct paxos_sight sight = paxos_sight_of(core, seat);
+        sights[seat] =
+            now_ms <= sight.seen_ms + SEEN_MS ? sight : (struct paxos_sight){0};
+    }
+    hearing_take_config(hearing, paxos_config_of(core),
+                        replica_settings_of(replica)->core.origin);
+    hear_members(hearing, replica, sights);
+    hear_clusters(hearing, replica, sights);
+    if (!hearing->start.facts[DISK_STARTED]) {
+        hear_founders(hearing, replica, sights,
+                      seating->members & ~(1u << seating->book.own_seat));
+    }
+    hearing->start.facts[PEERS_SUPERSEDED] =
+        returning_is_superseded(replica_returning(replica), now_ms);
+}

@@ -1,0 +1,53 @@
+/*
+ * hearing.h - the facts of a start that follow from the settings, the log and the peers.
+ *
+ * Thread: that of the replica. No I/O.
+ */
+#ifndef CONSENS_START_HEARING_H
+#define CONSENS_START_HEARING_H
+
+#include "config/recovery.h"
+#include "replica/inspect.h"
+#include "start/seating.h"
+#include "start/table.h"
+
+enum { RECOVERY_GENERATION = 1 }; // of the first Config of a recovered cluster
+
+struct hearing { // begins as zero, and lasts as long as the process
+    struct start start;
+    const struct settings *settings;
+    struct recovery_value recovery;
+    struct paxos_id cluster_id;
+    struct paxos_id stayed; // the successor in the directory's note; the caller sets it
+    // For messages:
+    struct paxos_id other; // the last other cluster that was heard
+    uint32_t newer;        // masks of seats
+    uint32_t unproven;
+    uint32_t unwilling;
+    struct error later; // the names of members that are no founders
+};
+
+/* Before each run. `settings` must outlive it. */
+void hearing_take_settings(struct hearing *hearing, const struct settings *settings);
+/* Once the log is open. */
+void hearing_take_config(struct hearing *hearing,
+                         const struct paxos_config *config,
+                         struct paxos_id origin);
+void hearing_take_seating(struct hearing *hearing, const struct seating *seating);
+/* While the node runs. */
+void hearing_take_peers(struct hearing *hearing,
+                        const struct replica *replica,
+                        const struct seating *seating,
+                        uint64_t now_ms);
+
+struct survivor_log {
+    struct paxos_ballot accepted; // round 0: unknown
+    bool has_slots;               // the next two are known; otherwise they are 0
+    cs_slot length;
+    cs_slot decided;
+};
+
+/* The rule for choosing a survivor (M7), as far as the other one's figures are known. */
+bool survivor_is_newer(const struct survivor_log *other, const struct survivor_log *own);
+
+#endif
