@@ -60,7 +60,7 @@ static int allowance_of(struct pair pair)
 
 static bool is_reset(struct pair pair)
 {
-    return poll(&(struct pollfd){.fd = pair.client}, 1, 0) > 0;
+    return poll(&(struct pollfd){.fd = pair.server}, 1, 0) > 0;
 }
 
 static size_t offer(int descriptor)
@@ -136,6 +136,7 @@ static void an_upload_gets_a_large_window_beside_idle_connections(void **state)
     (void)state;
     skip_without_buffer_locks();
     struct pair last = connect_some(CROWD);
+    assert_int_equal(option_of(pairs[0].server, SOL_SOCKET, SO_RCVBUF), 128 * KIB);
     UNTIL(recv(last.server, data, sizeof data, MSG_DONTWAIT) > 64L * KIB)
     {
         (void)offer(last.client);
@@ -183,21 +184,18 @@ static void stalled_readers_keep_half_of_the_memory(void **state)
     (void)state;
     struct pair idle = connect_some(1);
     (void)connect_some(PAIRS_MAX - 1);
-    UNTIL(memory_used(MEMORY_TRANSFERS) > MEMORY_OWN_BYTES)
+    memory_set(MEMORY_WATCHES, MEMORY_CLIENTS_MIN_BYTES - MEMORY_OWN_BYTES);
+    int reset_count = 0;
+    UNTIL(reset_count > PAIRS_MAX / 2 &&
+          memory_used(MEMORY_TRANSFERS) <= MEMORY_OWN_BYTES / 2)
     {
+        reset_count = 0;
         for (int i = 1; i < PAIRS_MAX; i++) {
             (void)offer(pairs[i].server);
+            reset_count += is_reset(pairs[i]);
         }
     }
-    memory_set(MEMORY_WATCHES, MEMORY_CLIENTS_MIN_BYTES - MEMORY_OWN_BYTES);
-    UNTIL(memory_used(MEMORY_TRANSFERS) <= MEMORY_OWN_BYTES / 2)
-    {
-    }
-    int reset_count = 0;
-    for (int i = 1; i < PAIRS_MAX; i++) {
-        reset_count += is_reset(pairs[i]);
-    }
-    assert_in_range(reset_count, 1, PAIRS_MAX - 2);
+    assert_true(reset_count < PAIRS_MAX - 1);
     assert_false(is_reset(idle));
 }
 
