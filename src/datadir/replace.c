@@ -74,6 +74,17 @@ static void rename_durably(struct work *work, const char *from, const char *to)
     sync_place(work, "");
 }
 
+static void
+visit(struct work *work, const char *place, const struct files_listing *listing)
+{
+    struct files inside;
+    if (enter(work, place, &inside)) {
+        int error = -inside.list(inside.context, listing);
+        work->error = work->error != 0 ? work->error : error;
+        inside.close_inside(inside.context);
+    }
+}
+
 struct sweep {
     struct work *work;
     const char *from;
@@ -100,13 +111,7 @@ static void sweep_file(void *context, const char *name)
 static void sweep_files(struct work *work, const char *from, const char *to)
 {
     struct sweep sweep = {work, from, to};
-    struct files inside;
-    if (enter(work, from, &inside)) {
-        int error = -inside.list(inside.context,
-                                 &(const struct files_listing){sweep_file, &sweep});
-        work->error = work->error != 0 ? work->error : error;
-        inside.close_inside(inside.context);
-    }
+    visit(work, from, &(const struct files_listing){sweep_file, &sweep});
     if (to != NULL) {
         sync_place(work, to);
     }
@@ -225,25 +230,55 @@ static void undo_recovering(struct work *work)
     delete_place(work, NAME(RECOVERING));
 }
 
-/* With two superblocks, a release that ignores the subdirectory has made new files since. */
-static void finish_aside(struct work *work, struct datadir_name *out_kept)
+struct clash {
+    struct work *work;
+    bool is_found;
+};
+
+static void note_clash(void *context, const char *name)
 {
-    const struct datadir_listing aside = list(work, NAME(ASIDE));
-    if (!aside.has_node_file) {
-        delete_place(work, NAME(ASIDE));
-        return;
+    struct clash *clash = context;
+    const struct files *files = clash->work->files;
+    int handle = datadir_is_node_file(name)
+                     ? files->open_file(files->context, name, false)
+                     : -ENOENT;
+    if (handle >= 0) {
+        clash->is_found = true;
+        (void)files->close_file(files->context, handle);
+    } else if (handle != -ENOENT) {
+        clash->work->error = -handle;
     }
-    if (!aside.has[PART_SUPERBLOCK] || !list(work, "").has[PART_SUPERBLOCK]) {
-        sweep_files(work, "", NAME(ASIDE));
-    }
-    *out_kept = keep_place(work, NAME(ASIDE), KEPT_RECOVERY);
 }
 
-/* A release that does not know the note may have used the directory since. */
+/* If a name is in both places, a program that ignores the subdirectory has made new files since. */
+static void undo_aside(struct work *work, struct datadir_name *out_kept)
+{
+    struct clash clash = {.work = work};
+    visit(work, NAME(ASIDE), &(const struct files_listing){note_clash, &clash});
+    if (clash.is_found) {
+        *out_kept = keep_place(work, NAME(ASIDE), KEPT_RECOVERY);
+        return;
+    }
+    sweep_files(work, NAME(ASIDE), "");
+    delete_place(work, NAME(ASIDE));
+}
+
+/*
+ * A release that does not know the note may have used the directory since. A superblock that is
+ * damaged or unreadable does not rule that out.
+ */
 static void discard_restoring(struct work *work)
 {
     struct wal_recovery unused = {0};
-    if (datadir_find_usage(work->files, &unused) != USAGE_STARTED) {
+    struct superblock_file file;
+    struct superblock superblock = {0};
+    superblock_init(&file, work->files);
+    enum superblock_status status = superblock_read(&file, &superblock);
+    work->error = status == SUPERBLOCK_UNREADABLE ? file.error : 0;
+    superblock_fini(&file);
+    bool is_unstarted = status == SUPERBLOCK_VALID && superblock.config.started == 0 &&
+                        datadir_find_usage(work->files, &unused) != USAGE_STARTED;
+    if (status == SUPERBLOCK_ABSENT || is_unstarted) {
         sweep_files(work, "", NULL);
     }
     work->error =
@@ -251,16 +286,21 @@ static void discard_restoring(struct work *work)
 }
 
 /* Ends the first of the unsettled parts. It may become a later one. */
-static void
-settle_part(struct work *work, const bool has[PARTS], struct datadir_name *out_kept)
+static void settle_part(struct work *work,
+                        const struct datadir_listing *listing,
+                        struct datadir_name *out_kept)
 {
+    const bool *has = listing->has;
     if (has[PART_RECOVERING]) {
         undo_recovering(work);
     } else if (has[PART_STAGE]) {
         delete_place(work, NAME(STAGE));
     } else if (has[PART_COMMITTED]) {
-        make_place(work, NAME(OLD)); // the commit of 0.6.0 has not
-        sweep_files(work, "", NAME(OLD));
+        // 0.6.0 makes the place only after its commit, and may have renamed it already.
+        if (listing->has_node_file || has[PART_OLD]) {
+            make_place(work, NAME(OLD));
+            sweep_files(work, "", NAME(OLD));
+        }
         rename_durably(work, NAME(COMMITTED), NAME(MOVING));
     } else if (has[PART_MOVING]) {
         sweep_files(work, NAME(MOVING), "");
@@ -270,7 +310,7 @@ settle_part(struct work *work, const bool has[PARTS], struct datadir_name *out_k
     } else if (has[PART_OLD]) {
         end_old_files(work, out_kept);
     } else if (has[PART_ASIDE]) {
-        finish_aside(work, out_kept);
+        undo_aside(work, out_kept);
     } else {
         discard_restoring(work);
     }
@@ -281,13 +321,13 @@ int datadir_settle(const struct files *files, struct datadir_name *out_kept)
     struct work work = {.files = files};
     *out_kept = (struct datadir_name){0};
     for (;;) {
-        sync_place(&work,
-                   ""); // the process before may have ended between a change and its sync
+        // The process before may have ended between a change and its sync.
+        sync_place(&work, "");
         const struct datadir_listing listing = list(&work, "");
         if (work.error != 0 || memchr(listing.has, true, PARTS_UNSETTLED) == NULL) {
             return work.error;
         }
-        settle_part(&work, listing.has, out_kept);
+        settle_part(&work, &listing, out_kept);
     }
 }
 
