@@ -171,7 +171,7 @@ $(B)/assets.list: FORCE
 $(B)/assets.c: config/scripts/embed.sh $(ASSETS) $(B)/assets.list
 	@$(call report,GEN  $@)
 	@config/scripts/embed.sh $(ASSETS) >$@
-$(B)/assets.o: $(B)/assets.c $(B)/flags
+$(B)/assets.o: $(B)/assets.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -c $< -o $@
 -include $(OBJECTS:.o=.d) $(MAIN:.o=.d)
 

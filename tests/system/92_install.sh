@@ -144,7 +144,7 @@ cat >"$work/tools/cc" <<'SH'
 #!/bin/sh
 # Understands -E, --version and -o. Finds what `make deps` installs, once that has run.
 case " $* " in
-*' --version '* | *' -dumpmachine '* | *' -print-'*) exit 0 ;;
+*' --version '* | *' -dumpmachine '* | *' -print-'* | *' -Wl,--help '*) exit 0 ;;
 *' -E '*) read -r line && [ -e "$CALLS.deps" ] && [ "${line#*cmocka}" = "$line" ]; exit ;;
 esac
 echo "$*" >>"$CALLS"
