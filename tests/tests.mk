@@ -61,8 +61,9 @@ released: ## build the earlier releases that system tests run beside this one
 MSGPACK   = $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so)),msgpack-c,msgpackc)
 TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS) $(FAST_LINKER)
 # There are hundreds of test programs, and gold links one in about half the time.
-FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--help 2>/dev/null | \
-    grep -q -e --dependency-file && echo -fuse-ld=gold))
+# The compiler is asked once, and only if a test is linked.
+FAST_LINKER = $(eval FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--help 2>/dev/null | \
+    grep -q -e --dependency-file && echo -fuse-ld=gold)))$(FAST_LINKER)
 
 TEST_OBJECTS := $(call objects,tests/*/*.c tests/*/*/*.c loadtest/*.c loadtest/raw/*.c)
 $(TEST_OBJECTS): $(B)/%.o: %.c $(B)/flags | $(B)/has-headers
