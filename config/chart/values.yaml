@@ -100,7 +100,10 @@ backup:
 # A backup on backup.volume from which to found the cluster, if all volumes are empty.
 restore: ""
 
-# NODE:CLUSTER_ID, to continue with that node's data after the loss of most volumes.
+# true: empty pods never found an empty cluster. Set it once the cluster exists.
+joinOnly: false
+
+# NODE:CLUSTER_ID:, to continue with that node's data after the loss of most volumes.
 recover: ""
 
 # true accepts volumes that are file copies of the originals.

@@ -7,6 +7,7 @@
 {{- if .Values.etcd }}{{ $_ := set $env "CONSENS_ETCD" "0.0.0.0:2379" }}{{ end -}}
 {{- with .Values.restore }}{{ $_ := set $env "CONSENS_RESTORE" (print "/backups/" (trimPrefix "/backups/" .)) }}{{ end -}}
 {{- with .Values.recover }}{{ $_ := set $env "CONSENS_RECOVER" . }}{{ end -}}
+{{- if .Values.joinOnly }}{{ $_ := set $env "CONSENS_JOIN" "only" }}{{ end -}}
 {{- if .Values.adopt }}{{ $_ := set $env "CONSENS_ADOPT" "1" }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
