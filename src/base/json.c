@@ -176,6 +176,12 @@ void json_put_text(struct json *json, const char *name, const char *text)
 static bool is_utf8(struct cs_view bytes)
 {
     size_t at = 0;
+    for (uint64_t word = 0; at + sizeof word <= bytes.bytes; at += sizeof word) {
+        memcpy(&word, bytes.data + at, sizeof word);
+        if ((word & 0x8080808080808080U) != 0) { // not ASCII
+            break;
+        }
+    }
     for (size_t step = 1; step > 0 && at < bytes.bytes; at += step) {
         step = bytes.data[at] < 0x80
                    ? 1

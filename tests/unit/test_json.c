@@ -113,9 +113,24 @@ static void other_bytes_are_base64(void **state)
     }
 }
 
+static void a_malformed_byte_is_found_at_any_offset(void **state)
+{
+    (void)state;
+    for (size_t at = 0; at < 20; at++) {
+        uint8_t text[] = "twenty bytes of text";
+        struct cs_buffer written = {0};
+        struct json writer = json_over(&written);
+        text[at] = 0x80;
+        json_put_bytes(&writer, NULL, view_of(text, 20));
+        assert_int_equal(written.data[0], '{');
+        buffer_fini(&written);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_malformed_byte_is_found_at_any_offset),
         cmocka_unit_test(an_object_has_its_fields_in_order),
         cmocka_unit_test(commas_separate_values_at_every_depth),
         cmocka_unit_test(text_has_no_character_that_a_terminal_obeys),
