@@ -2,7 +2,8 @@
  * failing_call.c - for LD_PRELOAD: numbers the calls that change or sync files, over all threads.
  * The call FAIL_AT appends its name to the file FAIL_LOG. It then fails with the errno FAIL_WITH,
  * or kills the process if that is 0. With FAIL_FROM, the count begins at the first path with this
- * text. With NO_EXCHANGE, the file system cannot exchange two names.
+ * text. With NO_EXCHANGE, the file system cannot exchange two names. With STOP_AT_EACH, the process
+ * stops before each call, so its files are those that a kill would leave there.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall, renameat2
 #include <errno.h>
@@ -32,6 +33,9 @@ static bool fails(const char *call, const char *path)
 {
     static atomic_long count;
     const char *from = getenv("FAIL_FROM");
+    if (getenv("STOP_AT_EACH") != NULL) {
+        (void)raise(SIGSTOP);
+    }
     if ((count == 0 && from != NULL && strstr(path, from) == NULL) ||
         ++count != number_of("FAIL_AT")) {
         return false;

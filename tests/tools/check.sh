@@ -116,6 +116,7 @@ tier_check_release() {
     step max-level counts env FAULTS=all bash tests/system/97_max_level.sh
     step restore-setting counts env FAULTS=all bash tests/system/79_restore_setting.sh
     step recover-setting counts env FAULTS=all bash tests/system/79_recover_setting.sh
+    step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh
     step mistakes-a-to-h counts "${make[@]}" TRIES=10 ONLY='[a-h]*' mistakes
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes
     step proxies counts tests/ui/run.sh proxies

@@ -1,0 +1,189 @@
+"""matrix.py RELEASED THIS all|sample: see README.md. Runs in the directory that interrupted.sh prepares."""
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import signal
+import sys
+
+from bench import ETCD, KEYS, NODE, PEER_URL, Bench, ask, ask_etcd, enter_network, names, until
+from procedures import BACKUP, OLD_KEYS, PROCEDURES, interrupt, is_ready, start_peer, write_backup
+
+SETTINGS = {
+    'start': {},
+    'join': {'CONSENS_JOIN': PEER_URL},
+    'rejoin': {'CONSENS_REJOIN': '1'},
+    'restore': {'CONSENS_RESTORE': BACKUP},
+    'recover': {'CONSENS_RECOVER': 'n0:{}'},
+}
+OFFLINE = {'force': ['recover', '--force'], 'snapshot-restore': ['snapshot', 'restore', BACKUP]}
+COMMANDS = [*SETTINGS, 'adopt', 'other-start', 'read', *OFFLINE, 'again']
+# A procedure, a name that selects its first such directory, and the commands that run on that.
+SAMPLE = [
+    ('force', 'recovering/superblock|rejoin-old/superblock', ['start', 'read', 'again']),
+    ('set-aside', 'setting-aside|rejoin-admitted', ['force', 'again']),
+    ('rejoin', 'rejoin-moving', ['start', 'again']),
+    ('import', 'consens/superblock', ['start', 'snapshot-restore']),
+    ('snapshot-restore', 'n0/superblock', ['start', 'other-start', 'again']),
+    ('snapshot-restore', 'n0', ['adopt', 'recover']),
+]
+CHOSEN = os.environ.get('PARTS', '').split()
+FOUNDS_NONE = 'event=join_waits|founds none|no cluster forms'
+MARKS = r'\b(recovering|setting-aside|restoring|taking-over|rejoining|rejoin-[a-z]+|before-[a-z]+)\b'
+
+
+def options_of(state):
+    return ['--data-dir', 'd'] if state.arguments[0] == 'etcd' else NODE
+
+
+def needs_others(bench, variables):
+    """True if the node has started, and will not serve alone. No clock decides this."""
+    if re.search(FOUNDS_NONE, bench.log.read_text()) or 'No member responds' in ask('/-/ready')[1]:
+        return True
+    code, text = ask('/-/status')
+    status = json.loads(text) if code == 200 else {}
+    recovers = variables.get('CONSENS_RECOVER') == f'n0:{status.get("cluster_id")}' and status['membership'] == 'voter'
+    return len(status.get('members', [])) > 1 and not recovers
+
+
+def count_keys(arguments):
+    answers = [ask_etcd('range', key) if arguments[0] == 'etcd' else ask(f'/{key}') for key in KEYS]
+    if all(code in (200, 404) for code, _ in answers):
+        return f'serves {sum(text == key or "kvs" in text for key, (_, text) in zip(KEYS, answers))}'
+    return None
+
+
+def serve(bench, arguments, variables, is_alone=True):
+    def outcome():
+        if node.poll() is not None:
+            return f'exit {node.returncode}'
+        if is_ready(arguments):
+            return count_keys(arguments)
+        return is_alone and needs_others(bench, variables) and 'waits'
+
+    node = bench.start(*arguments, **variables)
+    result = until(outcome)
+    # A node that waits for a URL writes nothing, so it needs no clean stop.
+    bench.kill(signal.SIGKILL if 'event=join_waits' in bench.log.read_text() else signal.SIGTERM)
+    return result
+
+
+def read(bench, options):
+    code, keys = bench.read(options)
+    return f'reads {keys}' if code == 0 else f'unread {code}'
+
+
+def act(bench, state, command):
+    own, other = ['server', *NODE], ['etcd', *ETCD]
+    if state.arguments[0] == 'etcd':
+        own, other = other, own
+    if command == 'again' and state.procedure in OFFLINE:
+        command = state.procedure
+    if command in OFFLINE:
+        code = bench.run(*OFFLINE[command], *options_of(state))
+        return f'exit {code}' if code != 0 else f'done, {serve(bench, own, {})}'
+    if command == 'again':
+        if state.has_peer:
+            start_peer(bench, **state.variables)
+        return serve(bench, state.arguments, state.variables, is_alone=False)
+    if command in SETTINGS:
+        return serve(bench, own, {name: value.format(state.cluster) for name, value in SETTINGS[command].items()})
+    return serve(bench, [*own, '--adopt'] if command == 'adopt' else other, {})
+
+
+def record(program, state, command):
+    """Returns the outcome and the names. A node that runs numbers and replaces its files as time goes by."""
+    with Bench(program, state.directory) as bench:
+        outcome = read(bench, options_of(state)) if command == 'read' else act(bench, state, command)
+        found = {re.sub(r'^(n0|member/consens)/', '', name) for name in names(bench.directory)}
+        if re.search('serves|waits', outcome):
+            found = {re.sub(r'\d{10}', 'N', name) for name in found if not re.search('(^|/)(prepare-|history-|shown)', name)}
+        if not re.search('serves|read', outcome):
+            outcome += f', {read(bench, options_of(state))}'
+        return outcome, found
+
+
+def describe(state):
+    marks = sorted(set(re.findall(MARKS, ' '.join(names(state.directory)))))
+    return f'{state.procedure} [{" ".join(marks)}]'
+
+
+def compare(released, this, state, command):
+    """Returns the difference, or None."""
+    (old, old_names), (new, new_names) = (record(program, state, command) for program in (released, this))
+    changes = [f' {sign}{name}' for sign, some in (('-', old_names - new_names), ('+', new_names - old_names))
+               for name in sorted(some) if os.path.dirname(name) not in some]
+    if old == new and not changes:
+        return None
+    return f'{describe(state)} {command}: {old} => {new};{"".join(changes)}'
+
+
+def check_own(this, state):
+    """The old keys or the new ones are there, and the procedure can be repeated. Returns a fault, or None."""
+    with Bench(this, state.directory) as bench:
+        found = read(bench, options_of(state))
+        kept = bench.directory / 'd/n0/before-recovery-1'
+        if state.procedure == 'set-aside' and found == 'unread 73' and not kept.exists():
+            kept = kept.with_name('rejoin-old')  # a command that only reads leaves this last rename to the next start
+        if kept.exists():
+            (bench.directory / 'kept').mkdir()
+            kept.rename(bench.directory / 'kept/n0')
+            found += f', kept {read(bench, [*NODE[:-1], "kept"])}'
+    found += f'; {record(this, state, "again")[0]}'
+    if 'exit 73' in found:  # `snapshot restore` refuses a directory that it has finished
+        found += f'; {record(this, state, "start")[0]}'
+    old, new = f'reads {OLD_KEYS}', f'reads {state.keys}'
+    joining = r'(unread 73|reads \d)'  # the cluster has the keys, and the node a part of its log
+    expected = {
+        'force': f'{old}(, kept {old})?; done, serves {state.keys}',
+        'server/recover': f'{old}(, kept {old})?; serves {state.keys}',
+        'set-aside': f'({old}|{joining}, kept {old}); serves {state.keys}',
+        'rejoin': f'{joining}; serves {state.keys}',
+        'snapshot-restore': f'unread (65|73); (done,|exit 73, unread 73;) serves {state.keys}',
+    }.get(state.procedure, f'(unread 73|reads 0|{new}); serves {state.keys}')
+    return None if re.fullmatch(expected, found) else f'this build: {describe(state)}: {found}'
+
+
+def submit_all(pool, released, this, is_all):
+    pool.submit(write_backup, released).result()
+    plan = [(procedure, None, COMMANDS) for procedure in CHOSEN or PROCEDURES] if is_all else SAMPLE
+    searches = [(program, procedure, commands, pool.submit(interrupt, program, procedure, wanted))
+                for procedure, wanted, commands in plan for program in (released, this)]
+    for program, procedure, commands, search in searches:
+        states = search.result()
+        print(f'directories from {procedure} of {"this build" if program == this else "0.6.0"}: {len(states)}')
+        for state in states:
+            if program == this:
+                yield state, 'again', pool.submit(check_own, this, state)
+            else:
+                yield from ((state, command, pool.submit(compare, released, this, state, command)) for command in commands)
+
+
+def main(released, this, extent):
+    lines = pathlib.Path(__file__).with_name('corrections.txt').read_text().splitlines()
+    corrections = {line: 0 for line in lines if line and not line.startswith('#')}
+    failed = 0
+    with concurrent.futures.ProcessPoolExecutor(16, initializer=enter_network) as pool:  # they mostly wait
+        cases = list(submit_all(pool, released, this, extent == 'all'))
+        for state, command, case in cases:
+            finding = f'{describe(state)} {command}: {case.exception()}' if case.exception() else case.result()
+            if finding is None:
+                continue
+            correction = next((line for line in corrections if re.fullmatch(line, finding)), None)
+            if correction:
+                corrections[correction] += 1
+                print(f'corrected: {finding}')
+            else:
+                failed += 1
+                print(f'FAIL {finding}\n     before call {state.call}: {" ".join(names(state.directory))}')
+    for line, count in corrections.items():
+        if count == 0 and extent == 'all' and not CHOSEN:
+            failed += 1
+            print(f'FAIL no difference needs this correction: {line}')
+    print(f'{len(cases)} cases, {sum(corrections.values())} corrected, {failed} wrong')
+    return int(failed > 0)
+
+
+if __name__ == '__main__':
+    sys.exit(main(*sys.argv[1:]))
