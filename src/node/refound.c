@@ -19,15 +19,16 @@
  * settings list. The node keeps its seat among those: they expect it there.
  */
 static struct paxos_config draw_config(const struct settings *settings,
-                                       struct paxos_id origin)
+                                       struct paxos_id origin,
+                                       const struct refound_chance *chance)
 {
     uint32_t seat = settings->node_index;
     const struct settings_node *own = &settings->nodes[seat];
     uint64_t site = digest_128(own->peer_advertise, strlen(own->peer_advertise), 0).low;
-    struct paxos_id incarnation = directory_draw_id();
+    struct paxos_id incarnation = chance->incarnation;
     struct paxos_config config = {
         .cluster_id =
-            origin_draw_cluster_id(origin, site, clock_wall_us(), directory_draw_id()),
+            origin_draw_cluster_id(origin, site, chance->wall_us, chance->cluster),
         .epoch = 1,
         .member_count = seat + 1,
         .started = 1,
@@ -44,6 +45,7 @@ static struct paxos_config draw_config(const struct settings *settings,
 struct founder {
     const struct settings *settings;
     const struct survivor *survivor;
+    const struct refound_chance *chance;
 };
 
 static bool write_cluster(const struct files *stage, void *context, struct error *out_why)
@@ -56,7 +58,8 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     restore_prepare(survivor->kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
-    struct paxos_config config = draw_config(founder->settings, base.origin);
+    struct paxos_config config =
+        draw_config(founder->settings, base.origin, founder->chance);
     config.cluster_id =
         origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
     int error = restored_format_member(stage, &base, &config);
@@ -126,8 +129,18 @@ int refound_write(struct refound *refound,
                   const struct survivor *survivor,
                   struct error *out_error)
 {
+    const struct refound_chance chance = {directory_draw_id(), directory_draw_id(),
+                                          clock_wall_us()};
+    return refound_write_with(refound, survivor, &chance, out_error);
+}
+
+int refound_write_with(struct refound *refound,
+                       const struct survivor *survivor,
+                       const struct refound_chance *chance,
+                       struct error *out_error)
+{
     const char *directory = refound->settings->data_directory;
-    struct founder founder = {refound->settings, survivor};
+    struct founder founder = {refound->settings, survivor, chance};
     struct datadir_change change = {FATE_RECOVERY, write_cluster, &founder,
                                     datadir_find_kept(&refound->files)};
     bool is_done = change.kept.text[0] != '\0' && is_just_recovered(refound);

@@ -41,6 +41,18 @@ int refound_write(struct refound *refound,
                   const struct survivor *survivor,
                   struct error *out_error);
 
+struct refound_chance {
+    struct paxos_id incarnation; // both are random
+    struct paxos_id cluster;
+    uint64_t wall_us;
+};
+
+/* The same with time and chance passed in, for the simulator. */
+int refound_write_with(struct refound *refound,
+                       const struct survivor *survivor,
+                       const struct refound_chance *chance,
+                       struct error *out_error);
+
 void refound_close(struct refound *refound);
 
 #endif
