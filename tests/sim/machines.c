@@ -18,8 +18,6 @@ enum {
     PAYLOAD_BYTES = 16 * 1024,
 };
 
-#define WALL_US (1800000000 * SECOND) // the wall clock when a seed begins
-
 static uint64_t now_ms(const struct machine *machine)
 {
     return machine->machines->world->now_us / MS;
@@ -166,27 +164,12 @@ static void make_service(struct machine *machine)
     machine->service = service_new(machine->replica, &settings, &callbacks);
 }
 
-static void make_replica(struct machine *machine, const struct wal_recovery *recovery)
+struct replica_settings machine_draw_settings(struct machine *machine,
+                                              const struct wal_recovery *recovery)
 {
     struct machines *machines = machine->machines;
-    const struct replica_callbacks callbacks = {.context = machine,
-                                                .begun = begun,
-                                                .stepped = stepped,
-                                                .send_peer = wiring_send,
-                                                .send_urgent = wiring_send_urgent,
-                                                .reply_peer = wiring_reply,
-                                                .route = wiring_route,
-                                                .store_book = store_book,
-                                                .append_log = append_log,
-                                                .read_log = read_log,
-                                                .order_snapshot = order_snapshot,
-                                                .set_base = set_base,
-                                                .trace = trace};
-    static struct address_book book; // replica_new() copies it
-    uint32_t member_count = wiring_open_book(machine, &recovery->core.config, &book);
     struct replica_settings settings = {
         .core = {.seat = machine->seat,
-                 .member_count = member_count,
                  .incarnation = recovery->incarnation,
                  .origin = recovery->base.origin,
                  .boot = recovery->boot,
@@ -208,7 +191,6 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                  .is_replica = machine->is_replica,
                  .is_restored = origin_is_one(recovery->base.origin)},
         .level_max = machine->level_max,
-        .book = &book,
         .stopped = machine->home.stopped,
         .requests_waiting_max = 64,
         .request_bytes_waiting_max = PAYLOAD_BYTES,
@@ -226,7 +208,27 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
         core->fresh_cluster_id = origin_draw_cluster_id(
             core->origin, 0, WALL_US + machines->world->now_us, core->fresh_cluster_id);
     }
-    machine->replica = replica_new(&settings, &callbacks, recovery);
+    return settings;
+}
+
+static void make_replica(struct machine *machine,
+                         const struct replica_settings *settings,
+                         const struct wal_recovery *recovery)
+{
+    const struct replica_callbacks callbacks = {.context = machine,
+                                                .begun = begun,
+                                                .stepped = stepped,
+                                                .send_peer = wiring_send,
+                                                .send_urgent = wiring_send_urgent,
+                                                .reply_peer = wiring_reply,
+                                                .route = wiring_route,
+                                                .store_book = store_book,
+                                                .append_log = append_log,
+                                                .read_log = read_log,
+                                                .order_snapshot = order_snapshot,
+                                                .set_base = set_base,
+                                                .trace = trace};
+    machine->replica = replica_new(settings, &callbacks, recovery);
     make_service(machine);
     machine->keeper = snapshot_worker_new(&machine->files, KV_RECORD_NEWEST);
 }
@@ -269,7 +271,22 @@ static void note_stored(struct machine *machine)
     }
 }
 
-static void start(struct machine *machine)
+void machine_run(struct machine *machine,
+                 const struct replica_settings *settings,
+                 const struct wal_recovery *recovery)
+{
+    machine->life++;
+    machine->incarnation = recovery->incarnation;
+    make_replica(machine, settings, recovery);
+    TRACE(machine->machines->world, NULL,
+          "%s starts, joins=%d length=%llu accepted=%s %s", machine_label(machine),
+          machine->joins, (unsigned long long)recovery->core.length,
+          report_ballot(recovery->core.accepted), report_config(&recovery->core.config));
+    replay(machine, recovery);
+    note_stored(machine);
+}
+
+struct wal_settings machine_draw_log_settings(struct machine *machine)
 {
     struct machines *machines = machine->machines;
     struct wal_settings settings = {.segment_bytes = machines->segment_bytes,
@@ -280,10 +297,21 @@ static void start(struct machine *machine)
                                     .is_alone = machines->count == 1 && !machine->joins,
                                     .seat = machine->seat,
                                     .name = card_name_digest(machine->name)};
-    struct wal_recovery recovery;
     settings.boot_step = random_between(&machines->random, 1, 1 << 24);
     settings.fresh_incarnation = machines_draw_id(machines);
+    return settings;
+}
+
+static void start(struct machine *machine)
+{
+    struct machines *machines = machine->machines;
     machine->start_at_us = NEVER;
+    if (machines->hooks.start != NULL) {
+        machines->hooks.start(machines->hooks.context, machine);
+        return;
+    }
+    const struct wal_settings settings = machine_draw_log_settings(machine);
+    struct wal_recovery recovery;
     if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
         TRACE(machines->world, NULL, "n%u refuses: %s", machine->seat, recovery.message);
         if (strstr(recovery.message, "restore of this data directory did not finish") ==
@@ -292,25 +320,24 @@ static void start(struct machine *machine)
         }
         return;
     }
-    machine->life++;
-    machine->incarnation = recovery.incarnation;
-    make_replica(machine, &recovery);
-    TRACE(machines->world, NULL, "%s starts, joins=%d length=%llu accepted=%s %s",
-          machine_label(machine), machine->joins,
-          (unsigned long long)recovery.core.length, report_ballot(recovery.core.accepted),
-          report_config(&recovery.core.config));
-    replay(machine, &recovery);
-    note_stored(machine);
+    static struct address_book book; // replica_new() copies it
+    uint32_t member_count = wiring_open_book(machine, &recovery.core.config, &book);
+    struct replica_settings replica = machine_draw_settings(machine, &recovery);
+    replica.book = &book;
+    replica.core.member_count = member_count;
+    machine_run(machine, &replica, &recovery);
 }
 
-void machine_crash(struct machine *machine, uint64_t down_us)
+static void end(struct machine *machine,
+                uint64_t down_us,
+                void (*end_disk)(struct sim_disk *disk, uint64_t call_count))
 {
     uint64_t now_us = machine->machines->world->now_us;
     machine->start_at_us = down_us == NEVER ? NEVER : now_us + down_us;
     if (machine->replica == NULL) {
         return;
     }
-    sim_disk_crash_after(machine->disk, 0); // the calls of closing have no effect
+    end_disk(machine->disk, 0); // the calls of closing have no effect
     (void)machine->files.sync_directory(machine->files.context);
     snapshot_worker_destroy(&machine->keeper);
     wal_close(&machine->wal);
@@ -323,6 +350,30 @@ void machine_crash(struct machine *machine, uint64_t down_us)
     wiring_close(machine);
     machine->next_base.slot = 0;
     machine->order_count = machine->read_count = 0;
+}
+
+void machine_crash(struct machine *machine, uint64_t down_us)
+{
+    end(machine, down_us, sim_disk_crash_after);
+}
+
+void machine_kill(struct machine *machine, uint64_t down_us)
+{
+    end(machine, down_us, sim_disk_end_after);
+}
+
+void machine_stop(struct machine *machine, uint64_t down_us)
+{
+    struct wal_commit done;
+    if (machine->book.bytes > 0) {
+        CHECK(members_file_write(&machine->files, view_of_buffer(&machine->book)) == 0);
+    }
+    if (machine->records.bytes > 0) {
+        CHECK(wal_commit(machine->wal, view_of_buffer(&machine->records), &done) ==
+              WAL_OK);
+    }
+    wal_close(&machine->wal);
+    machine_kill(machine, down_us);
 }
 
 /* As the server does: it starts again with a peer's snapshot, as a learner, or with --join. */
@@ -457,7 +508,11 @@ static void take_turn(struct machine *machine)
     }
     if (machine->replica != NULL) {
         service_flush(machine->service, now_ms(machine));
-        maybe_restart(machine);
+        if (machines->hooks.watch != NULL) {
+            machines->hooks.watch(machines->hooks.context, machine);
+        } else {
+            maybe_restart(machine);
+        }
     }
 }
 

@@ -1,5 +1,5 @@
 /*
- * machines.h - the machines of restores.c and members.c: the real replica, log and snapshots over
+ * machines.h - the machines of the later worlds: the real replica, log and snapshots over
  * simulated disks and a network that loses and delays frames (wiring.c). A machine has a name and
  * an address, takes its seat when it starts, and reaches others only by the replica's routes.
  *
@@ -18,6 +18,8 @@ enum {
     MACHINE_FRAMES_MAX = 1024, // on their way to one machine; further ones are lost
     MACHINE_TASKS_MAX = 64,    // snapshot orders, or reads of the log, of one turn
 };
+
+#define WALL_US (1800000000 * SECOND) // the wall clock when a seed begins
 
 struct machine_frame {
     uint64_t at_us;
@@ -103,6 +105,9 @@ struct machine_hooks { // all but `answer` are optional
                          size_t bytes);
     // The process has ended. True: the hook has decided what follows.
     bool (*halted)(void *context, struct machine *machine, uint32_t halt);
+    // These two replace the built-in start, and the restart at the end of a turn.
+    void (*start)(void *context, struct machine *machine);
+    void (*watch)(void *context, struct machine *machine);
 };
 
 struct machines {
@@ -132,6 +137,19 @@ void machines_turn(struct machines *machines);
 struct paxos_id machines_draw_id(struct machines *machines);
 /* The power fails, if the machine is up. It starts again after `down_us`. */
 void machine_crash(struct machine *machine, uint64_t down_us);
+
+/* Only its process ends. */
+void machine_kill(struct machine *machine, uint64_t down_us);
+/* Likewise, once it has written its book and its records. */
+void machine_stop(struct machine *machine, uint64_t down_us);
+
+/* The steps of a start, for the hook. It opens the log, and sets the book and the member count. */
+struct wal_settings machine_draw_log_settings(struct machine *machine);
+struct replica_settings machine_draw_settings(struct machine *machine,
+                                              const struct wal_recovery *recovery);
+void machine_run(struct machine *machine,
+                 const struct replica_settings *settings,
+                 const struct wal_recovery *recovery);
 
 /* Begins or ends a defect. */
 void machine_impair(struct machine *machine, enum machine_defect defect);

@@ -8,6 +8,7 @@
 #include "sim/restores.h"
 #include "sim/shrink.h"
 #include "sim/slow_disks.h"
+#include "sim/starts.h"
 #include "sim/tally.h"
 #include "sim/world.h"
 
@@ -52,6 +53,7 @@ struct options {
     bool has_members_alone;
     bool has_slow_alone;
     bool has_mtu_alone;
+    bool has_starts_alone;
 };
 
 struct tally {
@@ -86,6 +88,7 @@ static const char usage[] =
     "  --members        only the world of changing members, in every seed\n"
     "  --slow-disks     only the world of slow disks, in every seed\n"
     "  --mtu            only the world of wrong MTUs, in every seed\n"
+    "  --starts         only the world of starts, which runs only with this flag\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
@@ -168,6 +171,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->has_slow_alone = true;
     } else if (strcmp(name, "--mtu") == 0) {
         options->has_mtu_alone = true;
+    } else if (strcmp(name, "--starts") == 0) {
+        options->has_starts_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
@@ -280,6 +285,10 @@ static bool run_worlds(struct world *world,
         world->stats->seeds++;
         return slow_disks_run(world, seed, is_tracing);
     }
+    if (options->has_starts_alone) {
+        world->stats->seeds++;
+        return starts_run(world, seed, is_tracing);
+    }
     if (options->has_mtu_alone) {
         world->stats->seeds++;
         return mtu_run(world, seed, is_tracing);
@@ -354,7 +363,9 @@ static void print_end(const struct options *options,
     if (tally->shown_ms != 0) {
         (void)fprintf(stderr, "\r%60s\r", "");
     }
-    if (options->prints_stats) {
+    if (options->prints_stats && options->has_starts_alone) {
+        starts_print_counts();
+    } else if (options->prints_stats) {
         stats_print(stats);
     }
     if (options->prints_tally) {
@@ -404,6 +415,9 @@ int main(int argument_count, char **arguments)
     }
     if (options.has_mtu_alone) {
         (void)snprintf(flags, sizeof flags, " --mtu");
+    }
+    if (options.has_starts_alone) {
+        (void)snprintf(flags, sizeof flags, " --starts");
     }
     watch_signals();
     struct tally tally = {.begun_ms = real_ms()};

@@ -1,6 +1,6 @@
 /*
  * wiring.c - the machines' addresses and address books, and the frames between them. An address is
- * a number; on a card it is the text "aN".
+ * a number; on a card it is the text "aN", or a URL with that host.
  */
 #include "sim/machines.h"
 
@@ -160,7 +160,7 @@ void wiring_route(void *context, uint32_t seat, const char *name, const char *ad
           machine_label(machine), seat, name != NULL ? name : "-",
           address != NULL ? address : "-");
     machine->routes[seat] =
-        address == NULL ? 0 : (uint32_t)strtoul(address + 1, NULL, 10);
+        address == NULL ? 0 : (uint32_t)strtoul(strchr(address, 'a') + 1, NULL, 10);
 }
 
 void wiring_close(struct machine *machine)

@@ -28,6 +28,7 @@ tier_check() {
     step build plain "${make[@]}" programs
     step build-released plain "${make[@]}" released
     tier_test
+    step sim-starts counts build/release/sim --starts --seeds 30
     step system counts "${make[@]}" system
 }
 
@@ -75,6 +76,7 @@ tier_check_release() {
     be_strict
     prerequisite build "${make[@]}" programs explorers released
     step sim counts "${make[@]}" SEEDS=3000 sim
+    step sim-starts counts build/release/sim --starts --seeds 1000
     step client-sim counts build/release/tests/unit/test_client_simulation 1 2000
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
@@ -156,6 +158,7 @@ tier_check_release() {
 tier_soak() {
     prerequisite build "${make[@]}" programs
     search sim 40 make sim FIRST_SEED="$seed" SEEDS=800
+    search sim-starts 30 build/release/sim --starts --first "$seed" --seeds 200
     search chaos 80 make chaos MINUTES=1 SEED="$seed"
     search robust 80 make robust ROBUST_SECONDS=60 SEED="$seed"
     search lock-orders 15 build/release/tests/unit/test_etcd_lock_orders "$seed" 200

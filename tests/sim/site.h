@@ -1,0 +1,167 @@
+/*
+ * site.h - the state of the world of starts: servers with their settings and processes, and what
+ * the judges know of clusters and writes.
+ *
+ * Thread: any one at a time.
+ */
+#ifndef CONSENS_TESTS_SIM_SITE_H
+#define CONSENS_TESTS_SIM_SITE_H
+
+#include "node/findings.h"
+#include "node/survivor.h"
+#include "sim/machines.h"
+
+enum {
+    SITE_NAMES = 5,          // the servers n0 to n4
+    SITE_DRILL = SITE_NAMES, // this one runs a copy of another, at an address of its own
+    SITE_SERVERS,
+    SITE_CLUSTERS_MAX = 128,
+    SITE_WRITES_MAX = 8192,
+    SITE_ACTIONS = DO_COMMIT + 1,
+};
+
+struct write_set {
+    bool has[SITE_WRITES_MAX]; // by ticket
+};
+
+struct site_cluster {
+    struct paxos_id id;
+    const struct site_cluster *parent; // from which it was recovered
+    bool is_drill;
+    uint64_t served_since_us;
+    uint64_t served_us;
+    uint64_t
+        owed_us[SITE_WRITES_MAX]; // since when it must have each write; 0: it need not
+};
+
+struct site_process { // as struct starting
+    struct findings found;
+    struct settings settings;
+    struct settings staged;
+    struct seating_sources sources;
+    struct seating seating;
+    struct start_plan plan; // the last one
+    enum start_action next;
+    bool is_again; // the next start is a restart within the process
+    bool is_reseated;
+    struct address_book book;
+    struct paxos_id former;
+    uint32_t backup_number; // that it has restored
+    uint64_t watch_ms;
+};
+
+struct site_server {
+    struct machine *machine;
+    bool is_used;
+    bool has_exited;          // by its own decision, with a message
+    bool has_stage;           // machine->files is a subdirectory
+    uint32_t listed;          // mask: the servers that its settings list
+    struct settings settings; // for the next process
+    struct site_process process;
+    // For the judges:
+    struct site_cluster *cluster; // of its running directory, once that has START
+    const struct site_cluster
+        *beside;       // a successor beside which the directory has served
+    bool may_found;    // by the settings and the kept files of this run
+    bool has_outlived; // it has acknowledged a write with the present server/recover
+    bool is_copy;      // the directory was copied, and has not served since
+    bool is_replacing;
+    struct write_set before; // what the disk must still hold after the replacement
+    uint64_t served_since_us;
+    uint64_t served_us;               // its last acknowledgment in this run; 0: none
+    uint64_t apart_us[SITE_SERVERS];  // when it last did not reach each other server
+    uint64_t warned_us[SITE_SERVERS]; // when it last owed no warning of each
+    uint64_t alone_us[SITE_SERVERS];  // when it last did not serve beside each
+};
+
+struct site_counts {
+    uint64_t actions[SITE_ACTIONS];
+    uint64_t reasons[START_REASONS];
+    uint64_t interrupted;
+    uint64_t forced;
+    uint64_t by_evidence;
+    uint64_t drills;
+    uint64_t restarted_stops;
+    uint64_t acknowledged;
+    uint64_t given_up;
+};
+
+struct site {
+    struct world *world;
+    struct random random;
+    struct machines machines;
+    struct site_counts *counts;
+    struct site_server servers[SITE_SERVERS];
+    uint32_t address_count;
+    uint32_t side;           // mask: the servers on one side of the partition
+    struct sim_disk *backup; // a directory, whose state stands for the file
+    uint32_t backup_number;  // 0: there is none
+    struct sim_disk *scratch;
+    struct site_cluster *clusters[SITE_CLUSTERS_MAX];
+    uint32_t cluster_count;
+    uint32_t write_count;
+    uint64_t sent_us[SITE_WRITES_MAX];
+    struct write_set acknowledged;
+    struct write_set wiped; // the operator has destroyed their last copy
+};
+
+#define SITE_FAIL(site, rule, ...)                                                       \
+    report_fail((site)->world, rule, NULL, 0, NO_BALLOT, __VA_ARGS__)
+#define SITE_TRACE(site, server, format, ...)                                            \
+    TRACE((site)->world, NULL, "* %s " format, machine_label((server)->machine),         \
+          __VA_ARGS__)
+
+static inline struct site_server *site_server_of(struct site *site,
+                                                 const struct machine *machine)
+{
+    return &site->servers[machine - site->machines.at];
+}
+
+/* ---- starts.c ---- */
+
+/* Counts and traces what is new in a plan. */
+void site_note_plan(struct site *site,
+                    struct site_server *server,
+                    const struct start_plan *plan);
+
+/* ---- site_operator.c ---- */
+
+/* Starts the founders, acts among faults, and then applies remedies until one cluster serves. */
+void site_operate(struct site *site);
+
+/* ---- site_process.c ---- */
+
+/* The hooks of machines.h. */
+void site_start(void *context, struct machine *machine);
+void site_watch(void *context, struct machine *machine);
+/* After the machine has ended: its next start is a new process. */
+void site_end_process(struct site_server *server);
+/* `consens recover --force` on a stopped server. False: it has failed, or was interrupted. */
+bool site_force(struct site *site, struct site_server *server);
+
+/* ---- site_judge.c ---- */
+
+void site_write(struct site *site, struct site_server *server);
+void site_take_answer(void *context,
+                      const struct machine *machine,
+                      const struct response *reply);
+bool site_is_serving(const struct site *site, const struct site_server *server);
+/* True if the first server runs, dials the address of the second, and no partition is between. */
+bool site_dials(const struct site_server *from, const struct site_server *to);
+/* Reads a settled copy of its directory, which stays in `scratch`. False: it has no data. */
+bool site_read(struct site *site, const struct site_server *server, struct survivor *out);
+
+/* Before a run, and after each of its turns. */
+void site_judge_run(struct site_server *server, const struct paxos_config *config);
+void site_judge_turn(struct site *site, struct site_server *server);
+/* Before a running node acts on its plan. */
+void site_judge_plan(struct site *site, struct site_server *server);
+/* Before the files are replaced; and once they are settled, which may take several processes. */
+void site_judge_old_files(struct site *site, struct site_server *server);
+void site_judge_new_files(struct site *site, struct site_server *server);
+/* Each write is on some disk. The operator is about to wipe `doomed`, which may be NULL. */
+void site_judge_disks(struct site *site, const struct site_server *doomed);
+/* Ten times a second. */
+void site_judge_pairs(struct site *site);
+
+#endif

@@ -1,0 +1,470 @@
+/*
+ * site_judge.c - the judges of the world of starts (README.md). They look at settings, disks,
+ * links, responses and plans, but at no fact of the table. Each write has a key of its own.
+ */
+#include "sim/site.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "datadir/replace.h"
+#include "paxos/member.h"
+#include "replica/origin.h"
+
+#include <stdio.h>
+
+enum { KEY_BYTES = 16 };
+
+#define GAP_US (2500 * MS) // a node that serves acknowledges a write at least this often
+#define HEARD_US                                                                         \
+    (5 * SECOND) // nodes that reach each other for this long have heard each other
+#define SERVING_US (18 * SECOND) // Z16 says 15
+
+static const char *label(const struct site_server *server)
+{
+    return machine_label(server->machine);
+}
+
+static struct cs_view key_of(uint32_t ticket, char key[KEY_BYTES])
+{
+    (void)snprintf(key, KEY_BYTES, "k%u", ticket);
+    return view_of_text(key);
+}
+
+static bool has_write(const struct kv *kv, uint32_t ticket)
+{
+    char key[KEY_BYTES];
+    struct kv_item item;
+    return kv != NULL && kv_get(kv, key_of(ticket, key), &item) == CS_OK;
+}
+
+/* ---- disks ---- */
+
+static struct files copy_disk(struct site *site, const struct site_server *server)
+{
+    const struct files files = sim_disk_files(site->scratch);
+    struct datadir_name kept;
+    sim_disk_keep_image(server->machine->disk);
+    sim_disk_copy_image(site->scratch, server->machine->disk);
+    if (datadir_settle(&files, &kept) != 0) {
+        SITE_FAIL(site, "mixed-files", "the disk of %s cannot be settled", label(server));
+    }
+    return files;
+}
+
+/* A restored directory without START is only a copy of the backup. */
+static bool read_files(const struct files *files, struct survivor *out)
+{
+    struct wal_recovery log;
+    struct error why;
+    out->kv = NULL;
+    return datadir_find_usage(files, &log) == USAGE_STARTED &&
+           survivor_read_files(files, out, &why) == 0;
+}
+
+bool site_read(struct site *site, const struct site_server *server, struct survivor *out)
+{
+    const struct files files = copy_disk(site, server);
+    return read_files(&files, out);
+}
+
+static void add_place(const struct site *site,
+                      const struct files *files,
+                      const char *place,
+                      struct write_set *set)
+{
+    struct files inside;
+    struct survivor survivor;
+    CHECK(files->open_inside(files->context, place, &inside) == 0);
+    (void)read_files(&inside, &survivor);
+    for (uint32_t i = 1; i <= site->write_count; i++) {
+        set->has[i] =
+            set->has[i] || (site->acknowledged.has[i] && has_write(survivor.kv, i));
+    }
+    kv_destroy(&survivor.kv);
+    inside.close_inside(inside.context);
+}
+
+/* Adds what `consens recover FILE` can save from the directory, and from its kept files. */
+static void
+add_disk(struct site *site, const struct site_server *server, struct write_set *set)
+{
+    const struct files files = copy_disk(site, server);
+    struct datadir_listing listing;
+    CHECK(datadir_list(&files, &listing) == 0);
+    add_place(site, &files, "", set);
+    for (enum datadir_kept kind = 0; kind < KEPT_KINDS; kind++) {
+        for (uint32_t number = 1; number <= listing.kept[kind]; number++) {
+            add_place(site, &files, datadir_kept_name(kind, number).text, set);
+        }
+    }
+}
+
+/* The cluster that has admitted a node again has all that its old files hold (Z14). */
+static bool is_readmitted(const struct site_server *server)
+{
+    const struct files files = sim_disk_files(server->machine->disk);
+    struct superblock old;
+    struct superblock staged;
+    return server->has_stage && datadir_read_superblock(&files, &old) &&
+           datadir_read_superblock(&server->machine->files, &staged) &&
+           atlas_same_id(old.config.cluster_id, staged.config.cluster_id);
+}
+
+void site_judge_old_files(struct site *site, struct site_server *server)
+{
+    server->is_replacing = true;
+    server->before = (struct write_set){0};
+    if (!is_readmitted(server)) {
+        add_disk(site, server, &server->before);
+    }
+}
+
+void site_judge_new_files(struct site *site, struct site_server *server)
+{
+    struct write_set after = {0};
+    if (!server->is_replacing) {
+        return;
+    }
+    server->is_replacing = false;
+    add_disk(site, server, &after);
+    for (uint32_t i = 1; i <= site->write_count; i++) {
+        if (server->before.has[i] && !after.has[i]) {
+            SITE_FAIL(site, "write-deleted", "%s has replaced its files, and lost k%u",
+                      label(server), i);
+        }
+    }
+}
+
+void site_judge_disks(struct site *site, const struct site_server *doomed)
+{
+    struct write_set kept = {0};
+    struct write_set lost = {0};
+    for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+        const struct site_server *server = &site->servers[i];
+        if (server->is_used) {
+            add_disk(site, server, server == doomed ? &lost : &kept);
+        }
+    }
+    for (uint32_t i = 1; i <= site->write_count; i++) {
+        site->wiped.has[i] |= lost.has[i] && !kept.has[i];
+        if (site->acknowledged.has[i] && !kept.has[i] && !site->wiped.has[i]) {
+            SITE_FAIL(site, "write-deleted", "no disk has the acknowledged write k%u", i);
+        }
+    }
+}
+
+/* ---- clusters and their writes ---- */
+
+/* A recovered cluster owes all acknowledged writes of the files that the recovery has kept. */
+static void
+inherit(struct site *site, const struct site_server *server, struct site_cluster *cluster)
+{
+    const struct files files = copy_disk(site, server);
+    struct write_set old = {0};
+    add_place(site, &files, datadir_find_kept(&files).text, &old);
+    for (uint32_t i = 1; i <= site->write_count; i++) {
+        cluster->owed_us[i] = old.has[i] ? 1 : 0;
+    }
+}
+
+static struct site_cluster *
+find_cluster(struct site *site, const struct site_server *server, struct paxos_id id)
+{
+    const struct site_cluster *parent = NULL;
+    for (uint32_t i = 0; i < site->cluster_count; i++) {
+        if (atlas_same_id(site->clusters[i]->id, id)) {
+            return site->clusters[i];
+        }
+        parent =
+            origin_is_successor(id, site->clusters[i]->id) ? site->clusters[i] : parent;
+    }
+    CHECK(site->cluster_count < SITE_CLUSTERS_MAX);
+    struct site_cluster *cluster = alloc_zeroed(1, sizeof *cluster);
+    site->clusters[site->cluster_count++] = cluster;
+    cluster->id = id;
+    cluster->parent = parent;
+    cluster->is_drill = server == &site->servers[SITE_DRILL];
+    site->counts->drills += cluster->is_drill;
+    if (parent != NULL) {
+        inherit(site, server, cluster);
+    }
+    return cluster;
+}
+
+void site_judge_run(struct site_server *server, const struct paxos_config *config)
+{
+    const struct settings *settings = &server->process.settings;
+    server->cluster = NULL;
+    server->served_us = 0;
+    server->has_outlived &= settings->recover[0] != '\0';
+    server->may_found = config->member_count > 0 ||
+                        (settings->restore[0] == '\0' && settings->recover[0] == '\0' &&
+                         !settings->is_join_only && !server->has_stage &&
+                         datadir_find_kept(&server->machine->files).text[0] == '\0');
+    for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+        server->apart_us[i] = server->machine->machines->world->now_us;
+    }
+}
+
+void site_judge_turn(struct site *site, struct site_server *server)
+{
+    const struct paxos_config *config =
+        paxos_config_of(replica_core(server->machine->replica));
+    if (server->cluster != NULL || config->started == 0) {
+        return;
+    }
+    server->cluster = find_cluster(site, server, config->cluster_id);
+    SITE_TRACE(site, server, "is in cluster %016llx %s",
+               (unsigned long long)config->cluster_id.high, report_config(config));
+    if (!server->may_found && config->generation == 0 && config->is_guest == 0 &&
+        !origin_is_restored_cluster(config->cluster_id)) {
+        SITE_FAIL(site, "founded-empty", "%s must wait for data, but founds a cluster",
+                  label(server));
+    }
+}
+
+void site_write(struct site *site, struct site_server *server)
+{
+    char key[KEY_BYTES];
+    uint32_t ticket = ++site->write_count;
+    CHECK(ticket < SITE_WRITES_MAX);
+    struct request request = {.ticket = ticket,
+                              .command = {.op.number = OP_PUT,
+                                          .op.key = key_of(ticket, key),
+                                          .op.value = view_of_text("v")},
+                              .timeout_ms = 1000};
+    site->sent_us[ticket] = site->world->now_us;
+    service_on_request(server->machine->service, 1, &request, site->world->now_us / MS);
+}
+
+bool site_is_serving(const struct site *site, const struct site_server *server)
+{
+    return server->machine->replica != NULL && server->served_us != 0 &&
+           site->world->now_us < server->served_us + GAP_US;
+}
+
+static void
+judge_state(struct site *site, const struct site_server *server, uint64_t sent_us)
+{
+    for (uint32_t i = 1; i <= site->write_count; i++) {
+        uint64_t owed_us = server->cluster->owed_us[i];
+        if (owed_us != 0 && owed_us < sent_us &&
+            !has_write(replica_state(server->machine->replica), i)) {
+            SITE_FAIL(site, "write-lost", "%s serves without k%u", label(server), i);
+        }
+    }
+}
+
+void site_take_answer(void *context,
+                      const struct machine *machine,
+                      const struct response *reply)
+{
+    struct site *site = context;
+    struct site_server *server = site_server_of(site, machine);
+    struct recovery_value value;
+    if (reply->result.status != CS_CREATED) {
+        return;
+    }
+    site_judge_turn(site, server);
+    CHECK(server->cluster != NULL);
+    TRACE(site->world, NULL, "%s acknowledges k%llu", label(server),
+          (unsigned long long)reply->id);
+    if (!site_is_serving(site, server)) {
+        SITE_TRACE(site, server, "serves from k%llu on", (unsigned long long)reply->id);
+        server->served_since_us = site->world->now_us;
+        judge_state(site, server, site->sent_us[reply->id]);
+    }
+    server->served_us = server->cluster->owed_us[reply->id] = site->world->now_us;
+    if (server->served_us > server->cluster->served_us + HEARD_US) {
+        server->cluster->served_since_us = server->served_us;
+    }
+    server->cluster->served_us = server->served_us;
+    server->is_copy = false;
+    server->has_outlived |= recovery_parse(server->process.settings.recover, &value) &&
+                            value.id_high == server->cluster->id.high;
+    site->acknowledged.has[reply->id] = true;
+    site->counts->acknowledged++;
+}
+
+/* ---- two clusters ---- */
+
+bool site_dials(const struct site_server *from, const struct site_server *to)
+{
+    const struct machine *machine = from->machine;
+    if (machine->replica == NULL || from == to ||
+        mask_has(machine->cut, (uint32_t)(to->machine - machine->machines->at))) {
+        return false;
+    }
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (machine->routes[seat] == to->machine->address &&
+            mask_has(replica_view(machine->replica)->members, seat)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_awake(const struct site *site, const struct site_server *server)
+{
+    return server->machine->replica != NULL &&
+           server->machine->paused_until_us <= site->world->now_us;
+}
+
+static bool has_reached(const struct site *site,
+                        const struct site_server *from,
+                        const struct site_server *to)
+{
+    return site->world->now_us > from->apart_us[to - site->servers] + HEARD_US;
+}
+
+static bool warns(const struct site_server *server)
+{
+    const enum start_reason *warnings = server->process.plan.warnings;
+    return warnings[WARNING_OF_CLUSTERS] != WHY_NONE ||
+           warnings[WARNING_OF_RECOVER] == WHY_RECOVER_BESIDE_QUORUM ||
+           warnings[WARNING_OF_RECOVER] == WHY_RECOVER_TWICE;
+}
+
+/* The node that is called warns. So does the caller, if it has found its own successor. */
+static void judge_pair(struct site *site, struct site_server *from, uint32_t index)
+{
+    const struct site_server *to = &site->servers[index];
+    uint64_t now_us = site->world->now_us;
+    bool reaches = is_awake(site, from) && is_awake(site, to) && site_dials(from, to);
+    from->apart_us[index] = reaches ? from->apart_us[index] : now_us;
+    if (!reaches || !site_is_serving(site, from) || !site_is_serving(site, to) ||
+        from->cluster == to->cluster) {
+        from->alone_us[index] = from->warned_us[index] = now_us;
+        return;
+    }
+    bool is_successor = to->cluster->parent == from->cluster;
+    if (is_successor && now_us > from->alone_us[index] + HEARD_US) {
+        from->beside = to->cluster;
+    }
+    if (warns(to) && (warns(from) || !is_successor)) {
+        from->warned_us[index] = now_us;
+    } else if (now_us > from->warned_us[index] + HEARD_US) {
+        SITE_FAIL(site, "two-clusters",
+                  "%s dials %s of another cluster; both serve, and the %s does not warn",
+                  label(from), label(to), warns(to) ? "first" : "second");
+    }
+}
+
+void site_judge_pairs(struct site *site)
+{
+    for (uint32_t i = 0; i < SITE_SERVERS * SITE_SERVERS; i++) {
+        judge_pair(site, &site->servers[i / SITE_SERVERS], i % SITE_SERVERS);
+    }
+}
+
+/* ---- plans ---- */
+
+static bool is_voter_for(const struct site_server *survivor,
+                         const struct site_server *other)
+{
+    const struct replica *replica = survivor->machine->replica;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(replica_view(replica)->voters, seat) &&
+            strcmp(replica_card(replica, seat)->name, other->machine->name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* True if the operator, by this value, has accepted the loss of what only `other` has. */
+static bool is_given_up(const struct site *site,
+                        const struct site_server *survivor,
+                        const struct site_server *other)
+{
+    const char *names = strchr(strchr(survivor->process.settings.recover, ':') + 1, ':');
+    bool is_heard = has_reached(site, survivor, other) &&
+                    has_reached(site, other, survivor) && !survivor->is_copy &&
+                    !other->is_copy;
+    return !is_voter_for(survivor, other) ||
+           (!is_heard && (names == NULL || strstr(names, other->machine->name) != NULL));
+}
+
+static void judge_survivor(struct site *site, const struct site_server *server)
+{
+    const char *value = server->process.settings.recover;
+    struct survivor own;
+    struct survivor theirs;
+    if (server->has_outlived) {
+        SITE_FAIL(site, "setting-left", "%s has served with server/recover, and recovers",
+                  label(server));
+    }
+    if (server->cluster == NULL || !site_read(site, server, &own)) {
+        return;
+    }
+    site->counts->by_evidence += strchr(value, ':') != strrchr(value, ':');
+    for (const struct site_server *other = site->servers;
+         other < site->servers + SITE_NAMES; other++) {
+        if (strcmp(other->machine->name, server->machine->name) == 0 ||
+            !site_read(site, other, &theirs)) {
+            continue;
+        }
+        for (uint32_t i = 1; i <= site->write_count; i++) {
+            bool is_lost = server->cluster->owed_us[i] != 0 &&
+                           atlas_same_id(theirs.head.cluster_id, server->cluster->id) &&
+                           !has_write(own.kv, i) && has_write(theirs.kv, i);
+            site->counts->given_up += is_lost;
+            if (is_lost && !is_given_up(site, server, other)) {
+                SITE_FAIL(site, "write-lost",
+                          "%s recovers by %s without k%u, which %s has", label(server),
+                          value, i, label(other));
+            }
+        }
+        kv_destroy(&theirs.kv);
+    }
+    kv_destroy(&own.kv);
+}
+
+static void judge_restore(struct site *site, const struct site_server *server)
+{
+    for (const struct site_server *other = site->servers;
+         other < site->servers + SITE_NAMES; other++) {
+        if (other->cluster != NULL && other->served_us != 0 && !other->is_copy &&
+            has_reached(site, other, server)) {
+            SITE_FAIL(site, "write-lost",
+                      "%s restores, although %s has data and calls it", label(server),
+                      label(other));
+        }
+    }
+}
+
+static void judge_stop(struct site *site, const struct site_server *server)
+{
+    const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
+    const struct site_cluster *own = server->has_stage ? NULL : server->cluster;
+    const struct paxos_id named = server->process.found.hearing.other; // in its message
+    if (site_is_serving(site, server) &&
+        server->served_us > server->served_since_us + SERVING_US) {
+        SITE_FAIL(site, "stopped", "%s has been serving, and leaves its cluster",
+                  label(server));
+    } else if (drill != NULL && drill->is_drill && atlas_same_id(named, drill->id)) {
+        SITE_FAIL(site, "stopped", "%s leaves its cluster because of a drill",
+                  label(server));
+    } else if (server->has_exited && server->beside != NULL &&
+               atlas_same_id(named, server->beside->id)) {
+        SITE_FAIL(site, "stopped", "%s has served beside its successor, and now exits",
+                  label(server));
+    } else if (own != NULL && site->world->now_us < own->served_us + GAP_US &&
+               own->served_us > own->served_since_us + SERVING_US) {
+        SITE_TRACE(site, server, "%s", "leaves a cluster that has been serving");
+        site->counts->restarted_stops++;
+    }
+}
+
+void site_judge_plan(struct site *site, struct site_server *server)
+{
+    enum start_action action = server->process.plan.action;
+    if (action == DO_RECOVER) {
+        judge_survivor(site, server);
+    } else if (action == DO_RESTORE) {
+        judge_restore(site, server);
+    } else if (action !=
+               DO_YIELD) { // the smaller of two recoveries stops even if it serves (Z13)
+        judge_stop(site, server);
+    }
+}

@@ -1,0 +1,596 @@
+/*
+ * site_operator.c - an operator joins, removes, moves, wipes, restores and recovers nodes, also
+ * without need, and leaves settings in place. Meanwhile machines crash and the network splits.
+ */
+#include "sim/site.h"
+
+#include "paxos/member.h"
+
+#include <stdio.h>
+
+enum { ACTIONS = 8, REMEDIES = 8, TICK_MS = 100, WRITE_TICKS = 8 };
+
+#define EACH(server, site)                                                               \
+    for (struct site_server * (server) = next_used(site, (site)->servers);               \
+         (server) != NULL; (server) = next_used(site, (server) + 1))
+
+/* ---- time and chance ---- */
+
+static struct site_server *next_used(struct site *site, struct site_server *server)
+{
+    return server < site->servers + SITE_NAMES && server->is_used ? server : NULL;
+}
+
+static uint32_t bit_of(const struct site *site, const struct site_server *server)
+{
+    return 1u << (server - site->servers);
+}
+
+static uint32_t mask_used(struct site *site)
+{
+    uint32_t mask = 0;
+    EACH(server, site)
+    {
+        mask |= bit_of(site, server);
+    }
+    return mask;
+}
+
+static bool chance(struct site *site, uint32_t permille)
+{
+    return random_permille(&site->random, permille);
+}
+
+static struct site_server *draw_server(struct site *site)
+{
+    return &site->servers[random_below(&site->random, mask_count(mask_used(site)))];
+}
+
+/* Some pauses outlast the 15 seconds of Z13 and Z16. */
+static uint64_t draw_pause_us(struct site *site)
+{
+    return chance(site, 200) ? random_between(&site->random, 14 * SECOND, 22 * SECOND)
+                             : random_skewed(&site->random, 300 * MS, 8 * SECOND);
+}
+
+/* The copy of a drill has neither peers nor clients until it is recovered. */
+static void tick(struct site *site)
+{
+    const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
+    uint32_t hidden = drill != NULL && drill->is_drill ? 0 : 1u << SITE_DRILL;
+    for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+        struct machine *machine = &site->machines.at[i];
+        machine->cut = mask_has(site->side, i) ? ~site->side : site->side;
+        machine->cut |= mask_has(hidden, i) ? UINT32_MAX : hidden;
+        if (site->world->now_us / (TICK_MS * MS) % WRITE_TICKS == i &&
+            !mask_has(hidden, i) && machine->replica != NULL &&
+            machine->paused_until_us <= site->world->now_us) {
+            site_write(site, &site->servers[i]);
+        }
+    }
+    for (uint32_t i = 0; i < TICK_MS / MACHINES_TURN_MS; i++) {
+        machines_turn(&site->machines);
+    }
+    site_judge_pairs(site);
+}
+
+static void pass(struct site *site, uint64_t time_us)
+{
+    uint64_t end_us = site->world->now_us + time_us;
+    while (site->world->now_us < end_us && !site->world->violation.is_found) {
+        tick(site);
+    }
+}
+
+/* ---- the operator's means ---- */
+
+static void list_node(struct settings *settings, const struct machine *machine)
+{
+    struct settings_node *node = &settings->nodes[settings->node_count++];
+    memcpy(node->name, machine->name, sizeof node->name);
+    (void)snprintf(node->http, sizeof node->http, "a%u:1", machine->address);
+    (void)snprintf(node->peer, sizeof node->peer, "tcp://a%u:2", machine->address);
+    (void)snprintf(node->client, sizeof node->client, "tcp://a%u:3", machine->address);
+    memcpy(node->peer_advertise, node->peer, sizeof node->peer);
+}
+
+/* As CONSENS_NODES, with the present addresses. */
+static void list_nodes(struct site *site, struct site_server *server)
+{
+    struct settings *settings = &server->settings;
+    settings->node_count = 0;
+    settings->is_file_cluster = settings->is_unlisted = true;
+    for (uint32_t i = 0; i < SITE_NAMES; i++) {
+        const struct machine *machine = &site->machines.at[i];
+        if (!mask_has(server->listed, i)) {
+            continue;
+        }
+        if (strcmp(machine->name, server->machine->name) == 0) {
+            settings->node_index = settings->node_count;
+            settings->is_unlisted = false;
+            machine = server->machine;
+        }
+        list_node(settings, machine);
+    }
+    if (settings->is_unlisted) {
+        settings->node_index = settings->node_count;
+        list_node(settings, server->machine);
+    }
+    settings->own_written = settings->nodes[settings->node_index];
+}
+
+static void stop(struct site *site, struct site_server *server)
+{
+    if (server->machine->replica != NULL) {
+        SITE_TRACE(site, server, "%s", "is stopped");
+    }
+    machine_stop(server->machine, NEVER);
+    site_end_process(server);
+}
+
+static void restart(struct site *site, struct site_server *server)
+{
+    const struct settings *settings = &server->settings;
+    stop(site, server);
+    list_nodes(site, server);
+    SITE_TRACE(site, server,
+               "is started: listed=%x join=%d only=%d rejoin=%d restore=%s recover=%s",
+               server->listed, settings->is_join, settings->is_join_only,
+               settings->is_rejoin, settings->restore, settings->recover);
+    machine_stop(server->machine, random_skewed(&site->random, 20 * MS, SECOND));
+}
+
+static void wipe(struct site *site, struct site_server *server)
+{
+    stop(site, server);
+    SITE_TRACE(site, server, "%s", "is wiped");
+    site_judge_disks(site, server);
+    sim_disk_reset(server->machine->disk, random_draw(&site->random));
+    server->beside = server->cluster = NULL;
+    server->is_replacing = server->is_copy = server->has_outlived = false;
+}
+
+static void set_recover(struct site *site, struct site_server *server, const char *value)
+{
+    stop(site, server);
+    server->has_outlived &= strcmp(server->settings.recover, value) == 0;
+    (void)snprintf(server->settings.recover, sizeof server->settings.recover, "%.200s",
+                   value);
+    restart(site, server);
+}
+
+static void clear_settings(struct site *site, struct site_server *server)
+{
+    server->settings.restore[0] = '\0';
+    set_recover(site, server, "");
+}
+
+static struct error name_survivor(const struct site_server *server, struct paxos_id id)
+{
+    struct error value;
+    (void)error_set(&value, "%s:%016llx%016llx", server->machine->name,
+                    (unsigned long long)id.high, (unsigned long long)id.low);
+    return value;
+}
+
+static void add_given_up(struct site *site, uint32_t names, struct error *value)
+{
+    const char *comma = "";
+    error_add(value, ":");
+    EACH(server, site)
+    {
+        if ((names & bit_of(site, server)) != 0) {
+            error_add(value, "%s%s", comma, server->machine->name);
+            comma = ",";
+        }
+    }
+}
+
+static void split(struct site *site, uint32_t side)
+{
+    TRACE(site->world, NULL, "* the servers %x are cut off", side);
+    site->side = side;
+}
+
+/* ---- its actions ---- */
+
+static void cut_off(struct site *site, struct site_server *server)
+{
+    split(site, bit_of(site, server) |
+                    (chance(site, 400) ? bit_of(site, draw_server(site)) : 0));
+}
+
+static void heal(struct site *site, struct site_server *unused)
+{
+    (void)unused;
+    split(site, 0);
+    EACH(server, site)
+    {
+        if (server->machine->replica == NULL && server->machine->start_at_us == NEVER) {
+            restart(site, server);
+        }
+    }
+}
+
+static void strike(struct site *site, struct site_server *server)
+{
+    uint64_t down_us = draw_pause_us(site);
+    uint64_t kind = random_below(&site->random, 4);
+    SITE_TRACE(site, server, "%s", kind == 0 ? "freezes" : "crashes");
+    if (kind == 0) {
+        server->machine->paused_until_us =
+            server->machine->replica != NULL ? site->world->now_us + down_us : 0;
+    } else if (kind == 1) {
+        server->machine->fails_in_commit = true;
+    } else {
+        (kind == 2 ? machine_crash : machine_kill)(server->machine, down_us);
+        site_end_process(server);
+    }
+}
+
+static void lose_disk(struct site *site, struct site_server *server)
+{
+    wipe(site, server);
+    restart(site, server);
+}
+
+static void join(struct site *site, struct site_server *known)
+{
+    uint32_t count = mask_count(mask_used(site));
+    if (count < SITE_NAMES) {
+        struct site_server *server = &site->servers[count];
+        server->is_used = true;
+        server->listed = known->listed;
+        server->settings = known->settings;
+        server->settings.is_join = true;
+        restart(site, server);
+    }
+}
+
+static void remove_member(struct site *site, struct site_server *server)
+{
+    const struct paxos_change change = {.id = site->world->now_us,
+                                        .name = card_name_digest(server->machine->name),
+                                        .kind = PAXOS_CHANGE_REMOVE};
+    const struct site_server *via = draw_server(site);
+    if (chance(site, 300)) {
+        stop(site, server);
+    }
+    SITE_TRACE(site, server, "is removed through %s", via->machine->name);
+    for (uint32_t i = 0; i < 10 && site_is_serving(site, via) &&
+                         via->machine->paused_until_us <= site->world->now_us;
+         i++) {
+        replica_set_time(via->machine->replica, site->world->now_us / MS);
+        replica_change(via->machine->replica, &change);
+        pass(site, 200 * MS);
+    }
+    if (chance(site, 800)) {
+        restart(site, server);
+    }
+}
+
+static void move(struct site *site, struct site_server *server)
+{
+    stop(site, server);
+    server->machine->address = ++site->address_count;
+    server->settings.is_join = true;
+    if (chance(site, 400)) {
+        sim_disk_move(server->machine->disk);
+        server->is_copy = true;
+    }
+    SITE_TRACE(site, server, "has moved, copy=%d", server->is_copy);
+    restart(site, server);
+}
+
+static void save_backup(struct site *site, struct site_server *server)
+{
+    struct survivor survivor;
+    if (site_read(site, server, &survivor)) {
+        SITE_TRACE(site, server, "%s", "gives a backup");
+        sim_disk_keep_image(site->scratch);
+        sim_disk_copy_image(site->backup, site->scratch);
+        site->backup_number++;
+        kv_destroy(&survivor.kv);
+    }
+}
+
+/* Most founders lose their disks; later members mostly keep theirs. */
+static void restore(struct site *site, struct site_server *source)
+{
+    bool has_setting = chance(site, 800);
+    if (chance(site, 800)) {
+        save_backup(site, source);
+    }
+    EACH(server, site)
+    {
+        if (chance(site, server->settings.is_unlisted ? 300 : 900)) {
+            wipe(site, server);
+        } else if (chance(site, 500)) {
+            stop(site, server);
+            continue;
+        } else if (server->settings.is_unlisted) {
+            continue;
+        }
+        if (has_setting) {
+            (void)snprintf(server->settings.restore, sizeof server->settings.restore,
+                           "backup");
+        }
+        restart(site, server);
+    }
+    pass(site, random_between(&site->random, 3 * SECOND, 5 * SECOND));
+}
+
+/* Some others fail, perhaps after writes that the survivor lacks. Returns those that stay down. */
+static uint32_t lose_others(struct site *site, struct site_server *survivor)
+{
+    uint32_t down = 0;
+    if (chance(site, 500)) {
+        cut_off(site, survivor);
+        pass(site, 2 * SECOND);
+    }
+    if (chance(site, 300)) {
+        return 0; // the recovery is a mistake
+    }
+    EACH(server, site)
+    {
+        uint64_t fate = server == survivor ? 0 : random_below(&site->random, 5);
+        if (fate > 2) {
+            lose_disk(site, server);
+        } else if (fate > 0) {
+            stop(site, server);
+            down |= bit_of(site, server);
+        }
+    }
+    if (chance(site, 700)) {
+        split(site, 0);
+    }
+    return down;
+}
+
+static void force(struct site *site, struct site_server *server)
+{
+    stop(site, server);
+    do {
+        SITE_TRACE(site, server, "%s", "runs recover --force");
+    } while (!site_force(site, server) && chance(site, 600));
+    restart(site, server);
+}
+
+static void recover_by_force(struct site *site, struct site_server *survivor)
+{
+    if (chance(site, 600)) {
+        (void)lose_others(site, survivor);
+    }
+    force(site, survivor);
+}
+
+static void recover_by_setting(struct site *site, struct site_server *survivor)
+{
+    if (survivor->cluster == NULL) {
+        return;
+    }
+    struct error value = name_survivor(survivor, survivor->cluster->id);
+    uint32_t down = lose_others(site, survivor);
+    bool is_everywhere = chance(site, 800);
+    if (chance(site, 600)) {
+        add_given_up(site,
+                     chance(site, 500) ? down : (uint32_t)random_draw(&site->random),
+                     &value);
+    }
+    EACH(server, site)
+    {
+        if (is_everywhere || server == survivor) {
+            set_recover(site, server, value.text);
+        }
+        if ((down & bit_of(site, server)) != 0) {
+            stop(site, server);
+        }
+    }
+    pass(site, chance(site, 500) ? 16 * SECOND : 3 * SECOND);
+}
+
+static void drill(struct site *site, struct site_server *original)
+{
+    struct site_server *copy = &site->servers[SITE_DRILL];
+    if (original->cluster == NULL || copy->is_used) {
+        return;
+    }
+    copy->is_used = copy->is_copy = true;
+    copy->listed = original->listed;
+    memcpy(copy->machine->name, original->machine->name, sizeof copy->machine->name);
+    sim_disk_keep_image(original->machine->disk);
+    sim_disk_copy_image(copy->machine->disk, original->machine->disk);
+    sim_disk_move(copy->machine->disk);
+    list_nodes(site, copy);
+    if (chance(site, 500)) {
+        force(site, copy);
+    } else {
+        set_recover(site, copy, name_survivor(copy, original->cluster->id).text);
+    }
+}
+
+static void tidy_up(struct site *site, struct site_server *unused)
+{
+    (void)unused;
+    EACH(server, site)
+    {
+        clear_settings(site, server);
+        pass(site, random_skewed(&site->random, 100 * MS, 3 * SECOND));
+    }
+}
+
+static void act(struct site *site)
+{
+    static void (*const CHOICES[])(struct site *,
+                                   struct site_server *) = {heal,
+                                                            heal,
+                                                            heal,
+                                                            heal,
+                                                            heal,
+                                                            cut_off,
+                                                            strike,
+                                                            strike,
+                                                            restart,
+                                                            lose_disk,
+                                                            join,
+                                                            join,
+                                                            remove_member,
+                                                            remove_member,
+                                                            move,
+                                                            save_backup,
+                                                            restore,
+                                                            restore,
+                                                            recover_by_force,
+                                                            recover_by_force,
+                                                            recover_by_setting,
+                                                            recover_by_setting,
+                                                            recover_by_setting,
+                                                            drill,
+                                                            tidy_up};
+    struct site_server *server = draw_server(site);
+    CHOICES[random_below(&site->random, sizeof CHOICES / sizeof *CHOICES)](site, server);
+    if (chance(site, 200)) {
+        pass(site, random_skewed(&site->random, 100 * MS, SECOND));
+        strike(site, draw_server(site));
+    }
+    pass(site, draw_pause_us(site));
+}
+
+/* ---- the end: the remedies ---- */
+
+/* The cluster in which most nodes serve, or NULL. */
+static const struct site_cluster *find_winner(struct site *site, uint32_t *out_serving)
+{
+    const struct site_cluster *winner = NULL;
+    *out_serving = 0;
+    EACH(server, site)
+    {
+        uint32_t mask = 0;
+        EACH(other, site)
+        {
+            mask |= other->cluster == server->cluster && site_is_serving(site, other)
+                        ? bit_of(site, other)
+                        : 0;
+        }
+        if (mask_count(mask) > mask_count(*out_serving)) {
+            *out_serving = mask;
+            winner = server->cluster;
+        }
+    }
+    return winner;
+}
+
+/* A node of this cluster keeps its directory, unless it refuses to run on it. */
+static void
+lead_to(struct site *site, struct site_server *server, const struct site_cluster *cluster)
+{
+    if (server->has_exited || server->cluster != cluster) {
+        wipe(site, server);
+    }
+    server->listed = mask_used(site);
+    server->settings.is_join = true;
+    server->settings.is_join_only = cluster != NULL;
+    clear_settings(site, server);
+}
+
+static struct site_server *find_survivor(struct site *site)
+{
+    struct site_server *best = NULL;
+    struct survivor_log newest = {0};
+    struct survivor found;
+    EACH(server, site)
+    {
+        if (server->has_exited || server->cluster == NULL ||
+            !site_read(site, server, &found)) {
+            continue;
+        }
+        const struct survivor_log log = {found.accepted, true, found.length,
+                                         found.decided};
+        if (best == NULL ||
+            (server->cluster == best->cluster && survivor_is_newer(&log, &newest))) {
+            best = server;
+            newest = log;
+        }
+        kv_destroy(&found.kv);
+    }
+    return best;
+}
+
+/* Recovers by evidence, and gives up the other nodes if that waits. Without data it founds. */
+static void begin_again(struct site *site)
+{
+    const struct site_server *survivor = find_survivor(site);
+    if (survivor == NULL) {
+        EACH(server, site)
+        {
+            wipe(site, server);
+            lead_to(site, server, NULL);
+        }
+        return;
+    }
+    const struct site_cluster *cluster = survivor->cluster;
+    struct error value = name_survivor(survivor, cluster->id);
+    bool waits =
+        survivor->process.plan.warnings[WARNING_OF_RECOVER] == WHY_RECOVER_NO_EVIDENCE;
+    add_given_up(site, waits ? ~bit_of(site, survivor) : 0, &value);
+    EACH(server, site)
+    {
+        lead_to(site, server, cluster);
+    }
+    pass(site, 2 * SECOND); // a start without the setting, in case it is outlived
+    EACH(server, site)
+    {
+        set_recover(site, server, value.text);
+    }
+}
+
+static void end_seed(struct site *site)
+{
+    TRACE(site->world, NULL, "* the faults end");
+    site->machines.is_calm = true;
+    EACH(server, site)
+    {
+        server->machine->paused_until_us = 0;
+        server->machine->fails_in_commit = false;
+        server->machine->start_at_us = server->process.is_again ? 0 : NEVER;
+    }
+    heal(site, NULL);
+    for (uint32_t round = 0; round < REMEDIES && !site->world->violation.is_found;
+         round++) {
+        uint32_t serving = 0;
+        pass(site, 10 * SECOND);
+        const struct site_cluster *winner = find_winner(site, &serving);
+        if (serving == mask_used(site)) {
+            site_judge_disks(site, NULL);
+            return;
+        }
+        EACH(server, site)
+        {
+            if (winner != NULL && (serving & bit_of(site, server)) == 0) {
+                lead_to(site, server, winner);
+            }
+        }
+        if (winner == NULL) {
+            begin_again(site);
+        }
+    }
+    SITE_FAIL(site, "no-cluster",
+              "the nodes do not serve as one cluster after %d remedies", REMEDIES);
+}
+
+void site_operate(struct site *site)
+{
+    heal(site, NULL);
+    pass(site, 2 * SECOND + draw_pause_us(site));
+    bool joins_only = chance(site, 200) && site->servers[0].settings.is_join;
+    EACH(server, site)
+    {
+        server->settings.is_join_only = joins_only;
+    }
+    for (uint32_t i = 0; i < ACTIONS && !site->world->violation.is_found; i++) {
+        act(site);
+    }
+    if (!site->world->violation.is_found) {
+        end_seed(site);
+    }
+}

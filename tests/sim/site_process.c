@@ -1,0 +1,407 @@
+/*
+ * site_process.c - takes a machine through the phases of start/table.h, in the order of
+ * node/starting.c. The facts, the decision and the replacement of files are the product's.
+ */
+#include "sim/site.h"
+
+#include "base/check.h"
+#include "datadir/notes.h"
+#include "datadir/replace.h"
+#include "node/book_store.h"
+#include "node/refound.h"
+#include "node/restore.h"
+#include "node/state_file.h"
+#include "paxos/member.h"
+#include "wal/restored.h"
+
+enum {
+    WATCH_EVERY_MS = 100,
+    INTERRUPT_PERMILLE = 350,
+    REPLACEMENT_CALLS = 220, // about as many as the longest one makes
+};
+
+static bool *facts_of(struct site_server *server)
+{
+    return server->process.found.hearing.start.facts;
+}
+
+static enum start_action
+step(struct site *site, struct site_server *server, enum start_phase phase)
+{
+    const struct start_plan plan =
+        start_step(&server->process.found.hearing.start, phase, site->world->now_us / MS);
+    site_note_plan(site, server, &plan);
+    server->process.plan = plan;
+    server->has_exited = plan.action == DO_REFUSE || plan.action == DO_YIELD;
+    return plan.action;
+}
+
+/* ---- faults inside a replacement ---- */
+
+static void maybe_interrupt(struct site *site, struct site_server *server)
+{
+    if (server->is_replacing && !site->machines.is_calm &&
+        random_permille(&site->random, INTERRUPT_PERMILLE)) {
+        uint64_t calls = random_below(&site->random, REPLACEMENT_CALLS);
+        (random_permille(&site->random, 600) ? sim_disk_crash_after : sim_disk_end_after)(
+            server->machine->disk, calls);
+    }
+}
+
+static bool was_interrupted(struct site *site, struct site_server *server)
+{
+    bool is_off = sim_disk_is_off(server->machine->disk);
+    sim_disk_restart(server->machine->disk);
+    if (is_off) {
+        SITE_TRACE(site, server, "%s", "crashes in a replacement");
+        site->counts->interrupted++;
+    }
+    return is_off;
+}
+
+/* ---- replacements ---- */
+
+static bool
+recover(struct site *site, struct site_server *server, const struct settings *settings)
+{
+    struct refound refound = {.settings = settings, .files = server->machine->files};
+    struct refound_chance chance = {.wall_us = WALL_US + site->world->now_us};
+    struct survivor survivor = {0};
+    struct error why;
+    chance.incarnation = machines_draw_id(&site->machines);
+    chance.cluster = machines_draw_id(&site->machines);
+    bool is_done = refound_read(&refound, &survivor, &why) == 0 &&
+                   survivor.damage.text[0] == '\0' &&
+                   refound_write_with(&refound, &survivor, &chance, &why) == 0;
+    kv_destroy(&survivor.kv);
+    return is_done;
+}
+
+bool site_force(struct site *site, struct site_server *server)
+{
+    struct datadir_name kept;
+    CHECK(datadir_settle(&server->machine->files, &kept) == 0);
+    site_judge_new_files(site, server);
+    site_judge_old_files(site, server);
+    maybe_interrupt(site, server);
+    bool is_done = recover(site, server, &server->settings);
+    site->counts->forced += is_done;
+    return !was_interrupted(site, server) && is_done;
+}
+
+static bool write_backup(const struct files *stage, void *context, struct error *out_why)
+{
+    struct site *site = context;
+    const struct files files = sim_disk_files(site->backup);
+    struct survivor backup;
+    CHECK(survivor_read_files(&files, &backup, out_why) == 0);
+    backup.head.digest = backup.head.state;
+    backup.head.digest.high ^= site->backup_number;
+    restore_prepare(backup.kv, &backup.head, "", ORIGIN_JUMP_BY_CLOCK);
+    struct wal_base base = snapshot_base_of(&backup.head);
+    base.origin = backup.head.cluster_id;
+    bool is_written =
+        note_write(stage, RESTORED_NOTE_NAME, "from the backup") == 0 &&
+        restored_format_cleared(stage, &base, machines_draw_id(&site->machines)) == 0 &&
+        state_file_write(stage, backup.kv, &backup.head, out_why);
+    kv_destroy(&backup.kv);
+    return is_written;
+}
+
+static bool
+replace_files(struct site *site, struct site_server *server, enum start_action action)
+{
+    struct site_process *process = &server->process;
+    const struct files *files = &server->machine->files;
+    struct datadir_change change = {.fate = FATE_DROP, .context = site};
+    struct error why;
+    if (action == DO_RECOVER) {
+        facts_of(server)[WAS_FAILURE] |= !recover(site, server, &process->settings);
+        return true;
+    }
+    if (action == DO_SET_ASIDE) {
+        change.fate = FATE_RECOVERY;
+        if (facts_of(server)[SET_OUTSIDER] || process->settings.node_count == 1) {
+            book_store_read(files, &process->sources.told);
+        }
+    } else if (action == DO_RESTORE) {
+        change.fill = write_backup;
+        process->backup_number = site->backup_number;
+    } else if (action != DO_DISCARD) {
+        return true;
+    }
+    return datadir_replace(files, &change, &why);
+}
+
+static void close_stage(struct site_server *server)
+{
+    struct machine *machine = server->machine;
+    if (server->has_stage) {
+        machine->files.close_inside(machine->files.context);
+        machine->files = sim_disk_files(machine->disk);
+        server->has_stage = false;
+    }
+}
+
+static bool enter_stage(struct site_server *server)
+{
+    struct site_process *process = &server->process;
+    struct files stage;
+    process->staged = process->settings;
+    process->staged.is_join = true;
+    process->staged.restore[0] = process->staged.recover[0] = '\0';
+    process->former = process->found.stored_id;
+    server->has_stage = datadir_stage(&server->machine->files, &stage) == 0;
+    if (server->has_stage) {
+        server->machine->files = stage;
+    }
+    return server->has_stage;
+}
+
+static bool commit_stage(struct site_server *server)
+{
+    const struct files *files = &server->machine->files;
+    struct superblock superblock;
+    bool is_admitted = datadir_read_superblock(files, &superblock) &&
+                       !id_is_none(superblock.config.cluster_id);
+    close_stage(server);
+    facts_of(server)[WAS_STAGED] = false;
+    facts_of(server)[WAS_DROPPED] = !is_admitted;
+    return !is_admitted || datadir_commit(files, FATE_REJOIN) == 0;
+}
+
+/* ---- a start ---- */
+
+static bool look(struct site *site, struct site_server *server)
+{
+    struct site_process *process = &server->process;
+    struct findings *found = &process->found;
+    const struct files files = sim_disk_files(server->machine->disk);
+    struct datadir_name kept;
+    if (process->next == DO_COMMIT && !commit_stage(server)) {
+        return false;
+    }
+    hearing_take_settings(&found->hearing, &process->settings);
+    // A process that runs on a stage holds the directory's lock, so nothing settles it.
+    if ((!server->has_stage && datadir_settle(&files, &kept) != 0) ||
+        findings_take_disk(found, &files) != 0) {
+        return false;
+    }
+    if (step(site, server, START_LOOKED) == DO_STAGE && !enter_stage(server)) {
+        return false;
+    }
+    if (server->has_stage) {
+        hearing_take_settings(&found->hearing, &process->staged);
+    }
+    return !server->has_exited;
+}
+
+static bool prepare(struct site *site, struct site_server *server)
+{
+    struct site_process *process = &server->process;
+    struct findings *found = &process->found;
+    const struct files *files = &server->machine->files;
+    process->sources = (struct seating_sources){.settings = found->hearing.settings};
+    if (findings_take_disk(found, files) != 0) {
+        return false;
+    }
+    enum start_action action = step(site, server, START_LOCKED);
+    if (action == DO_REFUSE || findings_drop_outlived(found, files) != 0 ||
+        !replace_files(site, server, action != DO_NOTHING ? action : process->next) ||
+        findings_take_disk(found, files) != 0) {
+        return false;
+    }
+    process->next = DO_NOTHING;
+    book_store_read(files, &process->sources.stored);
+    facts_of(server)[SEAT_GIVEN] = process->sources.is_reseated = process->is_reseated;
+    if (process->is_reseated) {
+        process->sources.told = process->book;
+    }
+    return true;
+}
+
+static bool take_seat(struct site *site,
+                      struct site_server *server,
+                      const struct wal_recovery *recovery)
+{
+    struct site_process *process = &server->process;
+    struct hearing *hearing = &process->found.hearing;
+    process->sources.config = recovery->core.config;
+    process->sources.incarnation = recovery->incarnation;
+    hearing_take_config(hearing, &recovery->core.config, recovery->base.origin);
+    if (step(site, server, START_OPENED) == DO_REFUSE) {
+        return false;
+    }
+    if (seating_choose(&process->sources, &process->seating)) {
+        hearing_take_seating(hearing, &process->seating);
+    } else {
+        facts_of(server)[DISK_MISPLACED] = true;
+    }
+    while (step(site, server, START_SEATED) == DO_ASK_PORT) {
+        for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+            facts_of(server)[PORT_DIALED] |= site_dials(&site->servers[i], server);
+        }
+    }
+    return !server->has_exited;
+}
+
+/* As create_replica() in node/boot.c. */
+static void run(struct site_server *server, const struct wal_recovery *recovery)
+{
+    const struct site_process *process = &server->process;
+    const struct seating *seating = &process->seating;
+    const bool *facts = facts_of(server);
+    struct machine *machine = server->machine;
+    machine->seat = seating->book.own_seat;
+    machine->joins = seating->joins;
+    machine->home = seating->home;
+    struct replica_settings settings = machine_draw_settings(machine, recovery);
+    settings.book = &seating->book;
+    settings.expects_returning = process->settings.is_rejoin;
+    settings.is_unlisted = process->settings.is_unlisted;
+    settings.core.member_count = seating->member_count;
+    settings.core.restores =
+        facts[SET_RESTORE] || (process->plan.action != DO_FOUND && !facts[DISK_CONFIG] &&
+                               !facts[DISK_RESTORED]);
+    settings.core.is_restored |=
+        origin_is_restored_cluster(recovery->core.config.cluster_id) &&
+        recovery->base.slot > 0;
+    memcpy(settings.core.names, seating->names, sizeof seating->names);
+    if (facts[WAS_STAGED]) {
+        settings.returning.is_applying = true;
+        settings.returning.former = process->former;
+    }
+    site_judge_run(server, &recovery->core.config);
+    machine->frame_count = 0; // the connections of the last run are closed
+    machine_run(machine, &settings, recovery);
+}
+
+static void open_log(struct site *site, struct site_server *server)
+{
+    struct machine *machine = server->machine;
+    const struct seating_sources *sources = &server->process.sources;
+    struct wal_settings settings = machine_draw_log_settings(machine);
+    struct wal_recovery recovery;
+    settings.is_alone = seating_count_founders(sources, &settings.seat) == 1 &&
+                        !sources->settings->is_join;
+    settings.is_restart = facts_of(server)[WAS_RUN];
+    if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
+        SITE_FAIL(site, "mixed-files", "%s: %s", machine_label(machine),
+                  recovery.message);
+    } else if (take_seat(site, server, &recovery)) {
+        run(server, &recovery);
+    } else {
+        wal_close(&machine->wal);
+    }
+}
+
+void site_end_process(struct site_server *server)
+{
+    close_stage(server);
+    memset(&server->process, 0, sizeof server->process);
+}
+
+void site_start(void *context, struct machine *machine)
+{
+    struct site *site = context;
+    struct site_server *server = site_server_of(site, machine);
+    if (!server->process.is_again) {
+        site_end_process(server);
+        server->process.settings = server->settings;
+    }
+    server->process.is_again = server->has_exited = false;
+    if (server->process.next > DO_RESTART) {
+        site_judge_old_files(site, server);
+    }
+    maybe_interrupt(site, server);
+    bool is_prepared = look(site, server) && prepare(site, server);
+    if (was_interrupted(site, server)) {
+        machine_crash(machine, random_skewed(&site->random, 10 * MS, 3 * SECOND));
+        return;
+    }
+    site_judge_new_files(site, server);
+    if (is_prepared) {
+        open_log(site, server);
+    } else if (!server->has_exited) {
+        SITE_FAIL(site, "mixed-files", "%s cannot prepare its directory",
+                  machine_label(machine));
+    }
+}
+
+/* ---- while it runs ---- */
+
+static void end_run(struct site_server *server, bool is_again)
+{
+    struct site_process *process = &server->process;
+    const struct replica *replica = server->machine->replica;
+    facts_of(server)[WAS_RUN] = true;
+    process->is_reseated = replica_halt(replica) == PAXOS_HALT_RESEATED;
+    if (process->is_reseated) {
+        const struct paxos_config *config = paxos_latest_of(replica_core(replica));
+        seating_move(replica_book(replica), config, replica_halt_peer(replica),
+                     &process->book);
+        seating_complete(&process->seating.book, config, &process->book);
+    }
+    process->is_again = is_again;
+    server->has_exited = !is_again;
+    machine_stop(server->machine, is_again ? 0 : NEVER);
+}
+
+/* As halt() in node/engine.c. */
+static void halt(struct site *site, struct site_server *server, uint32_t reason)
+{
+    const struct files *files = &server->machine->files;
+    bool is_removed = reason == PAXOS_HALT_REMOVED;
+    bool is_clone = reason == PAXOS_HALT_TWIN && server->machine->home.has_moved;
+    bool is_stale = paxos_halt_is_stale(reason) && !is_clone;
+    bool rejoins = is_removed && step(site, server, START_REMOVED) == DO_RESTART;
+    SITE_TRACE(site, server, "halts: %s", paxos_halt_name(reason));
+    end_run(server, rejoins || is_stale || reason == PAXOS_HALT_RESEATED);
+    if (is_stale) {
+        CHECK(wal_mark_stale(files, machines_draw_id(&site->machines)) == 0);
+    } else if (is_removed || is_clone || reason == PAXOS_HALT_CALLED) {
+        CHECK(halted_write(files, is_removed ? HALTED_REMOVED "by request" : "halted") ==
+              0);
+    } else if (reason != PAXOS_HALT_RESEATED && reason != PAXOS_HALT_WIPED) {
+        SITE_FAIL(site, "halt", "%s: %s", machine_label(server->machine),
+                  paxos_halt_name(reason));
+    }
+}
+
+static void take_step(struct site *site, struct site_server *server, uint64_t now_ms)
+{
+    struct site_process *process = &server->process;
+    bool *facts = facts_of(server);
+    process->watch_ms = now_ms + WATCH_EVERY_MS;
+    hearing_take_peers(&process->found.hearing, server->machine->replica,
+                       &process->seating, now_ms);
+    if (facts[SET_RESTORE] && !facts[DISK_CONFIG]) {
+        facts[FILES_CHANGED] = process->backup_number != site->backup_number;
+        facts[FILES_BAD] = site->backup_number == 0;
+    }
+    enum start_action action = step(site, server, START_RUNNING);
+    CHECK(findings_note(&process->found, &server->machine->files, action) == 0);
+    if (server->has_exited || action >= DO_RESTART) {
+        site_judge_plan(site, server);
+        process->next = action;
+        end_run(server, !server->has_exited);
+    }
+}
+
+void site_watch(void *context, struct machine *machine)
+{
+    struct site *site = context;
+    struct site_server *server = site_server_of(site, machine);
+    const struct wal_base pulled = *replica_received(machine->replica);
+    uint64_t now_ms = site->world->now_us / MS;
+    site_judge_turn(site, server);
+    if (replica_halt(machine->replica) != PAXOS_HALT_NONE) {
+        halt(site, server, replica_halt(machine->replica));
+    } else if (pulled.slot != 0) {
+        end_run(server, true);
+        CHECK(wal_adopt_base(&machine->files, &pulled) == 0);
+    } else if (now_ms >= server->process.watch_ms || !facts_of(server)[SEAT_FOLLOWS] ||
+               server->has_stage) {
+        take_step(site, server, now_ms);
+    }
+}

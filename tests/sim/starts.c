@@ -1,0 +1,135 @@
+#include "sim/starts.h"
+
+#include "base/alloc.h"
+#include "sim/site.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* ---- counts ---- */
+
+static struct site_counts counts;
+
+static const char *const ACTION_NAMES[SITE_ACTIONS] = {
+    // those that this world can reach
+    [DO_REFUSE] = "refuse",
+    [DO_ASK_PORT] = "ask port",
+    [DO_FOUND] = "found",
+    [DO_NOTE_OUTLIVED] = "note outlived",
+    [DO_NOTE_STAYED] = "note stayed",
+    [DO_YIELD] = "yield",
+    [DO_RESTART] = "restart",
+    [DO_DISCARD] = "discard",
+    [DO_RESTORE] = "restore",
+    [DO_SET_ASIDE] = "set aside",
+    [DO_RECOVER] = "recover",
+    [DO_STAGE] = "stage",
+    [DO_COMMIT] = "commit",
+};
+
+static const char *text_of(enum start_reason reason)
+{
+    static struct error text;
+    (void)start_explain(reason, &(const struct start_word){0}, &text);
+    return text.text;
+}
+
+void site_note_plan(struct site *site,
+                    struct site_server *server,
+                    const struct start_plan *plan)
+{
+    for (size_t i = 0; i < START_WARNINGS; i++) {
+        if (plan->warnings[i] == server->process.plan.warnings[i]) {
+            continue;
+        }
+        counts.reasons[plan->warnings[i]]++;
+        SITE_TRACE(site, server, "warning %zu: %.80s", i, text_of(plan->warnings[i]));
+    }
+    if (plan->action != DO_NOTHING) {
+        counts.actions[plan->action]++;
+        report_hash(site->world, site->world->now_us + plan->action);
+        SITE_TRACE(site, server, "plan: %s", ACTION_NAMES[plan->action]);
+    }
+}
+
+static void print_count(const char *group, const char *name, uint64_t count)
+{
+    (void)printf("%-7s %9llu  %.90s\n", group, (unsigned long long)count, name);
+}
+
+void starts_print_counts(void)
+{
+    for (size_t i = 0; i < SITE_ACTIONS; i++) {
+        if (ACTION_NAMES[i] != NULL) {
+            print_count("action", ACTION_NAMES[i], counts.actions[i]);
+        }
+    }
+    for (enum start_reason reason = WHY_NONE + 1; reason < START_REASONS; reason++) {
+        print_count("reason", text_of(reason), counts.reasons[reason]);
+    }
+    print_count("world", "crashes inside a replacement", counts.interrupted);
+    print_count("world", "recoveries by --force", counts.forced);
+    print_count("world", "recoveries by evidence", counts.by_evidence);
+    print_count("world", "drills", counts.drills);
+    print_count("world", "restarted nodes that left a cluster which had been serving",
+                counts.restarted_stops);
+    print_count("world", "acknowledged writes", counts.acknowledged);
+    print_count("world", "copies of writes that server/recover gave up", counts.given_up);
+}
+
+/* ---- a seed ---- */
+
+static void begin(struct site *site, uint32_t count)
+{
+    struct machines *machines = &site->machines;
+    machines_init(machines, site->world, 0);
+    machines->hooks = (struct machine_hooks){.context = site,
+                                             .answer = site_take_answer,
+                                             .start = site_start,
+                                             .watch = site_watch};
+    machines->snapshot_slots = random_permille(&site->random, 500) ? 40 : 0;
+    machines->idle_heartbeat_ms = 200;
+    machines->patience_min_ms = 150;
+    bool joins = random_permille(&site->random, 800);
+    bool rejoins = random_permille(&site->random, 600) && count > 1;
+    for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+        struct site_server *server = &site->servers[i];
+        server->machine = &machines->at[i];
+        server->machine->address = ++site->address_count;
+        (void)snprintf(server->machine->name, sizeof server->machine->name, "n%u", i);
+        server->is_used = i < count;
+        server->listed = (1u << count) - 1;
+        server->settings.is_join = joins;
+        server->settings.is_rejoin = rejoins;
+    }
+}
+
+bool starts_run(struct world *world, uint64_t seed, bool is_tracing)
+{
+    static const uint32_t FOUNDERS[] = {1, 2, 3, 3, 3, 3, 4, 5};
+    struct site *site = alloc_zeroed(1, sizeof *site);
+    machines_reset_world(world, seed, is_tracing);
+    random_init(&site->random, seed, 90);
+    site->world = world;
+    site->counts = &counts;
+    site->backup = sim_disk_new(seed, DISK_BYTES);
+    site->scratch = sim_disk_new(seed, DISK_BYTES);
+    world->swarm.node_count =
+        FOUNDERS[random_below(&site->random, sizeof FOUNDERS / sizeof *FOUNDERS)];
+    begin(site, world->swarm.node_count);
+    site_operate(site);
+    world->stats->simulated_us += world->now_us;
+    world->stats->operations += site->write_count;
+    for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+        machine_crash(site->servers[i].machine, NEVER);
+        site_end_process(&site->servers[i]);
+    }
+    for (uint32_t i = 0; i < site->cluster_count; i++) {
+        free(site->clusters[i]);
+    }
+    machines_fini(&site->machines);
+    sim_disk_destroy(&site->backup);
+    sim_disk_destroy(&site->scratch);
+    free(site);
+    return !world->violation.is_found;
+}
