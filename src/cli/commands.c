@@ -363,7 +363,7 @@ static const struct cli_command COMMANDS[] = {
       "       consens recover --force [the same options]\n"
       "       consens recover --newest FILE... [--json]\n"
       "\n"
-      "Reads the data directory of a stopped node without modifying it, and writes a\n"
+      "Reads the data directory of a stopped node, which keeps its data, and writes a\n"
       "backup that includes its entire log to FILE (- for stdout). Reports which\n"
       "writes may be lost, how to choose among several nodes, and how to restore.\n"
       "\n",

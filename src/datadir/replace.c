@@ -14,6 +14,7 @@
 struct work { // after the first error, further steps do nothing
     const struct files *files;
     int error;
+    bool keeps_superseded;
 };
 
 struct path {
@@ -191,7 +192,7 @@ static bool is_superseded(struct work *work)
     struct superblock old;
     struct superblock current;
     struct files inside;
-    if (!enter(work, NAME(OLD), &inside)) {
+    if (work->keeps_superseded || !enter(work, NAME(OLD), &inside)) {
         return false;
     }
     bool is_read = datadir_read_superblock(&inside, &old) &&
@@ -316,9 +317,8 @@ static void settle_part(struct work *work,
     }
 }
 
-int datadir_settle(const struct files *files, struct datadir_name *out_kept)
+static int settle(struct work work, struct datadir_name *out_kept)
 {
-    struct work work = {.files = files};
     *out_kept = (struct datadir_name){0};
     for (;;) {
         // The process before may have ended between a change and its sync.
@@ -329,6 +329,16 @@ int datadir_settle(const struct files *files, struct datadir_name *out_kept)
         }
         settle_part(&work, &listing, out_kept);
     }
+}
+
+int datadir_settle(const struct files *files, struct datadir_name *out_kept)
+{
+    return settle((struct work){.files = files}, out_kept);
+}
+
+int datadir_salvage(const struct files *files, struct datadir_name *out_kept)
+{
+    return settle((struct work){files, .keeps_superseded = true}, out_kept);
 }
 
 bool datadir_replace(const struct files *files,

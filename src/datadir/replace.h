@@ -22,6 +22,8 @@ int datadir_stage(const struct files *files, struct files *out_stage);
 int datadir_commit(const struct files *files, enum datadir_fate fate);
 /* Discards a stage, or finishes a commit. `out_kept` is "" unless this call has kept old files. */
 int datadir_settle(const struct files *files, struct datadir_name *out_kept);
+/* The same if the cluster may be lost: it keeps the old files of every rejoin. */
+int datadir_salvage(const struct files *files, struct datadir_name *out_kept);
 
 struct datadir_change {
     enum datadir_fate fate;

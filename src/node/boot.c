@@ -59,7 +59,8 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
     const struct settings *settings = engine->settings;
     enum engine_exit code = directory_make_parent(settings, out_error);
     if (code == ENGINE_EXIT_OK) {
-        code = directory_open(&engine->files, settings->data_directory, out_error);
+        code =
+            directory_open(&engine->files, settings->data_directory, FOR_NODE, out_error);
     }
     if (code != ENGINE_EXIT_OK) {
         return code;

@@ -74,14 +74,17 @@ enum engine_exit directory_check(const char *path, int error, struct error *out_
                       : fail(path, files_strerror(error).text, out_error);
 }
 
-enum engine_exit
-directory_open(struct files *out, const char *path, struct error *out_error)
+enum engine_exit directory_open(struct files *out,
+                                const char *path,
+                                enum directory_user user,
+                                struct error *out_error)
 {
     struct datadir_name kept;
     if (files_open_directory(out, path, out_error->text, sizeof out_error->text) != 0) {
         return ENGINE_EXIT_DIRECTORY;
     }
-    int error = datadir_settle(out, &kept);
+    int error =
+        user == FOR_NODE ? datadir_settle(out, &kept) : datadir_salvage(out, &kept);
     if (error != 0) {
         files_close_directory(out);
     } else if (kept.text[0] != '\0') {
@@ -95,7 +98,8 @@ directory_open(struct files *out, const char *path, struct error *out_error)
     return directory_check(path, error, out_error);
 }
 
-enum engine_exit directory_settle(const char *path, struct error *out_error)
+enum engine_exit
+directory_settle(const char *path, enum directory_user user, struct error *out_error)
 {
     struct files files;
     struct datadir_listing listing;
@@ -105,11 +109,12 @@ enum engine_exit directory_settle(const char *path, struct error *out_error)
     }
     int error = datadir_list(&files, &listing);
     files_close_directory(&files);
-    listing.has[PART_STAGE] = listing.has[PART_OLD] = listing.has[PART_DROPPED] = false;
+    listing.has[PART_OLD] &= !listing.has[PART_STAGE]; // it is still empty
+    listing.has[PART_STAGE] = listing.has[PART_DROPPED] = false;
     if (error == 0 && memchr(listing.has, true, PARTS_UNSETTLED) == NULL) {
         return ENGINE_EXIT_OK;
     }
-    enum engine_exit code = directory_open(&files, path, out_error);
+    enum engine_exit code = directory_open(&files, path, user, out_error);
     files_close_directory(&files);
     return code;
 }

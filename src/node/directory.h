@@ -19,14 +19,22 @@ struct paxos_id directory_draw_id(void);
  */
 enum engine_exit directory_make_parent(const struct settings *settings,
                                        struct error *out_error);
+enum directory_user {
+    FOR_NODE,
+    FOR_RESCUE, // recover and restore, for which old files may be the last copy
+};
+
 /* Creates the directory if it is missing, and locks it. After a failure `out` is closed. */
-enum engine_exit
-directory_open(struct files *out, const char *path, struct error *out_error);
+enum engine_exit directory_open(struct files *out,
+                                const char *path,
+                                enum directory_user user,
+                                struct error *out_error);
 /*
  * For a caller that then only reads. It does nothing while the node's files are all in place, as
  * beside a stage, in which a node may be running.
  */
-enum engine_exit directory_settle(const char *path, struct error *out_error);
+enum engine_exit
+directory_settle(const char *path, enum directory_user user, struct error *out_error);
 
 enum engine_exit directory_replace(const struct files *files,
                                    const char *path,

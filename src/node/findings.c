@@ -120,7 +120,8 @@ enum engine_exit findings_take_paths(struct findings *found, struct error *out_e
     bool *facts = found->hearing.start.facts;
     struct files files;
     struct error unused; // opening the directory reports it
-    enum engine_exit code = directory_settle(settings->data_directory, out_error);
+    enum engine_exit code =
+        directory_settle(settings->data_directory, FOR_NODE, out_error);
     facts[DISK_NODE] = neighbors_is_node(settings->data_directory);
     if (code == ENGINE_EXIT_OK &&
         files_inspect_directory(&files, settings->data_directory, unused.text,

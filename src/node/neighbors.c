@@ -1,6 +1,7 @@
 #include "node/neighbors.h"
 
 #include "base/text.h"
+#include "datadir/inspect.h"
 #include "replica/origin.h"
 #include "wal/small_file.h"
 #include "wal/superblock.h"
@@ -97,12 +98,26 @@ bool neighbors_is_node(const char *directory)
     return has(directory, SUPERBLOCK_NAME);
 }
 
+/* Its superblock may be in a subdirectory. */
+static bool has_node_files(const char *directory)
+{
+    struct files files;
+    struct datadir_listing listing = {0};
+    char unused[FILES_NAME_BYTES];
+    if (files_inspect_directory(&files, directory, unused, sizeof unused) == 0) {
+        (void)datadir_list(&files, &listing);
+        files_close_directory(&files);
+    }
+    return neighbors_is_node(directory) || memchr(listing.has, true, PARTS) != NULL ||
+           listing.kept[KEPT_RECOVERY] > 0 || listing.kept[KEPT_REJOIN] > 0;
+}
+
 bool neighbors_has_node(const char *directory)
 {
     uint32_t budget = NAMES_MAX;
     DIR *listing = opendir(directory);
     const char *name = ".";
-    while (name != NULL && !neighbors_is_node(path_of(directory, name).text)) {
+    while (name != NULL && !has_node_files(path_of(directory, name).text)) {
         name = next_match(listing, "*", &budget);
     }
     bool is_found = name != NULL;

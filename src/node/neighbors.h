@@ -39,7 +39,7 @@ bool neighbors_is_etcd(const char *directory);
 /* True if a node has formatted the directory. */
 bool neighbors_is_node(const char *directory);
 
-/* True if that holds for the directory, or for one in it. */
+/* True if the directory, or one in it, has present or earlier files of a node. */
 bool neighbors_has_node(const char *directory);
 /* The directory of `consens server` that is also etcd's, or NULL. */
 const char *neighbors_find_etcd(const struct settings *settings);

@@ -108,8 +108,9 @@ int refound_open(struct refound *out_refound,
     int refused = files_inspect_directory(files, directory, out_error->text,
                                           sizeof out_error->text);
     files_close_directory(files);
-    int code = refused != 0 ? ENGINE_EXIT_DIRECTORY
-                            : (int)directory_open(files, directory, out_error);
+    int code = refused != 0
+                   ? ENGINE_EXIT_DIRECTORY
+                   : (int)directory_open(files, directory, FOR_RESCUE, out_error);
     return code == ENGINE_EXIT_OK ? refound_read(out_refound, out_survivor, out_error)
                                   : code;
 }

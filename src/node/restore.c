@@ -78,7 +78,8 @@ static int write_directory(const struct settings *settings,
     struct error why = {0};
     int code = (int)directory_make_parent(settings, out_error);
     if (code == ENGINE_EXIT_OK) {
-        code = (int)directory_open(&files, settings->data_directory, out_error);
+        code =
+            (int)directory_open(&files, settings->data_directory, FOR_RESCUE, out_error);
     }
     if (code != ENGINE_EXIT_OK) {
         return code;

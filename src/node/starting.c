@@ -81,7 +81,7 @@ static enum engine_exit enter_stage(struct starting *starting,
              "event=rejoining meaning=\"this node is no longer a member. With "
              "server/rejoin it asks to be admitted again, and keeps its old data "
              "until then\"");
-    enum engine_exit code = directory_open(old, path, out_error);
+    enum engine_exit code = directory_open(old, path, FOR_NODE, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }

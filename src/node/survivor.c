@@ -180,7 +180,8 @@ int survivor_read_locked(const struct files *files,
     if (code != ENGINE_EXIT_OK && kept.text[0] != '\0') {
         error_add(
             out_error,
-            ". To save this node's earlier data, run consens recover FILE --data %s/%s",
+            ". To save this node's earlier data, run consens recover FILE --data %s/%s"
+            ", without other options or CONSENS_* variables",
             directory, kept.text);
     }
     return code;
@@ -191,7 +192,7 @@ int survivor_read(const char *directory,
                   struct error *out_error)
 {
     struct files files;
-    int code = (int)directory_settle(directory, out_error);
+    int code = (int)directory_settle(directory, FOR_RESCUE, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }

@@ -57,7 +57,7 @@ read_own_files(struct findings *found, struct own_files *out, struct error *out_
     struct files files;
     struct address_book book;
     *out = (struct own_files){0};
-    enum engine_exit code = directory_settle(path, out_error);
+    enum engine_exit code = directory_settle(path, FOR_NODE, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }

@@ -19,11 +19,14 @@ count_recoveries() { cat node-*.log | grep -c 'event=cluster_recovered '; }
 set_value n0:1234
 "$consens" server --config c.cfg --data d --node n0 2>out
 like 'a malformed value is refused' '^2 .*expected NODE:CLUSTER_ID' "$? $(cat out)"
-set_value "n0:$(printf %032d 1)"
+cp plain.cfg c.cfg
 begin_all 0 1 2
 serves 'a cluster runs'
 write 0 key old >out
 id=$(field 0 cluster_id)
+set_value "n0:$(printf %032d 1)"
+kill_nine 0
+begin_all 0
 says 'an id that fits nothing is reported' 0 "no effect: the id of this node's cluster is $id" status
 
 set_value "n9:$id"

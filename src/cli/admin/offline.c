@@ -14,7 +14,7 @@ static void read_name(const char *data_dir, char out_name[SETTINGS_NAME_BYTES])
     struct files files;
     struct error unused; // the command reports it
     (void)snprintf(path, sizeof path, "%s/member/consens", data_dir);
-    (void)directory_settle(path, &unused);
+    (void)directory_settle(path, FOR_RESCUE, &unused);
     if (files_inspect_directory(&files, path, unused.text, sizeof unused.text) == 0) {
         struct address_book book;
         book_store_read(&files, &book);

@@ -148,6 +148,14 @@ static void add_starting(const struct replica *replica, struct error *out)
                   own);
         return;
     }
+    if (replica_view(replica)->role == PAXOS_FORMING && replica_applied(replica) == 0 &&
+        replica_settings_of(replica)->core.restores) {
+        error_add(out,
+                  "%s is empty, and waits for data instead of founding a cluster. "
+                  "Nothing was applied; /-/status has the reason",
+                  own);
+        return;
+    }
     if (replica_view(replica)->role == PAXOS_FORMING) {
         advice_add_forming(replica, out);
         error_add(out, " for the first start");

@@ -124,8 +124,6 @@ def check_own(this, state):
     with Bench(this, state.directory) as bench:
         found = read(bench, options_of(state))
         kept = bench.directory / 'd/n0/before-recovery-1'
-        if state.procedure == 'set-aside' and found == 'unread 73' and not kept.exists():
-            kept = kept.with_name('rejoin-old')  # a command that only reads leaves this last rename to the next start
         if kept.exists():
             (bench.directory / 'kept').mkdir()
             kept.rename(bench.directory / 'kept/n0')

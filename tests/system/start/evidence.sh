@@ -51,7 +51,12 @@ is '... and the data is there' value "$(get_until 2 key)"
 end 0 1 2
 
 unset CONSENS_JOIN CONSENS_RECOVER
-for directory in d d/n0; do
+mkdir d/n1/rejoin-admitted && cp d/n1/superblock d/n1/rejoin-admitted # a rejoin, just after its commit
+"$consens" recover saved --config c.cfg --data d --node n1 >out 2>&1
+like 'recover keeps the old files of a rejoin, and says how to read them' 'data d/n1/before-rejoin-1' "$(tail -n 1 out)"
+like '... which works' ' 1 keys' "$("$consens" recover saved --data d/n1/before-rejoin-1 2>&1)"
+mkdir -p aside/n0/before-recovery-1
+for directory in d d/n0 aside; do
     timeout 20 "$consens" etcd --data-dir $directory --listen-client-urls "$(url 0)" --listen-peer-urls "$(url 1)" 2>out
     like "consens etcd founds nothing in $directory" '^65 .*holds the data of consens server' "$? $(tail -n 1 out)"
 done
