@@ -1,7 +1,7 @@
 /*
  * trim.h - returns free memory of glibc's heaps to the system: after a flood of connections, when
- * the node becomes idle after it has grown, near the memory budget, and periodically. glibc keeps
- * freed memory unless it lies at the end of a heap, so one allocation can pin all that was used.
+ * the node becomes idle after it has grown, and periodically. glibc keeps freed memory unless it
+ * lies at the end of a heap, so one surviving allocation can pin all that clients have used.
  *
  * Trimming blocks allocations for up to 4 microseconds per hole in a heap. The data lives elsewhere
  * (kv/memory/cells.h), so the number of holes does not grow with it.
@@ -19,18 +19,16 @@ enum {
     TRIM_DELAY_MS = 2000,    // for the rest to leave
     TRIM_FAULTS_MIN =
         4096, // new pages since the last trim; fewer leave too little behind
-    TRIM_LASTING_BYTES = 16 * 1024 * 1024,   // freed by watches and connections
-    TRIM_UNCOUNTED_BYTES = 24 * 1024 * 1024, // an idle node has a third of it
-    TRIM_IDLE_MS = 500,                      // the node is idle if within this time ...
-    TRIM_IDLE_CPU_MS = 50,                   // ... it uses no more CPU time than this
+    TRIM_LASTING_BYTES = 16 * 1024 * 1024, // freed by watches and connections
+    TRIM_IDLE_MS = 500,                    // the node is idle if within this time ...
+    TRIM_IDLE_CPU_MS = 50,                 // ... it uses no more CPU time than this
     TRIM_PERIOD_MS =
         20000, // for a busy node, and for memory that was freed without growth
 };
 
 struct trim_usage {
     uint32_t stranger_count;
-    uint64_t lasting_bytes;  // of watches and connections
-    uint64_t resident_bytes; // without files; 0: unknown
+    uint64_t lasting_bytes; // of watches and connections
     // Of the process, since its start.
     uint64_t fault_count;
     uint64_t cpu_ms;

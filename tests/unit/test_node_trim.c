@@ -1,5 +1,4 @@
 // When the heap is trimmed. tests/flood and 50_http.sh show that the memory is released.
-#include "base/memory.h"
 #include "node/trim.h"
 
 #include <setjmp.h>
@@ -70,21 +69,6 @@ static void a_busy_process_is_trimmed_periodically(void **state)
     assert_int_equal(count, 3);
 }
 
-static void near_the_budget_it_trims_uncounted_memory_at_once(void **state)
-{
-    (void)state;
-    struct trim trim = {0};
-    struct trim_usage usage = {.resident_bytes = MEMORY_BUDGET_MIN_BYTES / 2};
-    assert_in_range(trim_measure().resident_bytes, 1, MEMORY_BUDGET_MIN_BYTES);
-    memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
-    assert_false(trim_maybe(&trim, &usage, LATE_MS));
-    usage.resident_bytes = MEMORY_BUDGET_MIN_BYTES - MEMORY_FIXED_BYTES;
-    memory_set(MEMORY_DATA, usage.resident_bytes - TRIM_UNCOUNTED_BYTES);
-    assert_false(trim_maybe(&trim, &usage, LATE_MS));
-    usage.resident_bytes++;
-    assert_true(trim_maybe(&trim, &usage, LATE_MS));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -92,7 +76,6 @@ int main(void)
         cmocka_unit_test(a_few_strangers_cause_no_trim),
         cmocka_unit_test(it_trims_once_when_the_process_is_idle_after_growth),
         cmocka_unit_test(a_busy_process_is_trimmed_periodically),
-        cmocka_unit_test(near_the_budget_it_trims_uncounted_memory_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
