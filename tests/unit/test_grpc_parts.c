@@ -76,6 +76,29 @@ static struct stream *offer(struct session *session, uint8_t id, struct cs_view 
     return stream;
 }
 
+static void a_turn_takes_few_parts_however_fast_the_engine_is(void **state)
+{
+    (void)state;
+    enum { PARTS = 100 };
+    struct hub hub;
+    assert_true(hub_init(&hub, &rig_setup));
+    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    session_init(&session);
+    session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
+    fake.is_held = true;
+    struct etcd_sink *sink = &offer(&session, 1, view_of("\0\0\0\0", PREFIX_BYTES))->sink;
+    sink->announce(sink, MESSAGE_BYTES);
+    fake.is_held = false;
+    fake.part_count = PARTS;
+    assert_true(hub_has_work(&hub));
+    hub_advance(&hub);
+    assert_in_range(PARTS - fake.part_count, 1, 8);
+    rig_settle(&session, NULL);
+    assert_int_equal(fake.part_count, 0);
+    fake.request_count = 0;
+    rig_fini(&session);
+}
+
 static void without_memory_a_large_request_waits_for_others_or_is_refused(void **state)
 {
     (void)state;
@@ -172,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stalled_watch_gives_up_its_memory),
+        cmocka_unit_test(a_turn_takes_few_parts_however_fast_the_engine_is),
         cmocka_unit_test(it_holds_back_no_call_and_is_padded_if_it_fails),
         cmocka_unit_test(without_memory_a_large_request_waits_for_others_or_is_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,9 @@
 enum { // of the shared link, in one turn
     RESPONSES_MAX = 4096,
     RESPONSE_BYTES_MAX = 1024 * 1024,
+    // Parts are counted only when their streams advance. Until then the engine sees free
+    // memory, and replaces each page that is read.
+    PARTS_MAX = 4,
 };
 
 enum { AMPLE_BYTES = 128 * 1024 * 1024 }; // of unsent events
@@ -58,9 +61,10 @@ static bool read_link(struct hub *hub)
 {
     size_t memory_bytes_max = hub->memory_bytes + RESPONSE_BYTES_MAX;
     uint32_t count = 0;
+    hub->part_count = 0;
     hub->may_have_responses = true;
     while (hub->may_have_responses && count < RESPONSES_MAX &&
-           hub->memory_bytes < memory_bytes_max) {
+           hub->memory_bytes < memory_bytes_max && hub->part_count < PARTS_MAX) {
         hub->may_have_responses = etcd_link_receive(hub->link);
         count += hub->may_have_responses ? 1 : 0;
     }

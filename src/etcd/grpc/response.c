@@ -71,6 +71,7 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
         memmove(output->data, output->data + stream->sent_bytes, output->bytes);
         stream->sent_bytes = 0;
     }
+    stream->session->hub->part_count += stream->is_in_parts ? 1 : 0;
     state_wake(stream);
     return output;
 }

@@ -61,6 +61,7 @@ struct hub {
     struct etcd_link *link; // shared by the calls that do not last
     struct polled polled;
     bool may_have_responses; // on that link
+    uint32_t part_count;     // of large ranges, in the current read of that link
     struct trunk trunk;      // each lasting call has a lane on it
     struct polled trunk_polled;
     const struct http_handler *handler; // of requests that are not gRPC

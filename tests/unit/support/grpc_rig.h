@@ -49,6 +49,7 @@ static struct {
     atomic_uint call_count;
     atomic_uint request_count;
     atomic_uint echo_count;
+    uint32_t part_count;       // responses that add a part, before the next echo
     struct etcd_caller caller; // the last one; its pointers are not valid
 } fake;
 
@@ -132,6 +133,9 @@ static void fake_respond(struct etcd_call *call)
     call->is_trusted = call->is_good;
     if (!call->is_good) {
         fake_end(call, ETCD_UNAUTHENTICATED, " 100% bad\n");
+    } else if (fake.part_count > 0) {
+        fake.part_count--;
+        buffer_append(call->sink->extend(call->sink), zeros, 1);
     } else if (call->request_count > 0) {
         Pb__PutRequest echo = PB__PUT_REQUEST__INIT;
         echo.value = (ProtobufCBinaryData){call->value_bytes, zeros};
