@@ -148,7 +148,8 @@ static void hear_members(struct hearing *hearing,
 
 static void hear_clusters(struct hearing *hearing,
                           const struct replica *replica,
-                          const struct paxos_sight *sights)
+                          const struct paxos_sight *sights,
+                          uint64_t now_ms)
 {
     bool *facts = hearing->start.facts;
     const struct paxos_news news = paxos_news_of(replica_core(replica));
@@ -169,8 +170,12 @@ static void hear_clusters(struct hearing *hearing,
     facts[PEERS_LARGER] =
         facts[PEERS_SIBLING] && news.foreign_members > 1; // so at most one yields
     facts[PEERS_CALL] = is_other && news.is_called;
-    facts[PEERS_OLD_LEADER] =
-        is_other && news.foreign_has_leader && origin_is_successor(own, news.foreign_id);
+    // The news is that of the last caller, and not every follower reports its leader.
+    bool is_old = is_other && origin_is_successor(own, news.foreign_id);
+    if (is_old && news.foreign_has_leader) {
+        hearing->old_leader_until_ms = now_ms + START_LISTEN_MS;
+    }
+    facts[PEERS_OLD_LEADER] = is_old && now_ms < hearing->old_leader_until_ms;
 }
 
 /* ---- founders ---- */
@@ -241,7 +246,7 @@ void hearing_take_peers(struct hearing *hearing,
     hearing_take_config(hearing, paxos_config_of(core),
                         replica_settings_of(replica)->core.origin);
     hear_members(hearing, replica, sights);
-    hear_clusters(hearing, replica, sights);
+    hear_clusters(hearing, replica, sights, now_ms);
     if (!hearing->start.facts[DISK_STARTED]) {
         hear_founders(hearing, replica, sights,
                       seating->members & ~(1u << seating->book.own_seat));

@@ -19,6 +19,7 @@ struct hearing { // begins as zero, and lasts as long as the process
     struct recovery_value recovery;
     struct paxos_id cluster_id;
     struct paxos_id stayed; // the successor in the directory's note; the caller sets it
+    uint64_t old_leader_until_ms;
     // For messages:
     struct paxos_id other; // the last other cluster that was heard
     uint32_t newer;        // masks of seats
