@@ -131,6 +131,8 @@ void site_operate(struct site *site);
 
 /* ---- site_process.c ---- */
 
+/* Puts the listed servers into its settings, with their present addresses. */
+void site_list_nodes(struct site *site, struct site_server *server);
 /* The hooks of machines.h. */
 void site_start(void *context, struct machine *machine);
 void site_watch(void *context, struct machine *machine);

@@ -325,6 +325,19 @@ static bool warns(const struct site_server *server)
            warnings[WARNING_OF_RECOVER] == WHY_RECOVER_TWICE;
 }
 
+/* A warning that changes with each call is never logged. A third cluster may cause that. */
+static void judge_steady(struct site *site,
+                         const struct site_server *from,
+                         const struct site_server *to)
+{
+    bool leads = replica_view(from->machine->replica)->leader_seat == from->machine->seat;
+    if (leads && site->cluster_count == 2 &&
+        to->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_CALLED) {
+        SITE_FAIL(site, "two-clusters", "%s does not say that its predecessor serves",
+                  label(to));
+    }
+}
+
 /* The node that is called warns. So does the caller, if it has found its own successor. */
 static void judge_pair(struct site *site, struct site_server *from, uint32_t index)
 {
@@ -340,6 +353,7 @@ static void judge_pair(struct site *site, struct site_server *from, uint32_t ind
     bool is_successor = to->cluster->parent == from->cluster;
     if (is_successor && now_us > from->alone_us[index] + HEARD_US) {
         from->beside = to->cluster;
+        judge_steady(site, from, to);
     }
     if (warns(to) && (warns(from) || !is_successor)) {
         from->warned_us[index] = now_us;

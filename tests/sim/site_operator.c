@@ -84,41 +84,6 @@ static void pass(struct site *site, uint64_t time_us)
 
 /* ---- the operator's means ---- */
 
-static void list_node(struct settings *settings, const struct machine *machine)
-{
-    struct settings_node *node = &settings->nodes[settings->node_count++];
-    memcpy(node->name, machine->name, sizeof node->name);
-    (void)snprintf(node->http, sizeof node->http, "a%u:1", machine->address);
-    (void)snprintf(node->peer, sizeof node->peer, "tcp://a%u:2", machine->address);
-    (void)snprintf(node->client, sizeof node->client, "tcp://a%u:3", machine->address);
-    memcpy(node->peer_advertise, node->peer, sizeof node->peer);
-}
-
-/* As CONSENS_NODES, with the present addresses. */
-static void list_nodes(struct site *site, struct site_server *server)
-{
-    struct settings *settings = &server->settings;
-    settings->node_count = 0;
-    settings->is_file_cluster = settings->is_unlisted = true;
-    for (uint32_t i = 0; i < SITE_NAMES; i++) {
-        const struct machine *machine = &site->machines.at[i];
-        if (!mask_has(server->listed, i)) {
-            continue;
-        }
-        if (strcmp(machine->name, server->machine->name) == 0) {
-            settings->node_index = settings->node_count;
-            settings->is_unlisted = false;
-            machine = server->machine;
-        }
-        list_node(settings, machine);
-    }
-    if (settings->is_unlisted) {
-        settings->node_index = settings->node_count;
-        list_node(settings, server->machine);
-    }
-    settings->own_written = settings->nodes[settings->node_index];
-}
-
 static void stop(struct site *site, struct site_server *server)
 {
     if (server->machine->replica != NULL) {
@@ -132,7 +97,7 @@ static void restart(struct site *site, struct site_server *server)
 {
     const struct settings *settings = &server->settings;
     stop(site, server);
-    list_nodes(site, server);
+    site_list_nodes(site, server);
     SITE_TRACE(site, server,
                "is started: listed=%x join=%d only=%d rejoin=%d restore=%s recover=%s",
                server->listed, settings->is_join, settings->is_join_only,
@@ -234,6 +199,16 @@ static void lose_disk(struct site *site, struct site_server *server)
     restart(site, server);
 }
 
+static void lose_all(struct site *site, struct site_server *spared)
+{
+    EACH(server, site)
+    {
+        if (server != spared || chance(site, 700)) {
+            lose_disk(site, server);
+        }
+    }
+}
+
 static void join(struct site *site, struct site_server *known)
 {
     uint32_t count = mask_count(mask_used(site));
@@ -297,7 +272,6 @@ static void save_backup(struct site *site, struct site_server *server)
 /* Most founders lose their disks; later members mostly keep theirs. */
 static void restore(struct site *site, struct site_server *source)
 {
-    bool has_setting = chance(site, 800);
     if (chance(site, 800)) {
         save_backup(site, source);
     }
@@ -311,7 +285,7 @@ static void restore(struct site *site, struct site_server *source)
         } else if (server->settings.is_unlisted) {
             continue;
         }
-        if (has_setting) {
+        if (chance(site, 950)) {
             (void)snprintf(server->settings.restore, sizeof server->settings.restore,
                            "backup");
         }
@@ -372,9 +346,8 @@ static void recover_by_setting(struct site *site, struct site_server *survivor)
     struct error value = name_survivor(survivor, survivor->cluster->id);
     uint32_t down = lose_others(site, survivor);
     bool is_everywhere = chance(site, 800);
-    if (chance(site, 600)) {
-        add_given_up(site,
-                     chance(site, 500) ? down : (uint32_t)random_draw(&site->random),
+    if (chance(site, 500)) {
+        add_given_up(site, chance(site, 400) ? down : bit_of(site, draw_server(site)),
                      &value);
     }
     EACH(server, site)
@@ -386,7 +359,15 @@ static void recover_by_setting(struct site *site, struct site_server *survivor)
             stop(site, server);
         }
     }
-    pass(site, chance(site, 500) ? 16 * SECOND : 3 * SECOND);
+    pass(site, chance(site, 700) ? 18 * SECOND : 3 * SECOND);
+    // The setting stays in place during the next trouble.
+    uint64_t sequel = random_below(&site->random, 6);
+    if (sequel < 2) {
+        (site->side != 0 || down != 0 ? heal : cut_off)(site, survivor);
+        pass(site, 17 * SECOND);
+    } else if (sequel < 4) {
+        (sequel == 2 ? lose_all : force)(site, draw_server(site));
+    }
 }
 
 static void drill(struct site *site, struct site_server *original)
@@ -401,7 +382,7 @@ static void drill(struct site *site, struct site_server *original)
     sim_disk_keep_image(original->machine->disk);
     sim_disk_copy_image(copy->machine->disk, original->machine->disk);
     sim_disk_move(copy->machine->disk);
-    list_nodes(site, copy);
+    site_list_nodes(site, copy);
     if (chance(site, 500)) {
         force(site, copy);
     } else {
@@ -419,44 +400,7 @@ static void tidy_up(struct site *site, struct site_server *unused)
     }
 }
 
-static void act(struct site *site)
-{
-    static void (*const CHOICES[])(struct site *,
-                                   struct site_server *) = {heal,
-                                                            heal,
-                                                            heal,
-                                                            heal,
-                                                            heal,
-                                                            cut_off,
-                                                            strike,
-                                                            strike,
-                                                            restart,
-                                                            lose_disk,
-                                                            join,
-                                                            join,
-                                                            remove_member,
-                                                            remove_member,
-                                                            move,
-                                                            save_backup,
-                                                            restore,
-                                                            restore,
-                                                            recover_by_force,
-                                                            recover_by_force,
-                                                            recover_by_setting,
-                                                            recover_by_setting,
-                                                            recover_by_setting,
-                                                            drill,
-                                                            tidy_up};
-    struct site_server *server = draw_server(site);
-    CHOICES[random_below(&site->random, sizeof CHOICES / sizeof *CHOICES)](site, server);
-    if (chance(site, 200)) {
-        pass(site, random_skewed(&site->random, 100 * MS, SECOND));
-        strike(site, draw_server(site));
-    }
-    pass(site, draw_pause_us(site));
-}
-
-/* ---- the end: the remedies ---- */
+/* ---- remedies ---- */
 
 /* The cluster in which most nodes serve, or NULL. */
 static const struct site_cluster *find_winner(struct site *site, uint32_t *out_serving)
@@ -544,6 +488,43 @@ static void begin_again(struct site *site)
     }
 }
 
+static void remedy(struct site *site, struct site_server *unused)
+{
+    (void)unused;
+    uint32_t serving = 0;
+    const struct site_cluster *winner = find_winner(site, &serving);
+    EACH(server, site)
+    {
+        if (winner != NULL && (serving & bit_of(site, server)) == 0) {
+            lead_to(site, server, winner);
+        }
+    }
+    if (winner == NULL) {
+        begin_again(site);
+    }
+}
+
+/* ---- a seed ---- */
+
+static void act(struct site *site)
+{
+    // clang-format off
+    static void (*const CHOICES[])(struct site *, struct site_server *) = {
+        heal, heal, heal, heal, remedy, remedy, tidy_up, cut_off, strike, strike, restart,
+        lose_disk, lose_all, join, join, remove_member, remove_member, move, save_backup,
+        restore, restore, recover_by_force, recover_by_force, recover_by_setting,
+        recover_by_setting, recover_by_setting, recover_by_setting, drill,
+    };
+    // clang-format on
+    struct site_server *server = draw_server(site);
+    CHOICES[random_below(&site->random, sizeof CHOICES / sizeof *CHOICES)](site, server);
+    if (chance(site, 200)) {
+        pass(site, random_skewed(&site->random, 100 * MS, SECOND));
+        strike(site, draw_server(site));
+    }
+    pass(site, draw_pause_us(site));
+}
+
 static void end_seed(struct site *site)
 {
     TRACE(site->world, NULL, "* the faults end");
@@ -559,19 +540,13 @@ static void end_seed(struct site *site)
          round++) {
         uint32_t serving = 0;
         pass(site, 10 * SECOND);
-        const struct site_cluster *winner = find_winner(site, &serving);
-        if (serving == mask_used(site)) {
+        if (find_winner(site, &serving) != NULL && serving == mask_used(site)) {
             site_judge_disks(site, NULL);
             return;
         }
-        EACH(server, site)
-        {
-            if (winner != NULL && (serving & bit_of(site, server)) == 0) {
-                lead_to(site, server, winner);
-            }
-        }
-        if (winner == NULL) {
-            begin_again(site);
+        remedy(site, NULL);
+        if (round == REMEDIES / 2) {
+            tidy_up(site, NULL); // the settings of a serving node may have an old address
         }
     }
     SITE_FAIL(site, "no-cluster",

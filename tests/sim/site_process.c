@@ -14,9 +14,11 @@
 #include "paxos/member.h"
 #include "wal/restored.h"
 
+#include <stdio.h>
+
 enum {
     WATCH_EVERY_MS = 100,
-    INTERRUPT_PERMILLE = 350,
+    INTERRUPT_PERMILLE = 500,
     REPLACEMENT_CALLS = 220, // about as many as the longest one makes
 };
 
@@ -34,6 +36,42 @@ step(struct site *site, struct site_server *server, enum start_phase phase)
     server->process.plan = plan;
     server->has_exited = plan.action == DO_REFUSE || plan.action == DO_YIELD;
     return plan.action;
+}
+
+/* ---- settings ---- */
+
+static void list_node(struct settings *settings, const struct machine *machine)
+{
+    struct settings_node *node = &settings->nodes[settings->node_count++];
+    memcpy(node->name, machine->name, sizeof node->name);
+    (void)snprintf(node->http, sizeof node->http, "a%u:1", machine->address);
+    (void)snprintf(node->peer, sizeof node->peer, "tcp://a%u:2", machine->address);
+    (void)snprintf(node->client, sizeof node->client, "tcp://a%u:3", machine->address);
+    memcpy(node->peer_advertise, node->peer, sizeof node->peer);
+}
+
+void site_list_nodes(struct site *site, struct site_server *server)
+{
+    struct settings *settings = &server->settings;
+    settings->node_count = 0;
+    settings->is_file_cluster = settings->is_unlisted = true;
+    for (uint32_t i = 0; i < SITE_NAMES; i++) {
+        const struct machine *machine = &site->machines.at[i];
+        if (!mask_has(server->listed, i)) {
+            continue;
+        }
+        if (strcmp(machine->name, server->machine->name) == 0) {
+            settings->node_index = settings->node_count;
+            settings->is_unlisted = false;
+            machine = server->machine;
+        }
+        list_node(settings, machine);
+    }
+    if (settings->is_unlisted) {
+        settings->node_index = settings->node_count;
+        list_node(settings, server->machine);
+    }
+    settings->own_written = settings->nodes[settings->node_index];
 }
 
 /* ---- faults inside a replacement ---- */
