@@ -17,6 +17,7 @@ enum { KEY_BYTES = 16 };
 #define GAP_US (2500 * MS) // a node that serves acknowledges a write at least this often
 #define HEARD_US                                                                         \
     (5 * SECOND) // nodes that reach each other for this long have heard each other
+#define CALLED_US  (2500 * MS)   // a founder listens for 3 seconds (C11)
 #define SERVING_US (18 * SECOND) // Z16 says 15
 
 static const char *label(const struct site_server *server)
@@ -439,7 +440,7 @@ static void judge_restore(struct site *site, const struct site_server *server)
     for (const struct site_server *other = site->servers;
          other < site->servers + SITE_NAMES; other++) {
         if (other->cluster != NULL && other->served_us != 0 && !other->is_copy &&
-            has_reached(site, other, server)) {
+            site->world->now_us > other->apart_us[server - site->servers] + CALLED_US) {
             SITE_FAIL(site, "write-lost",
                       "%s restores, although %s has data and calls it", label(server),
                       label(other));

@@ -373,7 +373,8 @@ static void recover_by_setting(struct site *site, struct site_server *survivor)
 static void drill(struct site *site, struct site_server *original)
 {
     struct site_server *copy = &site->servers[SITE_DRILL];
-    if (original->cluster == NULL || copy->is_used) {
+    if (original->machine->replica == NULL || original->cluster == NULL ||
+        copy->is_used) {
         return;
     }
     copy->is_used = copy->is_copy = true;
