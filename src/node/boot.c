@@ -392,7 +392,9 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .expects_returning = engine->settings->is_rejoin,
         .is_unlisted = engine->settings->is_unlisted,
-        .needs_entry = engine->settings->as_etcd.is_on,
+        // A recovery drops the entries of the members that are to join it.
+        .needs_entry = engine->settings->as_etcd.is_on &&
+                       !starting_has(engine->starting, SET_RECOVER),
         .never_founds = engine->settings->as_etcd.is_on && engine->settings->is_join,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);

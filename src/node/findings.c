@@ -81,7 +81,7 @@ int findings_note(struct findings *found,
         return 0;
     }
     hearing->stayed = hearing->other;
-    (void)error_set(&note, "%016llx %016llx\n", (unsigned long long)hearing->other.high,
+    (void)error_set(&note, "%016llx %016llx", (unsigned long long)hearing->other.high,
                     (unsigned long long)hearing->other.low);
     return note_write(files, NOTE_STAYED, note.text);
 }

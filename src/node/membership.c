@@ -212,6 +212,10 @@ static void explain_silence(const struct engine *engine, struct error *out)
     error_add(out, "). Check the firewall, %s and the secret",
               engine->settings->as_etcd.is_on ? "initial-cluster"
                                               : "the members' peer-advertise");
+    if (engine->settings->as_etcd.is_on) {
+        error_add(out, ". If all members are empty, they need initial-cluster-state=new, "
+                       "also for CONSENS_RESTORE");
+    }
 }
 
 static void

@@ -80,6 +80,12 @@ static bool has_etcd_log(const char *directory)
     return has_log;
 }
 
+bool neighbors_is_member(const char *directory)
+{
+    return has(directory, "snap/db") ||
+           (has(directory, "snap") && has(directory, "consens/" SUPERBLOCK_NAME));
+}
+
 bool neighbors_is_etcd(const char *directory)
 {
     // etcd closes `member` to other users.
@@ -87,8 +93,8 @@ bool neighbors_is_etcd(const char *directory)
         has(directory, "member") && !has(directory, "member/.") && errno == EACCES;
     return is_closed || has(directory, "member/snap") || has(directory, "member/wal") ||
            has(directory, "member/consens/" SUPERBLOCK_NAME) ||
-           (has(directory, "snap") && has(directory, "consens/" SUPERBLOCK_NAME)) ||
-           has(directory, "snap/db") || has_etcd_log(path_of(directory, "wal").text) ||
+           neighbors_is_member(directory) ||
+           has_etcd_log(path_of(directory, "wal").text) ||
            (has(directory, "db") && has(directory, "../snap/db")) ||
            has_etcd_log(directory);
 }
@@ -150,7 +156,9 @@ bool neighbors_is_unused(const struct settings *settings, const struct neighbor 
     const struct path path = path_of(settings->data_directory, neighbor->path);
     if (neighbor->is_etcd) {
         return neighbors_is_etcd(path.text) &&
-               !is_locked(path_of(path.text, "member/snap/db").text);
+               !is_locked(path_of(path.text, "member/snap/db").text) &&
+               !is_locked(path_of(path.text, "member/consens").text) &&
+               !is_locked(path_of(path.text, "consens").text);
     }
     return neighbors_is_node(path.text) && !is_locked(path.text);
 }
@@ -260,6 +268,10 @@ void neighbors_find(const struct settings *settings, struct neighbors *out)
     const char *above = is_named ? "../.." : "..";
     struct search search = {settings, out, .takes_etcd = true, .budget = NAMES_MAX};
     out->count = 0;
+    if (settings->as_etcd.is_on) { // the directory is DATA-DIR/member/consens
+        visit(&search, "../../..");
+        visit_matches(&search, "../..", "*");
+    }
     // DATA is one level too low or too high, or the node has another name.
     visit(&search, above);
     visit_matches(&search, data, "*");

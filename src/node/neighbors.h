@@ -33,6 +33,8 @@ struct neighbors {
     struct neighbor items[NEIGHBORS_MAX];
 };
 
+/* True for the folder `member` of a data-dir. */
+bool neighbors_is_member(const char *directory);
 /* True for etcd's data directory, its folder `member`, the folders in that, and its --wal-dir. */
 bool neighbors_is_etcd(const char *directory);
 

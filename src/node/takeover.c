@@ -252,6 +252,7 @@ static enum engine_exit choose(struct settings *settings,
         !files->is_closed && etcd_directory_has_segments(takeover->etcd.wal_path);
     facts[FILES_MOVED] = files->has_kept;
     facts[FILES_NESTED] = files->has_nested;
+    facts[FILES_IN_MEMBER] = neighbors_is_member(settings->as_etcd.directory);
     facts[FILES_IN_NATIVE] = neighbors_has_node(settings->as_etcd.directory);
     const struct start_plan plan = start_step(&found.hearing.start, START_AS_ETCD, 0);
     if (plan.action == DO_REFUSE) {

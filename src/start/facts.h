@@ -40,11 +40,13 @@ enum start_fact {
     DISK_LOST,       // it is of the cluster that server/recover names
     DISK_RECOVERED,  // it is of that cluster's successor
     DISK_GROWN,      // its members have changed since a recovery
+    DISK_CLEAN,      // its last run was stopped in order
     DISK_MISPLACED,  // it belongs to another node
 
     /* ---- other files ---- */
     FILES_IN_ETCD,   // `consens server` was given a data-dir
     FILES_IN_NATIVE, // `consens etcd` was given the data of `consens server`
+    FILES_IN_MEMBER, // ... or the folder `member` of a data-dir
     FILES_RENAMED,   // a single node's data is there under another name
     FILES_SNAP,      // etcd's `snap` is in place
     FILES_ETCD,      // that, or its `wal`
@@ -87,6 +89,7 @@ enum start_fact {
     PEERS_SUPERSEDED, // a restored cluster has the names of too many voters (Z14)
     PEERS_SIBLING,    // another recovery of the lost cluster is heard
     PEERS_LARGER,     // ... which has several members
+    PEERS_OTHER,      // another cluster replies at a member's address
     PEERS_CALL,       // another cluster has a member of this node's name
     PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
     PEERS_DATA,       // a node with the data of a cluster is heard

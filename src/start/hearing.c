@@ -63,6 +63,7 @@ void hearing_take_config(struct hearing *hearing,
 void hearing_take_seating(struct hearing *hearing, const struct seating *seating)
 {
     bool *facts = hearing->start.facts;
+    facts[DISK_CLEAN] = seating->home.stopped.name[0] != '\0';
     facts[SEAT_ALONE] = mask_count(seating->members) == 1;
     facts[SEAT_JOINED] = seating->book.cards[seating->book.own_seat].has_joined;
     facts[SEAT_FOUNDER] = !hearing->settings->is_unlisted && !facts[SEAT_JOINED];
@@ -169,6 +170,7 @@ static void hear_clusters(struct hearing *hearing,
         is_other && origin_is_successor(news.foreign_id, lost_id(hearing));
     facts[PEERS_LARGER] =
         facts[PEERS_SIBLING] && news.foreign_members > 1; // so at most one yields
+    facts[PEERS_OTHER] = is_other && news.is_reply;
     facts[PEERS_CALL] = is_other && news.is_called;
     // The news is that of the last caller, and not every follower reports its leader.
     bool is_old = is_other && origin_is_successor(own, news.foreign_id);

@@ -17,6 +17,9 @@ static const struct {
     "{data}/member was taken over from etcd, but the data in its directory consens is "
     "gone. To rejoin the other members, set initial-cluster-state=existing. Otherwise "
     "restore a snapshot; or, to begin empty, remove that whole directory"},
+[WHY_IN_MEMBER] = {ENGINE_EXIT_DAMAGED,
+    "{data} is the folder member of a data-dir. A new cluster there would be empty. To "
+    "serve its data, set data-dir to the directory above"},
 [WHY_IN_NATIVE] = {ENGINE_EXIT_DAMAGED,
     "{data} holds the data of consens server, which a node that starts as etcd does not "
     "read. A new cluster there would be empty. Run consens server on it as before, or "
@@ -82,6 +85,9 @@ static const struct {
     "two clusters serve: this one, and the cluster {other} that it was recovered from. "
     "Both may have accepted writes. Stop the nodes of the one that you give up, and "
     "start them with empty directories"},
+[WHY_BESIDE_OTHER] = {.text =
+    "another cluster ({other}) responds at a member's address. If it has replaced this "
+    "one, stop this one's nodes. Otherwise stop that node, or correct the address"},
 [WHY_CALLED] = {.text =
     "a member of another cluster ({other}) calls this node by its name, and may have "
     "newer data. To go on with that data, stop the nodes of this cluster, move their "
@@ -125,8 +131,8 @@ static const struct {
     "with it"},
 [WHY_RECOVER_NEWER] = {.text =
     "server/recover = {recover} waits, because the log of {newer} is newer than this "
-    "node's, and may hold acknowledged writes. Name that node in the setting, or stop "
-    "it to give those writes up"},
+    "node's, and may hold acknowledged writes. Name that node in the setting. To give "
+    "those writes up, stop it, and add its name after a final colon"},
 [WHY_RECOVER_NO_EVIDENCE] = {.text =
     "server/recover = {recover} waits for {unproven}, which may have newer data. Start "
     "each, with its own directory or an empty one. To give up the data of a node, "

@@ -258,7 +258,7 @@ bool seating_choose(const struct seating_sources *sources, struct seating *out)
     // etcd has no flag for a member that moves or is recovered. The member table decides (Z15).
     out->joins = sources->settings->is_join ||
                  (sources->settings->as_etcd.is_on &&
-                  (config->started != 0 || is_own(sources->settings, &sources->told)));
+                  (config->started != 0 || sources->settings->recover[0] != '\0'));
     if (config->member_count == 0) {
         name_without_config(sources, out);
     } else if (config->generation == 0) {

@@ -45,6 +45,7 @@ static const struct row TABLE[] = {
     {IF(FILES_ETCD), DO_TAKE_OVER},
     {IF(FILES_MOVED, -SET_JOIN), REFUSE(TAKEOVER_GONE)},
     {IF(FILES_WAL_DIR), DO_TAKE_OVER},
+    {IF(FILES_IN_MEMBER, -SET_JOIN), REFUSE(IN_MEMBER)},
     {IF(FILES_IN_NATIVE, -SET_JOIN), REFUSE(IN_NATIVE)},
     {ELSE, DO_LIST},
 
@@ -97,8 +98,12 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING}, // Has the cluster been serving? (Z16)
     {IF(PEERS_LEADER, PEERS_ALL), .sets = WAS_SERVING},
+    {IF(PEERS_LEADER, DISK_CLEAN), .wait = 2 * MOMENT, .sets = WAS_SERVING},
     {IF(PEERS_LEADER), .wait = SILENCE, .sets = WAS_SERVING},
     {ELSE, .wait = SILENCE, .sets = -WAS_SERVING},
+{.phase = START_RUNNING}, // Is this still a rolling restart?
+    {IF(WAS_SERVING), .sets = -DISK_CLEAN},
+    {ELSE, .wait = SILENCE, .sets = -DISK_CLEAN},
 {.phase = START_RUNNING}, // Has the cluster of server/recover got a successor? (Z13)
     {IF(DISK_LOST, PEERS_SUCCESSOR), .sets = WAS_SUCCEEDED},
 {.phase = START_RUNNING}, // Was the setting left in place? The survivor knows at once.
@@ -145,6 +150,7 @@ static const struct row TABLE[] = {
     {IF(PEERS_REPLACED), WARN(BESIDE_SUCCESSOR)},
     {IF(PEERS_OLD_LEADER), WARN(BESIDE_PREDECESSOR)},
     {IF(PEERS_CALL), WARN(CALLED)},
+    {IF(PEERS_OTHER, PEERS_LEADER), WARN(BESIDE_OTHER)},
 
 {.phase = START_RUNNING, WARNING_OF_RESTORE}, // What does server/restore do? (C11)
     {IF(DISK_STARTED, SET_RESTORE, DISK_BY_SETTING), WARN(RESTORE_DONE)},

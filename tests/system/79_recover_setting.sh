@@ -87,10 +87,11 @@ if [ "${FAULTS:-}" = all ]; then
 
     set_value "n0:$(field 0 cluster_id)"
     kill_all
+    rm -r d/n[12]
     mkdir d/n0/recovering
     mv d/n0/members d/n0/recovering
     begin_all 0 1 2
-    heals 'an interrupted recovery is finished' new
+    heals 'an interrupted recovery is repeated' new
     is 'by its node' 3 "$(count_recoveries)"
 
     set_value "n0:$(field 0 cluster_id)"

@@ -110,7 +110,8 @@ static bool check_as_etcd(void)
         assert_false(has_own || is[DISK_IMPORTING] || is[FILES_ETCD] ||
                      is[FILES_WAL_DIR]);
         assert_false(is[FILES_NESTED] ||
-                     (!is[SET_JOIN] && (is[FILES_MOVED] || is[FILES_IN_NATIVE])));
+                     (!is[SET_JOIN] &&
+                      (is[FILES_MOVED] || is[FILES_IN_MEMBER] || is[FILES_IN_NATIVE])));
     }
     // An import drops the node's files. With the note they have never voted (C13).
     assert_false(action == DO_TAKE_OVER && has_own && !is[DISK_IMPORTING]);
@@ -249,6 +250,26 @@ static void a_frozen_process_has_neither_listened_nor_served(void **state)
     assert_false(start.facts[WAS_SERVING]);
 }
 
+static enum start_action meet_successor_after(uint64_t outage_ms, bool was_clean)
+{
+    start = (struct start){
+        .facts = {[DISK_STARTED] = true, [DISK_CONFIG] = true, [DISK_CLEAN] = was_clean}};
+    for (uint64_t ms = 0; ms <= outage_ms + 2ULL * STEP_MS; ms += STEP_MS) {
+        start.facts[PEERS_LEADER] = start.facts[PEERS_QUORUM] = ms >= outage_ms;
+        start.facts[PEERS_REPLACED] = ms > outage_ms + STEP_MS;
+        plan = start_step(&start, START_RUNNING, BEGIN_MS + ms);
+    }
+    return plan.action;
+}
+
+static void a_rolling_restart_is_no_return(void **state)
+{
+    (void)state;
+    assert_int_equal(meet_successor_after(0, true), DO_NOTHING);
+    assert_int_equal(meet_successor_after(0, false), DO_REFUSE);
+    assert_int_equal(meet_successor_after(START_SILENCE_MS, true), DO_REFUSE);
+}
+
 /* ---- refusals ---- */
 
 // The words of a remedy, and the facts that it changes. DISK_NODE stands for the whole directory.
@@ -258,6 +279,7 @@ static const struct remedy {
 } REMEDIES[START_REASONS] = {
     [WHY_BESIDE_ETCD] = {"move etcd's files", {-FILES_ETCD, -FILES_SNAP, -FILES_NESTED}},
     [WHY_TAKEOVER_GONE] = {"initial-cluster-state=existing", {SET_JOIN}},
+    [WHY_IN_MEMBER] = {"the directory above", {-FILES_IN_MEMBER}},
     [WHY_IN_NATIVE] = {"another data-dir", {-FILES_IN_NATIVE}},
     [WHY_IN_ETCD] = {"another directory", {-FILES_IN_ETCD}},
     [WHY_RENAMED] = {"give this node that name", {DISK_NODE}},
@@ -336,6 +358,7 @@ int main(void)
         cmocka_unit_test(a_recovery_needs_its_grounds),
         cmocka_unit_test(a_cluster_that_returns_stops_and_one_that_serves_warns),
         cmocka_unit_test(a_frozen_process_has_neither_listened_nor_served),
+        cmocka_unit_test(a_rolling_restart_is_no_return),
         cmocka_unit_test(each_refusal_names_a_remedy_that_ends_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -69,7 +69,7 @@ static bool is_same_backup(const struct log_figures *one, const struct log_figur
 }
 
 /*
- * Adds a line that says why `other` is not newer, or fails if that is unknown. Length and log time
+ * Adds a sentence on why `other` is not newer, or fails if that is unknown. Length and log time
  * alone prove nothing: a deposed leader's log may be the longest and lack acknowledged writes.
  */
 static bool explain(const struct log_figures *best,
@@ -105,7 +105,7 @@ static bool explain(const struct log_figures *best,
     } else {
         reason = "has decided fewer slots, and its ballot was overtaken";
     }
-    error_add(why, "%s %s.\n", other->path, reason);
+    error_add(why, "%s %s. ", other->path, reason);
     return true;
 }
 
@@ -130,14 +130,14 @@ recover_choose(const struct log_figures *all, size_t count, struct error *out_wh
         has_clusters = has_clusters && one->cluster.text[0] != '\0';
     }
     if (count == 1) {
-        error_add(out_why, "No other file was given.\n");
+        error_add(out_why, "No other file was given. ");
     } else if (!has_clusters) {
         error_add(out_why, "Reports of release 0.6.0 and earlier name no cluster. Check "
                            "that consens snapshot verify shows one cluster_id for all "
-                           "backups.\n");
+                           "backups. ");
     }
     if (best->is_partial) {
-        error_add(out_why, "The newest ends at damage, and lacks the writes after it.\n");
+        error_add(out_why, "The newest ends at damage, and lacks the writes after it. ");
     }
     return best;
 }
@@ -159,7 +159,7 @@ static bool print_text(const struct log_figures *best, const char *why)
     if (!best->is_backup) {
         (void)printf("node: %s\n", best->node);
     }
-    (void)printf("\n%s", why);
+    (void)printf("\n%.*s\n", (int)strlen(why) - 1, why);
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 

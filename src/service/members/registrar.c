@@ -127,7 +127,8 @@ static void write_own(struct registrar *registrar, const struct member_entry *st
     struct member_entry own = make_own_entry(registrar);
     if (table->count == 0) {
         found(registrar);
-    } else if (stored == NULL && membership != MEMBERSHIP_VOTER) {
+    } else if (stored == NULL && membership != MEMBERSHIP_VOTER &&
+               replica_settings_of(registrar->replica)->needs_entry) {
         // Its reservation was removed while the leader was admitting it.
         request_change(registrar, PAXOS_CHANGE_REMOVE, seat);
     } else if (stored == NULL) {

@@ -30,7 +30,7 @@ for one in txt json snapshot; do
         gives "$one against $other" "0 newest: ahead.$one .*behind.$other " "behind.$other" "ahead.$one"
     done
 done
-gives "a label has the figures of the report" '0 .*equally new' ahead.{txt,json,snapshot}
+gives "a label has the figures of the report" '0 [^?]*equally new[^?]*$' ahead.{txt,json,snapshot}
 gives "reports of 0.6.0" '0 newest: old-ahead.txt node: n1 .*name no cluster' old-behind.json old-ahead.txt
 gives "its backups do not decide" '3 .*only the reports' old-{behind,ahead}.snapshot
 gives "unless they are equal" '0 .*equally new' {old-,}ahead.snapshot
