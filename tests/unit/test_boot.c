@@ -16,16 +16,17 @@
 
 enum { NODES = 3, BLOCKS = 8, PAGE = FILES_ALIGN_BYTES };
 
-struct start {
+struct attempt {
     struct settings settings;
+    struct starting starting;
     struct engine engine;
     struct progress progress;
     struct error error;
 };
 
-static struct start *start_on(const struct log_fixture *fixture)
+static struct attempt *start_on(const struct log_fixture *fixture)
 {
-    struct start *start = calloc(1, sizeof *start);
+    struct attempt *start = calloc(1, sizeof *start);
     assert_non_null(start);
     start->settings.node_count = NODES;
     start->settings.heartbeat_ms = 50;
@@ -35,6 +36,8 @@ static struct start *start_on(const struct log_fixture *fixture)
     start->engine.membership.seating = (struct seating){.book.cards[0].name = "n1",
                                                         .member_count = NODES,
                                                         .members = (1u << NODES) - 1};
+    start->starting.may_found = true;
+    start->engine.starting = &start->starting;
     start->engine.progress = &start->progress;
     start->engine.files = fixture->files;
     start->engine.wal = fixture->wal;
@@ -42,12 +45,12 @@ static struct start *start_on(const struct log_fixture *fixture)
     return start;
 }
 
-static enum engine_exit replay(struct start *start)
+static enum engine_exit replay(struct attempt *start)
 {
     return boot_replay(&start->engine, "0.0-test", &start->error);
 }
 
-static void end(struct start **start)
+static void end(struct attempt **start)
 {
     service_destroy(&(*start)->engine.service);
     replica_destroy(&(*start)->engine.replica);
@@ -75,7 +78,7 @@ static void a_sound_log_is_replayed(void **state)
 {
     struct log_fixture *fixture = *state;
     write_log(fixture);
-    struct start *start = start_on(fixture);
+    struct attempt *start = start_on(fixture);
     assert_int_equal(replay(start), ENGINE_EXIT_OK);
     assert_int_equal(start->progress.slots, BLOCKS);
     assert_int_equal(start->progress.slot, BLOCKS);
@@ -90,7 +93,7 @@ static void what_rots_before_its_replay_ends_the_start(void **state)
         struct log_fixture *fixture = log_fixture_new();
         write_log(fixture);
         spoil(fixture, page);
-        struct start *start = start_on(fixture);
+        struct attempt *start = start_on(fixture);
         assert_int_equal(replay(start), ENGINE_EXIT_AGAIN);
         assert_non_null(strstr(start->error.text, "The next start determines"));
         end(&start);
