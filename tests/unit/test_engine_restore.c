@@ -16,8 +16,9 @@
 
 enum { KEYS = 9, SLOTS = 6, PAGE = FILES_ALIGN_BYTES };
 
-struct start {
+struct attempt {
     struct settings settings;
+    struct starting starting;
     struct engine engine;
     struct progress progress;
     struct error error;
@@ -104,9 +105,9 @@ static void set_base(struct log_fixture *fixture)
     log_fixture_restart(fixture);
 }
 
-static struct start *start_on(const struct log_fixture *fixture, uint32_t node_count)
+static struct attempt *start_on(const struct log_fixture *fixture, uint32_t node_count)
 {
-    struct start *start = calloc(1, sizeof *start);
+    struct attempt *start = calloc(1, sizeof *start);
     assert_non_null(start);
     start->settings.node_count = node_count;
     start->settings.heartbeat_ms = 50;
@@ -115,6 +116,8 @@ static struct start *start_on(const struct log_fixture *fixture, uint32_t node_c
         (struct seating){.book.cards[0].name = "n1",
                          .member_count = node_count,
                          .members = (1u << node_count) - 1};
+    start->starting.may_found = true;
+    start->engine.starting = &start->starting;
     start->engine.progress = &start->progress;
     start->engine.files = fixture->files;
     start->engine.wal = fixture->wal;
@@ -125,12 +128,12 @@ static struct start *start_on(const struct log_fixture *fixture, uint32_t node_c
     return start;
 }
 
-static enum engine_exit replay(struct start *start)
+static enum engine_exit replay(struct attempt *start)
 {
     return boot_replay(&start->engine, "0.0-test", &start->error);
 }
 
-static void end(struct start **start)
+static void end(struct attempt **start)
 {
     service_destroy(&(*start)->engine.service);
     replica_destroy(&(*start)->engine.replica);
@@ -144,7 +147,7 @@ static void a_start_goes_on_from_the_snapshot(void **state)
     write_log(fixture);
     write_snapshot(fixture, KV_RECORD_NEWEST);
     set_base(fixture);
-    struct start *start = start_on(fixture, 3);
+    struct attempt *start = start_on(fixture, 3);
     assert_int_equal(replay(start), ENGINE_EXIT_OK);
     assert_int_equal(replica_applied(start->engine.replica), SLOTS - 2);
     assert_int_equal(kv_item_count(replica_state(start->engine.replica)), KEYS);
@@ -158,7 +161,7 @@ static void a_node_of_a_cluster_starts_without_its_lost_snapshot(void **state)
     struct log_fixture *fixture = *state;
     write_log(fixture);
     set_base(fixture);
-    struct start *start = start_on(fixture, 3);
+    struct attempt *start = start_on(fixture, 3);
     assert_int_equal(replay(start), ENGINE_EXIT_OK);
     assert_int_equal(replica_applied(start->engine.replica), 0);
     assert_int_equal(replica_view(start->engine.replica)->length, SLOTS);
@@ -170,7 +173,7 @@ static void a_single_node_does_not_start_without_its_snapshot(void **state)
     struct log_fixture *fixture = *state;
     write_log(fixture);
     set_base(fixture);
-    struct start *start = start_on(fixture, 1);
+    struct attempt *start = start_on(fixture, 1);
     assert_int_equal(replay(start), ENGINE_EXIT_DAMAGED);
     assert_non_null(strstr(start->error.text, "snapshot-0000000004 cannot be opened"));
     end(&start);
@@ -187,7 +190,7 @@ static void a_damaged_snapshot_counts_as_lost(void **state)
         assert_true(sim_disk_overwrite(fixture->disk, "snapshot-0000000004",
                                        page * PAGE + 16, WRONG, sizeof WRONG));
     }
-    struct start *start = start_on(fixture, 1);
+    struct attempt *start = start_on(fixture, 1);
     assert_int_equal(replay(start), ENGINE_EXIT_DAMAGED);
     assert_non_null(strstr(start->error.text, "damaged"));
     end(&start);
@@ -202,7 +205,7 @@ static void a_snapshot_that_makes_no_state_counts_as_lost(void **state)
     write_records(fixture, KV_RECORD_NEWEST, view_of_buffer(&records));
     buffer_fini(&records);
     set_base(fixture);
-    struct start *start = start_on(fixture, 1);
+    struct attempt *start = start_on(fixture, 1);
     assert_int_equal(replay(start), ENGINE_EXIT_DAMAGED);
     assert_non_null(strstr(start->error.text, "snapshot-0000000004 cannot be loaded: "));
     end(&start);
@@ -217,7 +220,7 @@ static void a_snapshot_of_another_log_counts_as_lost(void **state)
     write_snapshot(fixture, KV_RECORD_NEWEST);
     fixture->twin->base = base;
     set_base(fixture);
-    struct start *start = start_on(fixture, 1);
+    struct attempt *start = start_on(fixture, 1);
     assert_int_equal(replay(start), ENGINE_EXIT_DAMAGED);
     assert_non_null(strstr(start->error.text, "another log"));
     end(&start);
@@ -230,7 +233,7 @@ static void a_snapshot_of_a_newer_release_refuses_the_start(void **state)
     write_log(fixture);
     write_snapshot(fixture, KV_RECORD_NEWEST + 1);
     set_base(fixture);
-    struct start *start = start_on(fixture, 3);
+    struct attempt *start = start_on(fixture, 3);
     assert_int_equal(replay(start), ENGINE_EXIT_DAMAGED);
     assert_non_null(strstr(start->error.text, "newer release"));
     end(&start);
