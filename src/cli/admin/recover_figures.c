@@ -121,12 +121,12 @@ static void copy_text(struct cs_view text, char *out, size_t capacity_bytes)
     out[i] = '\0';
 }
 
-/* The rest of the line after `name`. Empty unless the name occurs exactly once. */
+/* The word after `name`. Empty unless the name occurs exactly once. */
 static struct cs_view find_value(const char *report, const char *name)
 {
     const char *at = strstr(report, name);
     at = at == NULL || strstr(at + 1, name) != NULL ? "" : at + strlen(name);
-    return view_of(at, strcspn(at, "\r\n"));
+    return view_of(at, strcspn(at, " \t\r\n"));
 }
 
 static bool parse_text(const char *report, struct log_figures *out)

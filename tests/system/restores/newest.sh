@@ -35,7 +35,7 @@ gives "reports of 0.6.0" '0 newest: old-ahead.txt node: n1 .*name no cluster' ol
 gives "its backups do not decide" '3 .*only the reports' old-{behind,ahead}.snapshot
 gives "unless they are equal" '0 .*equally new' {old-,}ahead.snapshot
 gives "JSON" '0 \{"newest":"ahead.txt","node":"n1","reason":"behind' --json {behind,ahead}.txt
-gives "a report from a terminal, in a pipe" '0 newest: - node: n1 ' behind.txt - < <(sed 's/$/\r/' ahead.txt)
+gives "a report from a terminal, in a pipe" '0 newest: - node: n1 ' behind.txt - < <(sed 's/$/  \r/' ahead.txt)
 
 is "0.6.0 ignores the label" "$("$released" snapshot verify old-ahead.snapshot 2>&1 | grep -v 'written\|ahead')" \
     "$("$released" snapshot verify ahead.snapshot 2>&1 | grep -v 'written\|ahead')"
