@@ -78,6 +78,12 @@ int datadir_list(const struct files *files, struct datadir_listing *out)
     return -files->list(files->context, &(const struct files_listing){note_name, out});
 }
 
+bool datadir_is_settled(const struct datadir_listing *listing)
+{
+    static const bool NONE[PARTS_UNSETTLED] = {false};
+    return memcmp(listing->has, NONE, sizeof NONE) == 0;
+}
+
 struct datadir_name datadir_find_kept(const struct files *files)
 {
     struct datadir_listing listing;

@@ -43,6 +43,7 @@ struct datadir_listing {
 };
 
 int datadir_list(const struct files *files, struct datadir_listing *out);
+bool datadir_is_settled(const struct datadir_listing *listing);
 /* The newest subdirectory with old files, or "". */
 struct datadir_name datadir_find_kept(const struct files *files);
 

@@ -324,7 +324,7 @@ static int settle(struct work work, struct datadir_name *out_kept)
         // The process before may have ended between a change and its sync.
         sync_place(&work, "");
         const struct datadir_listing listing = list(&work, "");
-        if (work.error != 0 || memchr(listing.has, true, PARTS_UNSETTLED) == NULL) {
+        if (work.error != 0 || datadir_is_settled(&listing)) {
             return work.error;
         }
         settle_part(&work, &listing, out_kept);

@@ -311,8 +311,11 @@ static int open_subdirectory(const struct real_disk *disk, const char *name)
 {
     int handle = openat(disk->directory, name[0] != '\0' ? name : ".",
                         O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (handle < 0) {
+        return -errno;
+    }
     TSAN_TAKE_OVER(TSAN_DESCRIPTORS);
-    return handle < 0 ? -errno : handle;
+    return handle;
 }
 
 static int make_directory(void *context, const char *name)

@@ -111,7 +111,7 @@ directory_settle(const char *path, enum directory_user user, struct error *out_e
     files_close_directory(&files);
     listing.has[PART_OLD] &= !listing.has[PART_STAGE]; // it is still empty
     listing.has[PART_STAGE] = listing.has[PART_DROPPED] = false;
-    if (error == 0 && memchr(listing.has, true, PARTS_UNSETTLED) == NULL) {
+    if (error == 0 && datadir_is_settled(&listing)) {
         return ENGINE_EXIT_OK;
     }
     enum engine_exit code = directory_open(&files, path, user, out_error);

@@ -31,7 +31,6 @@ uint32_t engine_count_members(const struct engine *engine)
 
 /* The book of an earlier attempt does not replace the URL: it may be that of another cluster. */
 enum engine_exit membership_ask_to_join(struct seating_sources *sources,
-                                        bool knows_members,
                                         struct error *out_error)
 {
     const struct settings *settings = sources->settings;
@@ -59,11 +58,6 @@ enum engine_exit membership_ask_to_join(struct seating_sources *sources,
         if (outcome == FETCH_REFUSED || now_ms >= until_ms) {
             (void)error_set(out_error, "%s cannot join through %s: %s", own.name,
                             settings->join_url, why.text);
-            if (knows_members) {
-                log_message("%s. It calls the members that it knows instead",
-                            out_error->text);
-                return ENGINE_EXIT_OK;
-            }
             return outcome == FETCH_REFUSED ? ENGINE_EXIT_SETTINGS
                                             : ENGINE_EXIT_PORT_BUSY;
         }

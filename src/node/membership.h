@@ -17,9 +17,8 @@ struct membership {
     uint32_t logged_obstacle; // enum paxos_obstacle
 };
 
-/* Waits for the members at the URL of --join. With `knows_members`, a failure is only logged. */
+/* Waits for the members at the URL of --join. */
 enum engine_exit membership_ask_to_join(struct seating_sources *sources,
-                                        bool knows_members,
                                         struct error *out_error);
 /* For a directory with a Config: finds the facts URL_*. */
 void membership_ask_url(struct seating_sources *sources, struct hearing *hearing);

@@ -114,7 +114,7 @@ static bool has_node_files(const char *directory)
         (void)datadir_list(&files, &listing);
         files_close_directory(&files);
     }
-    return neighbors_is_node(directory) || memchr(listing.has, true, PARTS) != NULL ||
+    return neighbors_is_node(directory) || !datadir_is_settled(&listing) ||
            listing.kept[KEPT_RECOVERY] > 0 || listing.kept[KEPT_REJOIN] > 0;
 }
 
@@ -126,9 +126,9 @@ bool neighbors_has_node(const char *directory)
     while (name != NULL && !has_node_files(path_of(directory, name).text)) {
         name = next_match(listing, "*", &budget);
     }
-    bool is_found = name != NULL;
+    bool has_node = name != NULL;
     close_listing(listing);
-    return is_found;
+    return has_node;
 }
 
 const char *neighbors_find_etcd(const struct settings *settings)

@@ -280,8 +280,12 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
     hearing_take_config(hearing, &sources->config, engine->recovery.base.origin);
     enum start_action action = step(starting, START_OPENED, &code, out_error);
     if (action == DO_ASK_TO_JOIN) {
-        code = membership_ask_to_join(sources, starting_has(starting, WAS_STAGED),
-                                      out_error);
+        code = membership_ask_to_join(sources, out_error);
+        if (code != ENGINE_EXIT_OK && starting_has(starting, WAS_STAGED)) {
+            log_message("%s. It calls the members that it knows instead",
+                        out_error->text);
+            code = ENGINE_EXIT_OK;
+        }
     } else if (action == DO_ASK_URL) {
         membership_ask_url(sources, hearing);
         (void)step(starting, START_OPENED, &code, out_error);

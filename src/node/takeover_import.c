@@ -137,9 +137,9 @@ struct staged_import {
 
 static bool fill_stage(const struct files *stage, void *context, struct error *out_why)
 {
-    const struct staged_import *import = context;
-    return restore_write_cleared(stage, import->backup, out_why) &&
-           (stage->free_bytes(stage->context) > import->spare_bytes ||
+    const struct staged_import *staged = context;
+    return restore_write_cleared(stage, staged->backup, out_why) &&
+           (stage->free_bytes(stage->context) > staged->spare_bytes ||
             error_set(out_why, "%s", files_strerror(ENOSPC).text));
 }
 
@@ -167,9 +167,9 @@ static enum engine_exit write_state(struct engine *engine,
     backup->head.cluster_id =
         origin_of_takeover(backup->head.revision, data, backup->head.digest);
     const char *directory = engine->settings->data_directory;
-    struct staged_import import = {backup,
+    struct staged_import staged = {backup,
                                    engine->settings->log_segment_bytes + SPARE_BYTES};
-    struct datadir_change change = {FATE_DROP, fill_stage, .context = &import};
+    struct datadir_change change = {FATE_DROP, fill_stage, .context = &staged};
     int error = note_write(&engine->files, NOTE_IMPORTING, INCOMPLETE);
     error =
         error != 0 ? error : note_write(&engine->files, NOTE_URL, takeover->outdated_url);

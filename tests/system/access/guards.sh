@@ -60,7 +60,7 @@ says() { like "$1" '^[^@]*$' "$("${@:2}" 2>&1 </dev/null | tr -d '@\n' | sed 's/
 for word in --password=hidden-word -uroot:hidden-word --usr=root:hidden-word "--endpoints=tcp://root:hidden-word@127.0.0.1:1"; do
     says "no password from $word" "$consens" get k "$word"
 done
-for mark in '#' '?' / , ' ' @; do
+for mark in '#' '?' / ',' ' ' @; do
     says "... with '$mark' in a URL" env "CONSENS_ENDPOINTS=http://root:hidden-w${mark}x@127.0.0.1:1" "$consens" get k
     says '... also of a node' "$consens" etcd --data-dir none --listen-client-urls "http://root:hidden-w${mark}x@127.0.0.1:1"
 done
