@@ -143,16 +143,18 @@ static void
 explain_wiped(const struct engine *engine, const char *peer, struct error *out)
 {
     const char *own = own_name(engine);
+    const char *join = engine->settings->node_count == 1 ? "--join=URL of a member"
+                                                         : "JOIN=true (or --join)";
     (void)error_set(
         out,
         "the data directory of %s (%s) is empty, but %s belongs to a cluster that "
         "exists already. Check that the disk is mounted and the path is correct. If the "
         "data is lost, or the node is new, "
-        "start %s with JOIN=true (or --join) to copy it from the other nodes. Never put "
+        "start %s with %s to copy it from the other nodes. Never put "
         "a backup there. The other nodes continue without %s as long as they have a "
         "quorum. If a majority of the disks are lost, run consens recover on a node "
         "that still has its data",
-        own, engine->settings->data_directory, peer, own, own);
+        own, engine->settings->data_directory, peer, own, join, own);
 }
 
 /* The peer has proved that this directory is stale (M1). */

@@ -29,6 +29,6 @@ for try in $tries; do
     is "the copy goes on alone" 0 $?
     go_on 1
     go_on 2
-    is_called
+    is_called 'nodes of another cluster know it'
     all_is_well 0
 done

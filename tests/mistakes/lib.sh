@@ -84,7 +84,7 @@ grow() {
     is "try $try: three vote" 0 $?
 }
 
-# is_called: n0 halts, also at its next start. It then joins again with an empty directory.
+# is_called REASON: n0 halts, also at its next start. It then joins again with an empty directory.
 is_called() {
     local start
     for start in first next; do
@@ -92,7 +92,7 @@ is_called() {
         until_true 20 has_ended 0 && wait "${pids[0]}"
         is "n0 halts at its $start start" 65 $?
     done
-    like "it says why" 'nodes of another cluster know it' "$(cat "$work/node-0.log")"
+    like "it says why" "$1" "$(cat "$work/node-0.log")"
     rm -rf "$work/d/n0"
     run 0 alone.cfg d --join="$(url 1)"
 }
