@@ -10,6 +10,7 @@
 #include "front/inproc/inproc.h"
 #include "node/engine.h"
 #include "node/starting.h"
+#include "unit/support/held_port.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,22 +46,12 @@ struct world {
 
 /* ---- the world ---- */
 
-/* Ports nobody listens on: all are held until all are found. */
 static void find_endpoints(char (*endpoints)[SETTINGS_TEXT_BYTES])
 {
-    void *context = zmq_ctx_new();
-    void *sockets[NODES];
     for (uint32_t i = 0; i < NODES; i++) {
-        size_t bytes = SETTINGS_TEXT_BYTES;
-        sockets[i] = zmq_socket(context, ZMQ_ROUTER);
-        assert_int_equal(zmq_bind(sockets[i], "tcp://127.0.0.1:*"), 0);
-        assert_int_equal(
-            zmq_getsockopt(sockets[i], ZMQ_LAST_ENDPOINT, endpoints[i], &bytes), 0);
+        (void)snprintf(endpoints[i], sizeof endpoints[i], "tcp://127.0.0.1:%u",
+                       held_port_take().number);
     }
-    for (uint32_t i = 0; i < NODES; i++) {
-        (void)zmq_close(sockets[i]);
-    }
-    (void)zmq_ctx_term(context);
 }
 
 static int set_up(void **state)

@@ -6,6 +6,7 @@
 #include "peers/peer.h"
 
 #include "base/clock.h"
+#include "unit/support/held_port.h"
 #include "unit/support/name_server.h"
 
 #include <setjmp.h>
@@ -29,24 +30,12 @@ struct world {
     int real_stderr; // meanwhile
 };
 
-static void find_port(struct world *world)
-{
-    char endpoint[64];
-    size_t bytes = sizeof endpoint;
-    void *socket = zmq_socket(world->context, ZMQ_ROUTER);
-    assert_int_equal(zmq_bind(socket, "tcp://127.0.0.1:*"), 0);
-    assert_int_equal(zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, endpoint, &bytes), 0);
-    (void)snprintf(world->port, sizeof world->port, "%s", strrchr(endpoint, ':') + 1);
-    assert_int_equal(zmq_unbind(socket, endpoint), 0);
-    assert_int_equal(zmq_close(socket), 0);
-}
-
 static int set_up(void **state)
 {
     struct world *world = calloc(1, sizeof *world);
     assert_non_null(world);
     world->context = zmq_ctx_new();
-    find_port(world);
+    (void)snprintf(world->port, sizeof world->port, "%u", held_port_take().number);
     world->log = tmpfile();
     assert_non_null(world->log);
     world->real_stderr = dup(STDERR_FILENO);

@@ -7,6 +7,7 @@
 #include "peers/peer.h"
 #include "peers/peers.h"
 #include "support/peers_send.h"
+#include "unit/support/held_port.h"
 
 #include <poll.h>
 #include <setjmp.h>
@@ -37,23 +38,12 @@ struct world {
     unsigned marks;             // sent
 };
 
-/* Ports nobody listens on: both are held until both are found. */
 static void find_endpoints(struct world *world)
 {
-    void *sockets[2];
     for (int i = 0; i < 2; i++) {
-        size_t bytes = sizeof world->endpoints[i];
-        sockets[i] = zmq_socket(world->context, ZMQ_ROUTER);
-        assert_non_null(sockets[i]);
-        assert_int_equal(zmq_bind(sockets[i], "tcp://127.0.0.1:*"), 0);
-        assert_int_equal(
-            zmq_getsockopt(sockets[i], ZMQ_LAST_ENDPOINT, world->endpoints[i], &bytes),
-            0);
+        (void)snprintf(world->endpoints[i], sizeof world->endpoints[i],
+                       "tcp://127.0.0.1:%u", held_port_take().number);
         world->list[i] = world->endpoints[i];
-    }
-    for (int i = 0; i < 2; i++) {
-        assert_int_equal(zmq_unbind(sockets[i], world->endpoints[i]), 0);
-        assert_int_equal(zmq_close(sockets[i]), 0);
     }
 }
 

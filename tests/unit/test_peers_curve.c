@@ -4,6 +4,7 @@
 #include "handshake/zap.h"
 #include "peers/peers.h"
 #include "support/peers_send.h"
+#include "unit/support/held_port.h"
 #include "unit/support/scratch.h"
 #include "wire/peer_message.h"
 
@@ -51,18 +52,12 @@ static int set_up(void **state)
 {
     struct world *world = calloc(1, sizeof *world);
     assert_non_null(world);
-    void *context = zmq_ctx_new();
-    void *holder = zmq_socket(context, ZMQ_ROUTER);
     for (int i = 0; i < 2; i++) {
-        size_t bytes = ENDPOINT_BYTES;
-        assert_int_equal(zmq_bind(holder, "tcp://127.0.0.1:*"), 0);
-        assert_int_equal(
-            zmq_getsockopt(holder, ZMQ_LAST_ENDPOINT, world->endpoints[i], &bytes), 0);
+        (void)snprintf(world->endpoints[i], sizeof world->endpoints[i],
+                       "tcp://127.0.0.1:%u", held_port_take().number);
         world->list[i] = world->endpoints[i];
         world->nodes[i] = (struct node){.names = {"n0", "n1"}};
     }
-    (void)zmq_close(holder);
-    (void)zmq_ctx_term(context);
     *state = world;
     return 0;
 }

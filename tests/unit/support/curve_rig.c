@@ -2,6 +2,7 @@
 
 #include "base/socket.h"
 #include "overrides/seam.h"
+#include "unit/support/held_port.h"
 #include "wire/client_response.h"
 
 #include <arpa/inet.h>
@@ -50,19 +51,11 @@ static void take(void *context, uint64_t client, struct request *request)
     }
 }
 
-/* The socket keeps the port from other tests until the rig is closed. libzmq can still bind it. */
 static void reserve_port(struct curve_rig *rig)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t bytes = sizeof address;
-    int on = 1;
-    int holder = socket(AF_INET, SOCK_STREAM, 0);
-    assert_int_equal(bind(holder, (void *)&address, sizeof address), 0);
-    assert_int_equal(setsockopt(holder, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
-    assert_int_equal(getsockname(holder, (void *)&address, &bytes), 0);
-    rig->raws[rig->raw_count++] = holder;
-    rig->port = ntohs(address.sin_port);
+    const struct held_port port = held_port_take();
+    rig->raws[rig->raw_count++] = port.holder;
+    rig->port = port.number;
     (void)snprintf(rig->endpoint, sizeof rig->endpoint, "tcp://127.0.0.1:%u", rig->port);
 }
 
