@@ -1,5 +1,5 @@
 /*
- * inspect.h - what a data directory holds. README.md explains the names.
+ * inspect.h - the contents of a data directory. README.md explains the names.
  *
  * Thread: any, while the log is closed. Functions that return an int return 0 or an errno.
  */

@@ -113,7 +113,7 @@ static const struct row TABLE[] = {
     {IF(SET_SURVIVOR, PEERS_QUORUM), DO_NOTE_OUTLIVED, .sets = WAS_OUTLIVED},
     {IF(PEERS_LEADER), DO_NOTE_OUTLIVED, .wait = SILENCE, .sets = WAS_OUTLIVED},
 
-{.phase = START_RUNNING, WARNING_OF_RECOVER}, // What does it do in the lost cluster?
+{.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does it act in the lost cluster?
     {IF(-DISK_LOST)},
     {IF(WAS_SUCCEEDED, -SET_JOIN, -SET_ETCD), WARN(RECOVER_NEEDS_JOIN)},
     {IF(WAS_SUCCEEDED, -WAS_OUTLIVED), DO_SET_ASIDE, WHY_RECOVER_JOINS},
@@ -152,7 +152,7 @@ static const struct row TABLE[] = {
     {IF(PEERS_CALL), WARN(CALLED)},
     {IF(PEERS_OTHER, PEERS_LEADER), WARN(BESIDE_OTHER)},
 
-{.phase = START_RUNNING, WARNING_OF_RESTORE}, // What does server/restore do? (C11)
+{.phase = START_RUNNING, WARNING_OF_RESTORE}, // Does server/restore act? (C11)
     {IF(DISK_STARTED, SET_RESTORE, DISK_BY_SETTING), WARN(RESTORE_DONE)},
     {IF(DISK_STARTED, SET_RESTORE), WARN(RESTORE_UNUSED)},
     {IF(DISK_STARTED)},

@@ -1,5 +1,5 @@
 /*
- * table.h - what a node does with its directory: one pure step function over one table.
+ * table.h - the decision about a node's directory: one pure step function over one table.
  *
  * Thread: any. No I/O.
  */

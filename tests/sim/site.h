@@ -66,7 +66,7 @@ struct site_server {
     bool has_outlived; // it has acknowledged a write with the present server/recover
     bool is_copy;      // the directory was copied, and has not served since
     bool is_replacing;
-    struct write_set before; // what the disk must still hold after the replacement
+    struct write_set before; // these writes must survive the replacement
     uint64_t served_since_us;
     uint64_t served_us;               // its last acknowledgment in this run; 0: none
     uint64_t apart_us[SITE_SERVERS];  // when it last did not reach each other server

@@ -1,5 +1,5 @@
 /*
- * disk_parts.h - what a simulated disk consists of, for disk.c (calls, faults, power),
+ * disk_parts.h - the parts of a simulated disk, for disk.c (calls, faults, power),
  * disk_names.c (calls on directories) and disk_rest.c (rot, images, copies).
  *
  * Thread: any one at a time.
