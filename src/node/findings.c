@@ -4,6 +4,7 @@
 #include "node/directory.h"
 #include "node/neighbors.h"
 #include "replica/origin.h"
+#include "wal/fields.h"
 #include "wal/halted.h"
 #include "wal/restored.h"
 
@@ -153,13 +154,6 @@ void findings_add_way_in(const struct settings *settings, struct error *out)
         settings->nodes[settings->node_index].name, settings->as_etcd.peer_urls);
 }
 
-static const char *format_id(struct paxos_id id, struct error *out)
-{
-    (void)error_set(out, "%016llx%016llx", (unsigned long long)id.high,
-                    (unsigned long long)id.low);
-    return out->text;
-}
-
 static const char *
 format_names(const struct address_book *book, uint32_t seats, struct error *out)
 {
@@ -174,15 +168,17 @@ enum engine_exit findings_explain(const struct findings *found,
 {
     const struct hearing *hearing = &found->hearing;
     const struct settings *settings = hearing->settings;
-    struct error texts[6] = {0};
+    const struct id_text cluster = field_format_id(hearing->cluster_id);
+    const struct id_text other = field_format_id(hearing->other);
+    struct error texts[4] = {0};
     findings_add_way_in(settings, &texts[0]);
     const struct start_word words[] = {
         {"join", texts[0].text},
-        {"cluster", format_id(hearing->cluster_id, &texts[1])},
-        {"other", format_id(hearing->other, &texts[2])},
-        {"newer", format_names(book, hearing->newer, &texts[3])},
-        {"unproven", format_names(book, hearing->unproven, &texts[4])},
-        {"unwilling", format_names(book, hearing->unwilling, &texts[5])},
+        {"cluster", cluster.text},
+        {"other", other.text},
+        {"newer", format_names(book, hearing->newer, &texts[1])},
+        {"unproven", format_names(book, hearing->unproven, &texts[2])},
+        {"unwilling", format_names(book, hearing->unwilling, &texts[3])},
         {"later", hearing->later.text},
         {"node", settings->nodes[settings->node_index].name},
         {"directory", settings->data_directory},

@@ -12,6 +12,8 @@
 
 #include <consens/paxos.h>
 
+#include <stdio.h>
+
 /* ---- put: writes a field at *at and advances *at ----------------------------------- */
 
 static inline void field_put_u32(uint8_t **at, uint32_t value)
@@ -111,6 +113,19 @@ static inline bool field_same_digest(struct cs_digest left, struct cs_digest rig
 static inline bool field_same_id(struct paxos_id left, struct paxos_id right)
 {
     return left.high == right.high && left.low == right.low;
+}
+
+struct id_text {
+    char text[33];
+};
+
+/* An id as users see it: 32 hexadecimal digits. */
+static inline struct id_text field_format_id(struct paxos_id id)
+{
+    struct id_text shown;
+    (void)snprintf(shown.text, sizeof shown.text, "%016llx%016llx",
+                   (unsigned long long)id.high, (unsigned long long)id.low);
+    return shown;
 }
 
 #endif

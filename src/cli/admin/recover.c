@@ -269,7 +269,7 @@ static bool print_json(const struct recovery *recovery)
     json_open_object(&json, NULL);
     put_survivor(&json, recovery);
     json_put_text(&json, "cluster_id",
-                  recover_format_cluster(recovery->survivor.head.cluster_id).text);
+                  field_format_id(recovery->survivor.head.cluster_id).text);
     json_put_text(&json, "choice", CHOICE);
     json_put_bytes_flat(
         &json, "next",
@@ -295,8 +295,8 @@ static bool print_text(const struct recovery *recovery)
         (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
         ballot.text, (unsigned long long)survivor->head.slot,
         (unsigned long long)survivor->decided,
-        recover_format_cluster(survivor->head.cluster_id).text,
-        describe_loss(recovery).text, CHOICE);
+        field_format_id(survivor->head.cluster_id).text, describe_loss(recovery).text,
+        CHOICE);
     (void)fputs("Next, stop all nodes and move their data directories aside; do not "
                 "delete them. ",
                 stream);

@@ -15,14 +15,6 @@
 
 enum { LABEL_BYTES = 32, LABEL_DIGESTED_BYTES = 24, REPORT_BYTES_MAX = 64 * 1024 };
 
-struct cluster_text recover_format_cluster(struct paxos_id id)
-{
-    struct cluster_text cluster;
-    (void)snprintf(cluster.text, sizeof cluster.text, "%016llx%016llx",
-                   (unsigned long long)id.high, (unsigned long long)id.low);
-    return cluster;
-}
-
 /* ---- backups ---- */
 
 static off_t label_offset(const struct snapshot_head *head)
@@ -89,7 +81,7 @@ static int read_backup(struct log_figures *figures, struct error *out_error)
     figures->is_backup = true;
     figures->head = report.head;
     figures->length = report.head.slot;
-    figures->cluster = recover_format_cluster(report.head.cluster_id);
+    figures->cluster = field_format_id(report.head.cluster_id);
     read_label(figures);
     return CLI_OK;
 }

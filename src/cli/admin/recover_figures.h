@@ -20,19 +20,16 @@
 
 #include "base/error.h"
 #include "snapshot/head.h"
+#include "wal/fields.h"
 
 // The parser recognizes a whole report, and a partial recovery, by these words.
 #define REPORT_CHOICE "If several nodes still have their data"
 #define REPORT_DAMAGE "The log is damaged"
 
-struct cluster_text {
-    char text[33];
-};
-
 struct log_figures {
     const char *path;
-    char node[128];              // "" for a backup
-    struct cluster_text cluster; // "" for a report of release 0.6.0 or earlier
+    char node[128];         // "" for a backup
+    struct id_text cluster; // "" for a report of release 0.6.0 or earlier
     cs_slot length;
 
     bool has_ballot; // false for a backup without a label; the next three are then zero
@@ -43,8 +40,6 @@ struct log_figures {
     bool is_backup;
     struct snapshot_head head;
 };
-
-struct cluster_text recover_format_cluster(struct paxos_id id);
 
 /* Labels an open backup; needs `head`, `accepted`, `decided` and `is_partial`. 0 or an errno. */
 int recover_write_label(int handle, const struct log_figures *figures);

@@ -14,6 +14,7 @@
 #include "kv/records/record.h"
 #include "node/restore.h"
 #include "snapshot/file.h"
+#include "wal/fields.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -22,7 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { ID_BYTES = 33, TIME_BYTES = 32 };
+enum { TIME_BYTES = 32 };
 
 struct given {
     struct remote remote;
@@ -33,12 +34,6 @@ struct given {
     const char *keep;
     bool accepts_database;
 };
-
-static void format_id(struct paxos_id id, char out[ID_BYTES])
-{
-    (void)snprintf(out, ID_BYTES, "%016llx%016llx", (unsigned long long)id.high,
-                   (unsigned long long)id.low);
-}
 
 /* ---- verify ---- */
 
@@ -123,7 +118,7 @@ struct summary {
     uint64_t healed; // damaged blocks that can be repaired
     uint64_t keys;
     uint64_t users;
-    char cluster_id[ID_BYTES];
+    struct id_text cluster_id;
     char written[TIME_BYTES];
 };
 
@@ -137,7 +132,7 @@ static void print_json(const struct summary *summary)
     json_put_u64(&json, "keys", summary->keys);
     json_put_u64(&json, "slot", report->head.slot);
     json_put_u64(&json, "bytes", report->head.file_bytes);
-    json_put_text(&json, "cluster_id", summary->cluster_id);
+    json_put_text(&json, "cluster_id", summary->cluster_id.text);
     json_put_text(&json, "written", summary->written);
     json_put_u64(&json, "tokens", summary->users);
     json_put_u64(&json, "healed", summary->healed);
@@ -159,7 +154,7 @@ static void print_text(const struct summary *summary)
                  "damaged places that cannot: %llu\n",
                  (unsigned long long)report->head.revision,
                  (unsigned long long)summary->keys, (unsigned long long)report->head.slot,
-                 (unsigned long long)report->head.file_bytes, summary->cluster_id,
+                 (unsigned long long)report->head.file_bytes, summary->cluster_id.text,
                  summary->written, (unsigned long long)summary->users,
                  (unsigned long long)summary->healed,
                  (unsigned long long)report->lost_count);
@@ -180,7 +175,7 @@ static int verify_file(const char *path, bool is_json)
     bool is_snapshot = status == WAL_OK || report.lost_count > 0;
     if (is_snapshot) {
         (void)count_contents(&file, &summary.keys, &summary.users);
-        format_id(report.head.cluster_id, summary.cluster_id);
+        summary.cluster_id = field_format_id(report.head.cluster_id);
         format_time(path, summary.written);
         (is_json ? print_json : print_text)(&summary);
         if (console_flush(CLI_OK) != CLI_OK) {
@@ -243,12 +238,10 @@ static bool read_jump(const char *text, struct restore_order *order)
 
 static void print_restored(const struct settings *settings, const struct restored *seed)
 {
-    char origin[ID_BYTES];
-    format_id(seed->origin, origin);
     (void)printf("%s: revision %llu, %llu keys, origin %s, data in %s\n",
                  settings->nodes[settings->node_index].name,
                  (unsigned long long)seed->revision, (unsigned long long)seed->keys,
-                 origin, settings->data_directory);
+                 field_format_id(seed->origin).text, settings->data_directory);
     if (settings->as_etcd.is_on) {
         (void)puts(
             "Restore the same file for each member that initial-cluster lists, then "

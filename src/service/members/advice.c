@@ -272,13 +272,11 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     if (config->member_count == 0 || view->length == 0) {
         return;
     }
-    error_add(
-        out,
-        ". To recover from this node without a shell, restart all nodes with "
-        "CONSENS_RECOVER=%s:%016llx%016llx: (server/recover). It waits until every other "
-        "voter has responded, and names any that has newer data",
-        replica_own_name(replica), (unsigned long long)config->cluster_id.high,
-        (unsigned long long)config->cluster_id.low);
+    error_add(out,
+              ". To recover from this node without a shell, restart all nodes with "
+              "CONSENS_RECOVER=%s:%s: (server/recover). It waits until every other "
+              "voter has responded, and names any that has newer data",
+              replica_own_name(replica), field_format_id(config->cluster_id).text);
 }
 
 static void add_recovery_steps(const struct replica *replica,

@@ -1,12 +1,7 @@
 #include "service/members/readmission.h"
 
 #include "paxos/member.h"
-
-static void add_id(struct paxos_id id, struct error *out)
-{
-    error_add(out, "%016llx%016llx", (unsigned long long)id.high,
-              (unsigned long long)id.low);
-}
+#include "wal/fields.h"
 
 static const char *reason_of(const struct replica *replica)
 {
@@ -45,9 +40,8 @@ bool readmission_add(const struct replica *replica, struct error *out)
         return true;
     }
     error_add(out, "Another cluster responds at the members' addresses: its id is ");
-    add_id(foreign, out);
-    error_add(out, ", not ");
-    add_id(returning->former, out);
+    error_add(out, "%s, not %s", field_format_id(foreign).text,
+              field_format_id(returning->former).text);
     error_add(out, ". To join that one, stop this node, move its data directory aside or "
                    "delete its volume, and start it with --join. If the members have "
                    "lost their data, consens recover saves this node's");

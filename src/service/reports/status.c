@@ -10,6 +10,7 @@
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
 #include "service/reports/memory_report.h"
+#include "wal/fields.h"
 #include "wire/traffic.h"
 #include "wire/user.h"
 
@@ -28,10 +29,7 @@ static const char *role_word(const struct replica *replica)
 static void write_cluster_id(const struct replica *replica, struct json *json)
 {
     struct paxos_id id = paxos_config_of(replica_core(replica))->cluster_id;
-    char hex[33];
-    (void)snprintf(hex, sizeof hex, "%016llx%016llx", (unsigned long long)id.high,
-                   (unsigned long long)id.low);
-    json_put_text(json, "cluster_id", hex);
+    json_put_text(json, "cluster_id", field_format_id(id).text);
 }
 
 static uint32_t generation_of(const struct replica *replica)
