@@ -15,7 +15,7 @@
 #include "handshake/zap.h"
 #include "node/book_store.h"
 #include "node/engine.h"
-#include "node/entering.h"
+#include "node/etcd_join.h"
 #include "node/finder.h"
 #include "node/founding.h"
 #include "node/membership.h"
@@ -55,7 +55,7 @@ struct engine {
     struct own_urls urls;      // borrowed by the service
     struct error port_warning; // borrowed by the service
     struct membership membership;
-    struct entering entering;
+    struct etcd_join etcd_join;
     struct finder finder;
     struct founding founding;
     struct starting *starting; // owned by the server

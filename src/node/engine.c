@@ -419,7 +419,7 @@ static void turn(struct engine *engine)
     founding_watch(engine);
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
-    entering_watch(engine, now_ms);
+    etcd_join_watch(engine, now_ms);
     starting_watch(engine, now_ms);
 }
 
@@ -472,7 +472,7 @@ static void halt(struct engine *engine)
         reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
     bool rejoins = is_removed && starting_rejoins(engine->starting);
     bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
-    if (!entering_explain_halt(engine, &why)) {
+    if (!etcd_join_explain_halt(engine, &why)) {
         explain_halt(engine, &why);
     }
     log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
@@ -550,7 +550,7 @@ int engine_run(struct engine *engine)
 {
     struct stop stop = {0};
     fill_poll_set(engine);
-    entering_watch(engine, clock_now_ms());
+    etcd_join_watch(engine, clock_now_ms());
     service_on_tick(engine->service, clock_now_ms());
     while (engine->exit_code == ENGINE_EXIT_OK) {
         bool is_stopping = atomic_load(&engine->is_stop_requested);

@@ -5,7 +5,7 @@
 #include "node/boot.h"
 #include "node/directory.h"
 #include "node/explain.h"
-#include "node/refound.h"
+#include "node/recover.h"
 #include "node/takeover.h"
 #include "node/takeover_import.h"
 #include "paxos/member.h"

@@ -8,7 +8,7 @@
 #include "datadir/notes.h"
 #include "datadir/replace.h"
 #include "node/book_store.h"
-#include "node/refound.h"
+#include "node/recover.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "paxos/member.h"

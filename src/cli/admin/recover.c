@@ -3,6 +3,7 @@
  * a cluster that has lost most of its disks can be restored (M7). With --force it makes that node a
  * new cluster of one instead (Z10).
  */
+#include "node/recover.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "cli/admin/offline.h"
@@ -13,7 +14,6 @@
 #include "config/program.h"
 #include "config/settings.h"
 #include "kv/records/record.h"
-#include "node/refound.h"
 #include "node/state_file.h"
 #include "node/survivor.h"
 #include "snapshot/file.h"

@@ -1,12 +1,12 @@
 /*
- * refound.h - makes a stopped node a new cluster of one, for `consens recover --force` (Z10).
+ * recover.h - makes a stopped node a new cluster of one, for `consens recover --force` (Z10).
  *
  * A superblock with the new Config and a snapshot of the state replace its files, which are kept.
  *
  * Thread: any, while the log is closed.
  */
-#ifndef CONSENS_NODE_REFOUND_H
-#define CONSENS_NODE_REFOUND_H
+#ifndef CONSENS_NODE_RECOVER_H
+#define CONSENS_NODE_RECOVER_H
 
 #include "config/settings.h"
 #include "node/survivor.h"

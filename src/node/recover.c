@@ -1,4 +1,4 @@
-#include "node/refound.h"
+#include "node/recover.h"
 
 #include "base/clock.h"
 #include "node/book_store.h"

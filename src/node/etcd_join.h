@@ -1,22 +1,22 @@
 /*
- * entering.h - membership as a node that was started as etcd sees it (Z15): its refusals, with
+ * etcd_join.h - membership as a node that was started as etcd sees it (Z15): its refusals, with
  * etcdctl's commands as the remedy, and the addresses that MemberUpdate has given.
  *
  * Thread: engine only.
  */
-#ifndef CONSENS_NODE_ENTERING_H
-#define CONSENS_NODE_ENTERING_H
+#ifndef CONSENS_NODE_ETCD_JOIN_H
+#define CONSENS_NODE_ETCD_JOIN_H
 
 #include "base/error.h"
 #include "node/engine.h"
 
-struct entering {
+struct etcd_join {
     uint64_t look_ms; // the member table is read again at this time
 };
 
 /* Once before the first frame, and in each turn. It may set the engine's exit code. */
-void entering_watch(struct engine *engine, uint64_t now_ms);
+void etcd_join_watch(struct engine *engine, uint64_t now_ms);
 /* The message for a halt. False: the one for `consens server` applies. */
-bool entering_explain_halt(const struct engine *engine, struct error *out);
+bool etcd_join_explain_halt(const struct engine *engine, struct error *out);
 
 #endif

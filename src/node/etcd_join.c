@@ -1,4 +1,4 @@
-#include "node/entering.h"
+#include "node/etcd_join.h"
 
 #include "base/log.h"
 #include "config/address.h"
@@ -40,7 +40,7 @@ explain_refusal(const struct engine *engine, uint32_t ticket, struct error *out)
     findings_add_way_in(engine->settings, out);
 }
 
-bool entering_explain_halt(const struct engine *engine, struct error *out)
+bool etcd_join_explain_halt(const struct engine *engine, struct error *out)
 {
     const char *name = own_node(engine)->name;
     const char *directory = engine->settings->as_etcd.directory;
@@ -130,12 +130,12 @@ static void follow_updates(struct engine *engine)
 
 /* ---- a turn ---- */
 
-void entering_watch(struct engine *engine, uint64_t now_ms)
+void etcd_join_watch(struct engine *engine, uint64_t now_ms)
 {
-    if (!engine->settings->as_etcd.is_on || now_ms < engine->entering.look_ms) {
+    if (!engine->settings->as_etcd.is_on || now_ms < engine->etcd_join.look_ms) {
         return;
     }
-    engine->entering.look_ms = now_ms + LOOK_MS;
+    engine->etcd_join.look_ms = now_ms + LOOK_MS;
     const struct settings *settings = engine->settings;
     bool is_founding =
         paxos_config_of(replica_core(engine->replica))->member_count == 0 &&
