@@ -368,12 +368,12 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
         atomic_load(&engine->is_stop_requested)) {
         return;
     }
-    hearing_take_peers(hearing, engine->replica, &engine->membership.seating, now_ms);
     if (is_regular && starting_has(starting, SET_RESTORE) &&
         !starting_has(starting, DISK_CONFIG)) {
         restoring_look(&starting->restoring, &starting->found, now_ms);
     }
-    const struct start_plan plan = start_step(&hearing->start, START_RUNNING, now_ms);
+    const struct start_plan plan =
+        hearing_step(hearing, engine->replica, &engine->membership.seating, now_ms);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
         notify(engine, &plan, now_ms);

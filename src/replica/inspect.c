@@ -192,6 +192,11 @@ uint32_t replica_needed_level(const struct replica *replica)
     return replica->levels.needed;
 }
 
+void replica_stay_until(struct replica *replica, uint64_t until_ms)
+{
+    replica->settings.returning.stays_until_ms = until_ms;
+}
+
 const struct returning *replica_returning(const struct replica *replica)
 {
     return &replica->settings.returning;

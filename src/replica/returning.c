@@ -60,6 +60,20 @@ static void observe_as_member(struct returning *returning,
     }
 }
 
+static bool carries_mark(const struct paxos_message *message)
+{
+    return message->type == PAXOS_HELLO_REPLY || message->type == PAXOS_HEARTBEAT_REPLY;
+}
+
+void returning_mark(const struct returning *returning,
+                    struct paxos_message *message,
+                    uint64_t now_ms)
+{
+    if (carries_mark(message)) {
+        message->ballot.node = now_ms < returning->stays_until_ms;
+    }
+}
+
 bool returning_admits(struct returning *returning,
                       const struct paxos_core *core,
                       const struct paxos_message *message,
@@ -70,6 +84,12 @@ bool returning_admits(struct returning *returning,
     }
     if (message->type == PAXOS_ROSTER && paxos_config_of(core)->member_count > 0) {
         observe_as_member(returning, core, &message->roster, now_ms);
+    }
+    if (carries_mark(message) &&
+        field_same_id(message->cluster_id, paxos_config_of(core)->cluster_id)) {
+        returning->staying &= ~(1u << message->from);
+        returning->staying |= (uint32_t)(message->ballot.node != 0) << message->from;
+        returning->replied_until_ms[message->from] = now_ms + HEARD_MS / 2;
     }
     return true;
 }

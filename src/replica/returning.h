@@ -1,5 +1,6 @@
 /*
- * returning.h - decides which cluster a node with server/rejoin may enter (Z14).
+ * returning.h - decides which cluster a node with server/rejoin may enter (Z14), and tells a
+ * cluster that returns from one that has been serving (Z16).
  *
  * It only withholds messages from the core, and observes them. Paxos tolerates lost messages, so
  * the core's rules are not affected.
@@ -20,6 +21,9 @@ struct returning { // starts as zero, except for the first two fields
     // A restored cluster has responded in place of this member's own since this time.
     uint64_t superseded_since_ms;
     uint64_t superseded_until_ms;
+    uint64_t stays_until_ms; // this node's replies say that its cluster has been serving
+    uint32_t staying;        // mask: the last reply of these peers said so
+    uint64_t replied_until_ms[PAXOS_MEMBERS_MAX];
 };
 
 /* False: the core must not get the message. */
@@ -27,6 +31,11 @@ bool returning_admits(struct returning *returning,
                       const struct paxos_core *core,
                       const struct paxos_message *message,
                       uint64_t now_ms);
+
+/* Marks an outgoing reply to a Hello or a heartbeat, in a field that earlier releases ignore. */
+void returning_mark(const struct returning *returning,
+                    struct paxos_message *message,
+                    uint64_t now_ms);
 
 /* The cluster that responds at the members' addresses, but may not be joined; or none. */
 struct paxos_id returning_foreign(const struct returning *returning, uint64_t now_ms);

@@ -40,7 +40,6 @@ enum start_fact {
     DISK_LOST,       // it is of the cluster that server/recover names
     DISK_RECOVERED,  // it is of that cluster's successor
     DISK_GROWN,      // its members have changed since a recovery
-    DISK_CLEAN,      // its last run was stopped in order
     DISK_MISPLACED,  // it belongs to another node
 
     /* ---- other files ---- */
@@ -80,6 +79,8 @@ enum start_fact {
     PEERS_LEADER,     // of this node's cluster
     PEERS_QUORUM,     // that, or enough voters respond to elect one
     PEERS_ALL,        // every member responds
+    PEERS_STAY,       // one says that the cluster has been serving
+    PEERS_RETURNED,   // none does, and enough voters for a quorum have replied
     PEERS_EMPTY,      // so many voters are empty that no quorum is possible
     PEERS_EVIDENCE,   // each other voter is empty, is no newer, or is given up by name
     PEERS_NEWER,      // a survivor has a newer log
@@ -90,6 +91,7 @@ enum start_fact {
     PEERS_SIBLING,    // another recovery of the lost cluster is heard
     PEERS_LARGER,     // ... which has several members
     PEERS_OTHER,      // another cluster replies at a member's address
+    PEERS_FORK,       // a copy of the only voter replies, and has dropped this node
     PEERS_CALL,       // another cluster has a member of this node's name
     PEERS_OLD_LEADER, // ... and a leader, although this cluster is its recovery
     PEERS_DATA,       // a node with the data of a cluster is heard
@@ -103,6 +105,7 @@ enum start_fact {
     WAS_OUTLIVED,  // the cluster has had a quorum with this server/recover; also a note
     WAS_SUCCEEDED, // its successor was heard
     WAS_SERVING,   // the cluster has been serving, and has not merely returned
+    WAS_FROZEN,    // so the messages that arrive now may be old
     WAS_MEMBER,    // so a removal is meant for this process
     WAS_DROPPED,   // the node has found that it is no member
     WAS_STAGED,    // it runs on an empty stage until it is admitted (Z14)

@@ -63,7 +63,6 @@ void hearing_take_config(struct hearing *hearing,
 void hearing_take_seating(struct hearing *hearing, const struct seating *seating)
 {
     bool *facts = hearing->start.facts;
-    facts[DISK_CLEAN] = seating->home.stopped.name[0] != '\0';
     facts[SEAT_ALONE] = mask_count(seating->members) == 1;
     facts[SEAT_JOINED] = seating->book.cards[seating->book.own_seat].has_joined;
     facts[SEAT_FOUNDER] = !hearing->settings->is_unlisted && !facts[SEAT_JOINED];
@@ -171,6 +170,8 @@ static void hear_clusters(struct hearing *hearing,
     facts[PEERS_LARGER] =
         facts[PEERS_SIBLING] && news.foreign_members > 1; // so at most one yields
     facts[PEERS_OTHER] = is_other && news.is_reply;
+    facts[PEERS_FORK] =
+        !is_other && news.is_reply && news.foreign_has_leader && !news.is_called;
     facts[PEERS_CALL] = is_other && news.is_called;
     // The news is that of the last caller, and not every follower reports its leader.
     bool is_old = is_other && origin_is_successor(own, news.foreign_id);
@@ -178,6 +179,21 @@ static void hear_clusters(struct hearing *hearing,
         hearing->old_leader_until_ms = now_ms + START_LISTEN_MS;
     }
     facts[PEERS_OLD_LEADER] = is_old && now_ms < hearing->old_leader_until_ms;
+}
+
+static void hear_returning(bool *facts, const struct replica *replica, uint64_t now_ms)
+{
+    const struct returning *returning = replica_returning(replica);
+    uint32_t voters = replica_view(replica)->voters;
+    uint32_t replied = 1u << replica_book(replica)->own_seat;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        replied |= (uint32_t)(now_ms < returning->replied_until_ms[seat]) << seat;
+    }
+    facts[PEERS_STAY] = (replied & returning->staying) != 0;
+    facts[PEERS_RETURNED] =
+        !facts[PEERS_STAY] &&
+        mask_count(replied & voters) >= paxos_quorum_promise(mask_count(voters));
+    facts[PEERS_SUPERSEDED] = returning_is_superseded(returning, now_ms);
 }
 
 /* ---- founders ---- */
@@ -233,12 +249,13 @@ static void hear_founders(struct hearing *hearing,
     note_later_members(hearing, replica);
 }
 
-void hearing_take_peers(struct hearing *hearing,
-                        const struct replica *replica,
-                        const struct seating *seating,
-                        uint64_t now_ms)
+struct start_plan hearing_step(struct hearing *hearing,
+                               struct replica *replica,
+                               const struct seating *seating,
+                               uint64_t now_ms)
 {
     const struct paxos_core *core = replica_core(replica);
+    bool *facts = hearing->start.facts;
     struct paxos_sight sights[PAXOS_MEMBERS_MAX];
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct paxos_sight sight = paxos_sight_of(core, seat);
@@ -249,10 +266,13 @@ void hearing_take_peers(struct hearing *hearing,
                         replica_settings_of(replica)->core.origin);
     hear_members(hearing, replica, sights);
     hear_clusters(hearing, replica, sights, now_ms);
-    if (!hearing->start.facts[DISK_STARTED]) {
+    if (!facts[DISK_STARTED]) {
         hear_founders(hearing, replica, sights,
                       seating->members & ~(1u << seating->book.own_seat));
     }
-    hearing->start.facts[PEERS_SUPERSEDED] =
-        returning_is_superseded(replica_returning(replica), now_ms);
+    hear_returning(facts, replica, now_ms);
+    const struct start_plan plan = start_step(&hearing->start, START_RUNNING, now_ms);
+    bool stays = facts[WAS_SERVING] || (facts[PEERS_REPLACED] && facts[DISK_STAYED]);
+    replica_stay_until(replica, stays ? now_ms + START_LISTEN_MS : 0);
+    return plan;
 }

@@ -35,11 +35,11 @@ void hearing_take_config(struct hearing *hearing,
                          const struct paxos_config *config,
                          struct paxos_id origin);
 void hearing_take_seating(struct hearing *hearing, const struct seating *seating);
-/* While the node runs. */
-void hearing_take_peers(struct hearing *hearing,
-                        const struct replica *replica,
-                        const struct seating *seating,
-                        uint64_t now_ms);
+/* While the node runs: takes the facts of the peers, and then a step. */
+struct start_plan hearing_step(struct hearing *hearing,
+                               struct replica *replica,
+                               const struct seating *seating,
+                               uint64_t now_ms);
 
 struct survivor_log {
     struct paxos_ballot accepted; // round 0: unknown

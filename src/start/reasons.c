@@ -92,6 +92,10 @@ static const struct {
     "a member of another cluster ({other}) calls this node by its name, and may have "
     "newer data. To go on with that data, stop the nodes of this cluster, move their "
     "directories aside, and follow that member's status. Otherwise stop that member"},
+[WHY_DROPPED_BY_COPY] = {.text =
+    "the only voter runs on a copy of its directory, and has dropped this node, which it "
+    "did not hear at its start. If that copy is old, stop this node and save its data "
+    "with consens recover FILE. To return, move {directory} aside, and {join}"},
 [WHY_EMPTY_ADOPTS] = {.text =
     "the data directory {directory} is empty, so there is nothing to adopt, and no "
     "cluster forms. Put the copy there and restart the node. To begin empty, restart it "

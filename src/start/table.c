@@ -97,13 +97,12 @@ static const struct row TABLE[] = {
     {IF(-PORT_DIALED), DO_FOUND},
 
 {.phase = START_RUNNING}, // Has the cluster been serving? (Z16)
+    {IF(WAS_FROZEN), .wait = LISTEN, .sets = -WAS_FROZEN},
     {IF(PEERS_LEADER, PEERS_ALL), .sets = WAS_SERVING},
-    {IF(PEERS_LEADER, DISK_CLEAN), .wait = 2 * MOMENT, .sets = WAS_SERVING},
+    {IF(PEERS_LEADER, PEERS_STAY), .sets = WAS_SERVING},
+    {IF(PEERS_LEADER, WAS_OUTLIVED), .sets = WAS_SERVING},
     {IF(PEERS_LEADER), .wait = SILENCE, .sets = WAS_SERVING},
     {ELSE, .wait = SILENCE, .sets = -WAS_SERVING},
-{.phase = START_RUNNING}, // Is this still a rolling restart?
-    {IF(WAS_SERVING), .sets = -DISK_CLEAN},
-    {ELSE, .wait = SILENCE, .sets = -DISK_CLEAN},
 {.phase = START_RUNNING}, // Has the cluster of server/recover got a successor? (Z13)
     {IF(DISK_LOST, PEERS_SUCCESSOR), .sets = WAS_SUCCEEDED},
 {.phase = START_RUNNING}, // Was the setting left in place? The survivor knows at once.
@@ -145,10 +144,12 @@ static const struct row TABLE[] = {
     {IF(-DISK_STARTED)},
     {IF(PEERS_REPLACED, -PEERS_QUORUM), WARN(REPLACED)},
     {IF(PEERS_REPLACED, DISK_STAYED), WARN(BESIDE_SUCCESSOR)},
-    {IF(PEERS_REPLACED, -WAS_SERVING, -WAS_OUTLIVED), REFUSE(REPLACED)},
-    {IF(PEERS_REPLACED, PEERS_LEADER), DO_NOTE_STAYED, WHY_BESIDE_SUCCESSOR, MOMENT},
+    {IF(PEERS_REPLACED, PEERS_RETURNED, -WAS_SERVING, -WAS_OUTLIVED), REFUSE(REPLACED)},
+    {IF(PEERS_REPLACED, PEERS_LEADER, WAS_SERVING), DO_NOTE_STAYED, WHY_BESIDE_SUCCESSOR,
+     MOMENT},
     {IF(PEERS_REPLACED), WARN(BESIDE_SUCCESSOR)},
     {IF(PEERS_OLD_LEADER), WARN(BESIDE_PREDECESSOR)},
+    {IF(PEERS_FORK, -PEERS_LEADER), WARN(DROPPED_BY_COPY)},
     {IF(PEERS_CALL), WARN(CALLED)},
     {IF(PEERS_OTHER, PEERS_LEADER), WARN(BESIDE_OTHER)},
 
@@ -247,7 +248,8 @@ struct start_plan start_step(struct start *start, enum start_phase phase, uint64
     bool was_frozen = start->step_ms != 0 && now_ms > start->step_ms + LISTEN;
     if (phase != START_RUNNING || was_frozen) {
         memset(start->timers, 0, sizeof start->timers);
-        start->facts[WAS_SERVING] &= phase != START_RUNNING;
+        start->facts[WAS_SERVING] &= !was_frozen;
+        start->facts[WAS_FROZEN] = was_frozen;
     }
     start->step_ms = phase == START_RUNNING ? now_ms : 0;
     for (const struct row *head = TABLE; head < END; head++) {

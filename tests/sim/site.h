@@ -81,7 +81,6 @@ struct site_counts {
     uint64_t forced;
     uint64_t by_evidence;
     uint64_t drills;
-    uint64_t restarted_stops;
     uint64_t acknowledged;
     uint64_t given_up;
 };

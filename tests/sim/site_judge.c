@@ -466,8 +466,8 @@ static void judge_stop(struct site *site, const struct site_server *server)
                   label(server));
     } else if (own != NULL && site->world->now_us < own->served_us + GAP_US &&
                own->served_us > own->served_since_us + SERVING_US) {
-        SITE_TRACE(site, server, "%s", "leaves a cluster that has been serving");
-        site->counts->restarted_stops++;
+        SITE_FAIL(site, "stopped", "%s leaves a cluster that has been serving",
+                  label(server));
     }
 }
 

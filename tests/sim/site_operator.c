@@ -425,11 +425,12 @@ static const struct site_cluster *find_winner(struct site *site, uint32_t *out_s
     return winner;
 }
 
-/* A node of this cluster keeps its directory, unless it refuses to run on it. */
+/* A node of this cluster keeps its directory, unless its exit or its warning says otherwise. */
 static void
 lead_to(struct site *site, struct site_server *server, const struct site_cluster *cluster)
 {
-    if (server->has_exited || server->cluster != cluster) {
+    if (server->has_exited || server->cluster != cluster ||
+        server->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_DROPPED_BY_COPY) {
         wipe(site, server);
     }
     server->listed = mask_used(site);

@@ -30,8 +30,12 @@ static bool *facts_of(struct site_server *server)
 static enum start_action
 step(struct site *site, struct site_server *server, enum start_phase phase)
 {
+    struct hearing *hearing = &server->process.found.hearing;
     const struct start_plan plan =
-        start_step(&server->process.found.hearing.start, phase, site->world->now_us / MS);
+        phase != START_RUNNING
+            ? start_step(&hearing->start, phase, 0)
+            : hearing_step(hearing, server->machine->replica, &server->process.seating,
+                           site->world->now_us / MS);
     site_note_plan(site, server, &plan);
     server->process.plan = plan;
     server->has_exited = plan.action == DO_REFUSE || plan.action == DO_YIELD;
@@ -411,8 +415,6 @@ static void take_step(struct site *site, struct site_server *server, uint64_t no
     struct site_process *process = &server->process;
     bool *facts = facts_of(server);
     process->watch_ms = now_ms + WATCH_EVERY_MS;
-    hearing_take_peers(&process->found.hearing, server->machine->replica,
-                       &process->seating, now_ms);
     if (facts[SET_RESTORE] && !facts[DISK_CONFIG]) {
         facts[FILES_CHANGED] = process->backup_number != site->backup_number;
         facts[FILES_BAD] = site->backup_number == 0;

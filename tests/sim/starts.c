@@ -71,8 +71,6 @@ void starts_print_counts(void)
     print_count("world", "recoveries by --force", counts.forced);
     print_count("world", "recoveries by evidence", counts.by_evidence);
     print_count("world", "drills", counts.drills);
-    print_count("world", "restarted nodes that left a cluster which had been serving",
-                counts.restarted_stops);
     print_count("world", "acknowledged writes", counts.acknowledged);
     print_count("world", "copies of writes that server/recover gave up", counts.given_up);
 }

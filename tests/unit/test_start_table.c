@@ -48,7 +48,8 @@ static void add_consequences(void)
     is[DISK_HALTED] |= is[DISK_REMOVED];
     is[DISK_NODE] |= is[DISK_HALTED];
     is[FILES_ETCD] |= is[FILES_SNAP];
-    is[PEERS_QUORUM] |= is[PEERS_LEADER];
+    is[PEERS_RETURNED] &= !is[PEERS_STAY];
+    is[PEERS_QUORUM] |= is[PEERS_LEADER] || is[PEERS_RETURNED];
     is[PEERS_SUCCESSOR] |= is[PEERS_REPLACED];
 }
 
@@ -210,8 +211,9 @@ static void a_recovery_needs_its_grounds(void **state)
 
 static bool check_two_clusters(void)
 {
-    bool has_served = is[DISK_STAYED] || is[WAS_OUTLIVED] ||
-                      (is[PEERS_LEADER] && (is[WAS_SERVING] || is[PEERS_ALL]));
+    bool has_served =
+        is[DISK_STAYED] || is[WAS_OUTLIVED] || is[PEERS_STAY] ||
+        (is[PEERS_LEADER] && (is[WAS_SERVING] || (is[PEERS_ALL] && !is[WAS_FROZEN])));
     bool is_smaller =
         is[SET_RECOVER] && !is[DISK_LOST] && is[DISK_RECOVERED] && is[PEERS_LARGER];
     assert_int_equal(plan.action == DO_YIELD, is_smaller && !is[DISK_GROWN]);
@@ -221,7 +223,7 @@ static bool check_two_clusters(void)
         return false;
     }
     assert_int_not_equal(plan.warnings[WARNING_OF_CLUSTERS], WHY_NONE);
-    if (is[PEERS_REPLACED] && is[PEERS_QUORUM] && !has_served && !is[WAS_SERVING]) {
+    if (is[PEERS_REPLACED] && is[PEERS_RETURNED] && !has_served && !is[WAS_SERVING]) {
         assert_true(plan.action == DO_REFUSE || plan.action == DO_SET_ASIDE ||
                     plan.action == DO_YIELD);
         assert_int_equal(waited_ms, 0);
@@ -234,8 +236,8 @@ static void a_cluster_that_returns_stops_and_one_that_serves_warns(void **state)
     (void)state;
     EACH(START_RUNNING, check_two_clusters, DISK_STARTED, DISK_STAYED, WAS_OUTLIVED,
          DISK_LOST, DISK_RECOVERED, DISK_GROWN, SET_RECOVER, PEERS_LARGER, PEERS_REPLACED,
-         PEERS_QUORUM, PEERS_LEADER, PEERS_ALL, PEERS_CALL, PEERS_OLD_LEADER,
-         WAS_SERVING);
+         PEERS_RETURNED, PEERS_STAY, PEERS_LEADER, PEERS_ALL, PEERS_CALL,
+         PEERS_OLD_LEADER, WAS_SERVING);
 }
 
 static void a_frozen_process_has_neither_listened_nor_served(void **state)
@@ -247,16 +249,20 @@ static void a_frozen_process_has_neither_listened_nor_served(void **state)
     assert_int_equal(
         start_step(&start, START_RUNNING, BEGIN_MS + START_SILENCE_MS).action,
         DO_NOTHING);
+    // Its sockets still hold replies from before.
+    start.facts[PEERS_LEADER] = start.facts[PEERS_ALL] = start.facts[PEERS_STAY] = true;
+    (void)start_step(&start, START_RUNNING, BEGIN_MS + START_SILENCE_MS + 1);
     assert_false(start.facts[WAS_SERVING]);
 }
 
-static enum start_action meet_successor_after(uint64_t outage_ms, bool was_clean)
+/* A peer that has served restarts, and is back after the outage. */
+static enum start_action meet_successor_after(uint64_t outage_ms)
 {
-    start = (struct start){
-        .facts = {[DISK_STARTED] = true, [DISK_CONFIG] = true, [DISK_CLEAN] = was_clean}};
-    for (uint64_t ms = 0; ms <= outage_ms + 2ULL * STEP_MS; ms += STEP_MS) {
-        start.facts[PEERS_LEADER] = start.facts[PEERS_QUORUM] = ms >= outage_ms;
-        start.facts[PEERS_REPLACED] = ms > outage_ms + STEP_MS;
+    start = (struct start){.facts = {[DISK_STARTED] = true, [DISK_CONFIG] = true}};
+    for (uint64_t ms = 0; ms <= outage_ms + STEP_MS; ms += STEP_MS) {
+        start.facts[PEERS_STAY] = ms == 0;
+        start.facts[PEERS_LEADER] = start.facts[PEERS_QUORUM] = ms == 0 || ms > outage_ms;
+        start.facts[PEERS_RETURNED] = start.facts[PEERS_REPLACED] = ms > outage_ms;
         plan = start_step(&start, START_RUNNING, BEGIN_MS + ms);
     }
     return plan.action;
@@ -265,9 +271,8 @@ static enum start_action meet_successor_after(uint64_t outage_ms, bool was_clean
 static void a_rolling_restart_is_no_return(void **state)
 {
     (void)state;
-    assert_int_equal(meet_successor_after(0, true), DO_NOTHING);
-    assert_int_equal(meet_successor_after(0, false), DO_REFUSE);
-    assert_int_equal(meet_successor_after(START_SILENCE_MS, true), DO_REFUSE);
+    assert_int_equal(meet_successor_after(STEP_MS), DO_NOTHING);
+    assert_int_equal(meet_successor_after(START_SILENCE_MS + STEP_MS), DO_REFUSE);
 }
 
 /* ---- refusals ---- */

@@ -19,6 +19,7 @@ says 'after a mistaken recovery the old side warns' 1 'two clusters serve: this 
 says '... and so does the new one' 0 'two clusters serve: .* recovered from' status
 until_true 20 test -e d/n2/served-beside
 end 2
+rm d/n2/served-beside # as if it had been down since before the recovery
 begin 2
 says 'a restart does not stop a node of the old side' 2 'two clusters serve' status
 is '... which serves on' old "$(get_until 2 key)"
