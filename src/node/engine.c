@@ -472,9 +472,7 @@ static void halt(struct engine *engine)
         reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
     bool rejoins = is_removed && starting_rejoins(engine->starting);
     bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
-    if (!etcd_join_explain_halt(engine, &why)) {
-        explain_halt(engine, &why);
-    }
+    explain_halt(engine, &why);
     log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
              "event=halt reason=%s", paxos_halt_name(reason));
     if (!rejoins) {

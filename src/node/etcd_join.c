@@ -7,7 +7,6 @@
 #include "paxos/member.h"
 #include "replica/tickets.h"
 #include "replica/whereabouts.h"
-#include "wal/halted.h"
 
 enum { LOOK_MS = 200 };
 
@@ -38,40 +37,6 @@ explain_refusal(const struct engine *engine, uint32_t ticket, struct error *out)
         "name or remove that member. Otherwise ",
         name);
     findings_add_way_in(engine->settings, out);
-}
-
-bool etcd_join_explain_halt(const struct engine *engine, struct error *out)
-{
-    const char *name = own_node(engine)->name;
-    const char *directory = engine->settings->as_etcd.directory;
-    uint32_t halt = replica_halt(engine->replica);
-    if (!engine->settings->as_etcd.is_on) {
-        return false;
-    }
-    if (halt == PAXOS_HALT_REMOVED) {
-        (void)error_set(out,
-                        HALTED_REMOVED
-                        "%s was removed from its cluster, and stops. To join "
-                        "again, ",
-                        name);
-    } else if (halt == PAXOS_HALT_WIPED || halt == PAXOS_HALT_CALLED) {
-        (void)error_set(
-            out,
-            halt == PAXOS_HALT_WIPED
-                ? "the data-dir of %s (%.500s) is empty, but its cluster exists "
-                  "already. Check the path and the disk. "
-                : "%s has founded a cluster of one in %.500s, but is a member of "
-                  "another cluster. Writes since then exist only there. ",
-            name, directory);
-        error_add(out,
-                  "If etcdctl member list on the other members shows it, start it on "
-                  "an empty data-dir with initial-cluster-state=existing and all "
-                  "members in initial-cluster. If it was removed or never added, ");
-    } else {
-        return false;
-    }
-    findings_add_way_in(engine->settings, out);
-    return true;
 }
 
 /* ---- addresses from MemberUpdate ---- */

@@ -16,7 +16,5 @@ struct etcd_join {
 
 /* Once before the first frame, and in each turn. It may set the engine's exit code. */
 void etcd_join_watch(struct engine *engine, uint64_t now_ms);
-/* The message for a halt. False: the one for `consens server` applies. */
-bool etcd_join_explain_halt(const struct engine *engine, struct error *out);
 
 #endif

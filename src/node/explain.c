@@ -139,45 +139,84 @@ void explain_stale_start(const struct engine *engine)
 
 /* ---- halts ---- */
 
-static void
-explain_wiped(const struct engine *engine, const char *peer, struct error *out)
-{
-    const char *own = own_name(engine);
-    const char *join = engine->settings->node_count == 1 ? "--join=URL of a member"
-                                                         : "JOIN=true (or --join)";
-    (void)error_set(
-        out,
-        "the data directory of %s (%s) is empty, but %s belongs to a cluster that "
-        "exists already. Check that the disk is mounted and the path is correct. If the "
-        "data is lost, or the node is new, "
-        "start %s with %s to copy it from the other nodes. Never put "
-        "a backup there. The other nodes continue without %s as long as they have a "
-        "quorum. If a majority of the disks are lost, run consens recover on a node "
-        "that still has its data",
-        own, engine->settings->data_directory, peer, own, join, own);
-}
+// The peer has proved that this directory is stale (M1).
+#define STALE(why)                                                                       \
+    "{peer} has seen a later state of {node} than the one in its data directory "        \
+    "({directory}): " why ". {node} restarts as a learner (role guest) and votes "       \
+    "again once the other nodes have brought it up to date"
+#define WAY_BACK                                                                         \
+    "If etcdctl member list on the other members shows it, start it on an empty "        \
+    "data-dir with initial-cluster-state=existing and all members in "                   \
+    "initial-cluster. If it was removed or never added, {join}"
 
-/* The peer has proved that this directory is stale (M1). */
-static void
-explain_stale(const struct engine *engine, const char *peer, struct error *out)
-{
-    const char *own = own_name(engine);
-    uint32_t halt = replica_halt(engine->replica);
-    const char *why =
-        halt == PAXOS_HALT_REPLACED
-            ? "another directory has taken its place in the cluster. If this is the old "
-              "machine of a node that was moved, shut it down"
-        : halt == PAXOS_HALT_TWIN
-            ? "another process is running on a copy of it. Stop the one that you do not "
-              "need"
-            : "the disk was rolled back, lost synced writes, or is a copy";
-    (void)error_set(
-        out,
-        "%s has seen a later state of %s than the one in its data directory (%s): %s. "
-        "%s restarts as a learner (role guest) and votes again once the other nodes "
-        "have brought it up to date",
-        peer, own, engine->settings->data_directory, why, own);
-}
+// clang-format off
+static const char *const HALTS[] = {
+[PAXOS_HALT_NONE] =
+    "the node has not halted",
+[PAXOS_HALT_WIPED] =
+    "the data directory of {node} ({directory}) is empty, but {peer} belongs to a "
+    "cluster that exists already. Check that the disk is mounted and the path is "
+    "correct. If the data is lost, or the node is new, start {node} with {flag} to copy"
+    " it from the other nodes. Never put a backup there. The other nodes continue "
+    "without {node} as long as they have a quorum. If a majority of the disks are lost,"
+    " run consens recover on a node that still has its data",
+[PAXOS_HALT_LOST] =
+    "slots {lost} of the log are damaged in the data directory of {node} ({directory}),"
+    " and no other node has a copy of them. Acknowledged writes may be lost, so {node} "
+    "stops. Keep the data directories of all nodes unchanged, and never replace one "
+    "with an older copy, which could lose more writes. To continue without these "
+    "writes, run consens recover --partial on each node: it writes a backup of the "
+    "remaining data",
+[PAXOS_HALT_RESEATED] =
+    "{node} restarts to join with the member index {seat}",
+[PAXOS_HALT_CALLED] =
+    "{node} runs as a cluster of one, but nodes of another cluster know it as their "
+    "member: its data directory ({directory}) is an old copy, or was created after the "
+    "disk was lost. Writes that {node} has acknowledged since then exist only there; "
+    "consens recover saves them as a backup. To return to the cluster, move the "
+    "directory aside or delete the volume, which loses those writes, and start with "
+    "--join=URL or with CONSENS_JOIN=1 and all members in CONSENS_NODES. To stay alone,"
+    " first run consens member rm {node} in the other cluster. If this was its only "
+    "voter, put the original directory back, or run consens recover --force on a "
+    "learner or replica",
+[PAXOS_HALT_STATE] =
+    "this node's state is corrupted in memory, which indicates faulty memory or a "
+    "faulty processor. The corrupted state was not written to disk. Restart the node; "
+    "if the error recurs, replace the machine",
+[PAXOS_HALT_OUTVOTED] =
+    "the state of {node} differs from the majority's after the same writes: this "
+    "machine has faulty memory, or {node} runs a different release. {node} stops, and "
+    "the other nodes continue. Its data in {directory} is also wrong: test the memory, "
+    "then start {node} with --join on an empty data directory or a new volume. The "
+    "other nodes have all acknowledged writes",
+[PAXOS_HALT_DIVERGED] =
+    "the decided logs of {node} and {peer} differ, which must never happen. {node} "
+    "stops to avoid serving wrong data. Keep the data directories of all nodes "
+    "unchanged and report this as a bug",
+[PAXOS_HALT_REMOVED] = HALTED_REMOVED
+    "{node} is no longer a member of its cluster, and stops. Its data directory "
+    "{directory} is not needed any more. To join again, move it aside or delete the "
+    "volume, and start the node with --join=URL",
+[PAXOS_HALT_REPLACED] = STALE(
+    "another directory has taken its place in the cluster. If this is the old machine "
+    "of a node that was moved, shut it down"),
+[PAXOS_HALT_TWIN] = STALE(
+    "another process is running on a copy of it. Stop the one that you do not need"),
+[PAXOS_HALT_AMNESIA] = STALE(
+    "the disk was rolled back, lost synced writes, or is a copy"),
+};
+
+static const char *const HALTS_AS_ETCD[sizeof HALTS / sizeof *HALTS] = {
+[PAXOS_HALT_REMOVED] = HALTED_REMOVED
+    "{node} was removed from its cluster, and stops. To join again, {join}",
+[PAXOS_HALT_WIPED] =
+    "the data-dir of {node} ({data}) is empty, but its cluster exists already. Check the "
+    "path and the disk. " WAY_BACK,
+[PAXOS_HALT_CALLED] =
+    "{node} has founded a cluster of one in {data}, but is a member of another cluster. "
+    "Writes since then exist only there. " WAY_BACK,
+};
+// clang-format on
 
 void explain_clone(const struct engine *engine, struct error *out)
 {
@@ -193,116 +232,45 @@ void explain_clone(const struct engine *engine, struct error *out)
         engine->settings->data_directory, own, stored->cards[stored->own_seat].peer, own);
 }
 
-static void explain_lost(const struct engine *engine, struct error *out)
+static void fill_in(const struct engine *engine, const char *text, struct error *out)
 {
-    const char *own = own_name(engine);
+    const struct settings *settings = engine->settings;
+    uint32_t seat = replica_halt_peer(engine->replica);
+    const char *peer = seat < NO_SEAT ? replica_card(engine->replica, seat)->name : "";
+    struct error texts[3] = {0};
     cs_slot first = 0;
     cs_slot last = 0;
     replica_lost_slots(engine->replica, &first, &last);
-    (void)error_set(
-        out,
-        "slots %llu to %llu of the log are damaged in the data directory of %s (%s), "
-        "and no other node has a copy of them. Acknowledged writes may be lost, so %s "
-        "stops. Keep the data directories of all nodes unchanged, and never replace one "
-        "with an older copy, which could lose more writes. To continue without these "
-        "writes, run consens recover --partial on each node: it writes a backup of the "
-        "remaining data",
-        (unsigned long long)first, (unsigned long long)last, own,
-        engine->settings->data_directory, own);
-}
-
-static void explain_outvoted(const struct engine *engine, struct error *out)
-{
-    const char *own = own_name(engine);
-    (void)error_set(
-        out,
-        "the state of %s differs from the majority's after the same writes: this "
-        "machine has faulty memory, or %s runs a different release. %s stops, and the "
-        "other nodes continue. Its data in %s is also wrong: test the memory, then "
-        "start %s with --join on an empty data directory or a new volume. The other "
-        "nodes have all acknowledged writes",
-        own, own, own, engine->settings->data_directory, own);
-}
-
-static void explain_called(const struct engine *engine, struct error *out)
-{
-    const char *own = own_name(engine);
-    (void)error_set(
-        out,
-        "%s runs as a cluster of one, but nodes of another cluster know it as their "
-        "member: its data directory (%s) is an old copy, or was created after the disk "
-        "was lost. Writes that %s has acknowledged since then exist only there; consens "
-        "recover saves them as a backup. To return to the cluster, move the directory "
-        "aside or delete the volume, which loses those writes, and start with --join=URL "
-        "or with CONSENS_JOIN=1 and all members in CONSENS_NODES. To stay alone, "
-        "first run consens member rm %s "
-        "in the other cluster. If this was its only voter, put the original directory "
-        "back, or run consens recover --force on a learner or replica",
-        own, engine->settings->data_directory, own, own);
+    error_add(&texts[0], "%llu to %llu", (unsigned long long)first,
+              (unsigned long long)last);
+    error_add(&texts[1], "%u", seat);
+    findings_add_way_in(settings, &texts[2]);
+    const struct start_word words[] = {
+        {"lost", texts[0].text},
+        {"seat", texts[1].text},
+        {"join", texts[2].text},
+        {"node", own_name(engine)},
+        {"peer",
+         peer[0] != '\0' && strcmp(peer, own_name(engine)) != 0 ? peer : "a peer"},
+        {"directory", settings->data_directory},
+        {"data", settings->as_etcd.directory},
+        {"flag",
+         settings->node_count == 1 ? "--join=URL of a member" : "JOIN=true (or --join)"},
+        {0},
+    };
+    start_format(text, words, out);
 }
 
 void explain_halt(const struct engine *engine, struct error *out)
 {
-    const char *own = own_name(engine);
-    uint32_t seat = replica_halt_peer(engine->replica);
-    const char *peer = seat < NO_SEAT ? replica_card(engine->replica, seat)->name : "";
-    peer = peer[0] != '\0' && strcmp(peer, own) != 0 ? peer : "a peer";
-    switch ((enum paxos_halt)replica_halt(engine->replica)) {
-    case PAXOS_HALT_NONE:
-        (void)error_set(out, "the node has not halted");
-        break;
-    case PAXOS_HALT_WIPED:
-        explain_wiped(engine, peer, out);
-        break;
-    case PAXOS_HALT_TWIN:
-        if (engine->membership.seating.home.has_moved) {
-            explain_clone(engine, out);
-        } else {
-            explain_stale(engine, peer, out);
-        }
-        break;
-    case PAXOS_HALT_AMNESIA:
-    case PAXOS_HALT_REPLACED:
-        explain_stale(engine, peer, out);
-        break;
-    case PAXOS_HALT_LOST:
-        explain_lost(engine, out);
-        break;
-    case PAXOS_HALT_REMOVED:
-        (void)error_set(
-            out,
-            HALTED_REMOVED
-            "%s is no longer a member of its cluster, and stops. "
-            "Its data directory %s is not needed any more. To join again, "
-            "move it aside or delete the volume, and start the node with --join=URL",
-            own, engine->settings->data_directory);
-        break;
-    case PAXOS_HALT_RESEATED:
-        (void)error_set(out, "%s restarts to join with the member index %u", own, seat);
-        break;
-    case PAXOS_HALT_CALLED:
-        explain_called(engine, out);
-        break;
-    case PAXOS_HALT_STATE:
-        (void)error_set(
-            out,
-            "this node's state is corrupted in memory, which indicates faulty memory or "
-            "a faulty processor. The corrupted state was not written to disk. Restart "
-            "the node; if the error recurs, replace the machine");
-        break;
-    case PAXOS_HALT_OUTVOTED:
-        explain_outvoted(engine, out);
-        break;
-    case PAXOS_HALT_UNREADABLE:
+    uint32_t halt = replica_halt(engine->replica);
+    if (halt == PAXOS_HALT_UNREADABLE) {
         explain_unreadable(engine, replica_applied(engine->replica) + 1, out);
-        break;
-    case PAXOS_HALT_DIVERGED:
-        (void)error_set(
-            out,
-            "the decided logs of %s and %s differ, which must never happen. %s stops to "
-            "avoid serving wrong data. Keep the data directories of all nodes unchanged "
-            "and report this as a bug",
-            own, peer, own);
-        break;
+    } else if (halt == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved) {
+        explain_clone(engine, out);
+    } else {
+        CHECK(halt < sizeof HALTS / sizeof *HALTS && HALTS[halt] != NULL);
+        bool is_etcd = engine->settings->as_etcd.is_on && HALTS_AS_ETCD[halt] != NULL;
+        fill_in(engine, is_etcd ? HALTS_AS_ETCD[halt] : HALTS[halt], out);
     }
 }

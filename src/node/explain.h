@@ -1,7 +1,7 @@
 /*
  * explain.h - the error messages of a node that stops or does not vote: the cause and the remedy.
  *
- * Thread: engine; main for explain_halted_before().
+ * Thread: engine.
  */
 #ifndef CONSENS_NODE_EXPLAIN_H
 #define CONSENS_NODE_EXPLAIN_H

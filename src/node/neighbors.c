@@ -171,11 +171,8 @@ static bool read_cluster_id(const char *directory, struct paxos_id *out_id)
     if (files_inspect_directory(&files, directory, unused, sizeof unused) != 0) {
         return true;
     }
-    struct superblock_file file;
-    struct superblock superblock = {0};
-    superblock_init(&file, &files);
-    bool is_valid = superblock_read(&file, &superblock) == SUPERBLOCK_VALID;
-    superblock_fini(&file);
+    struct superblock superblock;
+    bool is_valid = datadir_read_superblock(&files, &superblock);
     files_close_directory(&files);
     if (!is_valid) {
         return true;

@@ -20,7 +20,7 @@
  */
 static struct paxos_config draw_config(const struct settings *settings,
                                        struct paxos_id origin,
-                                       const struct refound_chance *chance)
+                                       const struct recover_chance *chance)
 {
     uint32_t seat = settings->node_index;
     const struct settings_node *own = &settings->nodes[seat];
@@ -42,24 +42,17 @@ static struct paxos_config draw_config(const struct settings *settings,
     return config;
 }
 
-struct founder {
-    const struct settings *settings;
-    const struct survivor *survivor;
-    const struct refound_chance *chance;
-};
-
 static bool write_cluster(const struct files *stage, void *context, struct error *out_why)
 {
-    const struct founder *founder = context;
-    const struct survivor *survivor = founder->survivor;
+    const struct recover_job *job = context;
+    const struct survivor *survivor = job->survivor;
     struct snapshot_head head = survivor->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
     restore_prepare(survivor->kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
-    struct paxos_config config =
-        draw_config(founder->settings, base.origin, founder->chance);
+    struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
     config.cluster_id =
         origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
     int error = restored_format_member(stage, &base, &config);
@@ -68,11 +61,11 @@ static bool write_cluster(const struct files *stage, void *context, struct error
 }
 
 /* A second recovery would lose the mark of the lost cluster (Z13). */
-static bool is_just_recovered(const struct refound *refound)
+static bool is_just_recovered(const struct recover_job *job)
 {
-    const struct settings *settings = refound->settings;
+    const struct settings *settings = job->settings;
     struct superblock found;
-    return datadir_read_superblock(&refound->files, &found) && found.boot == 0 &&
+    return datadir_read_superblock(job->files, &found) && found.boot == 0 &&
            found.config.generation == RECOVERY_GENERATION &&
            found.config.name[settings->node_index] ==
                card_name_digest(settings->nodes[settings->node_index].name);
@@ -80,80 +73,41 @@ static bool is_just_recovered(const struct refound *refound)
 
 /* ---- the steps ---- */
 
-/* The new Config gives the node the name of its settings, so a mistake would rename it. */
-static bool is_own_directory(const struct refound *refound, struct error *out_error)
+struct recover_chance recover_draw_chance(void)
 {
-    const struct settings *settings = refound->settings;
+    return (struct recover_chance){directory_draw_id(), directory_draw_id(),
+                                   clock_wall_us()};
+}
+
+int recover_read(const struct recover_job *job, struct error *out_error)
+{
+    const struct settings *settings = job->settings;
     struct address_book book;
-    book_store_read(&refound->files, &book);
+    book_store_read(job->files, &book);
     const char *name = book.cards[book.own_seat].name;
     const char *given = settings->nodes[settings->node_index].name;
-    return name[0] == '\0' || strcmp(name, given) == 0 ||
-           error_set(
-               out_error,
-               "the data directory %s belongs to %s, not to %s. Nothing was changed. "
-               "Pass the options with which that node was started",
-               settings->data_directory, name, given);
-}
-
-int refound_open(struct refound *out_refound,
-                 const struct settings *settings,
-                 struct survivor *out_survivor,
-                 struct error *out_error)
-{
-    *out_refound = (struct refound){.settings = settings};
-    struct files *files = &out_refound->files;
-    const char *directory = settings->data_directory;
-    // Inspected first, because opening would create a directory that is missing.
-    int refused = files_inspect_directory(files, directory, out_error->text,
-                                          sizeof out_error->text);
-    files_close_directory(files);
-    int code = refused != 0
-                   ? ENGINE_EXIT_DIRECTORY
-                   : (int)directory_open(files, directory, FOR_RESCUE, out_error);
-    return code == ENGINE_EXIT_OK ? refound_read(out_refound, out_survivor, out_error)
-                                  : code;
-}
-
-int refound_read(struct refound *refound,
-                 struct survivor *out_survivor,
-                 struct error *out_error)
-{
-    if (!is_own_directory(refound, out_error)) {
+    // The new Config gives the node the name of its settings, so a mistake would rename it.
+    if (name[0] != '\0' && strcmp(name, given) != 0) {
+        (void)error_set(
+            out_error,
+            "the data directory %s belongs to %s, not to %s. Nothing was changed. "
+            "Pass the options with which that node was started",
+            settings->data_directory, name, given);
         return ENGINE_EXIT_DIRECTORY;
     }
-    return survivor_read_locked(&refound->files, refound->settings->data_directory,
-                                out_survivor, out_error);
+    return survivor_read_locked(job->files, settings->data_directory, job->survivor,
+                                out_error);
 }
 
-int refound_write(struct refound *refound,
-                  const struct survivor *survivor,
-                  struct error *out_error)
+int recover_write(struct recover_job *job, struct error *out_error)
 {
-    const struct refound_chance chance = {directory_draw_id(), directory_draw_id(),
-                                          clock_wall_us()};
-    return refound_write_with(refound, survivor, &chance, out_error);
-}
-
-int refound_write_with(struct refound *refound,
-                       const struct survivor *survivor,
-                       const struct refound_chance *chance,
-                       struct error *out_error)
-{
-    const char *directory = refound->settings->data_directory;
-    struct founder founder = {refound->settings, survivor, chance};
-    struct datadir_change change = {FATE_RECOVERY, write_cluster, &founder,
-                                    datadir_find_kept(&refound->files)};
-    bool is_done = change.kept.text[0] != '\0' && is_just_recovered(refound);
-    enum engine_exit code =
-        is_done ? ENGINE_EXIT_OK
-                : directory_replace(&refound->files, directory, &change, out_error);
-    (void)snprintf(refound->kept, sizeof refound->kept, "%s/%s", directory,
-                   change.kept.text);
+    struct datadir_change change = {FATE_RECOVERY, write_cluster, job,
+                                    datadir_find_kept(job->files)};
+    enum engine_exit code = ENGINE_EXIT_OK;
+    if (change.kept.text[0] == '\0' || !is_just_recovered(job)) {
+        code = directory_replace(job->files, job->settings->data_directory, &change,
+                                 out_error);
+    }
+    job->kept = change.kept;
     return (int)code;
-}
-
-void refound_close(struct refound *refound)
-{
-    files_close_directory(&refound->files);
 }

@@ -171,10 +171,11 @@ enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 /* A directory that cannot be recovered stays as it is, and the node runs on it. */
 static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
-    struct refound refound = {.settings = engine->settings, .files = engine->files};
     struct survivor survivor = {0};
+    struct recover_job job = {engine->settings, &engine->files, &survivor,
+                              .chance = recover_draw_chance()};
     log_line(LOG_LEVEL_INFO, "event=recovery_begins");
-    int code = refound_read(&refound, &survivor, out_error);
+    int code = recover_read(&job, out_error);
     if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
         (void)error_set(out_error,
                         "its log is incomplete: %s. Choose another survivor, restore a "
@@ -188,15 +189,16 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
         kv_destroy(&survivor.kv);
         return ENGINE_EXIT_OK;
     }
-    code = refound_write(&refound, &survivor, out_error);
+    code = recover_write(&job, out_error);
     if (code == ENGINE_EXIT_OK) {
         log_line(
             LOG_LEVEL_WARN,
-            "event=cluster_recovered revision=%llu keys=%llu kept=%s meaning=\"server/"
-            "recover made this node a new cluster of one. Writes that only the lost "
+            "event=cluster_recovered revision=%llu keys=%llu kept=%s/%s meaning=\""
+            "server/recover made this node a new cluster of one. Writes that only the lost "
             "nodes had are lost\"",
             (unsigned long long)survivor.head.revision,
-            (unsigned long long)kv_item_count(survivor.kv), refound.kept);
+            (unsigned long long)kv_item_count(survivor.kv),
+            engine->settings->data_directory, job.kept.text);
     }
     kv_destroy(&survivor.kv);
     return (enum engine_exit)code;

@@ -185,11 +185,10 @@ static const struct {
 };
 // clang-format on
 
-enum engine_exit
-start_explain(enum start_reason reason, const struct start_word *words, struct error *out)
+void start_format(const char *text, const struct start_word *words, struct error *out)
 {
     out->text[0] = '\0';
-    for (const char *at = REASONS[reason].text; *at != '\0';) {
+    for (const char *at = text; *at != '\0';) {
         size_t bytes = *at == '{' ? strcspn(at, "}") + 1 : strcspn(at, "{");
         const struct start_word *word = words;
         while (word->name != NULL && (*at != '{' || strlen(word->name) + 2 != bytes ||
@@ -203,5 +202,11 @@ start_explain(enum start_reason reason, const struct start_word *words, struct e
         }
         at += bytes;
     }
+}
+
+enum engine_exit
+start_explain(enum start_reason reason, const struct start_word *words, struct error *out)
+{
+    start_format(REASONS[reason].text, words, out);
     return REASONS[reason].code;
 }

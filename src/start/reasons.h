@@ -85,7 +85,9 @@ struct start_word {   // stands for {name} in a text
     const char *text;
 };
 
-/* Sets the text, and returns the exit code of a refusal. An unknown word stays as it is. */
+/* Fills in the words. An unknown one stays as it is. */
+void start_format(const char *text, const struct start_word *words, struct error *out);
+/* The same for the text of a reason. Returns the exit code of a refusal. */
 enum engine_exit start_explain(enum start_reason reason,
                                const struct start_word *words,
                                struct error *out);

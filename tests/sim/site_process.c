@@ -106,15 +106,14 @@ static bool was_interrupted(struct site *site, struct site_server *server)
 static bool
 recover(struct site *site, struct site_server *server, const struct settings *settings)
 {
-    struct refound refound = {.settings = settings, .files = server->machine->files};
-    struct refound_chance chance = {.wall_us = WALL_US + site->world->now_us};
     struct survivor survivor = {0};
+    struct recover_job job = {settings, &server->machine->files, &survivor,
+                              .chance.wall_us = WALL_US + site->world->now_us};
     struct error why;
-    chance.incarnation = machines_draw_id(&site->machines);
-    chance.cluster = machines_draw_id(&site->machines);
-    bool is_done = refound_read(&refound, &survivor, &why) == 0 &&
-                   survivor.damage.text[0] == '\0' &&
-                   refound_write_with(&refound, &survivor, &chance, &why) == 0;
+    job.chance.incarnation = machines_draw_id(&site->machines);
+    job.chance.cluster = machines_draw_id(&site->machines);
+    bool is_done = recover_read(&job, &why) == 0 && survivor.damage.text[0] == '\0' &&
+                   recover_write(&job, &why) == 0;
     kv_destroy(&survivor.kv);
     return is_done;
 }

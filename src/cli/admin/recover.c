@@ -14,6 +14,7 @@
 #include "config/program.h"
 #include "config/settings.h"
 #include "kv/records/record.h"
+#include "node/directory.h"
 #include "node/state_file.h"
 #include "node/survivor.h"
 #include "snapshot/file.h"
@@ -326,7 +327,7 @@ static bool print_text(const struct recovery *recovery)
     return fflush(stream) == 0 && ferror(stream) == 0;
 }
 
-static bool print_forced(const struct recovery *recovery, const struct refound *refound)
+static bool print_forced(const struct recovery *recovery, const char *kept_name)
 {
     static const char NEXT[] =
         "Start this node under the same name. Then move the data directory of each other "
@@ -339,12 +340,14 @@ static bool print_forced(const struct recovery *recovery, const struct refound *
         "would resume the old cluster.";
     const struct settings *settings = &recovery->settings;
     const char *next = settings->as_etcd.is_on ? NEXT_AS_ETCD : NEXT;
+    char kept[sizeof settings->data_directory + FILES_NAME_BYTES];
+    (void)snprintf(kept, sizeof kept, "%s/%s", settings->data_directory, kept_name);
     if (recovery->is_json) {
         struct cs_buffer line = {0};
         struct json json = json_over(&line);
         json_open_object(&json, NULL);
         put_survivor(&json, recovery);
-        json_put_bytes_flat(&json, "kept", view_of_text(refound->kept));
+        json_put_bytes_flat(&json, "kept", view_of_text(kept));
         json_put_text(&json, "next", next);
         return json_print_line(&json);
     }
@@ -354,7 +357,7 @@ static bool print_forced(const struct recovery *recovery, const struct refound *
         settings->nodes[settings->node_index].name,
         (unsigned long long)recovery->survivor.head.revision,
         (unsigned long long)kv_item_count(recovery->survivor.kv),
-        settings->data_directory, refound->kept, describe_loss(recovery).text, next);
+        settings->data_directory, kept, describe_loss(recovery).text, next);
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 
@@ -442,22 +445,27 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
 
 static int recover_in_place(struct recovery *recovery, struct error *out_error)
 {
-    struct refound refound;
-    int code =
-        refound_open(&refound, &recovery->settings, &recovery->survivor, out_error);
-    if (code == CLI_OK) {
-        code = check_damage(recovery, out_error);
+    const char *directory = recovery->settings.data_directory;
+    struct files files = {0};
+    struct recover_job job = {&recovery->settings, &files, &recovery->survivor,
+                              .chance = recover_draw_chance()};
+    // Inspected first, because opening would create a directory that is missing.
+    if (files_inspect_directory(&files, directory, out_error->text,
+                                sizeof out_error->text) != 0) {
+        return ENGINE_EXIT_DIRECTORY;
     }
-    if (code == CLI_OK) {
-        code = refound_write(&refound, &recovery->survivor, out_error);
-    }
-    if (code == CLI_OK && !print_forced(recovery, &refound)) {
+    files_close_directory(&files);
+    int code = (int)directory_open(&files, directory, FOR_RESCUE, out_error);
+    code = code == CLI_OK ? recover_read(&job, out_error) : code;
+    code = code == CLI_OK ? check_damage(recovery, out_error) : code;
+    code = code == CLI_OK ? recover_write(&job, out_error) : code;
+    if (code == CLI_OK && !print_forced(recovery, job.kept.text)) {
         (void)error_set(out_error,
                         "the node was recovered, but the report could not be printed");
         code = CLI_IO_ERROR;
     }
     kv_destroy(&recovery->survivor.kv);
-    refound_close(&refound);
+    files_close_directory(&files);
     return code;
 }
 
