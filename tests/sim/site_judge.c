@@ -448,6 +448,21 @@ static void judge_restore(struct site *site, const struct site_server *server)
     }
 }
 
+/* If the operator has stopped all nodes at once, none can tell a restart from a return. */
+static bool has_witness(const struct site *site, const struct site_server *server)
+{
+    for (const struct site_server *other = site->servers;
+         other < site->servers + SITE_NAMES; other++) {
+        if (other->cluster == server->cluster && site_is_serving(site, other) &&
+            other->served_us > other->served_since_us + SERVING_US &&
+            is_awake(site, other) && site_dials(server, other) &&
+            site_dials(other, server)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_stop(struct site *site, const struct site_server *server)
 {
     const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
@@ -464,8 +479,7 @@ static void judge_stop(struct site *site, const struct site_server *server)
                atlas_same_id(named, server->beside->id)) {
         SITE_FAIL(site, "stopped", "%s has served beside its successor, and now exits",
                   label(server));
-    } else if (own != NULL && site->world->now_us < own->served_us + GAP_US &&
-               own->served_us > own->served_since_us + SERVING_US) {
+    } else if (own != NULL && has_witness(site, server)) {
         SITE_FAIL(site, "stopped", "%s leaves a cluster that has been serving",
                   label(server));
     }

@@ -186,6 +186,7 @@ static bool check_recovery(void)
 {
     if (plan.action == DO_SET_ASIDE) {
         assert_true(is[DISK_LOST] && (is[PEERS_SUCCESSOR] || is[WAS_SUCCEEDED]));
+        assert_false(is[PEERS_STAY] && is[PEERS_QUORUM]);
         assert_true(!is[WAS_OUTLIVED] ||
                     (!is[PEERS_QUORUM] && waited_ms >= START_SILENCE_MS));
     }
