@@ -88,6 +88,15 @@ static inline struct cs_view view_of_buffer(const struct cs_buffer *buffer)
     return view_of(buffer->data, buffer->bytes);
 }
 
+/* Returns the end of the copy. Unlike memcpy(), it accepts an empty view whose data is NULL. */
+static inline uint8_t *store_view(void *to, struct cs_view view)
+{
+    if (view.bytes > 0) {
+        memcpy(to, view.data, view.bytes);
+    }
+    return (uint8_t *)to + view.bytes;
+}
+
 /* Unrolled so that compilers emit a single instruction for each. */
 static inline void store_u32(uint8_t *to, uint32_t value)
 {

@@ -27,9 +27,7 @@ static struct shared *allocate(size_t copy_bytes)
 struct shared *shared_copy(struct cs_view bytes)
 {
     struct shared *shared = allocate(bytes.bytes);
-    if (bytes.bytes > 0) {
-        memcpy(shared->copy, bytes.data, bytes.bytes);
-    }
+    store_view(shared->copy, bytes);
     return shared;
 }
 

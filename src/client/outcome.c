@@ -77,9 +77,7 @@ static enum consens_applied applied_of(enum cs_applied applied)
 static const char *keep(uint8_t **at, struct cs_view view)
 {
     uint8_t *start = *at;
-    if (view.bytes > 0) {
-        memcpy(start, view.data, view.bytes);
-    }
+    store_view(start, view);
     start[view.bytes] = 0;
     *at = start + view.bytes + 1;
     return (const char *)start;

@@ -93,13 +93,8 @@ static const enum option_id TEXT_OPTIONS[REQUEST_CONDITIONS] = {
 /* Copies the key and the value to `storage`. */
 static void move_arguments(struct operation *operation, uint8_t *storage)
 {
-    if (operation->key.bytes > 0) {
-        memcpy(storage, operation->key.data, operation->key.bytes);
-    }
-    if (operation->value.bytes > 0) {
-        memcpy(storage + operation->key.bytes, operation->value.data,
-               operation->value.bytes);
-    }
+    store_view(storage, operation->key);
+    store_view(storage + operation->key.bytes, operation->value);
     operation->key.data = storage;
     operation->value.data = storage + operation->key.bytes;
 }

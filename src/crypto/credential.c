@@ -48,9 +48,7 @@ void credential_set_login(struct cs_view text, struct credential *out)
 static uint8_t copy(uint8_t *to, size_t capacity_bytes, struct cs_view from)
 {
     CHECK(from.bytes <= capacity_bytes);
-    if (from.bytes > 0) {
-        memcpy(to, from.data, from.bytes);
-    }
+    store_view(to, from);
     return (uint8_t)from.bytes;
 }
 

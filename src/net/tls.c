@@ -279,9 +279,7 @@ struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_
     if (as_etcd->is_on && !as_etcd->tls.names_accounts) {
         return view_of(NULL, 0);
     }
-    if (tls->name_bytes > 0) {
-        memcpy(out, tls->name, tls->name_bytes);
-    }
+    store_view(out, view_of(tls->name, tls->name_bytes));
     return view_of(tls->has_certificate ? out : NULL, tls->name_bytes);
 }
 

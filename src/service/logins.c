@@ -94,15 +94,9 @@ static struct login *add(struct logins *logins,
     login->generation = request->command.generation;
     login->name_bytes = given->user.bytes;
     login->address_bytes = (uint8_t)address.bytes;
-    if (given->user.bytes > 0) {
-        memcpy(login->name, given->user.data, given->user.bytes);
-    }
-    if (given->secret.bytes > 0) {
-        memcpy(login->password, given->secret.data, given->secret.bytes);
-    }
-    if (login->address_bytes > 0) {
-        memcpy(login->address, address.data, login->address_bytes);
-    }
+    store_view(login->name, given->user);
+    store_view(login->password, given->secret);
+    store_view(login->address, view_of(address.data, login->address_bytes));
     login_queue_enter(&logins->room->queue, login, stage);
     logins->count++;
     return login;

@@ -46,9 +46,7 @@ static struct known_password *find_entry(struct password_callers *passwords,
     CHECK(address.bytes <= UINT8_MAX && bytes <= sizeof input);
     memcpy(input, passwords->salt, SALT_BYTES);
     input[SALT_BYTES] = (uint8_t)address.bytes;
-    if (address.bytes > 0) {
-        memcpy(input + HEAD_BYTES, address.data, address.bytes);
-    }
+    store_view(input + HEAD_BYTES, address);
     memcpy(input + HEAD_BYTES + address.bytes, caller->credential.data,
            caller->credential.bytes);
     (void)password_unpack(caller->credential, &password);

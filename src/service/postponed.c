@@ -58,9 +58,7 @@ static struct postponed_request *copy_request(const struct request *request)
     }
     struct postponed_request *added = alloc_zeroed(1, sizeof *added + bytes);
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
-        if (views[i]->bytes > 0) {
-            memcpy(added->data + added->bytes, views[i]->data, views[i]->bytes);
-        }
+        store_view(added->data + added->bytes, *views[i]);
         views[i]->data = added->data + added->bytes;
         added->bytes += views[i]->bytes;
     }

@@ -5,9 +5,7 @@
 
 static size_t put(uint8_t *out, size_t at, struct cs_view text)
 {
-    if (text.bytes > 0) {
-        memcpy(out + at, text.data, text.bytes);
-    }
+    store_view(out + at, text);
     return at + text.bytes;
 }
 

@@ -460,8 +460,7 @@ void response_pack(struct cs_buffer *out, const struct response *response)
     if (!result->has_value) {
         to = writer_store_nil(to);
     } else if (response->is_list) {
-        to = writer_store_packed(writer_store_array(to, response->list_count),
-                                 result->value);
+        to = store_view(writer_store_array(to, response->list_count), result->value);
     } else {
         to = writer_store_bytes(to, result->value);
     }

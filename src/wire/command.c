@@ -271,7 +271,7 @@ void batch_append(struct batch_builder *builder,
     to = writer_store_u64(to, origin->seat);
     to = writer_store_u64(to, origin->boot);
     to = writer_store_u64(to, origin->request_id);
-    writer_commit(&builder->bytes, writer_store_packed(to, packed_command));
+    writer_commit(&builder->bytes, store_view(to, packed_command));
     builder->command_count += 1;
 }
 

@@ -114,28 +114,19 @@ static inline uint8_t *writer_store_array(uint8_t *to, uint32_t count)
                            : writer_store_form(to, 0xdd, count, 4);
 }
 
-/* Copies bytes that are packed already. */
-static inline uint8_t *writer_store_packed(uint8_t *to, struct cs_view view)
-{
-    if (view.bytes > 0) {
-        memcpy(to, view.data, view.bytes);
-    }
-    return to + view.bytes;
-}
-
 static inline uint8_t *writer_store_bytes(uint8_t *to, struct cs_view view)
 {
     to = view.bytes < 0x100     ? writer_store_form(to, 0xc4, view.bytes, 1)
          : view.bytes < 0x10000 ? writer_store_form(to, 0xc5, view.bytes, 2)
                                 : writer_store_form(to, 0xc6, view.bytes, 4);
-    return writer_store_packed(to, view);
+    return store_view(to, view);
 }
 
 static inline uint8_t *writer_store_word(uint8_t *to, struct cs_view word)
 {
     CHECK(word.bytes < WRITER_WORD_BYTES_MAX);
     *to = (uint8_t)(0xa0 | word.bytes);
-    return writer_store_packed(to + 1, word);
+    return store_view(to + 1, word);
 }
 
 static inline void writer_commit(struct cs_buffer *out, const uint8_t *end)

@@ -116,9 +116,7 @@ void watch_queue_put(struct watch_queue *queue, const struct change *change)
     key->revision = change->revision;
     key->reason = change->reason;
     key->value.bytes = 0;
-    if (change->value.bytes > 0) {
-        buffer_append(&key->value, change->value.data, change->value.bytes);
-    }
+    buffer_append(&key->value, change->value.data, change->value.bytes);
     queue->waiting_bytes += size_of(key);
 }
 

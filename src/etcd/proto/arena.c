@@ -60,9 +60,7 @@ void *arena_alloc(struct arena *arena, size_t bytes)
 uint8_t *arena_copy(struct arena *arena, struct cs_view bytes)
 {
     uint8_t *copy = arena_reserve(arena, bytes.bytes + 1);
-    if (bytes.bytes > 0) {
-        memcpy(copy, bytes.data, bytes.bytes);
-    }
+    store_view(copy, bytes);
     copy[bytes.bytes] = 0;
     return copy;
 }

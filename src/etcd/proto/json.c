@@ -155,9 +155,7 @@ static bool read_base64(const json_t *from, struct arena *arena, ProtobufCBinary
         count += digit != '\r' && digit != '\n' ? 1 : 0;
     }
     bool is_valid = json_decode_base64(view_of(digits, count), &decoded);
-    if (decoded.bytes > 0) {
-        memcpy(digits, decoded.data, decoded.bytes);
-    }
+    store_view(digits, view_of_buffer(&decoded));
     *out = (ProtobufCBinaryData){.len = decoded.bytes, .data = digits};
     buffer_fini(&decoded);
     return is_valid;

@@ -434,9 +434,7 @@ bool route_set_key(struct route *route, struct cs_view key, struct refusal *refu
         route->key_bytes = 0;
         return false;
     }
-    if (key.bytes > 0) {
-        memcpy(route->key, key.data, key.bytes);
-    }
+    store_view(route->key, key);
     return true;
 }
 

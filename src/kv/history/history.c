@@ -144,18 +144,10 @@ static size_t extras_bytes(const struct kv_item *item)
     return has_extras ? sizeof(struct extras) + item->owner.bytes : 0;
 }
 
-static uint8_t *put_view(uint8_t *to, struct cs_view view)
-{
-    if (view.bytes > 0) {
-        memcpy(to, view.data, view.bytes);
-    }
-    return to + view.bytes;
-}
-
 static void put_extras(uint8_t *to, const struct kv_item *item)
 {
     const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
-    (void)put_view(put_view(to, view_of(&extras, sizeof extras)), item->owner);
+    (void)store_view(store_view(to, view_of(&extras, sizeof extras)), item->owner);
 }
 
 static struct numbers numbers_of(const struct history_change *change)
@@ -254,7 +246,7 @@ copy_old_value(struct history *history, struct header *header, const struct kv_i
         header->place = VALUE_IN_FIFO;
         header->old = fifo_push(&history->values, bytes);
     }
-    uint8_t *end = put_view(header->old, old->value);
+    uint8_t *end = store_view(header->old, old->value);
     if (header->has_old_extras) {
         put_extras(end, old);
     }

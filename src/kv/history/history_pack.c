@@ -42,14 +42,6 @@ history_span_before(const struct history *history, uint64_t end, size_t bytes)
     return span;
 }
 
-static uint8_t *put_view(uint8_t *to, struct cs_view view)
-{
-    if (view.bytes > 0) {
-        memcpy(to, view.data, view.bytes);
-    }
-    return to + view.bytes;
-}
-
 static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
 {
     const struct kv_item *item = &record->item;
@@ -74,8 +66,8 @@ static uint8_t *pack_record(const struct history_record *record, uint8_t *to)
     to[REASON_AT] = (uint8_t)record->reason;
     to[DELETED_REASON_AT] = (uint8_t)record->deleted_reason;
     to[IS_LOST_AT] = record->is_old_value_lost;
-    return put_view(put_view(put_view(to + FIXED_BYTES, item->key), old->value),
-                    old->owner);
+    return store_view(store_view(store_view(to + FIXED_BYTES, item->key), old->value),
+                      old->owner);
 }
 
 void history_pack(const struct history *history,

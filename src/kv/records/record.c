@@ -29,14 +29,6 @@ static uint8_t *put_words(struct cs_buffer *out,
     return at;
 }
 
-static uint8_t *put_bytes(uint8_t *at, struct cs_view bytes)
-{
-    if (bytes.bytes > 0) {
-        memcpy(at, bytes.data, bytes.bytes);
-    }
-    return at + bytes.bytes;
-}
-
 void kv_record_put_words(struct cs_buffer *out,
                          uint32_t type,
                          const uint64_t *words,
@@ -68,7 +60,7 @@ void kv_record_put_mixed(struct cs_buffer *out,
                          size_t count,
                          struct cs_view data)
 {
-    (void)put_bytes(put_words(out, type, words, count, data.bytes), data);
+    (void)store_view(put_words(out, type, words, count, data.bytes), data);
 }
 
 bool kv_record_take_mixed(struct cs_view fields,
@@ -106,9 +98,9 @@ void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item)
         store_u32(at, (uint32_t)item->key.bytes);
         at += KEY_SIZE_BYTES;
     }
-    at = put_bytes(at, item->key);
-    at = put_bytes(at, item->owner);
-    (void)put_bytes(at, item->value);
+    at = store_view(at, item->key);
+    at = store_view(at, item->owner);
+    (void)store_view(at, item->value);
 }
 
 static bool take_leased(struct cs_view fields, struct kv_item *out_item)

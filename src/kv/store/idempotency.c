@@ -222,9 +222,7 @@ static struct entry *add(struct idempotency *table,
     *entry = (struct entry){.bytes = key.bytes + results.bytes};
     memcpy(entry->words, words, sizeof entry->words);
     memcpy(entry->data, key.data, key.bytes);
-    if (results.bytes > 0) {
-        memcpy(entry->data + key.bytes, results.data, results.bytes);
-    }
+    store_view(entry->data + key.bytes, results);
     if (RB_INSERT(entry_tree, &table->tree, entry) != NULL) {
         cells_give(table->cells, entry, sizeof *entry + entry->bytes);
         return NULL;

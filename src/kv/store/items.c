@@ -291,9 +291,7 @@ static void set_value(struct item *item, struct cs_view value)
 {
     uint8_t *to = item->bytes + item->key_bytes;
     item->value_bytes = (uint32_t)value.bytes;
-    if (value.bytes > 0) {
-        memcpy(to, value.data, value.bytes);
-    }
+    store_view(to, value);
     if (value.bytes > LARGE_BYTES) {
         struct cs_digest digest = digest_128(to, value.bytes, 0);
         memcpy(to + value.bytes, &digest, sizeof digest);
@@ -398,9 +396,7 @@ struct item *
 items_replace(struct items *items, struct item *old, const struct kv_item *to)
 {
     uint8_t owner[LIMIT_KEY_BYTES]; // unlinking the old item may free its owner
-    if (to->owner.bytes > 0) {
-        memcpy(owner, to->owner.data, to->owner.bytes);
-    }
+    store_view(owner, to->owner);
     struct item *item = copy(items, to);
     struct cs_digest key = count_out(items, old);
     unlink_expiry(items, old);

@@ -41,9 +41,7 @@ struct guess guess_of(const struct guesses *guesses,
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         CHECK(bytes + sizeof(uint32_t) + parts[i].bytes <= sizeof input);
         store_u32(input + bytes, (uint32_t)parts[i].bytes);
-        if (parts[i].bytes > 0) {
-            memcpy(input + bytes + sizeof(uint32_t), parts[i].data, parts[i].bytes);
-        }
+        store_view(input + bytes + sizeof(uint32_t), parts[i]);
         bytes += sizeof(uint32_t) + parts[i].bytes;
     }
     struct guess guess;

@@ -74,9 +74,7 @@ static struct undo_entry *add(struct undo *undo, const struct request *request)
         .marked.entry = entry,
         .removal.entry = entry,
         .key_bytes = operation->key.bytes};
-    if (entry->key_bytes > 0) {
-        memcpy(entry->key, operation->key.data, entry->key_bytes);
-    }
+    store_view(entry->key, view_of(operation->key.data, entry->key_bytes));
     (void)RB_INSERT(undo_entries, &undo->entries, entry);
     undo->count++;
     memory_count(MEMORY_CONNECTIONS, &undo->counted_bytes,

@@ -122,9 +122,7 @@ struct own_key { // each user has its own idempotency keys
 static struct cs_view own_key_of(uint64_t user, struct cs_view key, struct own_key *out)
 {
     store_u64(out->bytes, user);
-    if (key.bytes > 0) {
-        memcpy(out->bytes + sizeof user, key.data, key.bytes);
-    }
+    store_view(out->bytes + sizeof user, key);
     return view_of(out->bytes, sizeof user + key.bytes);
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 
 #include <stdlib.h>
 
@@ -120,9 +121,7 @@ static struct queue *make_queue(struct queues *queues, struct cs_view key, bool 
     struct queue *queue = alloc_zeroed(1, sizeof *queue + key.bytes);
     queue->is_prefix = is_prefix;
     queue->key_bytes = key.bytes;
-    if (key.bytes > 0) {
-        memcpy(queue->key, key.data, key.bytes);
-    }
+    store_view(queue->key, key);
     queue->subscription.owner = queue;
     subscriptions_add(&queues->keys, &queue->subscription, key, is_prefix);
     return queue;
@@ -135,9 +134,7 @@ static struct group *make_group(struct queues *queues, const struct kv_obstacle 
         queue = make_queue(queues, obstacle->key, obstacle->is_prefix);
     }
     struct group *group = alloc_zeroed(1, sizeof *group + obstacle->text.bytes);
-    if (obstacle->text.bytes > 0) {
-        memcpy(group->text, obstacle->text.data, obstacle->text.bytes);
-    }
+    store_view(group->text, obstacle->text);
     group->condition = (struct condition){
         .what = obstacle->what,
         .relation = obstacle->relation,

@@ -111,9 +111,7 @@ static struct topic *make_topic(struct cs_view key, bool is_prefix)
                             .is_prefix = is_prefix,
                             .key_bytes = (uint32_t)key.bytes};
     TAILQ_INIT(&topic->list);
-    if (key.bytes > 0) {
-        memcpy(topic->key, key.data, key.bytes);
-    }
+    store_view(topic->key, key);
     return topic;
 }
 

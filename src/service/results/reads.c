@@ -25,9 +25,7 @@ void read_keep(struct read *read, struct cs_buffer *storage)
     }
     uint8_t *to = buffer_extend(storage, bytes + 1);
     for (size_t i = 0; i < count; i++) {
-        if (views[i]->bytes > 0) {
-            memcpy(to, views[i]->data, views[i]->bytes);
-        }
+        store_view(to, *views[i]);
         views[i]->data = to;
         to += views[i]->bytes;
     }

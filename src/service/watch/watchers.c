@@ -194,13 +194,9 @@ struct watcher *watches_add(struct watches *watches,
     watcher->deadline_ms = replica_now_ms(watches->replica) + request->timeout_ms;
     watcher->barrier_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
-    if (key.bytes > 0) {
-        memcpy(watcher->key, key.data, key.bytes);
-    }
+    store_view(watcher->key, key);
     watcher->end_bytes = (uint32_t)end.bytes;
-    if (end.bytes > 0) {
-        memcpy(watcher->key + key.bytes, end.data, end.bytes);
-    }
+    store_view(watcher->key + key.bytes, end);
     if (!watcher->is_progress) {
         watcher->membership.owner = watcher;
         subscriptions_add(&watches->connections, &watcher->membership,
