@@ -1,6 +1,7 @@
 #include "base/memory.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 
 #include <stdatomic.h>
@@ -65,19 +66,14 @@ uint64_t memory_used(enum memory_part part)
     return atomic_load_explicit(&used_bytes[part], memory_order_relaxed);
 }
 
-static uint64_t less(uint64_t bytes, uint64_t taken_bytes)
-{
-    return bytes > taken_bytes ? bytes - taken_bytes : 0;
-}
-
 uint64_t memory_for_clients(void)
 {
     uint64_t budget = memory_budget();
     if (budget == 0) {
         return UINT64_MAX;
     }
-    uint64_t bytes = less(budget, MEMORY_FIXED_BYTES + memory_used(MEMORY_DATA) +
-                                      memory_used(MEMORY_HISTORY));
+    uint64_t bytes = minus(budget, MEMORY_FIXED_BYTES + memory_used(MEMORY_DATA) +
+                                       memory_used(MEMORY_HISTORY));
     return bytes < MEMORY_CLIENTS_MIN_BYTES ? MEMORY_CLIENTS_MIN_BYTES : bytes;
 }
 
@@ -88,7 +84,7 @@ static uint64_t lasting_bytes(void)
 
 uint64_t memory_for_transfers(void)
 {
-    return less(memory_for_clients(), lasting_bytes());
+    return minus(memory_for_clients(), lasting_bytes());
 }
 
 uint64_t memory_room(enum memory_part part)
@@ -96,20 +92,20 @@ uint64_t memory_room(enum memory_part part)
     CHECK(part >= MEMORY_TRANSFERS && part < MEMORY_PARTS);
     uint64_t bytes = memory_for_clients();
     if (part == MEMORY_TRANSFERS) {
-        return less(bytes, lasting_bytes() + memory_used(MEMORY_TRANSFERS));
+        return minus(bytes, lasting_bytes() + memory_used(MEMORY_TRANSFERS));
     }
     // Transfers end soon, and must not make a watch or a connection fail meanwhile.
-    return less(bytes - bytes / RESERVE_SHARE, lasting_bytes());
+    return minus(bytes - bytes / RESERVE_SHARE, lasting_bytes());
 }
 
 uint64_t memory_excess(void)
 {
-    return less(lasting_bytes() + memory_used(MEMORY_TRANSFERS), memory_for_clients());
+    return minus(lasting_bytes() + memory_used(MEMORY_TRANSFERS), memory_for_clients());
 }
 
 uint64_t memory_room_for_watches(void)
 {
-    return less(memory_room(MEMORY_WATCHES), NEW_CONNECTIONS_BYTES);
+    return minus(memory_room(MEMORY_WATCHES), NEW_CONNECTIONS_BYTES);
 }
 
 uint64_t memory_watches_max(void)

@@ -1,5 +1,6 @@
 #include "config/names.h"
 
+#include "base/extremes.h"
 #include "config/settings.h"
 
 #include <stdbool.h>
@@ -7,11 +8,6 @@
 #include <strings.h>
 
 enum { ROW_CELLS = NAMES_BYTES_MAX + 1 };
-
-static size_t min_of(size_t left, size_t right)
-{
-    return left < right ? left : right;
-}
 
 static void fill_row(size_t rows[3][ROW_CELLS],
                      size_t row,
@@ -26,12 +22,12 @@ static void fill_row(size_t rows[3][ROW_CELLS],
     for (size_t column = 1; column <= right_bytes; column++) {
         bool is_same = left[row - 1] == right[column - 1];
         size_t cost = above[column - 1] + (is_same ? 0 : 1);
-        cost = min_of(cost, above[column] + 1);
-        cost = min_of(cost, now[column - 1] + 1);
+        cost = smaller(cost, above[column] + 1);
+        cost = smaller(cost, now[column - 1] + 1);
         bool is_swap = row > 1 && column > 1 && left[row - 1] == right[column - 2] &&
                        left[row - 2] == right[column - 1];
         if (is_swap) {
-            cost = min_of(cost, above_two[column - 2] + 1);
+            cost = smaller(cost, above_two[column - 2] + 1);
         }
         now[column] = cost;
     }

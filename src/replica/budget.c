@@ -22,12 +22,6 @@ enum {
     STEP_BYTES = MEBIBYTE, // the limit is rounded to this, to keep reports rare
 };
 
-/* Never below 0. */
-static uint64_t minus(uint64_t left, uint64_t right)
-{
-    return left > right ? left - right : 0;
-}
-
 static uint64_t file_bytes_of(uint64_t record_bytes)
 {
     return record_bytes + record_bytes / OVERHEAD_PART + ENDS_BYTES;

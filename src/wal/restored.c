@@ -1,19 +1,15 @@
 #include "wal/restored.h"
 
+#include "paxos/member.h"
 #include "wal/internal.h"
 #include "wal/snapshot_files.h"
 
 #include <errno.h>
 #include <string.h>
 
-static bool is_none(struct paxos_id id)
-{
-    return id.high == 0 && id.low == 0;
-}
-
 static bool is_never_started(const struct superblock *superblock)
 {
-    return !is_none(superblock->base.origin) && superblock->boot == 0;
+    return !id_is_none(superblock->base.origin) && superblock->boot == 0;
 }
 
 /* Detects any file that an unfinished restore would not leave. */
@@ -121,8 +117,8 @@ enum wal_status restored_check_finished(struct wal *wal)
 
 void restored_draw_incarnation(struct wal *wal, struct wal_recovery *recovery)
 {
-    bool has_config = !is_none(wal->state.config.cluster_id);
-    if (is_none(wal->superblock.base.origin) || has_config) {
+    bool has_config = !id_is_none(wal->state.config.cluster_id);
+    if (id_is_none(wal->superblock.base.origin) || has_config) {
         return;
     }
     if (recovery->is_fresh || recovery->staleness != WAL_STALE_NONE) {

@@ -51,6 +51,7 @@
 #include "wal/segment.h"
 
 #include "base/check.h"
+#include "paxos/member.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -238,21 +239,12 @@ static uint32_t equals_of(const struct copy *copies, int index)
     return mask;
 }
 
-static uint32_t count_bits(uint32_t mask)
-{
-    uint32_t count = 0;
-    for (; mask != 0; mask &= mask - 1) {
-        count++;
-    }
-    return count;
-}
-
 /* The copy with the highest sequence among those that have an equal copy; -1 if none has. */
 static int find_pair(const struct copy *copies)
 {
     int best = -1;
     for (int i = 0; i < SUPERBLOCK_COPIES; i++) {
-        if (copies[i].is_valid && count_bits(equals_of(copies, i)) >= HALF_COPIES &&
+        if (copies[i].is_valid && mask_count(equals_of(copies, i)) >= HALF_COPIES &&
             (best < 0 || copies[i].sequence > copies[best].sequence)) {
             best = i;
         }
@@ -382,7 +374,7 @@ static uint32_t first_half(uint32_t current_mask)
     uint32_t half = 0;
     for (int round = 0; round < 2; round++) {
         bool wants_current = round == 1;
-        for (int i = 0; i < SUPERBLOCK_COPIES && count_bits(half) < HALF_COPIES; i++) {
+        for (int i = 0; i < SUPERBLOCK_COPIES && mask_count(half) < HALF_COPIES; i++) {
             bool is_current = (current_mask >> i & 1u) != 0;
             if (is_current == wants_current) {
                 half |= 1u << i;

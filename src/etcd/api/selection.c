@@ -174,7 +174,7 @@ bool selection_omits_values(const struct selection *selection)
     return selection->is_deferred && !sorts_values(selection->request);
 }
 
-static int compare_numbers(int64_t left, int64_t right)
+static int compare_signed(int64_t left, int64_t right)
 {
     return (left > right) - (left < right);
 }
@@ -184,11 +184,11 @@ compare_targets(const Pb__KeyValue *left, const Pb__KeyValue *right, int target)
 {
     switch (target) {
     case PB__RANGE_REQUEST__TARGET__VERSION:
-        return compare_numbers(left->version, right->version);
+        return compare_signed(left->version, right->version);
     case PB__RANGE_REQUEST__TARGET__CREATE:
-        return compare_numbers(left->create_revision, right->create_revision);
+        return compare_signed(left->create_revision, right->create_revision);
     case PB__RANGE_REQUEST__TARGET__MOD:
-        return compare_numbers(left->mod_revision, right->mod_revision);
+        return compare_signed(left->mod_revision, right->mod_revision);
     case PB__RANGE_REQUEST__TARGET__VALUE:
         return view_compare(message_view(left->value), message_view(right->value));
     default:

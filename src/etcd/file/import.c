@@ -1,6 +1,7 @@
 #include "etcd/file/import.h"
 
 #include "base/escape.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/newest.h"
@@ -20,11 +21,6 @@ struct import {
     bool keeps_items; // otherwise they are only counted
     bool has_deletion_at_mark;
 };
-
-static uint64_t max_of(uint64_t left, uint64_t right)
-{
-    return left > right ? left : right;
-}
 
 static void add_misfit(struct import *import, struct misfit misfit)
 {
@@ -270,7 +266,7 @@ static void import_keys(struct import *import, struct meter *meter)
         newest_walk(&newest, import->bolt, meter, import_change, import);
     }
     survey->old_revisions = newest.change_count - survey->keys;
-    survey->revision = max_of(max_of(1, survey->compaction_mark), newest.last_revision);
+    survey->revision = larger(larger(1, survey->compaction_mark), newest.last_revision);
     newest_fini(&newest);
 }
 
@@ -299,7 +295,7 @@ static struct cs_digest run(struct import *import, struct meter *meter)
     require_keys(bolt);
     read_version(import);
     // A compaction that has only begun has removed some rows already.
-    survey->compaction_mark = max_of(read_mark(bolt, "scheduledCompactRev"),
+    survey->compaction_mark = larger(read_mark(bolt, "scheduledCompactRev"),
                                      read_mark(bolt, "finishedCompactRev"));
     import_auth(import);
     read_alarms(import);

@@ -5,13 +5,9 @@
 #include "kv/store/leases.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/tree.h"
 #include "kv/store/items.h"
-
-static int compare_numbers(uint64_t left, uint64_t right)
-{
-    return (left > right) - (left < right);
-}
 
 static int compare_ids(const struct lease *left, const struct lease *right)
 {

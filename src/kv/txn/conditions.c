@@ -1,5 +1,6 @@
 #include "kv/txn/conditions.h"
 
+#include "base/extremes.h"
 #include "base/work.h"
 #include "kv/txn/operations.h"
 #include "wire/client_response.h"
@@ -33,11 +34,6 @@ static bool relate(uint32_t relation, int order)
     default:
         return order > 0;
     }
-}
-
-static int compare_numbers(uint64_t left, uint64_t right)
-{
-    return (left > right) - (left < right);
 }
 
 static int compare_signed(int64_t left, uint64_t operand)

@@ -1,5 +1,6 @@
 #include "service/keys/holds.h"
 
+#include "base/extremes.h"
 #include "base/memory.h"
 #include "kv/history/history.h"
 
@@ -84,11 +85,6 @@ bool holds_note(struct holds *holds, uint64_t client, const struct request *requ
     return operation == OP_CANCEL || operation == OP_READY;
 }
 
-static uint64_t less(uint64_t bytes, uint64_t taken_bytes)
-{
-    return bytes > taken_bytes ? bytes - taken_bytes : 0;
-}
-
 void holds_flush(struct holds *holds, uint64_t now_ms)
 {
     if (count_of(holds) == 0 && holds->revision == 0) {
@@ -108,7 +104,7 @@ void holds_flush(struct holds *holds, uint64_t now_ms)
             rest_bytes += hold->step.rest_bytes;
         }
     }
-    const uint64_t used_bytes = less(history_bytes(history), history->limits.bytes_max);
+    const uint64_t used_bytes = minus(history_bytes(history), history->limits.bytes_max);
     const uint64_t room_bytes = memory_room(MEMORY_TRANSFERS);
     const uint64_t usable_bytes =
         (room_bytes < ROOM_BYTES_MAX ? room_bytes : ROOM_BYTES_MAX) + used_bytes;

@@ -22,11 +22,6 @@ struct group { // never empty
     uint8_t text[];
 };
 
-static int compare_numbers(uint64_t left, uint64_t right)
-{
-    return (left > right) - (left < right);
-}
-
 static int compare_writes(const struct waiter *left, const struct waiter *right)
 {
     return compare_numbers(left->place, right->place);
