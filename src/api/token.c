@@ -11,25 +11,11 @@ enum {
     VARIETY_MIN = 16,
 };
 
-static bool is_space(uint8_t byte)
-{
-    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
 /* Also removes the byte order mark that some editors write. */
 static struct cs_view trim(struct cs_view text)
 {
-    const struct cs_view mark = view_of_text("\xef\xbb\xbf");
-    if (view_begins_with(text, mark)) {
-        text = view_of(text.data + mark.bytes, text.bytes - mark.bytes);
-    }
-    while (text.bytes > 0 && is_space(text.data[0])) {
-        text = view_of(text.data + 1, text.bytes - 1);
-    }
-    while (text.bytes > 0 && is_space(text.data[text.bytes - 1])) {
-        text.bytes--;
-    }
-    return text;
+    (void)text_take_prefix(&text, "\xef\xbb\xbf");
+    return text_trim_whitespace(text);
 }
 
 static bool decode_key(const uint8_t *digits, uint8_t out_key[CURVE_KEY_BYTES])

@@ -1,5 +1,7 @@
 #include "base/duration.h"
 
+#include "base/text.h"
+
 /* The milliseconds in a unit; 0 if the unit is unknown. */
 static uint64_t unit_to_ms(struct cs_view unit)
 {
@@ -19,19 +21,12 @@ bool duration_parse_ms(struct cs_view text, uint64_t *out_ms)
 {
     uint64_t count = 0;
     size_t digits = 0;
-    for (; digits < text.bytes; digits++) {
-        uint8_t byte = text.data[digits];
-        if (byte < '0' || byte > '9') {
-            break;
-        }
-        uint64_t digit = (uint64_t)(byte - '0');
-        if (count > (UINT64_MAX - digit) / 10) {
-            return false;
-        }
-        count = count * 10 + digit;
+    while (digits < text.bytes && text.data[digits] >= '0' && text.data[digits] <= '9') {
+        digits++;
     }
     uint64_t unit_ms = unit_to_ms(view_of(text.data + digits, text.bytes - digits));
-    if (digits == 0 || unit_ms == 0 || count > UINT64_MAX / unit_ms) {
+    if (!text_parse_u64(view_of(text.data, digits), &count) || unit_ms == 0 ||
+        count > UINT64_MAX / unit_ms) {
         return false;
     }
     *out_ms = count * unit_ms;

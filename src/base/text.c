@@ -26,12 +26,32 @@ bool text_starts_any_case(struct cs_view text, const char *word)
     return true;
 }
 
-static bool is_space(uint8_t byte)
+bool text_take_prefix(struct cs_view *text, const char *prefix)
+{
+    if (!text_starts_any_case(*text, prefix)) {
+        return false;
+    }
+    *text = view_of(text->data + strlen(prefix), text->bytes - strlen(prefix));
+    return true;
+}
+
+bool text_is_graphic(struct cs_view text, const char *excluded)
+{
+    for (size_t i = 0; i < text.bytes; i++) {
+        uint8_t byte = text.data[i];
+        if (byte <= ' ' || byte > '~' || strchr(excluded, byte) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_blank(int byte)
 {
     return byte == ' ' || byte == '\t';
 }
 
-struct cs_view text_trim(struct cs_view text)
+static inline struct cs_view trim(struct cs_view text, bool (*is_space)(int byte))
 {
     while (text.bytes > 0 && is_space(text.data[0])) {
         text = view_of(text.data + 1, text.bytes - 1);
@@ -40,6 +60,16 @@ struct cs_view text_trim(struct cs_view text)
         text.bytes--;
     }
     return text;
+}
+
+struct cs_view text_trim(struct cs_view text)
+{
+    return trim(text, is_blank);
+}
+
+struct cs_view text_trim_whitespace(struct cs_view text)
+{
+    return trim(text, text_is_whitespace);
 }
 
 bool text_take_part(struct cs_view *rest, char separator, struct cs_view *out_part)
@@ -126,14 +156,19 @@ void text_append_u64(struct cs_buffer *out, uint64_t value)
     buffer_append(out, digits + at, sizeof(digits) - at);
 }
 
+void text_copy_printable(struct cs_view text, char *out, size_t capacity_bytes)
+{
+    size_t i = 0;
+    for (; i < text.bytes && i + 1 < capacity_bytes; i++) {
+        out[i] = (char)(text.data[i] >= ' ' && text.data[i] <= '~' ? text.data[i] : '?');
+    }
+    out[i] = '\0';
+}
+
 void text_show(struct cs_view text, char out[TEXT_SHOWN_BYTES])
 {
-    size_t shown = 0;
-    while (shown < text.bytes && shown < SHOWN_CHARACTERS) {
-        bool is_printable = text.data[shown] >= 0x20 && text.data[shown] < 0x7f;
-        out[shown] = is_printable ? (char)text.data[shown] : '?';
-        shown++;
+    text_copy_printable(text, out, SHOWN_CHARACTERS + 1);
+    if (text.bytes > SHOWN_CHARACTERS) {
+        memcpy(out + SHOWN_CHARACTERS, "...", sizeof "...");
     }
-    const char *end = shown < text.bytes ? "..." : "";
-    memcpy(out + shown, end, strlen(end) + 1);
 }

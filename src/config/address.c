@@ -1,5 +1,7 @@
 #include "config/address.h"
 
+#include "base/text.h"
+
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -91,8 +93,7 @@ static bool refuse_unbracketed(const char *text, struct error *out_error)
 static bool
 host_read(const char *host, struct address *out_address, struct error *out_error)
 {
-    static const char LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                  "0123456789._-";
+    static const char LETTERS[] = TEXT_ALPHANUMERIC "._-";
     struct in_addr numeric = {0};
     if (strcasecmp(host, "localhost") == 0) {
         *out_address = address_of_ipv4(INADDR_LOOPBACK, out_address->port);

@@ -9,9 +9,7 @@ static const char *take_scheme(struct cs_view *text)
 {
     static const char *const SCHEMES[] = {"http://", "https://", "tcp://"};
     for (size_t i = 0; i < sizeof SCHEMES / sizeof *SCHEMES; i++) {
-        size_t bytes = strlen(SCHEMES[i]);
-        if (text_starts_any_case(*text, SCHEMES[i])) {
-            *text = view_of(text->data + bytes, text->bytes - bytes);
+        if (text_take_prefix(text, SCHEMES[i])) {
             return SCHEMES[i];
         }
     }

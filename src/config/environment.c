@@ -1,6 +1,7 @@
 #include "config/environment.h"
 
 #include "base/bytes.h"
+#include "base/text.h"
 
 #include <stdlib.h>
 
@@ -11,21 +12,9 @@ static struct cs_view unquote(struct cs_view text)
     return is_quoted ? view_of(text.data + 1, text.bytes - 2) : text;
 }
 
-static struct cs_view trim(struct cs_view text)
-{
-    static const char SPACES[] = " \t\r\n";
-    while (text.bytes > 0 && strchr(SPACES, text.data[0]) != NULL) {
-        text = view_of(text.data + 1, text.bytes - 1);
-    }
-    while (text.bytes > 0 && strchr(SPACES, text.data[text.bytes - 1]) != NULL) {
-        text.bytes--;
-    }
-    return text;
-}
-
 static const char *clean(const char *raw, char out_text[ENVIRONMENT_TEXT_BYTES])
 {
-    struct cs_view text = unquote(trim(view_of_text(raw)));
+    struct cs_view text = unquote(text_trim_whitespace(view_of_text(raw)));
     if (text.bytes == 0) {
         return NULL;
     }

@@ -1,6 +1,7 @@
 #include "config/names.h"
 
 #include "base/extremes.h"
+#include "base/text.h"
 #include "config/settings.h"
 
 #include <stdbool.h>
@@ -70,8 +71,7 @@ const char *name_find_nearest(const char *given, const char *const *names, size_
 
 bool name_is_of_node(const char *name)
 {
-    static const char LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                  "0123456789._-";
+    static const char LETTERS[] = TEXT_ALPHANUMERIC "._-";
     size_t bytes = strlen(name);
     return bytes > 0 && bytes < SETTINGS_NAME_BYTES && strspn(name, LETTERS) == bytes &&
            name[0] != '.';

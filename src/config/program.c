@@ -1,5 +1,7 @@
 #include "config/program.h"
 
+#include "base/text.h"
+
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -24,8 +26,7 @@ void program_add_command(struct error *out)
 
 void program_add_path(struct error *out, const char *path)
 {
-    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789/._-+:@";
+    static const char PLAIN[] = TEXT_ALPHANUMERIC "/._-+:@";
     char directory[PATH_MAX] = "";
     char whole[2 * PATH_MAX];
     bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;

@@ -8,8 +8,7 @@
 enum { ID_BYTES = 16 };
 
 /* A node that was started with PORT is named after its address, so a name may contain colons. */
-static const char NAME_LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                   "0123456789._-:[],";
+static const char NAME_LETTERS[] = TEXT_ALPHANUMERIC "._-:[],";
 
 /* The last colon that a whole id follows, or NULL. */
 static const char *find_id(const char *text, uint8_t out_id[ID_BYTES])

@@ -1,5 +1,6 @@
 #include "config/rejoin.h"
 
+#include "base/text.h"
 #include "config/address.h"
 #include "config/names.h"
 
@@ -21,7 +22,7 @@ static bool is_loopback(const char *scheme, const char *text)
 
 static bool is_https(const struct rejoin_contact *contact)
 {
-    return strncmp(contact->url, "https://", strlen("https://")) == 0;
+    return text_begins(contact->url, "https://");
 }
 
 static bool is_known(const struct rejoin_contact *contact)

@@ -2,6 +2,7 @@
 
 #include "base/duration.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "config/advertised.h"
 #include "config/settings.h"
 
@@ -107,12 +108,9 @@ static bool parse_number(const char *text,
                          uint64_t *out_number)
 {
     size_t digits = strspn(text, "0123456789");
-    if (digits == 0 || digits > DIGITS_MAX) {
-        return false;
-    }
     uint64_t number = 0;
-    for (size_t i = 0; i < digits; i++) {
-        number = number * 10 + (uint64_t)(text[i] - '0');
+    if (digits > DIGITS_MAX || !text_parse_u64(view_of(text, digits), &number)) {
+        return false;
     }
     for (size_t i = 0; i < unit_count; i++) {
         bool is_small = number <= UINT64_MAX / units[i].factor;

@@ -16,11 +16,6 @@ static const char *const OTHERS[] = {
     "REVISION",  "SINCE", "REASON", "KEY",    "USER",      "PASSWORD"};
 enum { OTHER_COUNT = sizeof OTHERS / sizeof OTHERS[0] };
 
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 static bool ends(const char *text, const char *end)
 {
     size_t bytes = strlen(text);
@@ -101,7 +96,7 @@ bool variables_apply(const struct settings_source *source,
         struct variable variable;
         // source->join has that variable, because it combines with the file's URL.
         bool applies = !schema_is_node_key(key) && key->rule.type != VALUE_JOIN &&
-                       (!source->is_client || begins(key->path, "cluster/") ||
+                       (!source->is_client || text_begins(key->path, "cluster/") ||
                         strcmp(key->path, "server/data") == 0);
         if (applies && find(source, key, &variable) &&
             !schema_apply_text(key->path, variable.value, variable.name, settings,
@@ -174,7 +169,7 @@ static const char *suggest(const char *name, const struct known *known)
 {
     static const char *const SECTIONS[] = {"CLUSTER_", "SERVER_", "NODE_"};
     for (size_t i = 0; i < sizeof SECTIONS / sizeof SECTIONS[0]; i++) {
-        name += begins(name, SECTIONS[i]) ? strlen(SECTIONS[i]) : 0;
+        name += text_begins(name, SECTIONS[i]) ? strlen(SECTIONS[i]) : 0;
     }
     const char *nearest = strcmp(name, "PORT") == 0
                               ? "HTTP"
@@ -182,7 +177,7 @@ static const char *suggest(const char *name, const struct known *known)
     for (size_t i = 0; i < known->count && nearest == NULL; i++) {
         const char *last = strrchr(known->names[i], '_');
         const char *rest = strrchr(name, '_');
-        bool is_longer = rest != NULL && begins(name, known->names[i]) &&
+        bool is_longer = rest != NULL && text_begins(name, known->names[i]) &&
                          name + strlen(known->names[i]) == rest;
         if (is_longer || (last != NULL && strcmp(last + 1, name) == 0)) {
             nearest = known->names[i];
@@ -200,13 +195,13 @@ bool variables_is_unknown(const char *entry, struct error *out)
     }
     (void)snprintf(name, sizeof name, "%.*s", (int)bytes, entry);
     if (variables_is_of_service(name, entry + bytes + 1) ||
-        begins(name, "CONSENS_TEST")) {
+        text_begins(name, "CONSENS_TEST")) {
         return false;
     }
     struct known known;
     list_known(&known);
     const char *nearest = suggest(name + strlen(PREFIX), &known);
-    if (nearest != NULL && begins(name, PREFIX) &&
+    if (nearest != NULL && text_begins(name, PREFIX) &&
         strcmp(nearest, name + strlen(PREFIX)) == 0) {
         return false;
     }

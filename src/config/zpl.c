@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/plural.h"
+#include "base/text.h"
 #include "config/lines.h"
 
 #include <czmq.h>
@@ -13,8 +14,7 @@
 enum { INDENT_SPACES = 4, READ_BYTES = 4096, ERRNO_BYTES = 128 };
 
 // The characters that zconfig allows in a name, except the slash, which no key contains.
-static const char NAME_LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                   "0123456789$-_@.&+";
+static const char NAME_LETTERS[] = TEXT_ALPHANUMERIC "$-_@.&+";
 
 struct zpl {
     zconfig_t *root; // owns the names and values of items

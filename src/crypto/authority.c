@@ -191,8 +191,7 @@ bool authority_is_file_of(const struct secrets *secrets, struct cs_view text)
 // Returns NULL if the host is neither an IP address nor a DNS name.
 static GENERAL_NAME *name_of_host(struct cs_view host)
 {
-    static const char LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                  "0123456789._-*";
+    static const char LETTERS[] = TEXT_ALPHANUMERIC "._-*";
     if (host.bytes > 2 && host.data[0] == '[' && host.data[host.bytes - 1] == ']') {
         host = view_of(host.data + 1, host.bytes - 2);
     }

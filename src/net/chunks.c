@@ -1,14 +1,6 @@
 #include "net/chunks.h"
 
-// -1: it is no hexadecimal digit.
-static int digit_of(uint8_t byte)
-{
-    int letter = byte | 0x20;
-    if (byte >= '0' && byte <= '9') {
-        return byte - '0';
-    }
-    return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
+#include "base/hex.h"
 
 static enum chunks_state
 end_line(struct chunks *chunks, uint8_t byte, enum chunks_state next)
@@ -25,7 +17,7 @@ static enum chunks_state end_size_line(struct chunks *chunks, uint8_t byte)
 
 static enum chunks_state take_size(struct chunks *chunks, uint8_t byte)
 {
-    int digit = digit_of(byte);
+    int digit = hex_digit_value(byte);
     if (digit >= 0 && chunks->state != CHUNKS_AFTER_SIZE) {
         chunks->left_bytes = chunks->left_bytes * 16 + (uint64_t)digit;
         return chunks->left_bytes <= UINT32_MAX ? CHUNKS_SIZE : CHUNKS_MALFORMED;

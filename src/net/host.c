@@ -156,8 +156,7 @@ bool host_check(const struct host_head *head,
         return true;
     }
     struct cs_view page = find_own_page(head);
-    if (text_starts_any_case(page, "http://")) {
-        page = view_of(page.data + strlen("http://"), page.bytes - strlen("http://"));
+    if (text_take_prefix(&page, "http://")) {
         struct cs_view authority = page;
         (void)text_take_part(&page, '/', &authority);
         return check_name(authority, settings, refusal);

@@ -1,5 +1,7 @@
 #include "net/refusal.h"
 
+#include "base/text.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -29,13 +31,7 @@ bool refuse_and_close(struct refusal *refusal,
 
 void refusal_take_detail(struct refusal *refusal, struct cs_view message)
 {
-    size_t bytes =
-        message.bytes < REFUSAL_DETAIL_BYTES ? message.bytes : REFUSAL_DETAIL_BYTES - 1;
-    for (size_t i = 0; i < bytes; i++) {
-        uint8_t byte = message.data[i];
-        refusal->detail[i] = byte >= 0x20 && byte < 0x7f ? (char)byte : '?';
-    }
-    refusal->detail[bytes] = '\0';
+    text_copy_printable(message, refusal->detail, sizeof refusal->detail);
 }
 
 const char *refusal_detail(const struct refusal *refusal)

@@ -22,14 +22,9 @@ struct suites { // in OpenSSL's names, separated by colons
     struct cs_buffer of_1_3;
 };
 
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool is_of_1_3(const char *name)
 {
-    return begins(name, "TLS_AES_") || begins(name, "TLS_CHACHA20_");
+    return text_begins(name, "TLS_AES_") || text_begins(name, "TLS_CHACHA20_");
 }
 
 // NULL: OpenSSL lacks the suite, or it is of a kind that etcd lacks, such as an anonymous one.
@@ -48,10 +43,11 @@ static const char *translate(SSL_CTX *trial, char name[NAME_BYTES])
     if (is_of_1_3(name)) {
         return own;
     }
-    bool is_signed = begins(name, "TLS_ECDHE_ECDSA_") || begins(name, "TLS_ECDHE_RSA_") ||
-                     begins(name, "TLS_RSA_WITH_");
-    bool is_strong = cipher != NULL &&
-                     (begins(cipher, "_WITH_AES_") || begins(cipher, "_WITH_CHACHA20_"));
+    bool is_signed = text_begins(name, "TLS_ECDHE_ECDSA_") ||
+                     text_begins(name, "TLS_ECDHE_RSA_") ||
+                     text_begins(name, "TLS_RSA_WITH_");
+    bool is_strong = cipher != NULL && (text_begins(cipher, "_WITH_AES_") ||
+                                        text_begins(cipher, "_WITH_CHACHA20_"));
     return is_signed && is_strong && SSL_CTX_set_cipher_list(trial, own) == 1 ? own
                                                                               : NULL;
 }

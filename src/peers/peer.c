@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/socket.h"
+#include "base/text.h"
 #include "base/tsan.h"
 #include "peers/dealer.h"
 #include "peers/dialing.h"
@@ -257,10 +258,8 @@ static int measure_suffix(const char *response, int bytes)
 /* The name in a response, or "no node" if it is unfit for a log line. */
 static void read_name(const char *text, int bytes, char out_name[NAME_BYTES])
 {
-    bool is_name = bytes > 0 && bytes < NAME_BYTES;
-    for (int i = 0; is_name && i < bytes; i++) {
-        is_name = text[i] > ' ' && text[i] <= '~' && text[i] != '"';
-    }
+    bool is_name = bytes > 0 && bytes < NAME_BYTES &&
+                   text_is_graphic(view_of(text, (size_t)bytes), "\"");
     (void)snprintf(out_name, NAME_BYTES, "%.*s", is_name ? bytes : NAME_BYTES,
                    is_name ? text : "no node");
 }

@@ -33,6 +33,7 @@
 #include "fs/pages.h"
 
 #include "base/check.h"
+#include "base/text.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -67,13 +68,9 @@ void segment_name(char out_name[FILES_NAME_BYTES],
 
 static bool parse_number(const char *digits, uint64_t *out_number)
 {
-    uint64_t number = 0;
-    size_t count = 0;
-    for (; digits[count] >= '0' && digits[count] <= '9' && count < 18; count++) {
-        number = number * 10 + (uint64_t)(digits[count] - '0');
-    }
-    *out_number = number;
-    return digits[count] == '\0' && count >= NAME_DIGITS && number > 0;
+    struct cs_view text = view_of_text(digits);
+    return text.bytes >= NAME_DIGITS && text.bytes <= 18 &&
+           text_parse_u64(text, out_number) && *out_number > 0;
 }
 
 bool segment_parse_name(const char *name,

@@ -1,6 +1,7 @@
 #include "wal/snapshot_files.h"
 
 #include "base/check.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -21,10 +22,7 @@ void snapshot_name(char out_name[FILES_NAME_BYTES], enum snapshot_kind kind, cs_
 static cs_slot parse_slot(const char *digits)
 {
     cs_slot slot = 0;
-    for (; *digits >= '0' && *digits <= '9'; digits++) {
-        slot = slot * 10 + (cs_slot)(*digits - '0');
-    }
-    return slot;
+    return text_parse_u64(view_of_text(digits), &slot) ? slot : 0;
 }
 
 bool snapshot_parse_name(const char *name,
@@ -55,7 +53,7 @@ void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot)
 bool snapshot_parse_history_name(const char *name, cs_slot *out_slot)
 {
     char expected[FILES_NAME_BYTES];
-    if (strncmp(name, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) != 0) {
+    if (!text_begins(name, HISTORY_PREFIX)) {
         return false;
     }
     *out_slot = parse_slot(name + strlen(HISTORY_PREFIX));

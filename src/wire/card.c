@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "base/text.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -50,13 +51,7 @@ void address_book_note_stop(struct address_book *stored, uint64_t boot)
 
 static bool is_plain(struct cs_view text)
 {
-    for (size_t i = 0; i < text.bytes; i++) {
-        uint8_t byte = text.data[i];
-        if (byte <= ' ' || byte > '~' || byte == '"' || byte == '\\') {
-            return false;
-        }
-    }
-    return true;
+    return text_is_graphic(text, "\"\\");
 }
 
 /* A text that no reader would accept is left out, so that it cannot spoil a whole frame. */

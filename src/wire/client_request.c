@@ -8,6 +8,7 @@
 #include "wire/client_request.h"
 
 #include "base/check.h"
+#include "base/text.h"
 #include "wire/arguments.h"
 #include "wire/user.h"
 
@@ -48,10 +49,7 @@ static bool fail(char *out_reason, const char *reason)
 static bool fail_option(char *out_reason, uint32_t operation, struct cs_view word)
 {
     char shown[WORD_BYTES_MAX + 1] = "";
-    for (size_t i = 0; i < word.bytes && i < WORD_BYTES_MAX; i++) {
-        bool is_printable = word.data[i] >= ' ' && word.data[i] <= '~';
-        shown[i] = is_printable ? (char)word.data[i] : '?';
-    }
+    text_copy_printable(word, shown, sizeof shown);
     int used =
         snprintf(out_reason, CLIENT_REASON_BYTES, "%s has no option \"%s\": it takes",
                  op_row_of(operation)->word, shown);

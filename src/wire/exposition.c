@@ -1,5 +1,7 @@
 #include "wire/exposition.h"
 
+#include "base/text.h"
+
 #include <stdio.h>
 
 struct bound {
@@ -39,40 +41,35 @@ void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count)
     timings->sum_us += took_us * count;
 }
 
-static void append(struct cs_buffer *out, const char *text)
-{
-    buffer_append(out, text, strlen(text));
-}
-
 static void append_label(struct cs_buffer *out, const struct metric_label *label)
 {
-    append(out, label->name);
-    append(out, "=\"");
+    text_append(out, label->name);
+    text_append(out, "=\"");
     for (const char *at = label->value; *at != '\0'; at++) {
         if (*at == '\n') {
-            append(out, "\\n");
+            text_append(out, "\\n");
             continue;
         }
         if (*at == '"' || *at == '\\') {
-            append(out, "\\");
+            text_append(out, "\\");
         }
         buffer_append(out, at, 1);
     }
-    append(out, "\"");
+    text_append(out, "\"");
 }
 
 static void start_metric(struct metric *metric)
 {
     struct cs_buffer *out = metric->out;
-    append(out, "# HELP ");
-    append(out, metric->name);
-    append(out, " ");
-    append(out, metric->help);
-    append(out, "\n# TYPE ");
-    append(out, metric->name);
-    append(out, " ");
-    append(out, metric->type);
-    append(out, "\n");
+    text_append(out, "# HELP ");
+    text_append(out, metric->name);
+    text_append(out, " ");
+    text_append(out, metric->help);
+    text_append(out, "\n# TYPE ");
+    text_append(out, metric->name);
+    text_append(out, " ");
+    text_append(out, metric->type);
+    text_append(out, "\n");
     metric->has_samples = true;
 }
 
@@ -89,21 +86,21 @@ static void add_sample(struct metric *metric,
     if (!metric->has_samples) {
         start_metric(metric);
     }
-    append(out, metric->name);
-    append(out, suffix);
+    text_append(out, metric->name);
+    text_append(out, suffix);
     for (; labels != NULL && labels->name != NULL; labels++) {
-        append(out, separator);
+        text_append(out, separator);
         append_label(out, labels);
         separator = ",";
     }
     if (bound != NULL) {
-        append(out, separator);
+        text_append(out, separator);
         append_label(out, &le);
         separator = ",";
     }
-    append(out, *separator == ',' ? "} " : " ");
-    append(out, value);
-    append(out, "\n");
+    text_append(out, *separator == ',' ? "} " : " ");
+    text_append(out, value);
+    text_append(out, "\n");
 }
 
 struct metric

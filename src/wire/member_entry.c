@@ -1,5 +1,6 @@
 #include "wire/member_entry.h"
 
+#include "base/text.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -9,12 +10,7 @@ enum { ENTRY_FIELDS = 7, CHANGE_FIELDS = 3 };
 
 static bool is_plain(struct cs_view text, size_t bytes_max)
 {
-    for (size_t i = 0; i < text.bytes; i++) {
-        if (text.data[i] <= ' ' || text.data[i] > '~') {
-            return false;
-        }
-    }
-    return text.bytes <= bytes_max;
+    return text.bytes <= bytes_max && text_is_graphic(text, "");
 }
 
 bool member_entry_is_valid(const struct member_entry *entry)
@@ -90,15 +86,7 @@ bool entry_change_unpack(struct cs_view bytes, struct entry_change *out_change)
 
 bool entry_urls_take(struct cs_view *urls, struct cs_view *out_url)
 {
-    if (urls->bytes == 0) {
-        return false;
-    }
-    const uint8_t *comma = memchr(urls->data, ',', urls->bytes);
-    *out_url =
-        view_of(urls->data, comma != NULL ? (size_t)(comma - urls->data) : urls->bytes);
-    size_t taken = out_url->bytes + (comma != NULL ? 1 : 0);
-    *urls = view_of(urls->data + taken, urls->bytes - taken);
-    return true;
+    return text_take_part(urls, ',', out_url);
 }
 
 struct cs_view entry_url_address(struct cs_view url)

@@ -6,6 +6,7 @@
 #include "node/recover.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/admin/offline.h"
 #include "cli/admin/recover_newest.h"
 #include "cli/commands.h"
@@ -146,8 +147,7 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
 /* Appends a space and one argument, quoted for the shell if necessary. */
 static void add_argument(struct error *out, const char *argument)
 {
-    static const char PLAIN[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:=@,";
+    static const char PLAIN[] = TEXT_ALPHANUMERIC "_-+./:=@,";
     if (argument[strspn(argument, PLAIN)] == '\0') {
         error_add(out, " %s", argument);
         return;

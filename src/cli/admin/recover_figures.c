@@ -103,16 +103,6 @@ static bool parse_ballot(struct cs_view text, struct paxos_ballot *out)
     return text.bytes == 0;
 }
 
-/* Replaces control characters, because the text is printed. */
-static void copy_text(struct cs_view text, char *out, size_t capacity_bytes)
-{
-    size_t i = 0;
-    for (; i < text.bytes && i + 1 < capacity_bytes; i++) {
-        out[i] = (char)(text.data[i] >= ' ' && text.data[i] <= '~' ? text.data[i] : '?');
-    }
-    out[i] = '\0';
-}
-
 /* The word after `name`. Empty unless the name occurs exactly once. */
 static struct cs_view find_value(const char *report, const char *name)
 {
@@ -132,9 +122,9 @@ static bool parse_text(const char *report, struct log_figures *out)
     while (name > report && name[-1] != '\n') {
         name--;
     }
-    copy_text(view_of(name, (size_t)(end - name)), out->node, sizeof out->node);
-    copy_text(find_value(report, "\ncluster_id: "), out->cluster.text,
-              sizeof out->cluster.text);
+    text_copy_printable(view_of(name, (size_t)(end - name)), out->node, sizeof out->node);
+    text_copy_printable(find_value(report, "\ncluster_id: "), out->cluster.text,
+                        sizeof out->cluster.text);
     out->is_partial = strstr(report, REPORT_DAMAGE) != NULL;
     return parse_ballot(find_value(report, "\naccepted ballot: "), &out->accepted) &&
            text_parse_u64(find_value(report, "\nlength: "), &out->length) &&
@@ -157,8 +147,9 @@ static bool parse_json(const char *report, struct log_figures *out)
                     &cluster, "accepted", &ballot, "length", &length, "decided", &decided,
                     "partial", &is_partial) == 0 &&
         length >= 0 && decided >= 0 && parse_ballot(view_of_text(ballot), &out->accepted);
-    copy_text(view_of_text(node), out->node, sizeof out->node);
-    copy_text(view_of_text(cluster), out->cluster.text, sizeof out->cluster.text);
+    text_copy_printable(view_of_text(node), out->node, sizeof out->node);
+    text_copy_printable(view_of_text(cluster), out->cluster.text,
+                        sizeof out->cluster.text);
     out->length = (cs_slot)length;
     out->decided = (cs_slot)decided;
     out->is_partial = is_partial != 0;

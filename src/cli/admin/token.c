@@ -431,7 +431,7 @@ static bool check_arguments(enum subcommand subcommand,
     }
     for (int i = 0; i < arguments->count; i++) {
         if (strlen(arguments->values[i]) > LIMIT_USER_NAME_BYTES &&
-            strncmp(arguments->values[i], TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0) {
+            text_begins(arguments->values[i], TOKEN_PREFIX)) {
             log_message("consens %s: an argument is a token; pass its name, which "
                         "\"consens whoami\" shows",
                         command);

@@ -1,6 +1,7 @@
 #include "cli/deliver/variables.h"
 
 #include "base/alloc.h"
+#include "base/text.h"
 
 #include <stdlib.h>
 
@@ -64,8 +65,7 @@ static size_t bytes_of(const struct variable *variable)
 static const char *find_fault(const struct variable *variable,
                               const struct variable_rules *rules)
 {
-    static const char LETTERS[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
+    static const char LETTERS[] = TEXT_ALPHANUMERIC "_";
     const char *name = variable->name;
     struct cs_view value = variable->pair.value;
     if (name[0] == '\0' || (name[0] >= '0' && name[0] <= '9') ||

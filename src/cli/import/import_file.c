@@ -4,6 +4,7 @@
  */
 #include "cli/import/import_file.h"
 
+#include "base/text.h"
 #include "wire/in_json.h"
 
 enum {
@@ -30,18 +31,13 @@ static int peek(struct input *input, size_t at)
     return is_available ? input->bytes.data[input->at + at] : NO_BYTE;
 }
 
-static bool is_space(int byte)
-{
-    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
 /* Returns the next byte. Also skips byte-order marks, since concatenated files have one each. */
 static int skip_space(struct input *input)
 {
     while (true) {
         struct cs_view rest = input_peek(input, MARK_BYTES);
         size_t bytes = in_json_mark_bytes(rest);
-        while (bytes < rest.bytes && is_space(rest.data[bytes])) {
+        while (bytes < rest.bytes && text_is_whitespace(rest.data[bytes])) {
             bytes++;
         }
         if (bytes == 0) {
@@ -88,7 +84,7 @@ static void scan_object(struct import_file *file, struct scan *scan)
     int byte = 0;
     while ((byte = peek(input, scan->bytes)) != NO_BYTE) {
         scan->bytes++;
-        if (is_space(byte)) {
+        if (text_is_whitespace(byte)) {
             continue;
         }
         if (before == ':' && scan->depth == 1) {

@@ -52,16 +52,12 @@ struct cs_view fencing_all(const char *innermost)
 
 bool fencing_take(struct cs_view *list, struct fence *out_fence)
 {
-    if (list->bytes == 0) {
+    struct cs_view rest = *list;
+    struct cs_view word;
+    if (!text_take_part(&rest, ' ', &word) || !fencing_parse(word, out_fence)) {
         return false;
     }
-    const uint8_t *space = memchr(list->data, ' ', list->bytes);
-    size_t bytes = space != NULL ? (size_t)(space - list->data) : list->bytes;
-    if (!fencing_parse(view_of(list->data, bytes), out_fence)) {
-        return false;
-    }
-    bytes += space != NULL;
-    *list = view_of(list->data + bytes, list->bytes - bytes);
+    *list = rest;
     return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
@@ -66,8 +67,7 @@ int remote_exit_code(const struct consens_answer *answer)
 /* The key "/k" is easily confused with the HTTP path /k, which addresses the key "k". */
 static void explain_slash(const char *key, char *out, size_t bytes)
 {
-    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                "0123456789-_./";
+    static const char PLAIN[] = TEXT_ALPHANUMERIC "-_./";
     size_t key_bytes = strlen(key);
     bool is_path = key[0] == '/' && key_bytes > 1 && key_bytes <= PATH_BYTES_MAX &&
                    key[key_bytes - 1] != '/' && strncmp(key, "/-/", 3) != 0 &&

@@ -356,7 +356,7 @@ static const char *find_file(char *const *variables, const struct as_etcd_given 
     static const char ENTRY[] = "ETCD_CONFIG_FILE=";
     const char *path = as_etcd_text(given, "config-file");
     for (char *const *at = variables; path[0] == '\0' && *at != NULL; at++) {
-        path = strncmp(*at, ENTRY, strlen(ENTRY)) == 0 ? *at + strlen(ENTRY) : path;
+        path = text_begins(*at, ENTRY) ? *at + strlen(ENTRY) : path;
     }
     return path;
 }

@@ -7,25 +7,13 @@
 
 enum { URL_BYTES = ADDRESS_NAMED_TEXT_BYTES + 16 };
 
-static bool is_space(uint8_t letter)
-{
-    return letter == ' ' || letter == '\t' || letter == '\r' || letter == '\n';
-}
-
 bool as_etcd_take_item(struct cs_view *rest, struct cs_view *out_item)
 {
     struct cs_view part;
     while (text_take_part(rest, ',', &part)) {
-        const uint8_t *start = part.data;
-        size_t bytes = part.bytes;
-        for (; bytes > 0 && is_space(start[0]); bytes--) {
-            start++;
-        }
-        while (bytes > 0 && is_space(start[bytes - 1])) {
-            bytes--;
-        }
-        if (bytes > 0) {
-            *out_item = view_of(start, bytes);
+        part = text_trim_whitespace(part);
+        if (part.bytes > 0) {
+            *out_item = part;
             return true;
         }
     }

@@ -158,13 +158,13 @@ static bool is_tls_key(const char *key)
 static const struct as_etcd_row *find_row(const struct section *section, const char *key)
 {
     char flag[2 * NAMES_BYTES_MAX];
-    bool is_allowed = strncmp(key, "allowed-", strlen("allowed-")) == 0;
+    bool is_allowed = text_begins(key, "allowed-");
     if (section == CLIENT && strcmp(key, "crl-file") == 0) {
         return as_etcd_find_row("client-crl-file");
     }
     (void)snprintf(flag, sizeof flag, "%s%s",
                    is_allowed ? section->allowed_prefix : section->prefix, key);
-    bool is_peer = strncmp(key, PEER->prefix, strlen(PEER->prefix)) == 0;
+    bool is_peer = text_begins(key, PEER->prefix);
     // etcd has ignored a misplaced key, so honoring it could lock out its clients.
     bool is_misplaced = section == &TOP
                             ? is_tls_key(key + (is_peer ? strlen(PEER->prefix) : 0))

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "kv/store/list_page.h"
 #include "wire/client_response.h"
 
@@ -26,19 +27,11 @@ struct change { // the operation being applied
 
 bool operation_read_number(struct cs_view text, int64_t *out_number)
 {
-    bool is_negative = text.bytes > 0 && text.data[0] == '-';
-    size_t at = is_negative ? 1 : 0;
+    bool is_negative = text_take_prefix(&text, "-");
     uint64_t limit = (uint64_t)INT64_MAX + (is_negative ? 1 : 0);
     uint64_t size = 0;
-    if (at == text.bytes) {
+    if (!text_parse_u64(text, &size) || size > limit) {
         return false;
-    }
-    for (; at < text.bytes; at++) {
-        uint64_t digit = (uint64_t)text.data[at] - '0';
-        if (digit > 9 || size > (limit - digit) / 10) {
-            return false;
-        }
-        size = size * 10 + digit;
     }
     *out_number = is_negative ? (int64_t)(0 - size) : (int64_t)size;
     return true;

@@ -4,6 +4,7 @@
 #include "base/digest.h"
 #include "base/escape.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "wire/auth_change.h"
 
 #include <stdio.h>
@@ -17,31 +18,26 @@ void audit_fini(struct audit *audit)
     buffer_fini(&audit->line);
 }
 
-static void add(struct cs_buffer *out, const char *text)
-{
-    buffer_append(out, text, strlen(text));
-}
-
 static void add_number(struct cs_buffer *out, const char *name, uint64_t number)
 {
     char text[64];
     (void)snprintf(text, sizeof text, " %s=%llu", name, (unsigned long long)number);
-    add(out, text);
+    text_append(out, text);
 }
 
 void audit_quote(struct cs_buffer *out, struct cs_view key)
 {
     bool is_cut = key.bytes > (size_t)AUDIT_KEY_BYTES;
     size_t end = is_cut ? (size_t)AUDIT_KEY_BYTES : key.bytes;
-    add(out, "\"");
+    text_append(out, "\"");
     for (size_t at = 0; at < end;) {
         const uint8_t *quote = memchr(key.data + at, '"', end - at);
         size_t bytes = quote != NULL ? (size_t)(quote - key.data) - at : end - at;
         escape_append(out, view_of(key.data + at, bytes));
-        add(out, quote != NULL ? "\\x22" : "");
+        text_append(out, quote != NULL ? "\\x22" : "");
         at += bytes + 1;
     }
-    add(out, is_cut ? "\"..." : "\"");
+    text_append(out, is_cut ? "\"..." : "\"");
 }
 
 /* A token that was pasted in place of a user's name is too long for a name. */
@@ -58,7 +54,7 @@ static bool has_key(const struct audit_subject *subject)
 static void add_arguments(struct cs_buffer *out, const struct operation *operation)
 {
     if (operation->end.bytes > 0) {
-        add(out, " end=");
+        text_append(out, " end=");
         audit_quote(out, operation->end);
     }
     if (operation->lease != 0) {
@@ -69,7 +65,7 @@ static void add_arguments(struct cs_buffer *out, const struct operation *operati
 static void add_text(struct cs_buffer *out, const char *name, struct cs_view text)
 {
     if (text.bytes > 0) {
-        add(out, name);
+        text_append(out, name);
         audit_quote(out, text);
     }
 }
@@ -80,7 +76,7 @@ static void add_auth_change(struct cs_buffer *out, struct cs_view value)
     static const char *const TYPES[PERMISSION_TYPES] = {"read", "write", "readwrite"};
     struct auth_change change;
     (void)auth_change_unpack(value, &change);
-    add(out, auth_action_word(change.action));
+    text_append(out, auth_action_word(change.action));
     add_text(out,
              " name=", change.action < AUTH_ROLE_ADD ? change.user : view_of(NULL, 0));
     add_text(out, " role=", change.role);
@@ -89,8 +85,8 @@ static void add_auth_change(struct cs_buffer *out, struct cs_view value)
         add_text(out, " end=", change.permission.end);
     }
     if (change.action == AUTH_ROLE_GRANT && change.permission.type < PERMISSION_TYPES) {
-        add(out, " right=");
-        add(out, TYPES[change.permission.type]);
+        text_append(out, " right=");
+        text_append(out, TYPES[change.permission.type]);
     }
 }
 
@@ -99,23 +95,23 @@ describe(struct cs_buffer *out, const char *event, const struct audit_subject *s
 {
     const struct caller *caller = &subject->request->caller;
     out->bytes = 0;
-    add(out, event);
-    add(out, " user=");
+    text_append(out, event);
+    text_append(out, " user=");
     escape_append(out, subject->user != NULL ? subject->user->name : view_of_text("-"));
     if (subject->user == NULL && caller->kind == CREDENTIAL_NAME) {
-        add(out, " certificate=");
+        text_append(out, " certificate=");
         audit_quote(out, caller->credential);
     }
-    add(out, " address=");
+    text_append(out, " address=");
     escape_append(out, caller->address.bytes > 0 ? caller->address : view_of_text("-"));
-    add(out, " operation=");
+    text_append(out, " operation=");
     if (subject->request->command.op.number == OP_AUTH_CHANGE) {
         add_auth_change(out, subject->request->command.op.value);
         return;
     }
-    add(out, op_row_of(subject->request->command.op.number)->word);
+    text_append(out, op_row_of(subject->request->command.op.number)->word);
     if (subject->branches == NULL && has_key(subject)) {
-        add(out, " key=");
+        text_append(out, " key=");
         audit_quote(out, subject->key);
     }
     add_arguments(out, &subject->request->command.op);
@@ -134,15 +130,15 @@ static void add_operations(struct cs_buffer *out, const struct branches *branche
         size_t end_bytes =
             branches->operations[i].end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0;
         if (out->bytes - line_start + end_bytes >= LINE_FULL_BYTES) {
-            add(out, "\n");
+            text_append(out, "\n");
             line_start = out->bytes;
             uint8_t *head = buffer_extend(out, head_bytes);
             memcpy(head, out->data, head_bytes);
             add_number(out, "line", ++line_count);
         }
-        add(out, " ");
-        add(out, op_row_of(branches->operations[i].number)->word);
-        add(out, "=");
+        text_append(out, " ");
+        text_append(out, op_row_of(branches->operations[i].number)->word);
+        text_append(out, "=");
         audit_quote(out, branches->operations[i].key);
         add_arguments(out, &branches->operations[i]);
     }
@@ -160,8 +156,8 @@ static void emit(struct audit *audit, enum log_share share)
 static void
 emit_with_result(struct audit *audit, enum log_share share, enum cs_status result)
 {
-    add(&audit->line, " result=");
-    add(&audit->line, status_word(result));
+    text_append(&audit->line, " result=");
+    text_append(&audit->line, status_word(result));
     emit(audit, share);
 }
 
@@ -207,7 +203,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
             return NULL;
         }
     }
-    add(text, "\n");
+    text_append(text, "\n");
     struct audit_entry *begun = alloc_bytes(sizeof *begun + text->bytes);
     begun->share = share_of(request);
     begun->bytes = text->bytes;
@@ -232,7 +228,7 @@ void audit_flush(struct audit *audit, uint64_t now_ms)
 {
     if (audit->skipped_count > 0 && now_ms >= audit->period_end_ms) {
         audit->line.bytes = 0;
-        add(&audit->line, "event=refusals_not_logged");
+        text_append(&audit->line, "event=refusals_not_logged");
         add_number(&audit->line, "count", audit->skipped_count);
         emit(audit, LOG_SHARE_EVENTS);
         audit->skipped_count = 0;

@@ -1,5 +1,6 @@
 #include "service/admin/member_changes.h"
 
+#include "base/text.h"
 #include "paxos/member.h"
 #include "service/members/advice.h"
 #include "service/members/obstacles.h"
@@ -16,12 +17,7 @@ static const char *name_of(const struct waiter *waiter)
 /* A name with a NUL byte must not pass for the member that it begins with. */
 static bool is_name(struct cs_view name)
 {
-    for (size_t i = 0; i < name.bytes; i++) {
-        if (name.data[i] <= ' ' || name.data[i] > '~') {
-            return false;
-        }
-    }
-    return name.bytes < CARD_NAME_BYTES;
+    return name.bytes < CARD_NAME_BYTES && text_is_graphic(name, "");
 }
 
 /* ---- verdicts ---- */
