@@ -104,10 +104,7 @@ uint64_t discovery_next_ms(const struct discovery *discovery)
 
 static bool is_loopback(const struct link *link)
 {
-    struct address address;
-    struct error ignored = {0};
-    return address_read("tcp://", link->address, &address, &ignored) &&
-           address_is_loopback(&address);
+    return address_text_is_loopback("tcp://", link->address);
 }
 
 /* A loopback address that another machine reports does not lead to that machine. */

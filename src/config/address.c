@@ -1,5 +1,6 @@
 #include "config/address.h"
 
+#include "base/check.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
@@ -170,6 +171,21 @@ bool address_read(const char *prefix,
         *out_address = address;
     }
     return is_read;
+}
+
+struct address address_of_text(const char *prefix, const char *text)
+{
+    struct address address = {0};
+    struct error unused;
+    CHECK(address_read(prefix, text, &address, &unused));
+    return address;
+}
+
+bool address_text_is_loopback(const char *prefix, const char *text)
+{
+    struct address address = {0};
+    struct error unused;
+    return address_read(prefix, text, &address, &unused) && address_is_loopback(&address);
 }
 
 bool address_parse(const char *prefix,

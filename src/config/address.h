@@ -52,6 +52,11 @@ bool address_read(const char *prefix,
                   struct address *out_address,
                   struct error *out_error);
 
+/* The same for a text that has been validated. Aborts if it is invalid. */
+struct address address_of_text(const char *prefix, const char *text);
+/* False also if the text is invalid. */
+bool address_text_is_loopback(const char *prefix, const char *text);
+
 /*
  * Replaces the name, if there is one, by its IP address. A name with both families yields the IPv4
  * address, unless `prefers_ipv6` is set.

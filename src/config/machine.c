@@ -1,6 +1,5 @@
 #include "config/machine.h"
 
-#include "base/check.h"
 #include "base/text.h"
 #include "config/advertised.h"
 
@@ -16,10 +15,7 @@ void machine_read_name(char out_name[SETTINGS_TEXT_BYTES])
 
 static struct address peer_of(const struct settings_node *node)
 {
-    struct address peer = {0};
-    struct error unused;
-    CHECK(address_read("tcp://", node->peer_advertise, &peer, &unused));
-    return peer;
+    return address_of_text("tcp://", node->peer_advertise);
 }
 
 bool machine_is_same_host(const char *left, const char *right)

@@ -33,15 +33,6 @@ find_node(const struct settings *settings, const char *name, uint32_t *out_index
     return false;
 }
 
-// Parses an address from the settings, which was validated earlier.
-static struct address known_address(const char *prefix, const char *text)
-{
-    struct address address = {0};
-    struct error error = {0};
-    CHECK(address_read(prefix, text, &address, &error));
-    return address;
-}
-
 // The highest HTTP port from which all missing ports can be derived.
 static uint32_t highest_http_port(const struct settings_node *node)
 {
@@ -56,7 +47,7 @@ static bool derive_endpoint(const char *label,
                             char *endpoint,
                             struct error *out_error)
 {
-    struct address address = known_address("", node->http);
+    struct address address = address_of_text("", node->http);
     uint32_t http_port = address.port;
     address.port += PORT_STEPS[kind];
     if (address.port > ADDRESS_PORT_MAX) {
@@ -172,7 +163,7 @@ static bool url_parse(const char *url,
             url, why.text);
     }
     // A node's name is its address. With other addresses the member lists would differ.
-    const struct address own = known_address("", settings->nodes[0].http);
+    const struct address own = address_of_text("", settings->nodes[0].http);
     if (address_has_same_ip(out_address, &own)) {
         return true;
     }
@@ -265,7 +256,7 @@ static size_t read_listeners(const struct settings_node *node, struct listening 
             texts[i] == node->http || texts[i] == node->etcd ? "" : "tcp://";
         if (texts[i][0] != '\0') {
             out[count++] =
-                (struct listening){LISTENER_KINDS[i], known_address(prefix, texts[i])};
+                (struct listening){LISTENER_KINDS[i], address_of_text(prefix, texts[i])};
         }
     }
     return count;
@@ -277,8 +268,8 @@ static bool check_ports(const char *label,
                         const struct settings_node *later,
                         struct error *out_error)
 {
-    struct address earlier_peer = known_address("tcp://", earlier->peer_advertise);
-    struct address later_peer = known_address("tcp://", later->peer_advertise);
+    struct address earlier_peer = address_of_text("tcp://", earlier->peer_advertise);
+    struct address later_peer = address_of_text("tcp://", later->peer_advertise);
     if (!address_is_loopback(&earlier_peer) || !address_is_loopback(&later_peer)) {
         return true;
     }
@@ -367,7 +358,7 @@ static bool check_node(const char *label,
             return false;
         }
     }
-    struct address advertised = known_address("tcp://", node->peer_advertise);
+    struct address advertised = address_of_text("tcp://", node->peer_advertise);
     if (settings->node_count > 1 && address_is_any(&advertised)) {
         return error_set(
             out_error,
@@ -463,7 +454,7 @@ static bool look_up_node(const char *label,
             (settings->is_from_variables && endpoints[i].text == node->peer_advertise)) {
             continue;
         }
-        struct address address = known_address(endpoints[i].prefix, endpoints[i].text);
+        struct address address = address_of_text(endpoints[i].prefix, endpoints[i].text);
         struct error why = {0};
         address.prefers_ipv6 = is_ipv6_only && endpoints[i].text == node->peer_advertise;
         if (!address_look_up(&address, &why)) {
@@ -590,6 +581,6 @@ bool members_from_file(const struct settings_source *source,
 
 bool members_is_ipv6_only(const struct settings_node *node)
 {
-    struct address peer = known_address("tcp://", node->peer);
+    struct address peer = address_of_text("tcp://", node->peer);
     return address_is_ipv6(&peer) && !address_is_any(&peer);
 }

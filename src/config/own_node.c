@@ -64,18 +64,10 @@ bool members_add_own(const struct settings_source *source,
     return true;
 }
 
-static struct address endpoint_of(const char *text)
-{
-    struct address address = {0};
-    struct error unused;
-    CHECK(address_read("tcp://", text, &address, &unused));
-    return address;
-}
-
 void members_announce_at(const struct address *host, struct settings_node *node)
 {
     struct address announced = *host;
-    announced.port = endpoint_of(node->peer).port;
+    announced.port = address_of_text("tcp://", node->peer).port;
     memset(node->peer_advertise, 0, sizeof node->peer_advertise);
     address_format("tcp://", &announced, node->peer_advertise,
                    sizeof node->peer_advertise);
@@ -113,8 +105,8 @@ bool members_override_own(const struct settings_source *source,
     if (!members_complete("CONSENS_HTTP", &node, out_error)) {
         return false;
     }
-    const struct address peer = endpoint_of(node.peer);
-    const struct address before = endpoint_of(own->peer_advertise);
+    const struct address peer = address_of_text("tcp://", node.peer);
+    const struct address before = address_of_text("tcp://", own->peer_advertise);
     if (!is_announced && address_is_any(&peer) && !address_is_any(&before)) {
         members_announce_at(&before, &node);
     }

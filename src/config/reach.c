@@ -1,26 +1,16 @@
 /* reach.c - the addresses at which clients reach a member's ports (members.h). */
 #include "config/members.h"
 
-#include "base/check.h"
 #include "config/advertised.h"
 
 _Static_assert((int)ADDRESS_NAMED_TEXT_BYTES <= (int)SETTINGS_TEXT_BYTES, "it fits");
 
-/* The settings have validated the text. */
-static struct address address_of(const char *prefix, const char *text)
-{
-    struct address address;
-    struct error unused = {0};
-    CHECK(address_read(prefix, text, &address, &unused));
-    return address;
-}
-
 /* The host of a port that listens on all addresses. A name outlasts an address. */
 static struct address choose_host(const struct settings_node *node)
 {
-    const struct address known[] = {address_of("tcp://", node->peer_advertise),
+    const struct address known[] = {address_of_text("tcp://", node->peer_advertise),
                                     node->http[0] != '\0'
-                                        ? address_of("", node->http)
+                                        ? address_of_text("", node->http)
                                         : address_of_ipv4(INADDR_ANY, 0)};
     const size_t count = sizeof known / sizeof *known;
     for (size_t i = 0; i < count; i++) {
@@ -74,7 +64,7 @@ static void reach_endpoint(const struct settings_node *node,
     if (listener[0] == '\0') {
         return;
     }
-    struct address client = address_of(prefix, listener);
+    struct address client = address_of_text(prefix, listener);
     struct address host = address_is_any(&client) ? choose_host(node) : client;
     host.port = client.port;
     address_format(scheme, &host, out_text, SETTINGS_TEXT_BYTES);

@@ -13,13 +13,6 @@ bool rejoin_is_missing(const struct settings *settings)
            !settings->as_etcd.is_on;
 }
 
-static bool is_loopback(const char *scheme, const char *text)
-{
-    struct address address;
-    struct error unused;
-    return address_read(scheme, text, &address, &unused) && address_is_loopback(&address);
-}
-
 static bool is_https(const struct rejoin_contact *contact)
 {
     return text_begins(contact->url, "https://");
@@ -38,9 +31,9 @@ static bool has_usable_url(const struct settings *settings,
                            const struct rejoin_contact *contact)
 {
     bool is_trusted = !is_https(contact) || settings->tls_certificate[0] == '\0';
-    bool is_reached =
-        !is_loopback(is_https(contact) ? "https://" : "http://", contact->url) ||
-        is_loopback("tcp://", contact->peer);
+    bool is_reached = !address_text_is_loopback(
+                          is_https(contact) ? "https://" : "http://", contact->url) ||
+                      address_text_is_loopback("tcp://", contact->peer);
     return is_trusted && is_reached;
 }
 

@@ -140,10 +140,9 @@ static bool review(struct stranger *stranger)
 
 struct guard *guard_open(enum curve_port port, const char *endpoint)
 {
-    struct error error = {0};
     struct rlimit files = {0};
     struct guard *guard = alloc_zeroed(1, sizeof *guard);
-    CHECK(address_read("tcp://", endpoint, &guard->address, &error));
+    guard->address = address_of_text("tcp://", endpoint);
     CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
     rlim_t affordable = 1 + files.rlim_cur / FILES_PER_STRANGER;
     rlim_t limit =
