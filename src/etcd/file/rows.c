@@ -5,6 +5,7 @@
 #include "etcd/file/rows.h"
 
 #include "etcd/file/layout.h"
+#include "etcd/file/message.h"
 
 enum { FIELDS_MAX = 6, WIRE_NUMBER = 0, WIRE_BYTES = 2 };
 
@@ -19,20 +20,6 @@ struct fields { // by number
     struct cs_view texts[FIELDS_MAX + 1];
 };
 
-static bool take_varint(struct cs_view *rest, uint64_t *out_number)
-{
-    *out_number = 0;
-    for (unsigned shift = 0; shift < 64 && rest->bytes > 0; shift += 7) {
-        uint8_t byte = rest->data[0];
-        *rest = view_of(rest->data + 1, rest->bytes - 1);
-        *out_number |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /*
  * Stores the next field, and returns its number; 0: it is malformed. `text_fields` has a bit for
  * each field of bytes. No release of etcd writes other fields.
@@ -42,23 +29,14 @@ static uint64_t take_field(struct cs_view *rest,
                            uint32_t text_fields,
                            struct fields *out)
 {
-    uint64_t tag = 0;
-    uint64_t number = 0;
-    if (!take_varint(rest, &tag) || !take_varint(rest, &number) ||
-        tag >> 3 > field_count) {
+    struct message_field field;
+    if (!message_take(rest, &field) || field.number > field_count ||
+        field.has_bytes != ((text_fields >> field.number & 1) != 0)) {
         return 0;
     }
-    bool is_text = (text_fields >> (tag >> 3) & 1) != 0;
-    if ((tag & 7) != (is_text ? WIRE_BYTES : WIRE_NUMBER) ||
-        (is_text && number > rest->bytes)) {
-        return 0;
-    }
-    out->numbers[tag >> 3] = number;
-    if (is_text) {
-        out->texts[tag >> 3] = view_of(rest->data, number);
-        *rest = view_of(rest->data + number, rest->bytes - number);
-    }
-    return tag >> 3;
+    out->numbers[field.number] = field.value;
+    out->texts[field.number] = field.bytes;
+    return field.number;
 }
 
 static bool unpack_fields(struct cs_view rest,
