@@ -1,11 +1,9 @@
 #include "wal/halted.h"
 
-#include "wal/segment.h"
 #include "wal/small_file.h"
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 int halted_write(const struct files *files, const char *text)
 {
@@ -34,24 +32,17 @@ static void take_text(const uint8_t *page, size_t bytes, char *out_text)
 
 bool halted_read(const struct files *files, char out_text[HALTED_BYTES])
 {
-    int handle = files->open_file(files->context, HALTED_NAME, false);
-    if (handle == -ENOENT) {
-        return false;
-    }
-    int64_t got = handle;
-    if (handle >= 0) {
-        uint8_t *page = segment_alloc(HALTED_BYTES);
-        got = files->read_at(files->context, handle, page, HALTED_BYTES, 0);
-        take_text(page, got < 0 ? 0 : (size_t)got, out_text);
-        free(page);
-        (void)files->close_file(files->context, handle);
-    }
-    if (got < 0) {
+    struct cs_buffer page = {0};
+    int error = small_file_read(files, HALTED_NAME, HALTED_BYTES, &page);
+    if (error == 0) {
+        take_text(page.data, page.bytes, out_text);
+    } else if (error != ENOENT) {
         (void)snprintf(out_text, HALTED_BYTES,
                        "the file with the reason cannot be read: %s",
-                       files_strerror((int)-got).text);
+                       files_strerror(error).text);
     }
-    return true;
+    buffer_fini(&page);
+    return error != ENOENT;
 }
 
 bool halted_is_removal(const char *text)

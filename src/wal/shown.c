@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/digest.h"
 #include "wal/segment.h"
+#include "wal/small_file.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -28,17 +29,13 @@ void shown_write(const struct files *files, uint64_t boot, cs_slot slot)
 
 cs_slot shown_read(const struct files *files, const struct paxos_recovered *recovered)
 {
-    int handle = files->open_file(files->context, SHOWN_NAME, false);
-    if (handle < 0) {
-        return 0;
-    }
-    uint8_t *page = segment_alloc(FILES_ALIGN_BYTES);
-    int64_t got = files->read_at(files->context, handle, page, FILES_ALIGN_BYTES, 0);
-    bool is_valid = got >= SHOWN_BYTES &&
+    struct cs_buffer content = {0};
+    int error = small_file_read(files, SHOWN_NAME, FILES_ALIGN_BYTES, &content);
+    const uint8_t *page = content.data;
+    bool is_valid = error == 0 && content.bytes >= SHOWN_BYTES &&
                     load_u64(page + DIGEST_AT) == digest_64(page, DIGEST_AT, 0) &&
                     load_u64(page) == recovered->lives[PAXOS_LIVES_MAX - 1].boot;
     cs_slot slot = is_valid ? load_u64(page + SLOT_AT) : 0;
-    free(page);
-    (void)files->close_file(files->context, handle);
+    buffer_fini(&content);
     return slot;
 }

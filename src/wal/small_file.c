@@ -46,3 +46,20 @@ int small_file_replace(const struct files *files,
     }
     return error == 0 ? -files->sync_directory(files->context) : error;
 }
+
+int small_file_read(const struct files *files,
+                    const char *name,
+                    size_t bytes_max,
+                    struct cs_buffer *out)
+{
+    int handle = files->open_file(files->context, name, false);
+    if (handle < 0) {
+        return -handle;
+    }
+    uint8_t *pages = segment_alloc(bytes_max);
+    int64_t got = files->read_at(files->context, handle, pages, bytes_max, 0);
+    (void)files->close_file(files->context, handle);
+    buffer_append(out, pages, got < 0 ? 0 : (size_t)got);
+    free(pages);
+    return got < 0 ? (int)-got : 0;
+}

@@ -1,5 +1,5 @@
 /*
- * small_file.h - replaces a small file of the data directory atomically.
+ * small_file.h - reads a small file of the data directory, or replaces it atomically.
  *
  * Thread: any, but one at a time for each name.
  */
@@ -16,5 +16,11 @@
 int small_file_replace(const struct files *files,
                        const char *name,
                        struct cs_view content);
+
+/* Appends at most `bytes_max`, which is a size in whole pages. Returns 0 or an errno. */
+int small_file_read(const struct files *files,
+                    const char *name,
+                    size_t bytes_max,
+                    struct cs_buffer *out);
 
 #endif
