@@ -523,7 +523,7 @@ void schema_format(const struct schema_key *key,
     case VALUE_JOIN:
         value.number = settings->is_join ? 1 : 0;
         (void)snprintf(value.text, sizeof value.text, "%s",
-                       settings->is_join_only ? "only" : settings->join_url);
+                       settings->is_join_only ? VALUE_JOIN_ONLY : settings->join_url);
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:

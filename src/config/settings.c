@@ -204,7 +204,7 @@ static bool apply_flag(const char *path,
 static bool
 parse_join_url(const char *text, struct settings *settings, struct error *out_error)
 {
-    if (strcmp(text, "only") == 0) {
+    if (value_join_form(text) == JOIN_FORM_ONLY) {
         settings->is_join = settings->is_join_only = true;
         return true;
     }
@@ -263,7 +263,7 @@ static bool parse_join(const struct settings_source *source,
     if (text == NULL) {
         return from_file[0] == '\0' || parse_join_url(from_file, settings, out_error);
     }
-    if (strchr(text, ':') != NULL || strcmp(text, "only") == 0) {
+    if (value_join_form(text) != JOIN_FORM_BOOL) {
         return parse_join_url(text, settings, out_error);
     }
     const struct value_rule rule = {.type = VALUE_BOOL};

@@ -169,9 +169,8 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
         return parse_bool(text, out);
     case VALUE_JOIN:
         out->number = 1;
-        return strchr(text, ':') != NULL || strcmp(text, "only") == 0
-                   ? parse_text(rule, text, out)
-                   : parse_bool(text, out);
+        return value_join_form(text) != JOIN_FORM_BOOL ? parse_text(rule, text, out)
+                                                       : parse_bool(text, out);
     case VALUE_LEVEL:
         return parse_level(text, out);
     case VALUE_COUNT:
@@ -366,4 +365,12 @@ void value_format(const struct value_rule *rule,
         (void)snprintf(out_text, text_bytes, "\"%s\"", LEVELS[value->number]);
         break;
     }
+}
+
+enum join_form value_join_form(const char *text)
+{
+    if (strcmp(text, VALUE_JOIN_ONLY) == 0) {
+        return JOIN_FORM_ONLY;
+    }
+    return strchr(text, ':') != NULL ? JOIN_FORM_URL : JOIN_FORM_BOOL;
 }

@@ -18,7 +18,7 @@ enum { VALUE_TEXT_BYTES = 1024, VALUE_SHARE_MAX = 100 };
 enum value_type {
     VALUE_TEXT,           // at least one character, none of them a control character or "
     VALUE_BOOL,           // 0, 1, false, true; True and TRUE, too
-    VALUE_JOIN,           // the same, or a text with a colon: a URL
+    VALUE_JOIN,           // the same, or another enum join_form
     VALUE_COUNT,          // decimal digits
     VALUE_BYTES,          // 4096, 64K, 1M, 1G
     VALUE_MEMORY,         // 1G, or 60% of the available memory; stored as 1 to 100
@@ -44,6 +44,11 @@ struct value {
     char text
         [VALUE_TEXT_BYTES]; // TEXT; ADDRESS and ENDPOINT, as address_format() writes them
 };
+
+#define VALUE_JOIN_ONLY "only"
+enum join_form { JOIN_FORM_BOOL, JOIN_FORM_ONLY, JOIN_FORM_URL };
+/* Classifies a value of server/join without validating it. A text with a colon is a URL. */
+enum join_form value_join_form(const char *text);
 
 /* The error is `"TEXT" is invalid: ...` and describes the expected form. */
 bool value_parse(const struct value_rule *rule,
