@@ -100,3 +100,13 @@ char *alloc_text(const char *text)
 {
     return require(strdup(text));
 }
+
+void *alloc_room(void *items, size_t count, size_t *capacity, size_t item_bytes)
+{
+    enum { FIRST_CAPACITY = 16 };
+    if (count < *capacity) {
+        return items;
+    }
+    *capacity = count == 0 ? FIRST_CAPACITY : 2 * count;
+    return alloc_resize(items, *capacity * item_bytes);
+}

@@ -20,6 +20,10 @@ ALLOC_RESULT void *alloc_resize(void *memory, size_t bytes);
 ALLOC_RESULT __attribute__((malloc)) void *alloc_aligned(size_t alignment, size_t bytes);
 ALLOC_RESULT __attribute__((malloc)) char *alloc_text(const char *text);
 
+/* Returns the array with room for one more item. A full array grows, and may move. */
+ALLOC_RESULT void *
+alloc_room(void *items, size_t count, size_t *capacity, size_t item_bytes);
+
 /* For memory from another source. Prints the message, and ends the process. */
 __attribute__((noreturn)) void alloc_fail(void);
 

@@ -18,12 +18,8 @@ static void note_name(void *context, const char *name)
     if (!segment_parse_name(name, &item.kind, &item.number)) {
         return;
     }
-    if (catalog->count == catalog->capacity) {
-        catalog->capacity = catalog->capacity * 2 + 16;
-        struct named_segment *items =
-            alloc_resize(catalog->items, catalog->capacity * sizeof *items);
-        catalog->items = items;
-    }
+    catalog->items = alloc_room(catalog->items, catalog->count, &catalog->capacity,
+                                sizeof *catalog->items);
     catalog->items[catalog->count++] = item;
     if (item.kind == SEGMENT_LOG) {
         catalog->log_count++;

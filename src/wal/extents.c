@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIRST_CAPACITY = 16 };
-
 void extents_truncate(struct extents *extents, cs_slot first)
 {
     while (extents->count > 0 && extents->items[extents->count - 1].first >= first) {
@@ -28,13 +26,8 @@ void extents_close_last(struct extents *extents)
 /* Inserts an uninitialized extent at index `at`. */
 static struct extent *add(struct extents *extents, size_t at)
 {
-    if (extents->count == extents->capacity) {
-        extents->capacity =
-            extents->capacity == 0 ? FIRST_CAPACITY : 2 * extents->capacity;
-        struct extent *items =
-            alloc_resize(extents->items, extents->capacity * sizeof *extents->items);
-        extents->items = items;
-    }
+    extents->items = alloc_room(extents->items, extents->count, &extents->capacity,
+                                sizeof *extents->items);
     memmove(&extents->items[at + 1], &extents->items[at],
             (extents->count - at) * sizeof *extents->items);
     extents->count++;

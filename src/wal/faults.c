@@ -6,8 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIRST_CAPACITY = 8 };
-
 /* Index of the range that holds the slot, or else of the next one. */
 static size_t index_of(const struct faults *faults, cs_slot slot)
 {
@@ -20,12 +18,8 @@ static size_t index_of(const struct faults *faults, cs_slot slot)
 
 static void insert(struct faults *faults, size_t at, const struct wal_fault *fault)
 {
-    if (faults->count == faults->capacity) {
-        faults->capacity = faults->capacity == 0 ? FIRST_CAPACITY : 2 * faults->capacity;
-        struct wal_fault *items =
-            alloc_resize(faults->items, faults->capacity * sizeof *faults->items);
-        faults->items = items;
-    }
+    faults->items = alloc_room(faults->items, faults->count, &faults->capacity,
+                               sizeof *faults->items);
     memmove(&faults->items[at + 1], &faults->items[at],
             (faults->count - at) * sizeof *faults->items);
     faults->items[at] = *fault;
