@@ -1,6 +1,6 @@
 #include "config/lines.h"
 
-enum { MARK_BYTES = 3 }; // of the byte-order mark in UTF-8
+#include "base/text.h"
 
 // Detected by the byte-order mark, or by two ASCII characters with a zero byte each.
 static bool is_utf16(struct cs_view text)
@@ -27,9 +27,7 @@ bool lines_begin(const char *file,
                          "\"Unicode\"); save it as UTF-8",
                          file);
     }
-    if (text.bytes >= MARK_BYTES && memcmp(text.data, "\xef\xbb\xbf", MARK_BYTES) == 0) {
-        text = view_of(text.data + MARK_BYTES, text.bytes - MARK_BYTES);
-    }
+    (void)text_take_prefix(&text, "\xef\xbb\xbf"); // the byte-order mark of UTF-8
     *out_lines = (struct lines){.last.file = file, .left = text};
     return true;
 }

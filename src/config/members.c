@@ -208,7 +208,7 @@ add_members(const char *cluster, struct settings *settings, struct error *out_er
     return true;
 }
 
-static int compare_names(const void *left, const void *right)
+int members_compare_names(const void *left, const void *right)
 {
     const struct settings_node *left_node = left;
     const struct settings_node *right_node = right;
@@ -220,7 +220,7 @@ static void sort_nodes(struct settings *settings)
 {
     const struct settings_node own = settings->nodes[settings->node_index];
     qsort(settings->nodes, settings->node_count - (settings->is_unlisted ? 1 : 0),
-          sizeof settings->nodes[0], compare_names);
+          sizeof settings->nodes[0], members_compare_names);
     CHECK(find_node(settings, own.name, &settings->node_index));
 }
 

@@ -95,4 +95,7 @@ void members_advertise(const char *setting, char text[SETTINGS_TEXT_BYTES]);
 /* True if the listener accepts other machines, but the node knows only loopback as its host. */
 bool members_is_nameless(const struct settings_node *node, const char *listener);
 
+/* For qsort() on struct settings_node. The order of the names is that of the seats. */
+int members_compare_names(const void *left, const void *right);
+
 #endif

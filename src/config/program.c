@@ -32,9 +32,14 @@ void program_add_path(struct error *out, const char *path)
     bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;
     (void)snprintf(whole, sizeof whole, "%s%s%s", is_joined ? directory : "",
                    is_joined ? "/" : "", path);
-    const char *quote = whole[strspn(whole, PLAIN)] == '\0' ? "" : "'";
+    program_add_word(out, whole, PLAIN);
+}
+
+void program_add_word(struct error *out, const char *word, const char *plain)
+{
+    const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";
     error_add(out, "%s", quote);
-    for (const char *at = whole; *at != '\0'; at++) {
+    for (const char *at = word; *at != '\0'; at++) {
         error_add(out, "%s%c", *at == '\'' ? "'\\'" : "", *at);
     }
     error_add(out, "%s", quote);

@@ -17,4 +17,7 @@ void program_add_command(struct error *out);
 /* Appends the path as an absolute one, in quotes if a shell needs them. */
 void program_add_path(struct error *out, const char *path);
 
+/* Appends the word, in quotes if it has a character that is not in `plain`. */
+void program_add_word(struct error *out, const char *word, const char *plain);
+
 #endif

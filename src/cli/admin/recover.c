@@ -147,16 +147,8 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
 /* Appends a space and one argument, quoted for the shell if necessary. */
 static void add_argument(struct error *out, const char *argument)
 {
-    static const char PLAIN[] = TEXT_ALPHANUMERIC "_-+./:=@,";
-    if (argument[strspn(argument, PLAIN)] == '\0') {
-        error_add(out, " %s", argument);
-        return;
-    }
-    error_add(out, " '");
-    for (; *argument != '\0'; argument++) {
-        error_add(out, "%s%c", *argument == '\'' ? "'\\'" : "", *argument);
-    }
-    error_add(out, "'");
+    error_add(out, " ");
+    program_add_word(out, argument, TEXT_ALPHANUMERIC "_-+./:=@,");
 }
 
 static void add_option(struct error *out, const char *name, const char *value)

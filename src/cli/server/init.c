@@ -10,6 +10,7 @@
 #include "config/members.h"
 #include "config/schema.h"
 #include "crypto/authority.h"
+#include "fs/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,7 +20,7 @@
 
 #define CONFIG_FILE "consens.cfg"
 
-enum { FILES = 3, LINE_BYTES = 1024, REASON_BYTES = 128 };
+enum { FILES = 3, LINE_BYTES = 1024 };
 
 struct new_file {
     const char *name;
@@ -213,11 +214,9 @@ static int create_files(const struct new_file files[FILES])
                 files[i].name);
             return CLI_USAGE;
         }
-        char reason[REASON_BYTES] = "";
-        (void)strerror_r(number, reason, sizeof reason);
         log_message("consens init: cannot write %s in the current directory: %s; nothing "
                     "was written",
-                    files[i].name, reason);
+                    files[i].name, files_strerror(number).text);
         return CLI_IO_ERROR;
     }
     return CLI_OK;

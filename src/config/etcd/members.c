@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "config/etcd/urls.h"
+#include "config/members.h"
 #include "config/names.h"
 #include "config/program.h"
 
@@ -78,13 +79,6 @@ add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *o
     return find_node(list, node.name) != NULL || add_node(list, &node, out_error);
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    const struct settings_node *left_node = left;
-    const struct settings_node *right_node = right;
-    return strcmp(left_node->name, right_node->name);
-}
-
 bool as_etcd_set_members(struct settings *settings,
                          const char *text,
                          struct error *out_error)
@@ -98,7 +92,7 @@ bool as_etcd_set_members(struct settings *settings,
             return false;
         }
     }
-    qsort(list.nodes, list.count, sizeof list.nodes[0], compare_names);
+    qsort(list.nodes, list.count, sizeof list.nodes[0], members_compare_names);
     struct settings_node *listed = find_node(&list, own.name);
     if (list.count == 0) {
         return error_set(out_error, "it is empty; list the members as NAME=URL,NAME=URL");
