@@ -147,4 +147,11 @@ static inline bool response_is_result(enum cs_status status)
            http_status == 409 || http_status == 422 || status == CS_WRITTEN_TWICE;
 }
 
+/* The service gives these statuses only to a caller whom it knows. */
+static inline bool response_proves_credential(enum cs_status status)
+{
+    return response_is_result(status) || status == CS_FORBIDDEN ||
+           status_applied(status) == CS_APPLIED_UNKNOWN;
+}
+
 #endif

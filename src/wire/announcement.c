@@ -3,12 +3,6 @@
 #include "base/check.h"
 #include "base/text.h"
 
-static size_t put(uint8_t *out, size_t at, struct cs_view text)
-{
-    store_view(out + at, text);
-    return at + text.bytes;
-}
-
 size_t announcement_pack(const struct announcement *announcement,
                          uint8_t *out,
                          size_t capacity_bytes)
@@ -17,12 +11,13 @@ size_t announcement_pack(const struct announcement *announcement,
     size_t inner_bytes =
         announcement->inner_etcd.bytes + announcement->inner_client.bytes;
     CHECK(announcement->etcd.bytes <= capacity_bytes);
-    size_t at = put(out, 0, announcement->etcd);
-    if (inner_bytes == 0 || at + 2 * space.bytes + inner_bytes > capacity_bytes) {
-        return at;
+    uint8_t *to = store_view(out, announcement->etcd);
+    if (inner_bytes > 0 &&
+        announcement->etcd.bytes + 2 * space.bytes + inner_bytes <= capacity_bytes) {
+        to = store_view(store_view(to, space), announcement->inner_etcd);
+        to = store_view(store_view(to, space), announcement->inner_client);
     }
-    at = put(out, put(out, at, space), announcement->inner_etcd);
-    return put(out, put(out, at, space), announcement->inner_client);
+    return (size_t)(to - out);
 }
 
 struct announcement announcement_unpack(struct cs_view value)

@@ -330,14 +330,6 @@ void call_tell(struct etcd_call *call, struct request *request)
     (void)maybe_flush(call->link); // a stopped engine needs no message
 }
 
-/* The service gives these responses only to a caller whom it knows. */
-static bool proves_credential(uint32_t operation, enum cs_status status)
-{
-    return op_row_of(operation)->right != NEEDS_NOTHING &&
-           (response_is_result(status) || status == CS_FORBIDDEN ||
-            status_applied(status) == CS_APPLIED_UNKNOWN);
-}
-
 /* A call may last longer than its login token, as a watch or a lock does. */
 static void trust(struct etcd_call *call)
 {
@@ -385,7 +377,8 @@ bool etcd_link_receive(struct etcd_link *link)
             call->sink->notice(call->sink);
         }
         if ((!call->is_trusted || call->credential.kind == CREDENTIAL_LOGIN) &&
-            proves_credential(pending.operation, response.result.status)) {
+            op_row_of(pending.operation)->right != NEEDS_NOTHING &&
+            response_proves_credential(response.result.status)) {
             trust(call);
         }
         note_header(&call->header, &response);

@@ -80,8 +80,7 @@ const char *route_selector(uint32_t operation)
 
 static bool has_prefix(struct cs_view path, const char *prefix)
 {
-    size_t bytes = strlen(prefix);
-    return path.bytes >= bytes && memcmp(path.data, prefix, bytes) == 0;
+    return view_begins_with(path, view_of_text(prefix));
 }
 
 /* ---- paths ---- */

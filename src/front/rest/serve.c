@@ -158,13 +158,6 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
     return exchange->has_response || refuse_timeout(exchange, operation);
 }
 
-// The service gives these only to a caller whom it knows.
-static bool proves_credential(enum cs_status status)
-{
-    return response_is_result(status) || status == CS_FORBIDDEN ||
-           status_applied(status) == CS_APPLIED_UNKNOWN;
-}
-
 bool serve_call(struct exchange *exchange,
                 struct request *request,
                 struct response *out_response)
@@ -180,7 +173,7 @@ bool serve_call(struct exchange *exchange,
     enum cs_status status = out_response->result.status;
     if (status == CS_UNAUTHORIZED) {
         exchange->trust = TRUST_STRANGER;
-    } else if (exchange->trust == TRUST_UNCHECKED && proves_credential(status)) {
+    } else if (exchange->trust == TRUST_UNCHECKED && response_proves_credential(status)) {
         exchange->trust = TRUST_KNOWN;
     }
     return true;
