@@ -121,6 +121,25 @@ static void what_is_shown_is_short_and_printable(void **state)
     assert_string_equal(shown, "");
 }
 
+static void only_a_whole_prefix_is_taken(void **state)
+{
+    (void)state;
+    struct cs_view url = view_of_text("HTTPS://host");
+    assert_false(text_take_prefix(&url, "http://"));
+    assert_true(text_take_prefix(&url, "https://"));
+    assert_false(text_take_prefix(&url, "hosts"));
+    assert_true(is(url, "host"));
+}
+
+static void graphic_text_has_no_space_control_or_excluded_byte(void **state)
+{
+    (void)state;
+    assert_true(text_is_graphic(view_of_text("!a~"), ","));
+    assert_false(text_is_graphic(view_of_text("a,"), ","));
+    assert_false(text_is_graphic(view_of_text("a "), ""));
+    assert_false(text_is_graphic(view_of_text("a\x7f"), ""));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +151,8 @@ int main(void)
         cmocka_unit_test(decoding_counts_past_its_room_but_does_not_write),
         cmocka_unit_test(numbers_are_written),
         cmocka_unit_test(what_is_shown_is_short_and_printable),
+        cmocka_unit_test(only_a_whole_prefix_is_taken),
+        cmocka_unit_test(graphic_text_has_no_space_control_or_excluded_byte),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
