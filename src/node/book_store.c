@@ -40,6 +40,15 @@ void book_store_load(struct book_store *store,
     buffer_fini(&content);
 }
 
+int book_store_write(const struct files *files, const struct address_book *book)
+{
+    struct cs_buffer packed = {0};
+    address_book_pack(&packed, book);
+    int error = members_file_write(files, view_of_buffer(&packed));
+    buffer_fini(&packed);
+    return error;
+}
+
 void book_store_put(struct book_store *store, const struct address_book *book)
 {
     struct cs_buffer packed = {0};

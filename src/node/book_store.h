@@ -34,5 +34,7 @@ void book_store_fini(struct book_store *store);
 
 /* Only reads the file, like book_store_load(). */
 void book_store_read(const struct files *files, struct address_book *out_book);
+/* Only writes it, durably. Returns 0 or an errno. */
+int book_store_write(const struct files *files, const struct address_book *book);
 
 #endif

@@ -74,6 +74,25 @@ static void follow_own_entry(struct engine *engine, const struct member_entry *e
     }
 }
 
+/* MemberUpdate needs a quorum. Without one, initial-cluster may have the new addresses. */
+static void try_listed(struct engine *engine, const char *name)
+{
+    struct cs_view list = view_of_text(engine->settings->as_etcd.initial_cluster);
+    struct cs_view item = {0};
+    size_t bytes = strlen(name) + 1;
+    while (!starting_has(engine->starting, PEERS_QUORUM) &&
+           entry_urls_take(&list, &item)) {
+        if (view_begins_with(item, view_of_text(name)) && item.bytes > bytes &&
+            item.data[bytes - 1] == '=') {
+            char endpoint[CARD_ADDRESS_BYTES];
+            tickets_write_address(view_of(item.data + bytes, item.bytes - bytes),
+                                  endpoint);
+            (void)replica_tell_address(engine->replica, name, endpoint, false);
+            return;
+        }
+    }
+}
+
 static void follow_updates(struct engine *engine)
 {
     struct replica *replica = engine->replica;
@@ -81,9 +100,8 @@ static void follow_updates(struct engine *engine)
         const struct card *card = replica_card(replica, seat);
         char endpoint[CARD_ADDRESS_BYTES];
         if (!tickets_find_update(replica, card, endpoint)) {
-            continue;
-        }
-        if (seat == replica_book(replica)->own_seat) {
+            try_listed(engine, card->name);
+        } else if (seat == replica_book(replica)->own_seat) {
             follow_own_entry(
                 engine, member_table_find_name(kv_member_table(replica_state(replica)),
                                                view_of_text(card->name)));

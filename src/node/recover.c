@@ -55,7 +55,12 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
     config.cluster_id =
         origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
+    // A node that starts as etcd, and this command, take the node's name from its book.
+    struct address_book book = {.own_seat = job->settings->node_index};
+    memcpy(book.cards[book.own_seat].name, job->settings->nodes[book.own_seat].name,
+           CARD_NAME_BYTES);
     int error = restored_format_member(stage, &base, &config);
+    error = error != 0 ? error : book_store_write(stage, &book);
     return error == 0 ? state_file_write(stage, survivor->kv, &head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }

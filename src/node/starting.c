@@ -9,7 +9,6 @@
 #include "node/takeover.h"
 #include "node/takeover_import.h"
 #include "paxos/member.h"
-#include "wal/members_file.h"
 
 enum { WATCH_EVERY_MS = 100, STABLE_MS = 1000 };
 
@@ -53,11 +52,7 @@ static int pass_on_book(const struct settings *settings,
             book.cards[seat] = (struct card){0}; // a seat that this node had earlier
         }
     }
-    struct cs_buffer packed = {0};
-    address_book_pack(&packed, &book);
-    int error = members_file_write(stage, view_of_buffer(&packed));
-    buffer_fini(&packed);
-    return error;
+    return book_store_write(stage, &book);
 }
 
 static enum engine_exit enter_stage(struct starting *starting,

@@ -227,7 +227,8 @@ resume(struct settings *settings, const struct own_files *own, struct error *out
         return list_initial(settings, out_error); // nothing else has the addresses
     }
     set_name(settings, own->card.name);
-    if (strcmp(own->outdated_url.text, settings->own_written.peer_advertise) == 0) {
+    if (own->card.peer[0] != '\0' &&
+        strcmp(own->outdated_url.text, settings->own_written.peer_advertise) == 0) {
         set_advertised(settings, own->card.peer);
     }
     return ENGINE_EXIT_OK;

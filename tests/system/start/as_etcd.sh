@@ -31,14 +31,30 @@ heals 'an empty member and a second survivor join a recovery, with unchanged fla
 unset CONSENS_RECOVER
 
 id_of_m2() { curl -s "$(url 3)/v3/cluster/member/list" -d '{}' | grep -oP '"ID":"\K\d+(?=","name":"m2")'; }
+update_m2() { insist "$(url 3)/v3/cluster/member/update" -d "{\"ID\":\"$member\",\"peerURLs\":[\"${peers[2]}\"]}" >/dev/null; }
 member=$(until_true 30 id_of_m2)
 kill "${pids[2]}" && wait "${pids[2]}"
 cp -a v2/d v2/moved
 peers[2]=$(url 9)
-insist "$(url 3)/v3/cluster/member/update" -d "{\"ID\":\"$member\",\"peerURLs\":[\"${peers[2]}\"]}" >/dev/null
+update_m2
 launch 2 v2/moved
 heals 'a member moves with its data'
+kill "${pids[@]}" && wait "${pids[@]}"
+rm -r v2/d && mv v2/moved v2/d
+peers=("${peers[@]/127.0.0.1/127.0.0.2}")
+initial="m0=${peers[0]},m1=${peers[1]},m2=${peers[2]}"
+for i in 0 1 2; do launch $i; done
+until_true 60 is_ready 0
+update_m2
+heals 'all members get new addresses at once'
 end 0 1 2
+
+for _ in 1 2; do "$consens" recover --force --data-dir v1/d >out 2>&1; done
+like 'a repeated recovery keeps the name' '^m1: revision' "$(cat out)"
+launch 0 v1/d
+until_true 30 is_ready 0
+is '... also against another --name' 'value m1' "$(get_until 0 key) $(field 0 node)"
+end 0
 
 initial=m0=${peers[0]}
 launch 0 v0/d/member
