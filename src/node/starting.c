@@ -189,8 +189,8 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
         log_line(
             LOG_LEVEL_WARN,
             "event=cluster_recovered revision=%llu keys=%llu kept=%s/%s meaning=\""
-            "server/recover made this node a new cluster of one. Writes that only the lost "
-            "nodes had are lost\"",
+            "server/recover made this node a new cluster of one. Writes that only the "
+            "lost nodes had are lost\"",
             (unsigned long long)survivor.head.revision,
             (unsigned long long)kv_item_count(survivor.kv),
             engine->settings->data_directory, job.kept.text);
