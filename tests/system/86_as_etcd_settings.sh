@@ -51,7 +51,6 @@ like 'but not exceed it' 'space exceeded' "$(put_large 4)"
 stop 0
 stop 1
 
-like 'force-new-cluster is refused' '^2 .*--force-new-cluster is not supported' "$(fails --data-dir data/m1 --force-new-cluster)"
 pasted refusal
 run 1
 until_true 20 answers 1 put b 2

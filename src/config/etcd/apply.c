@@ -238,6 +238,7 @@ static bool take_cluster(const struct as_etcd_given *given,
 {
     const char *state = as_etcd_text(given, "initial-cluster-state");
     const char *token = as_etcd_text(given, "initial-cluster-token");
+    settings->as_etcd.forces_new_cluster = as_etcd_is_true(given, "force-new-cluster");
     settings->is_join = strcmp(state, "existing") == 0;
     if (!settings->is_join && state[0] != '\0' && strcmp(state, "new") != 0) {
         return refuse_value(given, "initial-cluster-state", "new or existing", out_error);

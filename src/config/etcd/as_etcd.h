@@ -34,10 +34,12 @@ struct as_etcd_tls { // the certificate, its key and the CA are those of server/
     char crl[AS_ETCD_TEXT_BYTES];           // a file of revoked client certificates
     char allowed_hosts[AS_ETCD_TEXT_BYTES]; // of client certificates, separated by commas
     bool names_accounts; // client-cert-auth: a certificate's CN names an account
+    uint32_t self_signed_years; // auto-tls: the node makes its certificate; 0: it does not
 };
 
 struct as_etcd { // all zero: the node was started by `consens server`
     bool is_on;
+    bool forces_new_cluster;
     uint32_t listener_count;
     struct as_etcd_listener listeners[AS_ETCD_LISTENERS_MAX];
     struct as_etcd_tls tls;
@@ -48,6 +50,8 @@ struct as_etcd { // all zero: the node was started by `consens server`
     char peer_secret[AS_ETCD_TEXT_BYTES];
     char default_secret[AS_ETCD_TEXT_BYTES]; // becomes peer_secret if a URL has https://
     bool is_peer_closed; // that file is missing, so the node must stay alone
+    bool has_peer_auto_tls; // https:// does not demand that file
+    bool is_peer_anonymous; // so the peers encrypt, and authenticate nobody
     // These three are verbatim, separated by commas.
     char client_urls[AS_ETCD_TEXT_BYTES];
     char peer_urls[AS_ETCD_TEXT_BYTES];

@@ -3,7 +3,6 @@
 
 #include "base/limits.h"
 #include "base/log.h"
-#include "config/program.h"
 
 #include <unistd.h>
 
@@ -58,21 +57,6 @@ static bool is_moot(const struct as_etcd_given *given,
     return is_discovery(row) && has_entry(etcd, "snap");
 }
 
-static void add_recovery(const struct as_etcd *etcd, struct error *out)
-{
-    if (has_entry(etcd, "wal")) {
-        error_add(
-            out,
-            ". The directory is still etcd's, so start etcd itself with this setting "
-            "once, and stop it");
-        return;
-    }
-    error_add(out, ". To make this stopped member a cluster of one, run: ");
-    program_add_command(out);
-    error_add(out, " recover --force --data-dir ");
-    program_add_path(out, etcd->directory);
-}
-
 bool as_etcd_check_refused(const struct as_etcd_given *given,
                            const struct as_etcd *etcd,
                            struct error *out_error)
@@ -81,12 +65,8 @@ bool as_etcd_check_refused(const struct as_etcd_given *given,
         const struct as_etcd_row *row = as_etcd_row(i);
         if (row->treatment == AS_ETCD_REFUSED && !is_harmless(given, row) &&
             !is_moot(given, etcd, row)) {
-            (void)error_set(out_error, "%s is not supported. %s",
+            return error_set(out_error, "%s is not supported. %s",
                             as_etcd_label(given, row->name).text, row->advice);
-            if (strcmp(row->name, "force-new-cluster") == 0) {
-                add_recovery(etcd, out_error);
-            }
-            return false;
         }
     }
     return true;

@@ -21,7 +21,6 @@ static const char PEER_SECRET[] =
 static const char HOSTS[] =
     "Remove it. Without TLS, browsers are served only under IP addresses, localhost, "
     "and the hosts in CONSENS_HTTP_NAMES";
-static const char RECOVER[] = "Remove it";
 static const char ACCOUNTS[] =
     "Remove it. Set client-cert-auth, add a user for each CN, and run etcdctl auth "
     "enable";
@@ -51,6 +50,7 @@ static const struct as_etcd_row ROWS[] = {
     HONORED("initial-cluster", TEXT),
     HONORED("initial-cluster-state", TEXT),
     HONORED("initial-cluster-token", TEXT),
+    HONORED("force-new-cluster", BOOL),
     HONORED("log-level", TEXT),
     HONORED("log-outputs", TEXT),
     HONORED("debug", BOOL),
@@ -92,7 +92,6 @@ static const struct as_etcd_row ROWS[] = {
     {"peer-cert-allowed-hostname", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
     {"client-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, ACCOUNTS},
     {"host-whitelist", AS_ETCD_TEXT, AS_ETCD_REFUSED, "*", HOSTS},
-    {"force-new-cluster", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", RECOVER},
     {"discovery", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
     {"discovery-srv", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
     {"discovery-token", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
