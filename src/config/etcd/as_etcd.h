@@ -33,8 +33,8 @@ struct as_etcd_tls { // the certificate, its key and the CA are those of server/
     uint32_t version_max;
     char crl[AS_ETCD_TEXT_BYTES];           // a file of revoked client certificates
     char allowed_hosts[AS_ETCD_TEXT_BYTES]; // of client certificates, separated by commas
-    bool names_accounts; // client-cert-auth: a certificate's CN names an account
-    uint32_t self_signed_years; // auto-tls: the node makes its certificate; 0: it does not
+    bool names_accounts;        // client-cert-auth: a certificate's CN names an account
+    uint32_t self_signed_years; // of the certificate of auto-tls; 0: off
 };
 
 struct as_etcd { // all zero: the node was started by `consens server`
@@ -49,7 +49,7 @@ struct as_etcd { // all zero: the node was started by `consens server`
     // It secures the peers only, and `secret` stays empty. "": the peers' URLs have http://.
     char peer_secret[AS_ETCD_TEXT_BYTES];
     char default_secret[AS_ETCD_TEXT_BYTES]; // becomes peer_secret if a URL has https://
-    bool is_peer_closed; // that file is missing, so the node must stay alone
+    bool is_peer_closed;    // that file is missing, so the node must stay alone
     bool has_peer_auto_tls; // https:// does not demand that file
     bool is_peer_anonymous; // so the peers encrypt, and authenticate nobody
     // These three are verbatim, separated by commas.

@@ -66,7 +66,7 @@ bool as_etcd_check_refused(const struct as_etcd_given *given,
         if (row->treatment == AS_ETCD_REFUSED && !is_harmless(given, row) &&
             !is_moot(given, etcd, row)) {
             return error_set(out_error, "%s is not supported. %s",
-                            as_etcd_label(given, row->name).text, row->advice);
+                             as_etcd_label(given, row->name).text, row->advice);
         }
     }
     return true;
