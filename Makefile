@@ -19,6 +19,7 @@ LTO     ?= 1
 PREFIX  ?= /usr/local
 LIBDIR  ?= $(PREFIX)/lib
 DESTDIR ?=
+STATIC  := # set by `make dist`
 RELEASE  = $(shell sed -n 's/.*define RELEASE_VERSION "\(.*\)"/\1/p' src/base/level.h)
 JOBS    ?= $(shell nproc 2>/dev/null || echo 1)
 
@@ -30,7 +31,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: FORCE help all program generated deps run demo deb install uninstall clean
+.PHONY: FORCE help all program generated deps run demo deb dist install install-program uninstall clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-18s %s\n", $$1, $$2}' Makefile tests/tests.mk
@@ -103,7 +104,7 @@ COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
 LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
-    -lyaml -lcrypt -lpthread -lm
+    -lyaml -lcrypt $(if $(STATIC),-lzmq -lsodium -lstdc++) -lpthread -lm
 
 # `make run` and `make demo` report each fifth of the build, not each file.
 ifeq ($(filter run demo,$(MAKECMDGOALS)),)
@@ -138,7 +139,7 @@ $(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/etcd/proto/%.proto
 # ---- the program and libconsens -----------------------------------------------------------
 
 objects = $(patsubst %.c,$(B)/%.o,$(wildcard $(1)))
-MAIN    := $(call objects,src/main.c src/overrides/getpid.c)
+MAIN    := $(call objects,src/main.c src/overrides/getpid.c $(if $(STATIC),src/overrides/standalone.c))
 OBJECTS := $(filter-out $(MAIN),$(call objects,src/*/*.c src/*/*/*.c)) $(B)/etcd.pb-c.o $(B)/assets.o
 ARCHIVE := $(B)/libconsens-all.a
 PROGRAM := $(B)/consens
@@ -244,6 +245,10 @@ deb: ## build the Debian packages consens, libconsens0 and libconsens-dev into b
 	@config/deps.sh run deb
 	@config/debian/build.sh $(RELEASE)
 
+dist: ## build archives with a static program for any Linux into build/dist; ARCHES='amd64 arm64'
+	@config/deps.sh dist
+	@config/scripts/dist.sh $(RELEASE) $(or $(ARCHES),amd64 arm64)
+
 # Paths may have spaces: they are quoted, and never goals.
 TO     = $(DESTDIR)$(PREFIX)
 TO_LIB = $(DESTDIR)$(LIBDIR)
@@ -261,16 +266,19 @@ COMPLETER ?= $(PROGRAM)
 MANUALS    = $(wildcard config/docs/*.md)
 FLAT_LINKS = s,\]\((\.\.|docs)/,](,g; s,README\.md,operations.md,g; s,(tests/interop|prometheus|grafana)/,,
 
-install: program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
-	install -d "$(TO)/bin" "$(TO_LIB)/pkgconfig" "$(TO)/include/consens" "$(DOC)" "$(MAN)" \
-	    "$(BASH)" "$(ZSH)" "$(FISH)" "$(UNITS)"
-	install -m 755 $(PROGRAM) "$(TO)/bin/consens"
+install: install-program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
+	install -d "$(TO_LIB)/pkgconfig" "$(TO)/include/consens"
 	install -m 755 $(B)/$(SONAME) "$(TO_LIB)/$(SONAME)"
 	ln -sf $(SONAME) "$(TO_LIB)/libconsens.so"
 	install -m 644 $(B)/libconsens.a "$(TO_LIB)/libconsens.a"
 	install -m 644 include/consens/client.h "$(TO)/include/consens"
 	printf '%s\n' 'prefix=$(PREFIX)' 'libdir=$(subst $(PREFIX)/,$${prefix}/,$(LIBDIR))' \
 	    'version=$(RELEASE)' | cat - config/consens.pc >"$(TO_LIB)/pkgconfig/consens.pc"
+	$(LDCONFIG)
+
+install-program: program
+	install -d "$(TO)/bin" "$(DOC)" "$(MAN)" "$(BASH)" "$(ZSH)" "$(FISH)" "$(UNITS)"
+	install -m 755 $(PROGRAM) "$(TO)/bin/consens"
 	install -m 644 $(MANUALS) tests/interop/vectors.json config/prometheus/alerts.yml \
 	    config/grafana/consens.json "$(DOC)"
 	install -m 644 config/README.md "$(DOC)/operations.md"
@@ -284,7 +292,6 @@ install: program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and 
 	    $(COMPLETER) completion fish >"$(FISH)/consens.fish"; \
 	else echo "No completions were installed: $(COMPLETER) does not run on this machine." \
 	    "COMPLETER=PROGRAM names a consens that does." >&2; fi
-	$(LDCONFIG)
 
 uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR and DESTDIR
 	rm -f "$(TO)/bin/consens" "$(TO_LIB)/$(SONAME)" "$(TO_LIB)/libconsens.so" \

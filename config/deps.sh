@@ -9,6 +9,9 @@ run_packages='gcc libc6-dev libzmq3-dev libczmq-dev libmsgpack-c-dev|libmsgpack-
     libjansson-dev libxxhash-dev libbsd-dev libssl-dev libnghttp2-dev libprotobuf-c-dev
     libyaml-dev libcrypt-dev protobuf-c-compiler curl'
 deb_packages='build-essential debhelper'
+foreign=aarch64
+[ "$(uname -m)" != aarch64 ] || foreign=x86-64
+dist_packages="g++ g++-$foreign-linux-gnu qemu-user dpkg-dev protobuf-c-compiler jq"
 check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl jq'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
@@ -31,15 +34,16 @@ for purpose in "$@"; do
     case $purpose in
     run) wanted="$wanted $run_packages" why="to build and run consens" ;;
     deb) wanted="$wanted $deb_packages" why="to build the packages of consens" ;;
+    dist) wanted="$wanted $dist_packages" why="to build the static programs of consens" ;;
     image) wanted="$wanted make binutils" why="to build the container image of consens" ;;
     check) wanted="$wanted $check_packages" why="to build and test consens" ;;
     check-full) wanted="$wanted $deb_packages $full_packages $ui_packages $node_packages" why="to build, test and lint consens" ;;
-    check-release) wanted="$wanted $release_packages" why="to test a release of consens" ;;
+    check-release) wanted="$wanted $dist_packages $release_packages" why="to test a release of consens" ;;
     ui) wanted="$wanted $ui_packages $node_packages" why="to test the web page of consens" ;;
     soak) wanted="$wanted $soak_packages" why="to search for faults in consens" ;;
     bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd and Redis" ;;
     kubernetes) wanted="$wanted jq iproute2 nftables dnsmasq-base" why="to test consens under Kubernetes" ;;
-    *) echo "usage: deps.sh run|deb|image|check|check-full|check-release|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
+    *) echo "usage: deps.sh run|deb|dist|image|check|check-full|check-release|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
     esac
 done
 

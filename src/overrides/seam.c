@@ -1,16 +1,12 @@
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): RTLD_NEXT, syscall
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall
 #include "overrides/seam.h"
 
-#include "base/check.h"
 #include "base/socket_memory.h"
 #include "handshake/guard.h"
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
-#include <pthread.h>
 #include <stdatomic.h>
-#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -54,25 +50,19 @@ void seam_replace_recv(size_t (*receive)(void *context, void *out, size_t bytes)
     own_context = context;
 }
 
-static int (*next_accept)(int descriptor,
-                          struct sockaddr *out,
-                          socklen_t *bytes,
-                          int flags);
-
-static void find_next_accept(void)
-{
-    void *found = dlsym(RTLD_NEXT, "accept4");
-    CHECK(found != NULL);
-    memcpy(&next_accept, &found, sizeof next_accept);
-}
+// NULL without a sanitizer. TSan reports false races on a socket whose creation it has not seen.
+int sanitizer_accept4(int descriptor,
+                      void *out,
+                      socklen_t *bytes,
+                      int flags) __asm__("__interceptor_accept4") __attribute__((weak));
 
 int seam_accept_client(int descriptor, struct sockaddr_storage *out_address)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    CHECK(pthread_once(&once, find_next_accept) == 0);
+    const int flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
     socklen_t bytes = sizeof *out_address;
-    return next_accept(descriptor, (void *)out_address, &bytes,
-                       SOCK_NONBLOCK | SOCK_CLOEXEC);
+    return sanitizer_accept4 != NULL
+               ? sanitizer_accept4(descriptor, out_address, &bytes, flags)
+               : (int)syscall(SYS_accept4, descriptor, out_address, &bytes, flags);
 }
 
 int seam_listen(int descriptor, int backlog)

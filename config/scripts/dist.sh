@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# dist.sh VERSION ARCH...: builds an archive with a static program for each architecture (amd64, arm64) into build/dist.
+# `make dist` runs it. The bytes depend only on the sources and on the versions of Debian's compiler and libraries: all
+# paths are relative, and the caller's flags, clock, user and locale are ignored.
+set -euo pipefail
+version=$1
+export LC_ALL=C
+unset MAKEFLAGS MAKELEVEL MFLAGS VARIANT LIBDIR AR LD OBJCOPY GZIP TAR_OPTIONS CPATH LIBRARY_PATH
+umask 022
+
+# Prints `SOURCE VERSION COPYRIGHT_FILE` for each source package that has code in the program.
+# shellcheck disable=SC2016 # fields of dpkg
+contents() {
+    local package
+    for package in "$base"/sources/lib*.deb; do
+        dpkg-deb -W --showformat '${source:Package} ${source:Version} '"$root"'/usr/share/doc/${Package}/copyright\n' "$package"
+    done
+    package=$(dpkg-query -S "$("$triplet-gcc" -print-file-name=libstdc++.a)")
+    dpkg-query -W -f 'gcc-12 ${Version} /usr/share/doc/gcc-12-base/copyright\n' "${package%: *}" | sed -E 's/cross[0-9]+ / /'
+}
+
+add_licenses() { # DIRECTORY
+    local source file
+    install -D -m 644 LICENSE "$1/consens"
+    contents | while read -r source _ file; do cp "$file" "$1/$source"; done
+    cp /usr/share/common-licenses/{Apache-2.0,GPL-2,GPL-3,LGPL-2.1,LGPL-3,MPL-2.0} "$1" # Debian's files refer to these
+}
+
+bill_of_materials() {
+    contents | jq -Rn --arg version "$version" '{bomFormat: "CycloneDX", specVersion: "1.4", version: 1,
+        metadata: {component: {type: "application", name: "consens", $version}},
+        components: [{type: "operating-system", name: "debian", version: "12"}, (inputs | split(" ") |
+            {type: "library", name: .[0], version: .[1], purl: "pkg:deb/debian/\(.[0])@\(.[1] | @uri)?distro=debian-12"})]}'
+}
+
+grep -qs '^12\.' /etc/debian_version || { echo "make dist needs Debian 12; a container or a chroot will do" >&2 && exit 1; }
+archives=()
+for arch in "${@:2}"; do
+    case $arch in
+    amd64) machine=x86_64 page_bytes=4096 ;;
+    arm64) machine=aarch64 page_bytes=65536 ;; # the largest that a kernel may have
+    *) echo "ARCHES=$arch: known are amd64 and arm64" >&2 && exit 2 ;;
+    esac
+    triplet=$machine-linux-gnu base=build/static/$arch name=consens-$version-linux-$arch
+    root=$base/root tree=$base/$name emulator=qemu-$machine
+    [ "$machine" != "$(uname -m)" ] || emulator=
+    config/scripts/dist-libraries.sh "$arch" "$triplet"
+
+    # make does not see that a library has changed. -B and -L override the cross compiler's own glibc, which gets no
+    # security updates. The linker warns of each function that can load NSS modules, which standalone.c turns off.
+    rm -rf "$tree" "$base/objects/consens"
+    make --no-print-directory install-program B="$base/objects" STATIC=1 LTO=1 CC="$triplet-gcc" \
+        CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
+        LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -static-pie \
+            -Wl,--gc-sections,-z,now,-z,common-page-size=$page_bytes,-Map=$base/link.map" \
+        DESTDIR= PREFIX=/usr/local TO="$tree" COMPLETER="$emulator $base/objects/consens" -s 2>&1 |
+        sed -u '/: in function /d; /in statically linked applications requires at runtime/d'
+    "$triplet-strip" "$tree/bin/consens"
+    install -D -m 644 config/systemd/consens.sysusers "$tree/lib/sysusers.d/consens.conf"
+    sed 's,/usr/share,/usr/local/share,' config/debian/consens.cfg >"$tree/share/doc/consens/consens.cfg"
+    add_licenses "$tree/share/doc/consens/licenses"
+    bill_of_materials >"$tree/share/doc/consens/consens.cdx.json"
+
+    # Without entries for directories, unpacking leaves the modes and links of /usr/local as they are.
+    (cd "$base" && find "$name" -type f | sort |
+        tar -c --format=ustar --owner=root:0 --group=root:0 --mtime="@${SOURCE_DATE_EPOCH:-1767225600}" -T -) |
+        gzip -9n >"$tree.tar.gz"
+    archives+=("$tree.tar.gz")
+done
+rm -rf build/dist
+mkdir build/dist
+mv "${archives[@]}" build/dist
+(cd build/dist && sha256sum -- *.tar.gz >SHA256SUMS)
+ls build/dist/*
