@@ -23,6 +23,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -48,6 +49,8 @@ static const char *glossary_key;
 static const struct log_term *glossary;
 static char line[LOG_LINE_BYTES]; // being formatted
 static size_t line_bytes;
+static enum log_level line_level;
+static bool is_journal;
 static struct lines buffers[2];
 static struct lines *filled = &buffers[0]; // the other one belongs to the writer
 static uint64_t dropped_count;             // since the writer last took lines
@@ -79,6 +82,17 @@ void log_set_name(const char *name)
 }
 
 /* ---- stderr ------------------------------------------------------------------------ */
+
+void log_detect_journal(void)
+{
+    const char *stream = getenv("JOURNAL_STREAM"); // NOLINT(concurrency-mt-unsafe)
+    struct stat status = {0};
+    char own[48];
+    (void)fstat(STDERR_FILENO, &status);
+    (void)snprintf(own, sizeof own, "%ju:%ju", (uintmax_t)status.st_dev,
+                   (uintmax_t)status.st_ino);
+    is_journal = stream != NULL && strcmp(stream, own) == 0;
+}
 
 /* If stderr is closed, the text is dropped. */
 static void write_all(const char *text, size_t bytes)
@@ -174,8 +188,23 @@ static void append_head(enum log_level level)
     (void)clock_gettime(CLOCK_REALTIME, &now);
     (void)gmtime_r(&now.tv_sec, &parts);
     (void)strftime(stamp, sizeof stamp, "%Y-%m-%dT%H:%M:%S", &parts);
+    line_level = level;
     append("%s.%03ldZ %s %s%s", stamp, now.tv_nsec / 1000000, LEVEL_WORDS[level],
            name_now, name_now[0] == '\0' ? "" : " ");
+}
+
+/* Every line of a message gets one, so quoted text cannot choose its own (sd-daemon(3)). */
+static void insert_priorities(void)
+{
+    static const int PRIORITIES[] = {3, 4, 6, 7};
+    char text[LOG_LINE_BYTES];
+    size_t text_bytes = line_bytes;
+    memcpy(text, line, text_bytes + 1);
+    line_bytes = 0;
+    for (size_t at = 0, bytes = 0; at < text_bytes; at += bytes) {
+        bytes = strcspn(text + at, "\n") + 1;
+        append("<%d>%.*s", PRIORITIES[line_level], (int)bytes, text + at);
+    }
 }
 
 static bool resize(struct lines *lines, size_t capacity_bytes)
@@ -202,6 +231,9 @@ static void queue_in(enum log_share share, size_t bytes_max)
     masking_hide_tokens(line, line_bytes);
     if (share == LOG_SHARE_EVENTS) { // the key of an audited write may be a hash
         masking_hide_secrets(line, line_bytes);
+    }
+    if (is_journal) {
+        insert_priorities();
     }
     line[line_bytes++] = '\n';
     if (!has_writer) {
@@ -367,11 +399,12 @@ bool log_is_behind(void)
     return is_full && !is_stalled();
 }
 
-void log_message(const char *format, ...)
+void log_text(enum log_level level, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
     (void)pthread_mutex_lock(&lock);
+    line_level = level;
     append_list(format, arguments);
     append_glossary("\n");
     for (size_t at = 0, bytes = 0; at < line_bytes; at += bytes + 1) {

@@ -51,6 +51,12 @@ struct log_term {
 void log_set_glossary(const char *key, const struct log_term *terms);
 
 /*
+ * If stderr is systemd's journal, each line begins with its syslog priority from now on. Call it
+ * before any thread starts, and again after redirecting stderr.
+ */
+void log_detect_journal(void);
+
+/*
  * Starts the writer thread, once per process. Returns 0 or the error of pthread_create(). Call
  * log_flush() before the process exits.
  */
@@ -73,8 +79,12 @@ bool log_is_behind(void);
 
 /*
  * Prints a plain message without timestamp and level, such as a startup error. It may quote
- * untrusted text: unsafe bytes (escape.h) other than newlines and tabs become '?'.
+ * untrusted text: unsafe bytes (escape.h) other than newlines and tabs become '?'. The level
+ * is only its priority in the journal.
  */
-void log_message(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void log_text(enum log_level level, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+// NOLINTNEXTLINE(readability-identifier-naming): it is used as a function
+#define log_message(...) log_text(LOG_LEVEL_ERROR, __VA_ARGS__)
 
 #endif

@@ -92,10 +92,10 @@ static void name_listeners(const struct as_etcd *as_etcd)
 {
     for (uint32_t i = 0; i < as_etcd->listener_count; i++) {
         const struct as_etcd_listener *listener = &as_etcd->listeners[i];
-        log_message("%s on %s%s://%s",
-                    listener->is_metrics ? "metrics and health checks" : "etcd's API",
-                    listener->is_unix ? "unix" : "http", listener->is_tls ? "s" : "",
-                    listener->address);
+        log_text(LOG_LEVEL_INFO, "%s on %s%s://%s",
+                 listener->is_metrics ? "metrics and health checks" : "etcd's API",
+                 listener->is_unix ? "unix" : "http", listener->is_tls ? "s" : "",
+                 listener->address);
     }
 }
 
@@ -108,19 +108,20 @@ void announce_ready(const struct settings *settings,
                                            : transport_has_tls(settings);
     const char *scheme = has_tls ? "https://" : "http://";
     if (own->http[0] == '\0') {
-        log_message("consens %s: node %s of %u, data in %s", version, own->name,
-                    member_count, settings->data_directory);
+        log_text(LOG_LEVEL_INFO, "consens %s: node %s of %u, data in %s", version,
+                 own->name, member_count, settings->data_directory);
     } else {
-        log_message("consens %s: node %s of %u, HTTP on %s%s, data in %s", version,
-                    own->name, member_count, scheme, own->http, settings->data_directory);
+        log_text(LOG_LEVEL_INFO, "consens %s: node %s of %u, HTTP on %s%s, data in %s",
+                 version, own->name, member_count, scheme, own->http,
+                 settings->data_directory);
         char url[SETTINGS_TEXT_BYTES];
         members_http_url(&settings->own_written, scheme, url);
         members_advertise(own->http_advertise, url);
-        log_message("web page on %s/-/ui/", url);
+        log_text(LOG_LEVEL_INFO, "web page on %s/-/ui/", url);
     }
     if (settings->as_etcd.is_on) {
         name_listeners(&settings->as_etcd);
     } else if (own->etcd[0] != '\0') {
-        log_message("etcd's API on %s%s", scheme, own->etcd);
+        log_text(LOG_LEVEL_INFO, "etcd's API on %s%s", scheme, own->etcd);
     }
 }

@@ -473,10 +473,10 @@ static void halt(struct engine *engine)
     bool rejoins = is_removed && starting_rejoins(engine->starting);
     bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
     explain_halt(engine, &why);
-    log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
-             "event=halt reason=%s", paxos_halt_name(reason));
+    enum log_level level = is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR;
+    log_line(level, "event=halt reason=%s", paxos_halt_name(reason));
     if (!rejoins) {
-        log_message("%s", why.text);
+        log_text(level, "%s", why.text);
     }
     if (is_removed) {
         finish_responses(engine);

@@ -115,14 +115,15 @@ void explain_stale_start(const struct engine *engine)
         log_line(LOG_LEVEL_INFO, "event=guest staleness=%u", recovery->staleness);
     } else if (is_learner && paxos_config_voters(&recovery->core.config) == own) {
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
-        log_message(
-            "%s (%s). %s was the only voter, but others may have joined since, so "
-            "it waits 3 seconds for their call. Without one it uses the directory "
-            "as it is: any acknowledged writes that it lacks are lost",
-            why, settings->data_directory, own_name(engine));
+        log_text(LOG_LEVEL_WARN,
+                 "%s (%s). %s was the only voter, but others may have joined since, so "
+                 "it waits 3 seconds for their call. Without one it uses the directory "
+                 "as it is: any acknowledged writes that it lacks are lost",
+                 why, settings->data_directory, own_name(engine));
     } else if (is_learner) {
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
-        log_message(
+        log_text(
+            LOG_LEVEL_WARN,
             "%s (%s). %s does not vote until %s have brought it up to date, which is "
             "automatic. If too few voters remain for that, this log and the warnings in "
             "/-/status say what to do",
@@ -130,7 +131,8 @@ void explain_stale_start(const struct engine *engine)
     } else if (recovery->staleness != WAL_STALE_NONE) {
         log_line(LOG_LEVEL_WARN, "event=taken_as_it_is staleness=%u",
                  recovery->staleness);
-        log_message(
+        log_text(
+            LOG_LEVEL_WARN,
             "%s (%s). The node uses it as it is: any acknowledged writes that it lacks "
             "are lost",
             why, settings->data_directory);

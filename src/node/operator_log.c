@@ -92,7 +92,7 @@ static void log_other_release(struct operator_log *logged, const struct replica 
     if (why != NULL && !logged->has_logged_release) {
         logged->has_logged_release = true;
         log_line(LOG_LEVEL_WARN, "event=frames_refused reason=other_release");
-        log_message(WARNING_OTHER_RELEASE, why);
+        log_text(LOG_LEVEL_WARN, WARNING_OTHER_RELEASE, why);
     }
 }
 
@@ -180,7 +180,7 @@ log_advice(struct operator_log *logged, const struct replica *replica, uint64_t 
         logged->advice = seen;
         if (seen != 0) {
             log_line(LOG_LEVEL_WARN, "event=operator_needed");
-            log_message("%s", advice.text);
+            log_text(LOG_LEVEL_WARN, "%s", advice.text);
         }
     }
     logged->advice_seen = seen;

@@ -98,7 +98,7 @@ bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
         struct error why = {0};
         realm_explain(realm, now_ms, &why);
         log_line(LOG_LEVEL_WARN, "event=realm_differs");
-        log_message("%s", why.text);
+        log_text(LOG_LEVEL_WARN, "%s", why.text);
     }
     return false;
 }

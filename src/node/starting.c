@@ -279,8 +279,8 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
     if (action == DO_ASK_TO_JOIN) {
         code = membership_ask_to_join(sources, out_error);
         if (code != ENGINE_EXIT_OK && starting_has(starting, WAS_STAGED)) {
-            log_message("%s. It calls the members that it knows instead",
-                        out_error->text);
+            log_text(LOG_LEVEL_WARN, "%s. It calls the members that it knows instead",
+                     out_error->text);
             code = ENGINE_EXIT_OK;
         }
     } else if (action == DO_ASK_URL) {
@@ -325,7 +325,7 @@ static void notify(struct engine *engine, const struct start_plan *plan, uint64_
         if (!notice->is_logged && now_ms >= notice->changed_ms + STABLE_MS) {
             notice->is_logged = true;
             log_line(LOG_LEVEL_WARN, "event=%s", EVENTS[i]);
-            log_message("%s", text.text);
+            log_text(LOG_LEVEL_WARN, "%s", text.text);
         }
     }
 }

@@ -408,7 +408,8 @@ static void log_hidden(const struct peers *peers, uint32_t seat)
     address_format("", peer_address(peers->others[seat]), other, sizeof other);
     log_line(LOG_LEVEL_WARN, "event=hidden address=%s peer=%s peer_address=%s", own, name,
              other);
-    log_message(
+    log_text(
+        LOG_LEVEL_WARN,
         "%s listens for the other nodes on %s, which is reachable only from this "
         "machine, but %s is at %s and cannot connect to it. Often /etc/hosts maps a "
         "machine's own name to a loopback address (127.0.1.1): put the machine's real "

@@ -15,11 +15,13 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -132,6 +134,34 @@ static void a_line_that_is_too_long_is_cut(void **state)
     log_message("%s", text);
     assert_true(read_until("\n"));
     assert_int_equal(reader.bytes, LOG_LINE_BYTES);
+}
+
+static void name_as_journal(int handle)
+{
+    struct stat status;
+    char stream[48];
+    assert_int_equal(fstat(handle, &status), 0);
+    (void)snprintf(stream, sizeof stream, "%ju:%ju", (uintmax_t)status.st_dev,
+                   (uintmax_t)status.st_ino);
+    (void)setenv("JOURNAL_STREAM", stream, 1); // NOLINT(concurrency-mt-unsafe)
+    log_detect_journal();
+}
+
+static void only_the_journal_gets_the_priority_of_each_line(void **state)
+{
+    (void)state;
+    name_as_journal(STDERR_FILENO);
+    log_text(LOG_LEVEL_INFO, "%-*s", 2 * LOG_LINE_BYTES, "x");
+    assert_true(read_until("\n"));
+    assert_int_equal(reader.bytes, LOG_LINE_BYTES);
+    assert_memory_equal(reader.said, "<6>x", 4);
+    log_message("first\n<7>quoted");
+    log_line(LOG_LEVEL_WARN, "event=third");
+    name_as_journal(reader.stderr_before);
+    log_message("last");
+    assert_true(read_until("last\n"));
+    assert_int_equal(count_of("\n<3>first\n<3><7>quoted\n<4>2"), 1);
+    assert_int_equal(count_of("event=third\nlast\n"), 1);
 }
 
 static void the_secret_of_a_token_is_masked(void **state)
@@ -264,6 +294,8 @@ int main(void)
                                         catch_stderr, release_stderr),
         cmocka_unit_test_setup_teardown(a_line_that_is_too_long_is_cut, catch_stderr,
                                         release_stderr),
+        cmocka_unit_test_setup_teardown(only_the_journal_gets_the_priority_of_each_line,
+                                        catch_stderr, release_stderr),
         cmocka_unit_test_setup_teardown(the_secret_of_a_token_is_masked, catch_stderr,
                                         release_stderr),
         cmocka_unit_test_setup_teardown(nobody_waits_for_a_reader_that_stands_still,

@@ -55,6 +55,7 @@ int cli_run_server(int argc, char **argv)
 {
     struct settings_environment environment = {0};
     struct given given = {0};
+    log_detect_journal();
     settings_source_from_environment(&environment, &given.source);
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, cli_server_options, &given, NULL, &arguments);

@@ -202,6 +202,6 @@ bool as_etcd_check_secret(struct settings *settings,
         LOG_LEVEL_WARN,
         "event=peer_port_closed meaning=\"no member can be added, because the peers' "
         "secret does not exist; make it with the next line's command, and restart\"");
-    log_message("As the node's user, run: %s", command.text);
+    log_text(LOG_LEVEL_WARN, "As the node's user, run: %s", command.text);
     return true;
 }
