@@ -42,12 +42,17 @@ fail(const struct report *report, int error, const char *format, ...)
     return -error;
 }
 
-/* `action` ("opened") failed, and only the errno is known. */
+/* `action` ("opened") failed. The user's ID is also valid outside a container. */
 static int fail_errno(const struct report *report, int error, const char *action)
 {
+    if (error == EIO) {
+        return fail(report, error, "cannot be %s: %s. Repair or replace its disk.",
+                    action, files_strerror(error).text);
+    }
     return fail(report, error,
-                "cannot be %s: %s. Check the disk and the permissions of this user.",
-                action, files_strerror(error).text);
+                "cannot be %s: %s. Check the disk, and let user ID %u write there; or "
+                "set `data` to another path.",
+                action, files_strerror(error).text, geteuid());
 }
 
 static int make_directory(const struct report *report)
@@ -62,11 +67,7 @@ static int make_directory(const struct report *report)
             "cannot be created: its parent directory does not exist. Create the parent "
             "first, or set `data` to another path.");
     }
-    return fail(
-        report, error,
-        "cannot be created: %s. Make its parent writable for this user, or set `data` "
-        "to another path.",
-        files_strerror(error).text);
+    return fail_errno(report, error, "created");
 }
 
 int files_sync_parent(const char *path)
@@ -164,14 +165,7 @@ static int probe(struct real_disk *disk, const struct report *report)
     disk->is_direct = !disk->file_system.is_memory &&
                       (error == 0 || error == ENOSPC || error == EDQUOT);
     bool is_unwritable = error == EACCES || error == EPERM || error == EROFS;
-    if (is_unwritable || error == EIO) {
-        return fail(
-            report, error,
-            "cannot be written: %s. Make it writable for this user, or set `data` to "
-            "another path.",
-            files_strerror(error).text);
-    }
-    return 0;
+    return is_unwritable || error == EIO ? fail_errno(report, error, "written") : 0;
 }
 
 static int open_directory(struct real_disk *disk, const struct report *report)

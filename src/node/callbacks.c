@@ -8,6 +8,7 @@
 #include "base/socket.h"
 #include "crypto/passwords.h"
 #include "node/routers.h"
+#include "replica/origin.h"
 
 static uint32_t level_of(const struct engine *engine)
 {
@@ -131,12 +132,13 @@ static void trace(void *context, const struct paxos_trace *trace)
              trace->ballot.node, (unsigned long long)trace->slot, peer);
     // A node that joins an existing cluster starts as a learner.
     if (trace->kind == PAXOS_TRACE_STARTED && trace->ballot.round == 0 &&
-        engine->settings->is_join &&
+        engine->settings->is_join && !origin_is_one(engine->recovery.base.origin) &&
         paxos_config_of(replica_core(engine->replica))->is_guest == 0) {
         log_line(
             LOG_LEVEL_WARN,
             "event=formed_anew meaning=\"JOIN was set, but the data directories of all "
-            "nodes were empty, so they formed a new cluster\"");
+            "nodes were empty, so they formed a new cluster. That is expected only at "
+            "its first start\"");
     }
 }
 

@@ -54,7 +54,7 @@ enum engine_exit directory_make_parent(const struct settings *settings,
     if (error != 0) {
         (void)error_set(out_error, "cannot sync the data directory %s to disk: %s",
                         settings->data, files_strerror(error).text);
-        return ENGINE_EXIT_DIRECTORY;
+        return error == EIO ? ENGINE_EXIT_DISK_FAILED : ENGINE_EXIT_DIRECTORY;
     }
     return ENGINE_EXIT_OK;
 }
@@ -80,8 +80,9 @@ enum engine_exit directory_open(struct files *out,
                                 struct error *out_error)
 {
     struct datadir_name kept;
-    if (files_open_directory(out, path, out_error->text, sizeof out_error->text) != 0) {
-        return ENGINE_EXIT_DIRECTORY;
+    int result = files_open_directory(out, path, out_error->text, sizeof out_error->text);
+    if (result != 0) {
+        return result == -EIO ? ENGINE_EXIT_DISK_FAILED : ENGINE_EXIT_DIRECTORY;
     }
     int error =
         user == FOR_NODE ? datadir_settle(out, &kept) : datadir_salvage(out, &kept);
