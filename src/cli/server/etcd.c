@@ -3,6 +3,7 @@
 #include "cli/cli.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/server/etcd_package.h"
 #include "config/etcd/apply.h"
 #include "config/etcd/urls.h"
 #include "fs/files.h"
@@ -102,6 +103,7 @@ static bool redirect_log(const struct as_etcd_given *given, struct error *out_er
             as_etcd_label(given, "log-outputs").text, path, files_strerror(errno).text);
     }
     (void)close(handle);
+    log_detect_journal();
     return true;
 }
 
@@ -127,6 +129,7 @@ static int serve(const struct settings_source *source)
         return fail(CLI_USAGE, &error);
     }
     as_etcd_report(source->as_etcd, &settings);
+    etcd_package_warn(settings.as_etcd.directory);
     code = takeover_prepare(&settings, &error);
     if (code != 0) {
         return fail(code, &error);
@@ -145,6 +148,7 @@ int cli_run_etcd(int argc, char **argv)
     struct settings_source source;
     struct error error = {0};
     char join[ENVIRONMENT_TEXT_BYTES];
+    log_detect_journal();
     settings_source_from_environment(&environment, &source);
     source.join = environment_read("CONSENS_JOIN", join); // JOIN may mean anything
     source.as_etcd = &given;
