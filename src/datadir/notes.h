@@ -17,7 +17,7 @@
 #define NOTE_OUTLIVED "recover-outlived"
 // A larger cluster has the same predecessor (Z13).
 #define NOTE_TWICE "recovered-twice"
-// The id of a successor beside which the cluster serves (Z16).
+// The ids of the successors beside which the cluster has served (Z16).
 #define NOTE_STAYED "served-beside"
 
 /* ENOENT: there is no such note. `out` is empty after any failure. */

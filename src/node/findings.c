@@ -9,7 +9,6 @@
 #include "wal/restored.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 /* ---- the node's directory ---- */
 
@@ -43,7 +42,6 @@ int findings_take_disk(struct findings *found, const struct files *files)
     struct superblock superblock;
     struct error note;
     char why[HALTED_BYTES];
-    char *rest = NULL;
     int error = datadir_list(files, &listing);
     found->kept = datadir_find_kept(files);
     facts[DISK_NODE] = listing.has[PART_SUPERBLOCK];
@@ -61,9 +59,7 @@ int findings_take_disk(struct findings *found, const struct files *files)
     facts[DISK_TWICE] = has_note(files, NOTE_TWICE, &note, &error);
     facts[WAS_OUTLIVED] |= has_note(files, NOTE_OUTLIVED, &note, &error) &&
                            strcmp(note.text, found->hearing.settings->recover) == 0;
-    (void)has_note(files, NOTE_STAYED, &note, &error);
-    found->hearing.stayed.high = strtoull(note.text, &rest, 16);
-    found->hearing.stayed.low = strtoull(rest, NULL, 16);
+    (void)has_note(files, NOTE_STAYED, &found->hearing.stayed, &error);
     take_usage(facts, files);
     return error;
 }
@@ -81,9 +77,9 @@ int findings_note(struct findings *found,
     if (action != DO_NOTE_STAYED) {
         return 0;
     }
-    hearing->stayed = hearing->other;
-    (void)error_set(&note, "%016llx %016llx", (unsigned long long)hearing->other.high,
-                    (unsigned long long)hearing->other.low);
+    (void)error_set(&note, "%s %.500s", field_format_id(hearing->other).text,
+                    hearing->stayed.text);
+    hearing->stayed = note;
     return note_write(files, NOTE_STAYED, note.text);
 }
 

@@ -131,7 +131,7 @@ void membership_ask_url(struct seating_sources *sources, struct hearing *hearing
     facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);
     facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
     facts[URL_ABSENT] = is_absent(sources->settings, &listing.book);
-    facts[DISK_STAYED] = field_same_id(listing.cluster_id, hearing->stayed);
+    facts[DISK_STAYED] = hearing_has_stayed(hearing, listing.cluster_id);
     if (!facts[URL_OTHER]) {
         sources->told = listing.book;
     }

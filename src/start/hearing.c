@@ -146,6 +146,12 @@ static void hear_members(struct hearing *hearing,
 
 /* ---- other clusters ---- */
 
+bool hearing_has_stayed(const struct hearing *hearing, struct paxos_id successor)
+{
+    return hearing->stayed.text[0] != '\0' &&
+           strstr(hearing->stayed.text, field_format_id(successor).text) != NULL;
+}
+
 static void hear_clusters(struct hearing *hearing,
                           const struct replica *replica,
                           const struct paxos_sight *sights,
@@ -155,16 +161,18 @@ static void hear_clusters(struct hearing *hearing,
     const struct paxos_news news = paxos_news_of(replica_core(replica));
     const struct paxos_id own = hearing->cluster_id;
     bool is_other = !id_is_none(news.foreign_id) && !field_same_id(news.foreign_id, own);
-    hearing->other = news.foreign_id;
+    hearing->other = is_other ? news.foreign_id : hearing->other;
     facts[PEERS_SUCCESSOR] = origin_is_successor(news.foreign_id, own);
     facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (origin_is_successor(sights[seat].cluster_id, own)) {
+        // Of several successors, one that is not noted yet comes first.
+        if (origin_is_successor(sights[seat].cluster_id, own) &&
+            (!facts[PEERS_REPLACED] || hearing_has_stayed(hearing, hearing->other))) {
             hearing->other = sights[seat].cluster_id;
             facts[PEERS_SUCCESSOR] = facts[PEERS_REPLACED] = true;
         }
     }
-    facts[DISK_STAYED] = field_same_id(hearing->other, hearing->stayed);
+    facts[DISK_STAYED] = hearing_has_stayed(hearing, hearing->other);
     facts[PEERS_SIBLING] =
         is_other && origin_is_successor(news.foreign_id, lost_id(hearing));
     facts[PEERS_LARGER] =

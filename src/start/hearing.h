@@ -18,7 +18,7 @@ struct hearing { // begins as zero, and lasts as long as the process
     const struct settings *settings;
     struct recovery_value recovery;
     struct paxos_id cluster_id;
-    struct paxos_id stayed; // the successor in the directory's note; the caller sets it
+    struct error stayed; // the successors in the directory's note; the caller sets it
     uint64_t old_leader_until_ms;
     // For messages:
     struct paxos_id other; // the last other cluster that was heard
@@ -40,6 +40,8 @@ struct start_plan hearing_step(struct hearing *hearing,
                                struct replica *replica,
                                const struct seating *seating,
                                uint64_t now_ms);
+
+bool hearing_has_stayed(const struct hearing *hearing, struct paxos_id successor);
 
 struct survivor_log {
     struct paxos_ballot accepted; // round 0: unknown

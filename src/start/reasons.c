@@ -116,8 +116,8 @@ static const struct {
     "new cluster soon"},
 [WHY_RECOVER_BESIDE_QUORUM] = {.text =
     "server/recover = {recover} has begun a new cluster, although the old one has a "
-    "quorum. Both may have accepted writes. Stop the nodes of the one that you give up, "
-    "and start them with empty directories"},
+    "quorum, or has had one since. Both may have accepted writes. Stop the nodes of the "
+    "one that you give up, and start them with empty directories"},
 [WHY_RECOVER_NO_MEMBER] = {.text =
     "server/recover = {recover} has no effect: no member is named {survivor}. Correct "
     "or remove the setting"},

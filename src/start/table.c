@@ -115,6 +115,7 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does it act in the lost cluster?
     {IF(-DISK_LOST)},
+    {IF(WAS_SUCCEEDED, DISK_STAYED), WARN(RECOVER_BESIDE_QUORUM)},
     {IF(WAS_SUCCEEDED, -SET_JOIN, -SET_ETCD), WARN(RECOVER_NEEDS_JOIN)},
     {IF(WAS_SUCCEEDED, NOT_SERVING, PEERS_RETURNED), DO_SET_ASIDE, WHY_RECOVER_JOINS},
     {IF(WAS_SUCCEEDED, NOT_SERVING, -PEERS_QUORUM), DO_SET_ASIDE, WHY_RECOVER_JOINS,
@@ -251,7 +252,7 @@ struct start_plan start_step(struct start *start, enum start_phase phase, uint64
     bool was_frozen = start->step_ms != 0 && now_ms > start->step_ms + LISTEN;
     if (phase != START_RUNNING || was_frozen) {
         memset(start->timers, 0, sizeof start->timers);
-        start->facts[WAS_SERVING] &= !was_frozen;
+        start->facts[WAS_SERVING] &= !was_frozen || now_ms < start->step_ms + SILENCE;
         start->facts[WAS_FROZEN] = was_frozen;
     }
     start->step_ms = phase == START_RUNNING ? now_ms : 0;

@@ -186,7 +186,7 @@ static bool check_recovery(void)
 {
     if (plan.action == DO_SET_ASIDE) {
         assert_true(is[DISK_LOST] && (is[PEERS_SUCCESSOR] || is[WAS_SUCCEEDED]));
-        assert_false(is[PEERS_STAY] && is[PEERS_QUORUM]);
+        assert_false(is[DISK_STAYED] || (is[PEERS_STAY] && is[PEERS_QUORUM]));
         assert_true(!is[WAS_OUTLIVED] ||
                     (!is[PEERS_QUORUM] && waited_ms >= START_SILENCE_MS));
     }
@@ -247,6 +247,9 @@ static void a_frozen_process_has_neither_listened_nor_served(void **state)
     start = (struct start){
         .facts = {[DISK_LOST] = true, [SET_SURVIVOR] = true, [WAS_SERVING] = true}};
     (void)start_step(&start, START_RUNNING, BEGIN_MS);
+    struct start paused = start;
+    (void)start_step(&paused, START_RUNNING, BEGIN_MS + START_SILENCE_MS - 1);
+    assert_true(paused.facts[WAS_SERVING]);
     assert_int_equal(
         start_step(&start, START_RUNNING, BEGIN_MS + START_SILENCE_MS).action,
         DO_NOTHING);
