@@ -135,7 +135,7 @@ static int close_etcd(const char *path,
     return ENGINE_EXIT_OK;
 }
 
-static struct etcd_limits limits_of(const struct settings *settings)
+struct etcd_limits backup_limits_of(const struct settings *settings)
 {
     return (struct etcd_limits){.key_bytes = settings->limit_key_bytes,
                                 .value_bytes = settings->limit_value_bytes,
@@ -175,7 +175,7 @@ read_native(const struct backup_source *source, struct bolt *bolt, struct backup
 static void
 read_foreign(const struct backup_source *source, struct bolt *bolt, struct backup *backup)
 {
-    const struct etcd_limits limits = limits_of(source->settings);
+    const struct etcd_limits limits = backup_limits_of(source->settings);
     backup->is_foreign = true;
     if (source->is_only_checked) {
         (void)etcd_survey(bolt, &limits, source->meter, backup->survey);

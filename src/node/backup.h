@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "base/meter.h"
 #include "config/settings.h"
-#include "etcd/file/survey.h"
+#include "etcd/file/import.h"
 #include "kv/kv.h"
 #include "snapshot/head.h"
 
@@ -48,5 +48,7 @@ bool backup_check_level(const struct settings *settings,
                         struct error *out_error);
 
 void backup_fini(struct backup *backup);
+
+struct etcd_limits backup_limits_of(const struct settings *settings);
 
 #endif

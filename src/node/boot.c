@@ -14,6 +14,7 @@
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "node/state_file.h"
+#include "node/takeover.h"
 #include "replica/origin.h"
 #include "wal/shown.h"
 
@@ -390,6 +391,8 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
         .quota_bytes = engine->settings->as_etcd.quota_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
+        .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
+                                                      : NULL,
         .expects_returning = engine->settings->is_rejoin,
         .is_unlisted = engine->settings->is_unlisted,
         // A recovery drops the entries of the members that are to join it.

@@ -15,6 +15,7 @@
 #include "node/saved_history.h"
 #include "node/takeover_import.h"
 #include "paxos/disks.h"
+#include "replica/origin.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
 #include "wal/halted.h"
@@ -146,7 +147,10 @@ int engine_close(struct engine **engine_slot)
     if (engine->wal != NULL) {
         wal_close(&engine->wal);
     }
-    if (status == WAL_OK && wants_restart(engine)) {
+    if (status == WAL_OK && wants_restart(engine) &&
+        origin_is_one(replica_received(engine->replica)->origin)) {
+        status = takeover_import_adopt(engine) ? WAL_OK : WAL_FAILED;
+    } else if (status == WAL_OK && wants_restart(engine)) {
         status = boot_adopt_base(engine);
     } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN &&
                paxos_halt_is_stale(replica_halt(engine->replica))) {

@@ -343,7 +343,8 @@ static void act(struct engine *engine, const struct start_plan *plan)
         struct error why;
         engine->exit_code =
             (int)findings_explain(&starting->found, plan->reason, NULL, &why);
-        log_line(LOG_LEVEL_ERROR, "event=halt reason=replaced");
+        log_line(LOG_LEVEL_ERROR, "event=halt reason=%s",
+                 plan->reason == WHY_PARTIAL_LOG ? "unreadable" : "replaced");
         log_message("%s", why.text);
     } else if (plan->action >= DO_RESTART) {
         starting->next = plan->action;

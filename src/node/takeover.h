@@ -11,6 +11,7 @@
 #include "config/settings.h"
 #include "etcd/file/directory.h"
 #include "node/engine.h"
+#include "wire/peer_message.h"
 
 #define TAKEOVER_UNCHANGED ". etcd's files are unchanged"
 
@@ -25,6 +26,8 @@ struct takeover { // lasts as long as the process
     enum takeover_stage stage;
     char member[ETCD_PATH_BYTES / 2 + 16]; // DATA-DIR/member
     struct etcd_directory etcd;            // open while it is pending
+    struct wire_rank rank;                 // of that log, after the import
+    struct cs_digest data;                 // likewise, of its data
     // The advertised peer address of the settings, if etcd's data has another; or "-".
     char outdated_url[SETTINGS_TEXT_BYTES];
 };

@@ -1,10 +1,8 @@
 #include "node/takeover_import.h"
 
 #include "base/log.h"
-
 #include "datadir/notes.h"
 #include "etcd/file/import.h"
-#include "etcd/file/replay.h"
 #include "kv/records/import.h"
 #include "kv/store/member_table.h"
 #include "node/boot.h"
@@ -13,6 +11,10 @@
 #include "node/restore.h"
 #include "node/takeover.h"
 #include "node/takeover_files.h"
+#include "node/takeover_log.h"
+#include "replica/ranks.h"
+#include "wal/restored.h"
+#include "wal/snapshot_files.h"
 
 #include <errno.h>
 
@@ -38,7 +40,6 @@ explain_misfits(const char *path, const struct survey *survey, struct error *out
     }
 }
 
-/* Fails unless the state has every write that this member's WAL has (C12). */
 static enum engine_exit read_database(const struct settings *settings,
                                       struct backup *out_backup,
                                       struct error *out_error)
@@ -61,22 +62,36 @@ static enum engine_exit read_database(const struct settings *settings,
                         source.path);
         return ENGINE_EXIT_DAMAGED;
     }
-    const struct replay_source database = {&etcd->bolt, out_backup->kv,
-                                           out_backup->survey};
-    uint64_t lacking = replay_find_lacking(&etcd->log, &database);
-    if (etcd->bolt.has_failed) {
-        (void)error_set(out_error, "%s %s", source.path, etcd->bolt.why.text);
-    } else if (lacking != 0) {
-        etcd_directory_explain_lag(etcd, lacking, out_error);
-    }
-    return lacking == 0 && !etcd->bolt.has_failed ? ENGINE_EXIT_OK : ENGINE_EXIT_DAMAGED;
+    return ENGINE_EXIT_OK;
 }
 
-/* It covers all that members must agree on. */
-static struct cs_digest digest_data(const struct etcd_directory *etcd, struct kv *kv)
+static bool execute_log(const struct settings *settings,
+                        const struct backup *backup,
+                        struct error *out_why)
 {
-    struct cs_digest sum = kv_import_digest_data(kv);
-    digest_add(&sum, digest_words(&etcd->log.cluster_id, 1));
+    struct etcd_directory *etcd = &settings->takeover->etcd;
+    const struct takeover_state state = {backup->kv, &etcd->bolt, backup->survey,
+                                         backup_limits_of(settings),
+                                         settings->as_etcd.lease_min_s};
+    uint64_t index = 0;
+    const char *why = takeover_log_execute(&etcd->log, &state, &index);
+    if (etcd->bolt.has_failed) {
+        return error_set(out_why, "%s %s", etcd->database_path, etcd->bolt.why.text);
+    }
+    return why == NULL ||
+           error_set(
+               out_why,
+               "%s may lack writes that etcd acknowledged: it ends at index %llu, and "
+               "the entry %llu of the WAL %s. Start etcd again on all members, "
+               "write and delete a key (etcdctl put swap 1; etcdctl del swap), "
+               "and swap again",
+               etcd->database_path, (unsigned long long)etcd->log.applied_index,
+               (unsigned long long)index, why);
+}
+
+static struct cs_digest digest_group(const struct etcd_directory *etcd)
+{
+    struct cs_digest sum = digest_words(&etcd->log.cluster_id, 1);
     for (uint32_t i = 0; i < etcd->members.count; i++) {
         const struct etcd_member *member = &etcd->members.items[i];
         uint64_t seed = digest_64(member->name, strlen(member->name),
@@ -86,21 +101,34 @@ static struct cs_digest digest_data(const struct etcd_directory *etcd, struct kv
     return sum;
 }
 
-static bool import_members(const struct takeover *takeover,
-                           bool is_bare,
-                           struct kv *kv,
-                           struct error *out_error)
+static void describe(struct takeover *takeover, struct kv *kv, bool is_whole)
+{
+    const struct raft_log *log = &takeover->etcd.log;
+    const uint64_t own[] = {log->member_id, log->last_term, log->last_index};
+    takeover->data = digest_group(&takeover->etcd);
+    takeover->rank = (struct wire_rank){.group = takeover->data.low,
+                                        .term = log->has_run ? log->last_term : 0,
+                                        .index = log->last_index,
+                                        .current_term = log->current_term,
+                                        .is_whole = is_whole};
+    // No other member may seem to have the same data as an incomplete state.
+    digest_add(&takeover->data,
+               is_whole ? kv_import_digest_data(kv) : digest_words(own, 3));
+}
+
+static bool
+import_members(const struct takeover *takeover, struct kv *kv, struct error *out_error)
 {
     const struct etcd_directory *etcd = &takeover->etcd;
     kv_import_cluster_id(kv, etcd->log.cluster_id);
     for (uint32_t i = 0; i < etcd->members.count; i++) {
         const struct etcd_member *member = &etcd->members.items[i];
-        const struct member_entry entry = {
-            .id = member->id,
-            .is_learner = member->is_learner,
-            .name = view_of_text(member->name),
-            .peer_urls = view_of_text(member->peer_urls),
-            .client_urls = view_of_text(is_bare ? "" : member->client_urls)};
+        const struct member_entry entry = {.id = member->id,
+                                           .is_learner = member->is_learner,
+                                           .name = view_of_text(member->name),
+                                           .peer_urls = view_of_text(member->peer_urls),
+                                           .client_urls =
+                                               view_of_text(member->client_urls)};
         if (!kv_import_member(kv, &entry)) {
             return error_set(out_error,
                              "the URLs of etcd's member %llx are invalid, or are also "
@@ -113,13 +141,18 @@ static bool import_members(const struct takeover *takeover,
 
 /* ---- the directory ---- */
 
-static void log_import(const struct etcd_directory *etcd, const struct survey *survey)
+static void log_import(const struct etcd_directory *etcd, const struct backup *backup)
 {
+    const struct survey *survey = backup->survey;
     log_line(LOG_LEVEL_INFO,
-             "event=etcd_imported file=%s revision=%llu keys=%llu leases=%llu members=%u",
-             etcd->database_path, (unsigned long long)survey->revision,
-             (unsigned long long)survey->keys, (unsigned long long)survey->leases,
-             etcd->members.count);
+             "event=etcd_imported file=%s revision=%llu keys=%llu leases=%llu members=%u "
+             "term=%llu index=%llu database_index=%llu",
+             etcd->database_path, (unsigned long long)kv_revision(backup->kv),
+             (unsigned long long)kv_item_count(backup->kv),
+             (unsigned long long)survey->leases, etcd->members.count,
+             (unsigned long long)etcd->log.last_term,
+             (unsigned long long)etcd->log.last_index,
+             (unsigned long long)etcd->log.applied_index);
     if (etcd->log.has_v2_keys) {
         log_line(LOG_LEVEL_WARN, "event=etcd_v2_ignored meaning=\"clients have used "
                                  "etcd's v2 API; neither it nor its keys are served\"");
@@ -143,29 +176,33 @@ static bool fill_stage(const struct files *stage, void *context, struct error *o
             error_set(out_why, "%s", files_strerror(ENOSPC).text));
 }
 
-static enum engine_exit write_state(struct engine *engine,
-                                    struct backup *backup,
-                                    struct cs_digest data,
-                                    const char *note,
-                                    struct error *out_error)
+/* Own data stays valid while it is the same, and a peer's while the own log is. */
+static struct error format_note(const struct takeover *takeover, bool is_fetched)
+{
+    struct error note;
+    (void)error_set(&note, "member %llx, data %016llx%016llx\n",
+                    (unsigned long long)takeover->etcd.log.member_id,
+                    (unsigned long long)takeover->data.high,
+                    (unsigned long long)takeover->data.low);
+    if (is_fetched) {
+        error_add(&note, "replaced at term %llu, index %llu\n",
+                  (unsigned long long)takeover->rank.term,
+                  (unsigned long long)takeover->rank.index);
+    }
+    return note;
+}
+
+static enum engine_exit
+write_state(struct engine *engine, struct backup *backup, struct error *out_error)
 {
     const struct takeover *takeover = engine->settings->takeover;
-    bool is_bare = starting_has(engine->starting, WAS_BARE);
-    if (is_bare) {
-        log_line(
-            LOG_LEVEL_INFO,
-            "event=etcd_import_repeated meaning=\"the members have the same data, but "
-            "differ in details such as the compaction. Watchers that lag must list "
-            "again\"");
-        kv_import_drop_past(backup->kv);
-    }
-    if (!import_members(takeover, is_bare, backup->kv, out_error)) {
+    if (!import_members(takeover, backup->kv, out_error)) {
         return ENGINE_EXIT_DAMAGED;
     }
     backup->head.digest = kv_import_digest(backup->kv);
     restore_prepare(backup->kv, &backup->head, "", 0);
     backup->head.cluster_id =
-        origin_of_takeover(backup->head.revision, data, backup->head.digest);
+        origin_of_takeover(backup->head.revision, takeover->data, backup->head.digest);
     const char *directory = engine->settings->data_directory;
     struct staged_import staged = {backup,
                                    engine->settings->log_segment_bytes + SPARE_BYTES};
@@ -183,46 +220,51 @@ static enum engine_exit write_state(struct engine *engine,
     return code != ENGINE_EXIT_OK
                ? code
                : directory_check(directory,
-                                 note_write(&engine->files, NOTE_IMPORTING, note),
+                                 note_write(&engine->files, NOTE_IMPORTING,
+                                            format_note(takeover, false).text),
                                  out_error);
 }
 
-static bool has_import(const struct engine *engine)
-{
-    struct wal_recovery found = {0};
-    return datadir_find_usage(&engine->files, &found) == USAGE_STARTED ||
-           origin_is_takeover(found.base.origin);
-}
-
 /*
- * A directory with the same data is kept, because a Config with START may name it. One with other
+ * A directory with a Config and the same data is kept, because a peer may have START. One with other
  * data is replaced even if it has START: etcd has run since, and the directory has never voted.
  */
+static bool has_import(const struct engine *engine)
+{
+    const struct takeover *takeover = engine->settings->takeover;
+    struct wal_recovery log = {0};
+    struct error note;
+    (void)note_read(&engine->files, NOTE_IMPORTING, &note);
+    return (strcmp(note.text, format_note(takeover, false).text) == 0 ||
+            strcmp(note.text, format_note(takeover, true).text) == 0) &&
+           (datadir_find_usage(&engine->files, &log) == USAGE_STARTED ||
+            log.core.config.member_count > 0);
+}
+
 static enum engine_exit import(struct engine *engine,
                                bool may_keep,
                                struct backup *backup,
                                struct error *out_error)
 {
-    const struct etcd_directory *etcd = &engine->settings->takeover->etcd;
-    enum engine_exit code = read_database(engine->settings, backup, out_error);
+    const struct settings *settings = engine->settings;
+    enum engine_exit code = read_database(settings, backup, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    if (engine->settings->node_count > 1) {
+    // An entry that cannot be executed matters only if no peer has a better log.
+    bool is_whole = execute_log(settings, backup, &engine->starting->found.failure);
+    if (settings->node_count > 1) {
         kv_import_align(backup->kv, ETCD_IMPORT_TIME_MS);
+    } else if (!is_whole) {
+        *out_error = engine->starting->found.failure;
+        return ENGINE_EXIT_DAMAGED;
     }
-    struct cs_digest data = digest_data(etcd, backup->kv);
-    struct error note;
-    struct error found;
-    (void)error_set(&note, "member %llx, data %016llx%016llx\n",
-                    (unsigned long long)etcd->log.member_id,
-                    (unsigned long long)data.high, (unsigned long long)data.low);
-    (void)note_read(&engine->files, NOTE_IMPORTING, &found);
-    if (!may_keep || strcmp(found.text, note.text) != 0 || !has_import(engine)) {
-        code = write_state(engine, backup, data, note.text, out_error);
+    describe(settings->takeover, backup->kv, is_whole);
+    if (!may_keep || !has_import(engine)) {
+        code = write_state(engine, backup, out_error);
     }
     if (code == ENGINE_EXIT_OK) {
-        log_import(etcd, backup->survey);
+        log_import(&settings->takeover->etcd, backup);
     }
     return code;
 }
@@ -237,6 +279,40 @@ takeover_import(struct engine *engine, bool may_keep, struct error *out_error)
         error_add(out_error, TAKEOVER_UNCHANGED);
     }
     return code;
+}
+
+/* The new incarnation voids every Config that names the former data. */
+static bool move_fetched(const struct files *stage, void *context, struct error *out_why)
+{
+    const struct engine *engine = context;
+    const struct wal_base *base = replica_received(engine->replica);
+    char name[FILES_NAME_BYTES];
+    char staged[2 * FILES_NAME_BYTES];
+    snapshot_name(name, SNAPSHOT_FINISHED, base->slot);
+    (void)snprintf(staged, sizeof staged, "%s/%s", DATADIR_NAMES[PART_STAGE], name);
+    int error = note_write(&engine->files, NOTE_IMPORTING,
+                           format_note(engine->settings->takeover, true).text);
+    error =
+        error != 0 ? error : restored_format_cleared(stage, base, directory_draw_id());
+    error = error != 0 ? error
+                       : -engine->files.rename_file(engine->files.context, name, staged);
+    return error == 0 || error_set(out_why, "%s", files_strerror(error).text);
+}
+
+bool takeover_import_adopt(struct engine *engine)
+{
+    struct datadir_change change = {FATE_DROP, move_fetched, .context = engine};
+    log_line(LOG_LEVEL_INFO,
+             "event=etcd_data_fetched peer=%s meaning=\"that member has "
+             "the best log of etcd\"",
+             replica_name(engine->replica, replica_ranks(engine->replica)->best));
+    struct error why;
+    if (directory_replace(&engine->files, engine->settings->data_directory, &change,
+                          &why) != ENGINE_EXIT_OK) {
+        log_message("%s" TAKEOVER_UNCHANGED, why.text);
+        return false;
+    }
+    return true;
 }
 
 /* ---- the move ---- */

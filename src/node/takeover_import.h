@@ -16,6 +16,9 @@
 enum engine_exit
 takeover_import(struct engine *engine, bool may_keep, struct error *out_error);
 
+/* Once the log is closed: makes a directory of the snapshot that it has fetched (C14), or logs why not. */
+bool takeover_import_adopt(struct engine *engine);
+
 /*
  * Closes the directory to etcd if the Config has START. Call it before the core can learn that
  * START is durable, and stop if it fails.

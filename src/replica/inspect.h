@@ -55,12 +55,13 @@ struct replica_settings {
     uint64_t state_bytes_max;     // the memory limit of kv_bytes() (S9); 0: none
     uint64_t quota_bytes;      // etcd's limit, which excludes kv_surplus_bytes(); 0: none
     uint32_t checkpoint_slots; // between comparisons of states; 0: CHECKPOINT_SLOTS
-    struct returning returning; // the replica updates its copy
-    bool expects_returning;     // server/rejoin: former members may start on old volumes
-    bool is_unlisted;           // the list of founders omits this node; for messages only
-    bool needs_entry;           // it was started as etcd (Z15)
-    bool never_founds;          // ... with the state `existing`
-    uint32_t level_max;         // the highest level that it proposes; 0: LEVEL_OWN
+    const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
+    struct returning returning;   // the replica updates its copy
+    bool expects_returning; // server/rejoin: former members may start on old volumes
+    bool is_unlisted;       // the list of founders omits this node; for messages only
+    bool needs_entry;       // it was started as etcd (Z15)
+    bool never_founds;      // ... with the state `existing`
+    uint32_t level_max;     // the highest level that it proposes; 0: LEVEL_OWN
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);

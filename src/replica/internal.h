@@ -16,6 +16,7 @@
 #include "replica/liveness.h"
 #include "replica/paths.h"
 #include "replica/payloads.h"
+#include "replica/ranks.h"
 #include "replica/replica.h"
 #include "replica/settle.h"
 #include "replica/slot.h"
@@ -551,6 +552,7 @@ struct replica {
     struct saving saving;
     struct sender sender;
     struct receiver receiver;
+    struct ranks ranks;
     struct space space;
     struct growth growth;
     struct reports reports;

@@ -200,8 +200,11 @@ static bool is_for_us(const struct replica *replica,
 {
     struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
     bool has_cluster = own.high != 0 || own.low != 0;
-    return has_cluster && field_same_id(cluster_id, own) &&
-           to == replica->settings.core.seat && mask_has(replica->view.peers, from);
+    bool is_snapshot = replica->frame.kind == WIRE_SNAPSHOT_ASK ||
+                       replica->frame.kind == WIRE_SNAPSHOT_PART;
+    return (has_cluster || (is_snapshot && replica->settings.rank != NULL)) &&
+           field_same_id(cluster_id, own) && to == replica->settings.core.seat &&
+           mask_has(replica->view.peers, from);
 }
 
 static void receive_core(struct replica *replica, struct shared *owner)
@@ -214,6 +217,7 @@ static void receive_core(struct replica *replica, struct shared *owner)
     };
     if (!paths_admit(replica, message) || !whereabouts_admit(replica, message) ||
         !stranded_admit(replica, message) || !tickets_admit(replica, message) ||
+        !ranks_admit(replica, message) ||
         !returning_admits(&replica->settings.returning, replica->core, message,
                           replica->now_ms)) {
         return;
@@ -280,6 +284,8 @@ void replica_on_frame(struct replica *replica,
     } else if (frame->kind == WIRE_REPORT &&
                is_for_us(replica, report->from, report->to, report->cluster_id)) {
         reports_receive(replica, report);
+    } else if (frame->kind == WIRE_RANK) {
+        ranks_receive(replica, &frame->rank);
     } else {
         replica->stats.frames_dropped++;
     }
@@ -445,6 +451,7 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
         replica->has_ticked = true;
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_TICK}, now_ms);
         log_repair_tick(replica);
+        ranks_tick(replica);
         receiver_tick(replica);
         output_note_watermarks(replica);
     }

@@ -1,7 +1,7 @@
 /*
  * snapshot_receiver.c - receives a peer's snapshot (S6), because the other nodes have compacted
- * slots that this one lacks, or because its own snapshot is lost (S7). The node then restarts with
- * it.
+ * slots that this one lacks, because its own snapshot is lost (S7), or because a peer has imported a
+ * better log of etcd (C14). The node then restarts with it.
  *
  * The file is requested range by range, and the snapshot worker writes it. The other nodes are
  * asked in turn until one has a snapshot; the leader comes last, as it has other work. A request is
@@ -29,6 +29,9 @@ enum {
 static cs_slot find_least(const struct replica *replica)
 {
     cs_slot needed = replica->effects.pull.slot;
+    if (replica->ranks.has_fetched) {
+        return id_is_none(replica->ranks.wanted) ? 0 : replica->saving.base.slot;
+    }
     if (needed == 0 && replica_has_state(replica)) {
         return 0;
     }
@@ -68,6 +71,10 @@ static uint32_t choose_seat(const struct replica *replica)
 {
     const struct receiver *receiver = &replica->receiver;
     uint32_t chosen = NO_SEAT;
+    if (replica->ranks.has_fetched) {
+        return mask_has(receiver->asked_seats, replica->ranks.best) ? NO_SEAT
+                                                                    : replica->ranks.best;
+    }
     for (uint32_t i = 1; i <= PAXOS_MEMBERS_MAX; i++) {
         uint32_t seat = (receiver->seat + i) % PAXOS_MEMBERS_MAX;
         const struct paxos_member member = paxos_member_of(replica->core, seat);
@@ -164,7 +171,9 @@ static void request_next(struct replica *replica)
 static void finish(struct replica *replica, const struct snapshot_head *head)
 {
     struct receiver *receiver = &replica->receiver;
-    struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
+    struct paxos_id own = replica->ranks.has_fetched
+                              ? replica->ranks.wanted
+                              : paxos_config_of(replica->core)->cluster_id;
     bool is_ours = field_same_id(head->cluster_id, own);
     receiver->slot = 0;
     if (!is_ours || !would_help(replica, head->slot)) {
@@ -174,6 +183,7 @@ static void finish(struct replica *replica, const struct snapshot_head *head)
     }
     receiver->stage = RECEIVE_DONE;
     receiver->done = snapshot_base_of(head);
+    receiver->done.origin = replica->ranks.wanted;
 }
 
 void receiver_take_notice(struct replica *replica, const struct snapshot_notice *notice)

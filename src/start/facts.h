@@ -53,6 +53,8 @@ enum start_fact {
     FILES_MOVED,     // before-consens has its database
     FILES_NESTED,    // a whole `member` was moved into this one
     FILES_PENDING,   // this process is taking etcd's files over
+    FILES_PARTIAL,   // ... and could not execute all of their WAL
+    FILES_FETCHED,   // ... and has begun to fetch a peer's data instead
     FILES_BAD,       // the backup of server/restore cannot be used
     FILES_CHANGED,   // ... has changed since the restore
 
@@ -98,7 +100,7 @@ enum start_fact {
     PEERS_LATER,      // this process has heard of a member that is no founder
     PEERS_WILLING,    // all other founders wait for a restore, or have restored
     PEERS_VOID,       // all respond without START, and one has another directory now
-    PEERS_DETAILS,    // one has imported the same data, but differs in details (C12)
+    PEERS_RANK_LOWER, // no other founder has a better log of etcd (C14)
 
     /* ---- the memory of the process ---- */
     WAS_RUN,       // this is a restart within the process
@@ -109,7 +111,6 @@ enum start_fact {
     WAS_MEMBER,    // so a removal is meant for this process
     WAS_DROPPED,   // the node has found that it is no member
     WAS_STAGED,    // it runs on an empty stage until it is admitted (Z14)
-    WAS_BARE,      // an import leaves out the details
     WAS_FAILURE,   // the directory could not be recovered
 
     START_FACTS,

@@ -2,6 +2,7 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "replica/ranks.h"
 #include "wal/fields.h"
 
 enum { SEEN_MS = 1500 }; // nodes send Hello at least once a second (G4)
@@ -232,12 +233,16 @@ static void hear_founders(struct hearing *hearing,
     bool *facts = hearing->start.facts;
     const struct paxos_core *core = replica_core(replica);
     const struct paxos_config *config = paxos_config_of(core);
-    const struct paxos_id origin = replica_settings_of(replica)->core.origin;
+    const struct ranks *ranks = replica_ranks(replica);
     uint32_t unseen = others;
     bool has_replaced = false;
     hearing->unwilling = others;
     facts[PEERS_DATA] = paxos_latest_of(core) != config || paxos_news_of(core).is_called;
-    facts[PEERS_DETAILS] = false;
+    facts[PEERS_RANK_LOWER] = ranks->verdict != RANK_OPEN &&
+                              ranks->verdict != RANK_CONFLICT &&
+                              !mask_has(others, ranks->best);
+    facts[FILES_PARTIAL] = !ranks->heard[replica_book(replica)->own_seat].is_whole;
+    facts[FILES_FETCHED] = ranks->has_fetched;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct paxos_id id = sights[seat].cluster_id;
         if (!mask_has(others, seat) || !sights[seat].is_seen) {
@@ -249,8 +254,6 @@ static void hear_founders(struct hearing *hearing,
             !field_same_id(sights[seat].incarnation, config->incarnation[seat]);
         facts[PEERS_DATA] |=
             !origin_is_one(id) && !id_is_none(id) && !sights[seat].names_us;
-        facts[PEERS_DETAILS] |=
-            origin_is_takeover(id) && id.high == origin.high && id.low != origin.low;
     }
     facts[PEERS_WILLING] = hearing->unwilling == 0;
     facts[PEERS_VOID] = unseen == 0 && has_replaced;

@@ -17,6 +17,9 @@ static const struct {
     "{data}/member was taken over from etcd, but the data in its directory consens is "
     "gone. To rejoin the other members, set initial-cluster-state=existing. Otherwise "
     "restore a snapshot; or, to begin empty, remove that whole directory"},
+[WHY_PARTIAL_LOG] = {ENGINE_EXIT_DAMAGED,
+    "no member has a better log than this one, but {failure}. etcd's files are "
+    "unchanged"},
 [WHY_IN_MEMBER] = {ENGINE_EXIT_DAMAGED,
     "{data} is the folder member of a data-dir. A new cluster there would be empty. To "
     "serve its data, set data-dir to the directory above"},

@@ -32,6 +32,7 @@ enum start_reason {
     WHY_NONE,
     WHY_BESIDE_ETCD,
     WHY_TAKEOVER_GONE,
+    WHY_PARTIAL_LOG,
     WHY_IN_MEMBER,
     WHY_IN_NATIVE,
     WHY_IN_ETCD,

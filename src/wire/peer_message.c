@@ -14,6 +14,7 @@
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
  *   SNAPSHOT_PART  from to cluster_id(2) slot offset file_bytes data
  *   REPORT   from to cluster_id(2) slot state(2) bytes_max is_for_disk
+ *   RANK     from to origin(2) group term index current_term is_whole
  *
  *   An id or a digest is two integers (high low), a ballot three (epoch round node);
  *   payload, batch and data are bin, all else are integers; each form is the shortest. The array's
@@ -77,6 +78,14 @@ static const struct field RENEWED[] = {
 };
 
 #undef OWNER
+#define OWNER struct wire_rank
+
+static const struct field RANK[] = {
+    SEAT(from), SEAT(to), PAIR(origin), U64(group), U64(term), U64(index),
+    U64(current_term), FLAG(is_whole),
+};
+
+#undef OWNER
 #define OWNER struct wire_snapshot_ask
 
 static const struct field SNAPSHOT_ASK[] = {
@@ -107,6 +116,7 @@ static const struct fields RENEWED_FIELDS = FIELDS_OF(RENEWED);
 static const struct fields SNAPSHOT_ASK_FIELDS = FIELDS_OF(SNAPSHOT_ASK);
 static const struct fields SNAPSHOT_PART_FIELDS = FIELDS_OF(SNAPSHOT_PART);
 static const struct fields REPORT_FIELDS = FIELDS_OF(REPORT);
+static const struct fields RANK_FIELDS = FIELDS_OF(RANK);
 
 /* ---- packing ----------------------------------------------------------------------- */
 
@@ -236,6 +246,11 @@ void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed
 {
     CHECK(renewed->result.bytes <= WIRE_RESULT_BYTES_MAX);
     pack_fields(out, WIRE_RENEWED, RENEWED_FIELDS, renewed, &renewed->result);
+}
+
+void wire_pack_rank(struct cs_buffer *out, const struct wire_rank *rank)
+{
+    pack_fields(out, WIRE_RANK, RANK_FIELDS, rank, NULL);
 }
 
 void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_ask *ask)
@@ -462,6 +477,9 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
     case WIRE_SNAPSHOT_PART:
         frame->kind = WIRE_SNAPSHOT_PART;
         return unpack_snapshot_part(reader, left, &frame->snapshot_part);
+    case WIRE_RANK:
+        frame->kind = WIRE_RANK;
+        return unpack_fields(reader, left, RANK_FIELDS, &frame->rank);
     case WIRE_REPORT:
         frame->kind = WIRE_REPORT;
         return unpack_fields(reader, left, REPORT_FIELDS, &frame->report);

@@ -9,7 +9,7 @@
  * CORE carries one paxos_message with its entries and their payloads. FORWARD carries clients'
  * commands to the leader. REFUSED lists forwarded requests that were certainly not proposed.
  * SNAPSHOT_ASK and SNAPSHOT_PART transfer a snapshot. REPORT carries a node's state digest and its
- * size limit. RENEWED carries the result of a forwarded renewal.
+ * size limit. RENEWED carries the result of a forwarded renewal. RANK describes a log of etcd.
  *
  * Thread: any.
  */
@@ -50,6 +50,7 @@ enum wire_kind {
     WIRE_REPORT,
     WIRE_CORE_CHANGED, // a CORE whose Config has a generation above 0; it unpacks as CORE
     WIRE_RENEWED,      // only to a peer that supports LEVEL_RENEWED
+    WIRE_RANK,         // only during a takeover
 };
 
 /*
@@ -125,6 +126,18 @@ struct wire_report {
     uint32_t is_for_disk;   // 1: the limit is due to disk space, not memory
 };
 
+/* The log of etcd that a founder has imported (C14). */
+struct wire_rank {
+    uint32_t from;
+    uint32_t to;
+    struct paxos_id origin; // of its present snapshot, which it may have fetched
+    uint64_t group;         // a digest of etcd's cluster id and members
+    uint64_t term;          // of the last entry; 0: etcd has never run on this log
+    uint64_t index;
+    uint64_t current_term;
+    uint32_t is_whole; // 1: it has executed all entries
+};
+
 struct wire_frame {
     uint32_t kind;
     struct paxos_message core; // core.entries points into entries[]
@@ -137,6 +150,7 @@ struct wire_frame {
     struct wire_snapshot_ask snapshot_ask;
     struct wire_snapshot_part snapshot_part;
     struct wire_report report;
+    struct wire_rank rank;
 };
 
 /*
@@ -158,6 +172,7 @@ void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_as
 void wire_pack_snapshot_part(struct cs_buffer *out,
                              const struct wire_snapshot_part *part);
 void wire_pack_report(struct cs_buffer *out, const struct wire_report *report);
+void wire_pack_rank(struct cs_buffer *out, const struct wire_rank *rank);
 
 /*
  * Also verifies the payloads' digests. Only the member of `out_frame` for its kind is set, and only

@@ -3,7 +3,7 @@
  *
  *   - A refusal has a cause.
  *   - The kept entries ascend, and the members are distinct and have URLs.
- *   - Before the edits, a put at its end is refused or found.
+ *   - Before the edits, a put at its end is refused or kept.
  *
  *   input  a count of edits, each an offset (2 bytes) and a byte; then records, each a type, a size
  *          (1 byte) and data
@@ -12,28 +12,38 @@
 
 #include "etcd/file/import.h"
 #include "etcd/file/members.h"
-#include "etcd/file/replay.h"
+#include "node/takeover_log.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 
 enum { APPLIED = 10, EDITS_MAX = 4 };
 
 static struct bolt bolt;
-static struct survey survey;
-static struct kv *kv;
 
-static void import_sample(void)
+static void open_sample(void)
 {
     static FILE *database;
-    const struct etcd_limits limits = {1000, 100000, 0, UINT64_MAX};
-    struct cs_digest digest;
     database = tmpfile();
     CHECK(database != NULL);
     struct bolt_file file = bolt_file_begin(fileno(database), 512);
     CHECK(bolt_open(&bolt, file.descriptor, bolt_file_write_sample(&file, false)));
-    kv = etcd_import(&bolt, &limits, NULL, &survey, &digest);
-    CHECK(kv != NULL);
-    survey.space_alarms = 0;
+}
+
+static void execute(const struct raft_log *log)
+{
+    static struct survey survey;
+    struct takeover_state state = {NULL,
+                                   &bolt,
+                                   &survey,
+                                   {1000, 100000, 0, UINT64_MAX},
+                                   2};
+    struct cs_digest digest;
+    uint64_t index = 0;
+    memset(&survey, 0, sizeof survey);
+    state.kv = etcd_import(&bolt, &state.limits, NULL, &survey, &digest);
+    CHECK(state.kv != NULL);
+    CHECK(takeover_log_execute(log, &state, &index) == NULL || index != 0);
+    kv_destroy(&state.kv);
 }
 
 static uint64_t check_log(const struct raft_log *log)
@@ -49,7 +59,8 @@ static uint64_t check_log(const struct raft_log *log)
         CHECK(members.items[i].peer_urls[0] != '\0');
         CHECK(i == 0 || members.items[i - 1].id < members.items[i].id);
     }
-    return replay_find_lacking(log, &(struct replay_source){&bolt, kv, &survey});
+    execute(log);
+    return raft_log_count(log) + (log->missing_index != 0);
 }
 
 static uint64_t scan(const struct raft_file *file, uint64_t *out_last_index)
@@ -71,8 +82,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input edits = input_over(taken.data, taken.bytes);
     struct raft_file file = {0};
     uint64_t last = 0;
-    if (kv == NULL) {
-        import_sample();
+    if (bolt.descriptor == 0) {
+        open_sample();
     }
     raft_file_begin(&file);
     while (input.left_bytes > 0) {

@@ -46,6 +46,9 @@ static void pack_again(struct cs_buffer *out)
     case WIRE_SNAPSHOT_PART:
         wire_pack_snapshot_part(out, &frame.snapshot_part);
         return;
+    case WIRE_RANK:
+        wire_pack_rank(out, &frame.rank);
+        return;
     case WIRE_REPORT:
         wire_pack_report(out, &frame.report);
         return;

@@ -111,7 +111,6 @@ has_members() { # WHAT machines
 }
 ports_of() { on "$1" ss -Hltnp | awk "/pid=${stores[$1]},/ { print \$4 }" | sort | paste -sd ' '; }
 api_is_ready() { on 1 kubectl --request-timeout=2s get --raw /readyz >/dev/null 2>&1 || ! sleep 1; }
-has_no_api_lease() { [ "$(ctl 1 get --prefix /registry/masterleases/ -w json | jq '.count // 0')" = 0 ]; }
 create() { on 1 kubectl create configmap "$1" >/dev/null; is "$part: the API server stores the object $1" 0 $?; }
 objects() { on 1 kubectl get configmaps,clusterroles,pods,priorityclasses -A -o json | jq -cS '.items[]'; }
 make_secret() { on 1 "$consens" init --secret /etc/kubernetes/pki/etcd/consens.secret >/dev/null; }
@@ -238,14 +237,16 @@ part_swap() {
     make_secret
     copy 2 pki/etcd/consens.secret
     copy 3 pki/etcd/consens.secret
-    kill -STOP "$api" # it is the only client
-    must 'its lease expires' until_true 60 has_no_api_lease
-    began_ms=$(now_ms)
-    stop_stores 1 2 3
     store=consens
-    for machine in 1 2 3; do start_store $machine; done
+    for machine in 3 2 1; do
+        stop_stores $machine
+        start_store $machine
+        [ $machine = 3 ] || continue
+        create beside-a-swapped-member
+        before=$(objects && ctl 1 member list)
+        began_ms=$(now_ms)
+    done
     until_true 60 passes_probes 1
-    kill -CONT "$api"
     must 'the same API server is ready again' until_true 180 api_is_ready
     echo "the outage took $(($(now_ms) - began_ms)) ms"
     like 'swap: consens serves it' '/consens$' "$(readlink "/proc/${stores[1]}/exe")"

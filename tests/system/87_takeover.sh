@@ -70,12 +70,13 @@ is "the way back returns them, also if it is run twice" "$files" "$(fingerprint 
 
 # ---- one member that was killed ----
 begin 1 --backend-batch-interval 1h
+head -c 2000 /dev/zero | tr '\0' x | ctl 0 put large >/dev/null
+before=$(dump 0)
 kill_nine 0
 unset 'pids[0]'
-like "a database that lags its WAL is refused" '^65 .* WAL.*Start etcd again' "$(refusal consens 0)"
+like "an entry beyond the limits is refused" '^65 .* WAL .*beyond the limits' "$(CONSENS_LIMITS_VALUE=1024 refusal consens 0)"
+is_taken_over "the WAL completes a database that lags"
 [ "${FAULTS:-}" = all ] || exit
-all_as etcd && before=$(dump 0)
-is_taken_over "the remedy works"
 stop
 mv d0/member/consens aside
 like "a node without its files does not begin empty" '^65 .*is gone' "$(refusal consens 0)"
@@ -124,10 +125,12 @@ is "a member that has not started stays listed" "$listed" "$(ctl 0 member list)"
 begin 3 && settle && stop 2
 until_true 20 ctl 0 put a 2 >/dev/null && ctl 1 get a >/dev/null
 revision=$(dump 0 | jq '.[0]')
-stop
+stop && mv d2 aside && mkdir kept && mv d0 d1 kept && all_as etcd && ctl 0 snapshot save other.db &>/dev/null
+stop && rm -r d? && mv kept/* . && restore other.db 2 && mv restored d2
 for i in $members; do run_as consens "$i"; done
-tells "a member that lags says so" 2 "has revision 2; m0 has revision $revision;.* start etcd again"
-tells "and so do the others" 0 "has revision $revision; m2 has revision 2\. "
+tells "a directory that a restore has forgotten does not win" 2 "m0 has revision $revision;.* The members differ"
+tells "and the others say so" 0 "has revision $revision; m2 has revision 1\. The members differ"
+stop && rm -r d2 && mv aside d2
 stop && mv d1 aside
 for i in $members; do run_as consens "$i"; done
 tells "an empty member says so" 1 'has no data of etcd; m0 has revision'

@@ -10,8 +10,10 @@
 . "$here/lib_takeover.sh"
 cc -shared -fPIC -o failing_call.so "$here/failing_call.c" || exit 1
 
-prepare() { # COUNT
-    begin "$1" && settle && stop && rm -rf original && mkdir original
+prepare() { # COUNT, and a member that lags
+    begin "$1" && settle
+    [ -z "${2:-}" ] || { stop "$2" && until_true 20 ctl 1 put later 1 >/dev/null; }
+    stop && rm -rf original && mkdir original
     cp -r --sparse=always d? original && truncate -s 64K original/*/member/wal/*.wal
 }
 value() { curl -sS -m 10 "$(url "$1")/v3/kv/range" -d '{"key": "YQ=="}' 2>&1 | jq -r '.kvs[0].value | @base64d'; }
@@ -40,6 +42,7 @@ check() { # WHAT, EXPECTED
     is "$1" "$2 closed" "$(for i in $members; do
         echo "$(value "$i") $(cd "d$i/member" && [ -f snap ] && [ -f before-consens/snap/db ] && [ ! -e wal ] && echo closed)"
     done | uniq)"
+    [ "${part:-}" != lagging ] || is "... with the write that it lacked" 1 "$(ctl 0 get later --print-value-only)"
     kill_all
 }
 
@@ -75,13 +78,14 @@ if [ "${FAULTS:-}" != all ]; then
     is "the calls were reached" 0 $?
     exit
 fi
-for part in ${PARTS:-crash renames full broken three}; do
+for part in ${PARTS:-crash renames full broken three lagging}; do
     with_etcd=
     case $part in
     crash) with_etcd=yes && each_call 0 0 ;;
     renames) each_call 0 0 FAIL_FROM=before-consens NO_EXCHANGE=1 ;;
     full) each_call 0 28 ;;
     broken) each_call 0 5 ;;
+    lagging) prepare 3 0 && each_call 0 0 FAIL_FROM=members ;;
     three)
         prepare 3
         with_etcd=yes

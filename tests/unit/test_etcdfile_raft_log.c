@@ -1,10 +1,11 @@
 /*
- * etcd's WAL: which damage is refused, which entries a database may lack, and the members (C12).
+ * etcd's WAL: which damage is refused, the effects of its entries, and the members (C12).
  */
 #include "etcd/file/import.h"
 #include "etcd/file/members.h"
-#include "etcd/file/replay.h"
+#include "kv/auth/accounts.h"
 #include "kv/records/import.h"
+#include "node/takeover_log.h"
 #include "replica/origin.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
@@ -47,12 +48,19 @@ static struct bolt_file begin_database(void)
     return bolt_file_begin(fileno(database), 512);
 }
 
+static void import_sample(void)
+{
+    struct bolt_file sample = begin_database();
+    import(bolt_file_write_sample(&sample, false));
+    struct bolt_file without_alarms = begin_database();
+    bolt_file_open_bucket(&without_alarms, "key");
+    assert_true(bolt_open(&bolt, fileno(database), bolt_file_end(&without_alarms)));
+}
+
 static int set_up(void **state)
 {
     (void)state;
-    struct bolt_file sample = begin_database();
-    import(bolt_file_write_sample(&sample, false));
-    survey.space_alarms = 0;
+    import_sample();
     raft_file_begin(&file);
     return 0;
 }
@@ -77,7 +85,9 @@ static bool scan(void)
 static uint64_t find_lacking(void)
 {
     assert_true(scan());
-    return replay_find_lacking(&wal, &(struct replay_source){&bolt, kv, &survey});
+    return wal.missing_index != 0 || raft_log_count(&wal) == 0
+               ? wal.missing_index
+               : raft_log_entry(&wal, 0).index;
 }
 
 /* ---- frames ---- */
@@ -150,65 +160,108 @@ static void an_entry_counts_beyond_the_commit_index_until_it_is_replaced(void **
     assert_int_equal(find_lacking(), APPLIED + 2);
 }
 
-static void only_requests_without_effect_may_follow_the_database(void **state)
+static void a_snapshot_of_a_later_term_replaces_the_entries(void **state)
 {
     (void)state;
-    static const struct {
-        bool is_harmless;
-        const char *requests[2];
-    } CASES[] = {
-        {true, {"1=5 2='PUT' 3='/0/version'", "100{1=5} 1012{1='root'}"}},
-        {true, {"7{1=5}", "10{1=1 3=1}"}},
-        {true, {"11{1{1=7 2=5}}", "1301{1=1}"}},
-        {false, {"9999{}"}},
-        {true, {"4{1='a' 3=77}", "4{1='gone' 5=1}"}},
-        {false, {"4{1='a' 3=" HELD "}"}},
-        {false, {"4{1='a' 5=1}"}},
-        {true, {"5{1='gone'}", "5{1='b' 2='held'}"}},
-        {false, {"5{1='a'}"}},
-        {false, {"5{1='b' 2='i'}"}},
-        // Txns: `a` is "3".
-        {true, {"6{1{2=3 3='a' 7='4'} 2{2{1='a'}} 3{1{1='a'}}}"}},
-        {false, {"6{1{2=3 3='a' 7='3'} 2{2{1='a'}}}"}},
-        {false, {"6{1{2=3 3='a' 7='4'} 3{2{1='a'}}}"}},
-        {true, {"6{1{1=3 2=3 3='gone' 7='4'} 2{2{1='a'}}}"}},
-        {true, {"6{1{2=1 3='a' 5=0} 2{2{1='a'}}}"}},
-        {false, {"6{1{2=1 3='gone' 5=0} 2{2{1='a'}}}"}},
-        {true, {"6{1{1=2 2=2 3='a' 6=1 64='z'} 2{3{1='a'}}}"}},
-        {false, {"6{1{1=1 2=2 3='a' 6=1 64='z'} 2{3{1='a'}}}"}},
-        {true, {"6{2{4{2{3{1='gone'}}}}}", "6{2{2{1='a'}} 2{2{1='b' 3=77}}}"}},
-        {false, {"6{2{4{2{3{1='a'}}}}}"}},
-        // Leases.
-        {false, {"8{1=60 2=77}"}},
-        {true, {"8{1=60 2=77}", "9{1=77}"}},
-        {true, {"8{1=90 2=" HELD "}", "9{1=77}"}},
-        {false, {"9{1=" HELD "}"}},
-        {false, {"9{1=" HELD "}", "8{1=60 2=" HELD "}"}},
-        // Users.
-        {true, {"1100{1='root'}", "1101{1='nobody'}"}},
-        {false, {"1100{1='nobody'}"}},
-        {false, {"1103{1='root'}"}},
-        {true, {"1011{}"}},
-    };
-    for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
-        raft_file_begin(&file);
-        for (unsigned j = 0; j < 2 && CASES[i].requests[j] != NULL; j++) {
-            add(APPLIED + 1 + j, CASES[i].requests[j]);
-        }
-        if ((find_lacking() == 0) != CASES[i].is_harmless) {
-            fail_msg("%s", CASES[i].requests[0]);
-        }
+    add(APPLIED + 1, PUT);
+    raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=%d 2=1", APPLIED - 1);
+    assert_int_equal(find_lacking(), APPLIED + 1);
+    raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=%d 2=2", APPLIED);
+    assert_int_equal(find_lacking(), 0);
+    assert_true(wal.last_term == 2 && wal.last_index == APPLIED);
+}
+
+enum { REFUSED = -1, REQUESTS_MAX = 4 };
+
+struct tail {
+    int revisions; // that it adds
+    const char *requests[REQUESTS_MAX];
+};
+
+static void check_tail(const struct tail *tail)
+{
+    const struct takeover_state imported = {kv, &bolt, &survey, {8, 8, 0, UINT64_MAX}, 2};
+    uint64_t before = kv_revision(kv);
+    uint64_t index = 0;
+    raft_file_begin(&file);
+    for (unsigned i = 0; i < REQUESTS_MAX && tail->requests[i] != NULL; i++) {
+        add(APPLIED + 1 + i, tail->requests[i]);
+    }
+    assert_true(scan());
+    const char *why = takeover_log_execute(&wal, &imported, &index);
+    if ((why != NULL ? REFUSED : (int)(kv_revision(kv) - before)) != tail->revisions) {
+        fail_msg("%s %s", tail->requests[0], why != NULL ? why : "has another effect");
     }
 }
 
-static void a_put_fails_until_the_alarm_is_disarmed(void **state)
+static void an_entry_has_the_effect_of_etcd_or_is_refused(void **state)
 {
     (void)state;
-    survey.space_alarms = 1;
-    add(APPLIED + 1, PUT);
-    add(APPLIED + 2, "10{1=2 3=1}");
-    add(APPLIED + 3, PUT);
-    assert_int_equal(find_lacking(), APPLIED + 3);
+    static const struct tail TAILS[] = {
+        {0, {"1=5 2='PUT' 3='/0/version'", "100{1=5} 1012{1='root'}"}},
+        {0, {"11{1{1=7 2=5}}", "1301{1=1}"}},
+        {REFUSED, {"9999{}"}},
+        {REFUSED, {"4{1='too long a key'}"}},
+        {REFUSED, {"6{2{4{2{2{1='a' 2='too long a value'}}}}}"}},
+        {REFUSED, {"6{2{2{1='a'}} 2{2{1='a'}}}"}},
+        {0, {"4{1='a' 3=77}", "4{1='gone' 5=1}"}},
+        {2, {"4{1='a' 3=" HELD "}", "4{1='a' 5=1}"}},
+        {0, {"5{1='gone'}", "5{1='b' 2='held'}"}},
+        {2, {"5{1='a'}", "5{1='a'}", "5{1='b' 2='i' 3=1}"}},
+        // Txns: `a` is "3".
+        {0, {"6{1{2=3 3='a' 7='4'} 2{2{1='a'}} 3{1{1='a'}}}"}},
+        {1, {"6{1{2=3 3='a' 7='4'} 3{2{1='a'}}}"}},
+        {2, {PUT, "6{1{2=3 3='a' 7='new'} 2{2{1='a'}} 2{4{2{2{1='b'}}}}}"}},
+        {0, {"6{2{4{2{3{1='gone'}}}}}", "6{2{2{1='a'}} 2{2{1='b' 3=77}}}"}},
+        {REFUSED, {"6{2{1{1='b' 4=99999}} 2{2{1='a'}}}"}},
+        // Leases.
+        {2, {"8{1=60 2=77}", "4{1='a' 3=77}", "9{1=77}", "4{1='a' 3=77}"}},
+        {0, {"8{1=9000000001 2=77}", "4{1='a' 3=77}"}},
+        {1, {"8{1=90 2=" HELD "}", "9{1=" HELD "}", "9{1=" HELD "}"}},
+        // The alarm NOSPACE lasts while a member has it, and lets deletions pass.
+        {1, {"10{1=1 2=5 3=1}", PUT, "10{1=2 2=5 3=1}", PUT}},
+        {0, {"10{1=1 2=5 3=1}", "10{1=1 2=6 3=1}", "10{1=2 2=5 3=1}", PUT}},
+        {1, {"10{1=1 2=5 3=1}", "6{2{3{1='held'}} 3{2{1='b'}}}", "5{1='a'}"}},
+        {0, {"10{1=1 2=5 3=2}", "5{1='a'}"}},
+        // Users.
+        {0, {"1100{1='root'}", "1101{1='nobody'}", "1011{}"}},
+        {REFUSED, {"1100{1='nobody'}"}},
+        {REFUSED, {"1103{1='root'}"}},
+    };
+    for (size_t i = 0; i < sizeof TAILS / sizeof *TAILS; i++) {
+        import_sample();
+        check_tail(&TAILS[i]);
+    }
+}
+
+#define APP "100{2='job' 3=9} "
+
+static void an_entry_has_the_rights_of_its_user(void **state)
+{
+    (void)state;
+    static const struct tail TAILS[] = {
+        {1, {APP PUT, APP "4{1='b'}", APP "6{2{2{1='a'}} 3{2{1='b'}}}"}},
+        {0, {PUT, "100{2='job' 3=8} " PUT, "100{2='nobody' 3=9} " PUT}},
+        {0, {APP "9{1=" HELD "}", "9{1=" HELD "}", APP "4{1='a' 3=" HELD "}"}},
+        {0, {"8{1=60 2=77}", "9{1=77}", APP "4{1='a' 3=77}"}},
+        {0, {APP "1100{1='nobody'}"}},
+        {REFUSED, {APP "6{2{4{2{2{1='b'}}}}}"}},
+    };
+    const struct cs_view name = view_of_text("job");
+    const struct permission permission = {PERMISSION_WRITE, .key = view_of_text("a")};
+    for (size_t i = 0; i < sizeof TAILS / sizeof *TAILS; i++) {
+        import_sample();
+        assert_int_equal(kv_import_role(kv, &(struct role){.name = name,
+                                                           .permissions = &permission,
+                                                           .permission_count = 1}),
+                         AUTH_OK);
+        assert_int_equal(
+            kv_import_account(
+                kv, &(struct account){.name = name, .roles = &name, .role_count = 1}),
+            AUTH_OK);
+        kv_import_auth(kv, true, 9);
+        check_tail(&TAILS[i]);
+    }
 }
 
 /* ---- members ---- */
@@ -253,8 +306,7 @@ static void the_wal_says_who_is_a_member_and_the_database_gives_names(void **sta
 
 /* ---- equal members ---- */
 
-static struct paxos_id
-origin_with(int64_t ttl_s, int64_t left_s, uint64_t mark, bool is_bare)
+static struct paxos_id origin_with(int64_t ttl_s, int64_t left_s, uint64_t mark)
 {
     struct bolt_file rows = begin_database();
     bolt_file_open_bucket(&rows, "key");
@@ -269,24 +321,20 @@ origin_with(int64_t ttl_s, int64_t left_s, uint64_t mark, bool is_bare)
     import(bolt_file_end(&rows));
     kv_import_align(kv, ETCD_IMPORT_TIME_MS);
     struct cs_digest data = kv_import_digest_data(kv);
-    if (is_bare) {
-        kv_import_drop_past(kv);
-    }
     return origin_of_takeover(kv_revision(kv), data, kv_import_digest(kv));
 }
 
 static void origins_show_how_members_differ(void **state)
 {
     (void)state;
-    const struct paxos_id own = origin_with(60, 0, 3, false);
+    const struct paxos_id own = origin_with(60, 0, 3);
     assert_true(origin_is_one(own) && origin_has_chosen_jump(own));
     assert_int_equal(origin_revision_near(own, 2), 9);
     assert_int_equal(origin_revision_near(own, 2000), 9);
-    assert_int_equal(origin_with(60, 30, 3, false).low, own.low);
-    assert_int_not_equal(origin_with(61, 0, 3, false).high, own.high);
-    assert_int_equal(origin_with(60, 0, 7, false).high, own.high);
-    assert_int_not_equal(origin_with(60, 0, 7, false).low, own.low);
-    assert_int_equal(origin_with(60, 0, 7, true).low, origin_with(60, 0, 3, true).low);
+    assert_int_equal(origin_with(60, 30, 3).low, own.low);
+    assert_int_not_equal(origin_with(61, 0, 3).high, own.high);
+    assert_int_equal(origin_with(60, 0, 7).high, own.high);
+    assert_int_not_equal(origin_with(60, 0, 7).low, own.low);
 }
 
 int main(void)
@@ -299,11 +347,11 @@ int main(void)
                                set_up),
         cmocka_unit_test_setup(
             an_entry_counts_beyond_the_commit_index_until_it_is_replaced, set_up),
-        cmocka_unit_test_setup(only_requests_without_effect_may_follow_the_database,
-                               set_up),
+        cmocka_unit_test_setup(an_entry_has_the_effect_of_etcd_or_is_refused, set_up),
         cmocka_unit_test_setup(the_wal_says_who_is_a_member_and_the_database_gives_names,
                                set_up),
-        cmocka_unit_test_setup(a_put_fails_until_the_alarm_is_disarmed, set_up),
+        cmocka_unit_test_setup(a_snapshot_of_a_later_term_replaces_the_entries, set_up),
+        cmocka_unit_test(an_entry_has_the_rights_of_its_user),
         cmocka_unit_test(origins_show_how_members_differ),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -114,8 +114,8 @@ static void a_directory_that_may_lack_writes_is_refused(void **state)
     assert_int_equal(rename(SEGMENT(2), SEGMENT(1)), 0);
     assert_int_equal(try_to_open(), ETCD_OPENED);
     write_file("member/snap/0000000000000002.snap.db", view_of_text("newer"));
-    assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
-    assert_non_null(strstr(error.text, "WAL"));
+    assert_int_equal(try_to_open(), ETCD_OPENED);
+    assert_int_equal(etcd.log.missing_index, 2);
 }
 
 static void etcd_does_not_use_the_files_unnoticed(void **state)

@@ -176,8 +176,8 @@ static void only_files_that_never_voted_are_dropped(void **state)
          DISK_RESTORED, DISK_BY_SETTING, SET_RESTORE, FILES_PENDING, WAS_RUN);
     EACH(START_RUNNING, check_restore, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
          DISK_BY_SETTING, SET_RESTORE, SEAT_FOUNDER, SEAT_LEARNER, PEERS_WILLING,
-         PEERS_DATA, PEERS_LATER, PEERS_VOID, FILES_CHANGED, FILES_PENDING, PEERS_DETAILS,
-         WAS_STAGED);
+         PEERS_DATA, PEERS_LATER, PEERS_VOID, FILES_CHANGED, FILES_PENDING,
+         PEERS_RANK_LOWER, WAS_STAGED);
 }
 
 /* ---- recoveries ---- */
@@ -218,7 +218,8 @@ static bool check_two_clusters(void)
     bool is_smaller =
         is[SET_RECOVER] && !is[DISK_LOST] && is[DISK_RECOVERED] && is[PEERS_LARGER];
     assert_int_equal(plan.action == DO_YIELD, is_smaller && !is[DISK_GROWN]);
-    assert_false(plan.action == DO_REFUSE && (has_served || !is[PEERS_REPLACED]));
+    assert_false(plan.action == DO_REFUSE && is[DISK_CONFIG] &&
+                 (has_served || !is[PEERS_REPLACED]));
     if (!is[DISK_STARTED] ||
         !(is[PEERS_REPLACED] || is[PEERS_OLD_LEADER] || is[PEERS_CALL])) {
         return false;
@@ -288,6 +289,7 @@ static const struct remedy {
 } REMEDIES[START_REASONS] = {
     [WHY_BESIDE_ETCD] = {"move etcd's files", {-FILES_ETCD, -FILES_SNAP, -FILES_NESTED}},
     [WHY_TAKEOVER_GONE] = {"initial-cluster-state=existing", {SET_JOIN}},
+    [WHY_PARTIAL_LOG] = {"{failure}", {-FILES_PARTIAL}},
     [WHY_IN_MEMBER] = {"the directory above", {-FILES_IN_MEMBER}},
     [WHY_IN_NATIVE] = {"another data-dir", {-FILES_IN_NATIVE}},
     [WHY_IN_ETCD] = {"another directory", {-FILES_IN_ETCD}},

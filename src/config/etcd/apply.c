@@ -336,6 +336,16 @@ static void take_numbers(const struct as_etcd_given *given, struct settings *set
         (uint32_t)clamp(find_login_ttl_s(given), 0, INT32_MAX);
 }
 
+/* One and a half election timeouts, in whole heartbeats, rounded up. */
+static int64_t find_lease_min_s(const struct as_etcd_given *given)
+{
+    int64_t beat_ms = clamp(as_etcd_number(given, "heartbeat-interval"), 0, INT32_MAX);
+    int64_t timeout_ms = clamp(as_etcd_number(given, "election-timeout"), 0, INT32_MAX);
+    beat_ms = beat_ms > 0 ? beat_ms : 100;
+    int64_t beats = (timeout_ms > 0 ? timeout_ms : 1000) / beat_ms * 3 / 2;
+    return (beats * beat_ms - 1) / 1000 + 1;
+}
+
 bool as_etcd_apply(const struct settings_source *source,
                    struct settings *settings,
                    struct error *out_error)
@@ -343,6 +353,7 @@ bool as_etcd_apply(const struct settings_source *source,
     const struct as_etcd_given *given = source->as_etcd;
     struct as_etcd *etcd = &settings->as_etcd;
     etcd->is_on = true;
+    etcd->lease_min_s = find_lease_min_s(given);
     take_numbers(given, settings);
     return check_native(source, settings, out_error) &&
            take_directories(given, settings, out_error) &&

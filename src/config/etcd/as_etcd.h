@@ -64,6 +64,7 @@ struct as_etcd { // all zero: the node was started by `consens server`
     uint64_t quota_bytes;                   // quota-backend-bytes; 0: not set
     uint32_t learners_max;                  // max-learners; 0: not set
     uint32_t bcrypt_cost;                   // 0: not set
+    int64_t lease_min_s;                    // of etcd with these flags
     uint32_t login_ttl_s;                   // auth-token-ttl; 0: not set
 };
 

@@ -124,20 +124,6 @@ static enum etcd_opening fail_in_use(const char *path, struct error *out_error)
     return ETCD_UNAVAILABLE;
 }
 
-void etcd_directory_explain_lag(const struct etcd_directory *directory,
-                                uint64_t index,
-                                struct error *out_error)
-{
-    (void)error_set(
-        out_error,
-        "%s may lack writes that etcd acknowledged: it ends at index %llu, and does not "
-        "show the effect of index %llu of the WAL. Start etcd again on all members, "
-        "stop the clients, write and delete a key (etcdctl put swap 1; etcdctl del "
-        "swap), and stop all members together with SIGTERM",
-        directory->database_path, (unsigned long long)directory->log.applied_index,
-        (unsigned long long)index);
-}
-
 /* ---- the database ---- */
 
 static enum etcd_opening open_database(struct etcd_directory *directory,
@@ -241,10 +227,10 @@ static enum etcd_opening scan_wal(struct etcd_directory *directory,
 }
 
 /* A follower stores a leader's database as INDEX.snap.db, and renames it later. */
-static enum etcd_opening compare_indexes(const struct etcd_directory *directory,
+static enum etcd_opening compare_indexes(struct etcd_directory *directory,
                                          struct error *out_error)
 {
-    const struct raft_log *log = &directory->log;
+    struct raft_log *log = &directory->log;
     struct listing received = list(directory->snap_path, is_received);
     if (received.count < 0) {
         return fail_to_read(directory->snap_path, out_error);
@@ -253,8 +239,7 @@ static enum etcd_opening compare_indexes(const struct etcd_directory *directory,
     listing_fini(&received);
     newest = newest > log->snapshot.index ? newest : log->snapshot.index;
     if (newest > log->applied_index) {
-        etcd_directory_explain_lag(directory, newest, out_error);
-        return ETCD_INCOMPLETE;
+        log->missing_index = newest;
     }
     if (log->applied_index > log->last_index &&
         log->applied_index > log->snapshot.index) {

@@ -33,11 +33,6 @@ bool etcd_directory_has_segments(const char *wal_path);
 enum etcd_opening etcd_directory_open(struct etcd_directory *directory,
                                       struct error *out_error);
 
-/* The message for a database that may lack this entry of the WAL. */
-void etcd_directory_explain_lag(const struct etcd_directory *directory,
-                                uint64_t index,
-                                struct error *out_error);
-
 /* False if the database or a segment was written, replaced, added or removed meanwhile. */
 bool etcd_directory_is_unchanged(const struct etcd_directory *directory);
 

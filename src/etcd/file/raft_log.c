@@ -95,7 +95,7 @@ static void note_missing(struct raft_log *log, uint64_t index)
 
 static bool take_entry(struct raft_log *log, struct cs_view entry)
 {
-    enum { KIND = 1, INDEX = 3, DATA, V2_PATH = 3 };
+    enum { KIND = 1, TERM, INDEX, DATA, V2_PATH = 3 };
     uint64_t kind = message_get(entry, KIND).value;
     uint64_t index = message_get(entry, INDEX).value;
     struct cs_view data = message_get(entry, DATA).bytes;
@@ -109,6 +109,7 @@ static bool take_entry(struct raft_log *log, struct cs_view entry)
         note_missing(log, known + 1);
     }
     log->last_index = index;
+    log->last_term = message_get(entry, TERM).value;
     log->has_run |= kind == KIND_REQUEST;
     log->has_v2_keys |=
         kind == KIND_REQUEST &&
@@ -156,6 +157,13 @@ static void commit_snapshot(struct raft_log *log)
         (pending.index <= log->commit_index || pending.index <= log->applied_index)) {
         log->pending = log->snapshot;
         log->snapshot = pending;
+        if (pending.term > log->last_term ||
+            (pending.term == log->last_term && pending.index > log->last_index)) {
+            drop_from(log, pending.index + 1);
+            log->last_index = pending.index;
+            log->last_term = pending.term;
+            log->has_run |= pending.term > 1;
+        }
     }
 }
 
@@ -170,6 +178,7 @@ static bool take_record(struct raft_log *log, uint64_t type, struct cs_view data
     case TYPE_ENTRY:
         return take_entry(log, data);
     case TYPE_STATE:
+        log->current_term = message_get(data, 1).value;
         log->commit_index = message_get(data, 3).value;
         commit_snapshot(log);
         return !message_get(data, 4).has_bytes; // an entry: no checksum covers the type

@@ -10,7 +10,7 @@
  *   type 1     1 the member's id, 2 the cluster's
  *   type 2     an entry: 1 kind (0 request, 1 change of members), 2 term, 3 index, 4 data. It
  *              replaces all entries from its index on.
- *   type 3     3 the commit index, which can be below an acknowledged write
+ *   type 3     1 the current term, 3 the commit index, which can be below an acknowledged write
  *   type 4     begins each segment, and repeats the CRC
  *   type 5     a snapshot: 1 index, 2 term, 3 its members (from etcd 3.5 on)
  *
@@ -49,9 +49,12 @@ struct raft_log {           // starts zeroed, but for the first field
     uint64_t applied_index; // the database's consistent_index
     uint64_t member_id;
     uint64_t cluster_id;
-    uint64_t last_index;
+    uint64_t
+        last_index; // of its last entry, or of a leader's snapshot that has replaced it
+    uint64_t last_term;
+    uint64_t current_term;
     uint64_t commit_index;
-    uint64_t missing_index; // the first one after applied_index that is not kept; or 0
+    uint64_t missing_index;        // one after applied_index that is not kept; or 0
     struct raft_snapshot snapshot; // the newest one that is committed
     struct raft_snapshot pending;  // a newer one
     bool has_run;     // etcd has used it; a restore writes only changes of members

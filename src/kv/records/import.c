@@ -79,9 +79,3 @@ struct cs_digest kv_import_digest_data(struct kv *kv)
     kv->compacted_revisions = compacted_revisions;
     return digest;
 }
-
-void kv_import_drop_past(struct kv *kv)
-{
-    kv->compacted_revisions = 0;
-    deletions_forget(&kv->deletions, kv->revision);
-}

@@ -38,7 +38,5 @@ struct cs_digest kv_import_digest(const struct kv *kv);
 void kv_import_align(struct kv *kv, uint64_t time_ms);
 /* A digest of the state without its compaction mark and its tombstones. It changes nothing. */
 struct cs_digest kv_import_digest_data(struct kv *kv);
-/* Discards both. */
-void kv_import_drop_past(struct kv *kv);
 
 #endif

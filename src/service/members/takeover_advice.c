@@ -2,6 +2,7 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "replica/ranks.h"
 #include "service/members/advice.h"
 #include "service/members/seats.h"
 #include "wal/fields.h"
@@ -47,11 +48,11 @@ static void add_remedies(const struct replica *replica,
                          const struct findings *findings,
                          struct error *out)
 {
-    if (findings->text.text[0] != '\0') {
+    if (findings->has_empty || replica_ranks(replica)->verdict == RANK_CONFLICT) {
         error_add(
             out,
             ". The members differ, so no cluster forms. Stop them, start etcd again "
-            "on all%s, stop the clients, and stop all members together. Or restore "
+            "on all%s, wait until all have caught up, and swap again. Or restore "
             "one snapshot on all",
             findings->has_empty ? " (remove and add a member that has lost its data)"
                                 : "");
@@ -62,7 +63,8 @@ static void add_remedies(const struct replica *replica,
                      "initial-cluster-state=existing",
                      out);
     advice_add_seats(replica, ". There is no response from ", findings->silent,
-                     ": all members must be swapped together. If one is lost for good, "
+                     ": the cluster forms once all members are swapped."
+                     " If one is lost for good, "
                      "start etcd again and run etcdctl member remove first",
                      out);
 }
@@ -74,6 +76,12 @@ bool takeover_advice_add(const struct replica *replica, struct error *out)
     struct findings findings = {.has_empty = !is_own};
     if (paxos_config_of(replica_core(replica))->started != 0) {
         return false;
+    }
+    if (!id_is_none(replica_ranks(replica)->wanted)) {
+        error_add(out, "%s waits to take over from etcd, and fetches the data of %s",
+                  replica_own_name(replica),
+                  replica_name(replica, replica_ranks(replica)->best));
+        return true;
     }
     SEATS_FOREACH(seat, seats_of_members(replica) & ~(1u << core->seat))
     {

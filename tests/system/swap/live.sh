@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# The swap needs no stopped clients, however each member of etcd ends. SEED and TRIALS choose the trials of trials.py.
+# needs: tools
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/lib_takeover.sh
+. "$here/lib_takeover.sh"
+free_ports 6
+python3 -uB "$here/swap/trials.py" "$consens" "${SEED:-2}" "${TRIALS:-3}" "${ports[@]}"
+is 'no swap is refused, and no acknowledged write is lost' 0 $?
