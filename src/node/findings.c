@@ -10,6 +10,8 @@
 
 #include <errno.h>
 
+#define FORCED "force-new-cluster" // in NOTE_OUTLIVED
+
 /* ---- the node's directory ---- */
 
 static bool
@@ -59,6 +61,7 @@ int findings_take_disk(struct findings *found, const struct files *files)
     facts[DISK_TWICE] = has_note(files, NOTE_TWICE, &note, &error);
     facts[WAS_OUTLIVED] |= has_note(files, NOTE_OUTLIVED, &note, &error) &&
                            strcmp(note.text, found->hearing.settings->recover) == 0;
+    facts[WAS_FORCED] |= facts[SET_FORCE] && strcmp(note.text, FORCED) == 0;
     (void)has_note(files, NOTE_STAYED, &found->hearing.stayed, &error);
     take_usage(facts, files);
     return error;
@@ -72,7 +75,8 @@ int findings_note(struct findings *found,
     struct error note;
     if (action == DO_NOTE_OUTLIVED || action == DO_YIELD) {
         return note_write(files, action == DO_YIELD ? NOTE_TWICE : NOTE_OUTLIVED,
-                          hearing->settings->recover);
+                          hearing->start.facts[SET_FORCE] ? FORCED
+                                                          : hearing->settings->recover);
     }
     if (action != DO_NOTE_STAYED) {
         return 0;
@@ -85,7 +89,8 @@ int findings_note(struct findings *found,
 
 int findings_drop_outlived(const struct findings *found, const struct files *files)
 {
-    return found->hearing.start.facts[WAS_OUTLIVED] ? 0
+    const bool *facts = found->hearing.start.facts;
+    return facts[WAS_OUTLIVED] || facts[WAS_FORCED] ? 0
                                                     : note_remove(files, NOTE_OUTLIVED);
 }
 

@@ -137,10 +137,9 @@ void membership_ask_url(struct seating_sources *sources, struct hearing *hearing
     }
 }
 
-/* Members dial a silent peer at least every 220 ms. A port that is busy is reported later. */
-bool membership_is_dialed(const struct settings *settings)
+/* A port that is busy is reported later. */
+bool membership_is_dialed(const struct settings *settings, int wait_ms)
 {
-    enum { LISTEN_MS = 300 };
     struct address address;
     struct sockaddr_storage bound;
     struct error unused;
@@ -159,7 +158,7 @@ bool membership_is_dialed(const struct settings *settings)
     bool has_caller =
         setsockopt(port.fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
         bind(port.fd, (const struct sockaddr *)&bound, bytes) == 0 &&
-        listen(port.fd, 1) == 0 && poll(&port, 1, LISTEN_MS) > 0;
+        listen(port.fd, 1) == 0 && poll(&port, 1, wait_ms) > 0;
     (void)close(port.fd);
     return has_caller;
 }

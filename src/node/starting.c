@@ -11,6 +11,7 @@
 #include "paxos/member.h"
 
 enum { WATCH_EVERY_MS = 100, STABLE_MS = 1000 };
+enum { DIAL_MS = 300 }; // members dial a silent peer at least every 220 ms
 
 static bool *facts_of(struct starting *starting)
 {
@@ -186,14 +187,15 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
     }
     code = recover_write(&job, out_error);
     if (code == ENGINE_EXIT_OK) {
-        log_line(
-            LOG_LEVEL_WARN,
-            "event=cluster_recovered revision=%llu keys=%llu kept=%s/%s meaning=\""
-            "server/recover made this node a new cluster of one. Writes that only the "
-            "lost nodes had are lost\"",
-            (unsigned long long)survivor.head.revision,
-            (unsigned long long)kv_item_count(survivor.kv),
-            engine->settings->data_directory, job.kept.text);
+        log_line(LOG_LEVEL_WARN,
+                 "event=cluster_recovered revision=%llu keys=%llu kept=%s/%s meaning=\""
+                 "%s made this node a new cluster of one. Writes that only the "
+                 "lost nodes had are lost\"",
+                 (unsigned long long)survivor.head.revision,
+                 (unsigned long long)kv_item_count(survivor.kv),
+                 engine->settings->data_directory, job.kept.text,
+                 starting_has(engine->starting, SET_FORCE) ? "force-new-cluster"
+                                                           : "server/recover");
     }
     kv_destroy(&survivor.kv);
     return (enum engine_exit)code;
@@ -297,7 +299,7 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
         explain_misplaced(engine, &starting->found.detail);
     }
     while ((action = step(starting, START_SEATED, &code, out_error)) == DO_ASK_PORT) {
-        facts_of(starting)[PORT_DIALED] = membership_is_dialed(engine->settings);
+        facts_of(starting)[PORT_DIALED] = membership_is_dialed(engine->settings, DIAL_MS);
     }
     starting->may_found = action == DO_FOUND;
     return code;

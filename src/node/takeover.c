@@ -9,6 +9,7 @@
 #include "node/book_store.h"
 #include "node/directory.h"
 #include "node/findings.h"
+#include "node/membership.h"
 #include "node/neighbors.h"
 #include "node/takeover_files.h"
 #include "paxos/member.h"
@@ -190,15 +191,35 @@ static bool list_founders(struct settings *settings, struct error *out_error)
                      why.text);
 }
 
+static void drop_other_members(struct etcd_directory *etcd)
+{
+    const struct etcd_member *own =
+        etcd_members_find(&etcd->members, etcd->log.member_id);
+    if (own != NULL && etcd->members.count > 1) {
+        etcd->members.items[0] = *own;
+        etcd->members.items[0].is_learner = false;
+        etcd->members.count = 1;
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=etcd_members_dropped meaning=\"force-new-cluster makes this member a "
+            "cluster of one. Writes that only the others had are lost\"");
+    }
+}
+
 /* ---- the three kinds of directories ---- */
 
-static enum engine_exit begin_takeover(struct settings *settings, struct error *out_error)
+static enum engine_exit begin_takeover(struct settings *settings,
+                                       enum start_action action,
+                                       struct error *out_error)
 {
     struct takeover *takeover = settings->takeover;
     enum etcd_opening opening = etcd_directory_open(&takeover->etcd, out_error);
     enum engine_exit code = ENGINE_EXIT_OK;
     settings->is_join = false;
     settings->join_url[0] = '\0';
+    if (opening == ETCD_OPENED && action == DO_TAKE_ALONE) {
+        drop_other_members(&takeover->etcd);
+    }
     if (opening != ETCD_OPENED) {
         code = opening == ETCD_INCOMPLETE ? ENGINE_EXIT_DAMAGED : ENGINE_EXIT_DIRECTORY;
     } else if (!takeover_files_check(takeover->member, out_error)) {
@@ -255,7 +276,11 @@ static enum engine_exit choose(struct settings *settings,
     facts[FILES_NESTED] = files->has_nested;
     facts[FILES_IN_MEMBER] = neighbors_is_member(settings->as_etcd.directory);
     facts[FILES_IN_NATIVE] = neighbors_has_node(settings->as_etcd.directory);
-    const struct start_plan plan = start_step(&found.hearing.start, START_AS_ETCD, 0);
+    struct start_plan plan;
+    while ((plan = start_step(&found.hearing.start, START_AS_ETCD, 0)).action ==
+           DO_ASK_PORT) {
+        facts[PORT_DIALED] = membership_is_dialed(settings, START_LISTEN_MS);
+    }
     if (plan.action == DO_REFUSE) {
         (void)error_set(&found.detail, "%s",
                         files->has_nested ? "member"
@@ -263,8 +288,8 @@ static enum engine_exit choose(struct settings *settings,
                                           : "wal");
         return findings_explain(&found, plan.reason, NULL, out_error);
     }
-    if (plan.action == DO_TAKE_OVER) {
-        return begin_takeover(settings, out_error);
+    if (plan.action == DO_TAKE_OVER || plan.action == DO_TAKE_ALONE) {
+        return begin_takeover(settings, plan.action, out_error);
     }
     if (facts[DISK_CONFIG] || facts[DISK_RESTORED]) {
         settings->is_join =

@@ -14,7 +14,6 @@
 #include "node/takeover_log.h"
 #include "replica/ranks.h"
 #include "wal/restored.h"
-#include "wal/snapshot_files.h"
 
 #include <errno.h>
 
@@ -144,12 +143,15 @@ import_members(const struct takeover *takeover, struct kv *kv, struct error *out
 static void log_import(const struct etcd_directory *etcd, const struct backup *backup)
 {
     const struct survey *survey = backup->survey;
+    unsigned long long leases = 0;
+    for (uint64_t id = 0; (id = kv_lease_after(backup->kv, 0, id)) != 0;) {
+        leases++;
+    }
     log_line(LOG_LEVEL_INFO,
              "event=etcd_imported file=%s revision=%llu keys=%llu leases=%llu members=%u "
              "term=%llu index=%llu database_index=%llu",
              etcd->database_path, (unsigned long long)kv_revision(backup->kv),
-             (unsigned long long)kv_item_count(backup->kv),
-             (unsigned long long)survey->leases, etcd->members.count,
+             (unsigned long long)kv_item_count(backup->kv), leases, etcd->members.count,
              (unsigned long long)etcd->log.last_term,
              (unsigned long long)etcd->log.last_index,
              (unsigned long long)etcd->log.applied_index);
@@ -226,7 +228,7 @@ write_state(struct engine *engine, struct backup *backup, struct error *out_erro
 }
 
 /*
- * A directory with a Config and the same data is kept, because a peer may have START. One with other
+ * A directory with a Config and the same data stays, because a peer may have START. One with other
  * data is replaced even if it has START: etcd has run since, and the directory has never voted.
  */
 static bool has_import(const struct engine *engine)
@@ -281,38 +283,24 @@ takeover_import(struct engine *engine, bool may_keep, struct error *out_error)
     return code;
 }
 
-/* The new incarnation voids every Config that names the former data. */
-static bool move_fetched(const struct files *stage, void *context, struct error *out_why)
-{
-    const struct engine *engine = context;
-    const struct wal_base *base = replica_received(engine->replica);
-    char name[FILES_NAME_BYTES];
-    char staged[2 * FILES_NAME_BYTES];
-    snapshot_name(name, SNAPSHOT_FINISHED, base->slot);
-    (void)snprintf(staged, sizeof staged, "%s/%s", DATADIR_NAMES[PART_STAGE], name);
-    int error = note_write(&engine->files, NOTE_IMPORTING,
-                           format_note(engine->settings->takeover, true).text);
-    error =
-        error != 0 ? error : restored_format_cleared(stage, base, directory_draw_id());
-    error = error != 0 ? error
-                       : -engine->files.rename_file(engine->files.context, name, staged);
-    return error == 0 || error_set(out_why, "%s", files_strerror(error).text);
-}
-
 bool takeover_import_adopt(struct engine *engine)
 {
-    struct datadir_change change = {FATE_DROP, move_fetched, .context = engine};
+    const struct paxos_id origin = replica_received(engine->replica)->origin;
     log_line(LOG_LEVEL_INFO,
              "event=etcd_data_fetched peer=%s meaning=\"that member has "
              "the best log of etcd\"",
              replica_name(engine->replica, replica_ranks(engine->replica)->best));
     struct error why;
-    if (directory_replace(&engine->files, engine->settings->data_directory, &change,
-                          &why) != ENGINE_EXIT_OK) {
+    int error = note_write(&engine->files, NOTE_IMPORTING,
+                           format_note(engine->settings->takeover, true).text);
+    error = error != 0
+                ? error
+                : restored_change_origin(&engine->files, origin, directory_draw_id());
+    if (directory_check(engine->settings->data_directory, error, &why) !=
+        ENGINE_EXIT_OK) {
         log_message("%s" TAKEOVER_UNCHANGED, why.text);
-        return false;
     }
-    return true;
+    return error == 0;
 }
 
 /* ---- the move ---- */

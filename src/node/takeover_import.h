@@ -16,7 +16,7 @@
 enum engine_exit
 takeover_import(struct engine *engine, bool may_keep, struct error *out_error);
 
-/* Once the log is closed: makes a directory of the snapshot that it has fetched (C14), or logs why not. */
+/* Once the log is closed: switches to the snapshot that it has fetched (C14), or logs why not. */
 bool takeover_import_adopt(struct engine *engine);
 
 /*

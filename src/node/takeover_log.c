@@ -145,7 +145,7 @@ static const char *prepare(const struct execution *run, const Pb__TxnRequest *tx
     return why;
 }
 
-/* Only late releases of etcd check the rights for nested txns, and for the options of their puts. */
+/* Only late releases of etcd check the rights for nested txns, and the options of their puts. */
 static void keep_what_all_check(const Pb__TxnRequest *txn)
 {
     for (size_t i = 0; i < txn->n_success + txn->n_failure; i++) {

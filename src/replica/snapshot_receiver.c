@@ -1,7 +1,7 @@
 /*
  * snapshot_receiver.c - receives a peer's snapshot (S6), because the other nodes have compacted
- * slots that this one lacks, because its own snapshot is lost (S7), or because a peer has imported a
- * better log of etcd (C14). The node then restarts with it.
+ * slots that this one lacks, because its own snapshot is lost (S7), or because a peer has imported
+ * a better log of etcd (C14). The node then restarts with it.
  *
  * The file is requested range by range, and the snapshot worker writes it. The other nodes are
  * asked in turn until one has a snapshot; the leader comes last, as it has other work. A request is

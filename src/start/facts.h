@@ -17,6 +17,7 @@ enum start_fact {
     SET_JOIN_ONLY, // ... with the value `only`
     SET_REJOIN,
     SET_ADOPT,
+    SET_FORCE,     // etcd's force-new-cluster
     SET_RESTORE,
     SET_RECOVER,
     SET_SURVIVOR,  // server/recover names this node
@@ -105,6 +106,7 @@ enum start_fact {
     /* ---- the memory of the process ---- */
     WAS_RUN,       // this is a restart within the process
     WAS_OUTLIVED,  // the cluster has had a quorum with this server/recover; also a note
+    WAS_FORCED,    // likewise with force-new-cluster
     WAS_SUCCEEDED, // its successor was heard
     WAS_SERVING,   // the cluster has been serving, and has not merely returned
     WAS_FROZEN,    // so the messages that arrive now may be old

@@ -38,6 +38,7 @@ void hearing_take_settings(struct hearing *hearing, const struct settings *setti
     facts[SET_ADOPT] = settings->is_adopt;
     facts[SET_RESTORE] = settings->restore[0] != '\0';
     facts[SET_RECOVER] = recovery_parse(settings->recover, &hearing->recovery);
+    facts[SET_FORCE] = settings->as_etcd.forces_new_cluster && !facts[SET_RECOVER];
     facts[SET_SURVIVOR] =
         strcmp(survivor, settings->nodes[settings->node_index].name) == 0;
     facts[SET_OUTSIDER] =

@@ -164,6 +164,19 @@ static const struct {
     "server/recover = {recover} names {survivor}, which is no founder and has not "
     "called. No empty cluster forms meanwhile. Start that node, add it to the list of "
     "nodes, or correct or remove the setting"},
+[WHY_FORCE_DIALED] = {.text =
+    "force-new-cluster has no effect, because another member calls this one. To give up "
+    "the others, stop them and restart this node"},
+[WHY_FORCE_SPENT] = {.text =
+    "force-new-cluster has no further effect: since it was set, the cluster has been "
+    "recovered or has had a quorum. Remove it. It acts again only after a start without "
+    "it"},
+[WHY_FORCE_FAILED] = {.text =
+    "force-new-cluster has failed on this node: {failure}"},
+[WHY_FORCE_NEWER] = {.text =
+    "force-new-cluster waits, because the log of {newer} is newer than this node's, and "
+    "may hold acknowledged writes. Stop this node, and use the flag there. To give those "
+    "writes up, stop that member"},
 [WHY_RESTORE_DONE] = {.text =
     "server/restore restored this cluster {restored}. Remove the setting "
     "(CONSENS_RESTORE): after the loss of all volumes it would bring that backup back"},

@@ -32,9 +32,10 @@ enum start_action {
     DO_NOTHING,
     DO_REFUSE, // exit with the reason's code, and change no file
     // The members of a node that starts as etcd:
-    DO_LIST,      // those of initial-cluster
-    DO_RESUME,    // its stored ones
-    DO_TAKE_OVER, // etcd's
+    DO_LIST,       // those of initial-cluster
+    DO_RESUME,     // its stored ones
+    DO_TAKE_OVER,  // etcd's
+    DO_TAKE_ALONE, // of etcd's, only itself
     // Each of these finds facts, and the step is repeated:
     DO_ASK_TO_JOIN,
     DO_ASK_URL,

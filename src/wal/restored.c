@@ -94,6 +94,22 @@ int restored_format_member(const struct files *files,
     return error;
 }
 
+int restored_change_origin(const struct files *files,
+                           struct paxos_id origin,
+                           struct paxos_id incarnation)
+{
+    struct superblock_file file;
+    struct superblock superblock = {0};
+    superblock_init(&file, files);
+    bool is_free = superblock_read(&file, &superblock) == SUPERBLOCK_VALID &&
+                   superblock.config.member_count == 0;
+    superblock.base.origin = origin;
+    superblock.member = incarnation;
+    int error = is_free ? superblock_write(&file, &superblock) : EIO;
+    superblock_fini(&file);
+    return error;
+}
+
 enum wal_status restored_check_finished(struct wal *wal)
 {
     const struct files *files = &wal->files;

@@ -36,6 +36,14 @@ int restored_format_member(const struct files *files,
                            const struct wal_base *base,
                            const struct paxos_config *config);
 
+/*
+ * For a closed directory without a Config, whose snapshot has been replaced (C14). The new
+ * incarnation voids every Config that names the former data. Returns 0 or an errno.
+ */
+int restored_change_origin(const struct files *files,
+                           struct paxos_id origin,
+                           struct paxos_id incarnation);
+
 /* For wal_open(): refuses a directory whose restore did not finish. */
 enum wal_status restored_check_finished(struct wal *wal);
 

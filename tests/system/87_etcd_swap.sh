@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Debian's etcd.service and /etc/default/etcd start consens with the manual's drop-in alone: as they are installed, and for
-# three members with users. Patroni, which logs in with a password, goes on without a restart.
+# three members with users. Patroni, which logs in with a password, keeps its primary while they are swapped in turn.
 # needs: root
 if [ -z "${IS_ISOLATED:-}" ]; then # for etcd's default ports; its end also ends every process
     IS_ISOLATED=1 exec unshare -npf --mount-proc --kill-child timeout 280 bash "$0"
@@ -21,13 +21,14 @@ install_machine() {
     chown etcd: "$root/var/lib/etcd"
 }
 are_ready() { for machine; do [ -e "$work/m$machine/ready" ] || return 1; done; }
+launch_unit() {
+    rm -f "$work/m$1/ready"
+    "$here/etcd_unit.py" "$work/m$1" >>"$work/node-$1.log" 2>&1 &
+    units[$1]=$!
+    helpers+=($!)
+}
 start_units() { # WHAT machines
-    for machine in "${@:2}"; do
-        rm -f "$work/m$machine/ready"
-        "$here/etcd_unit.py" "$work/m$machine" >>"$work/node-$machine.log" 2>&1 &
-        units[machine]=$!
-        helpers+=($!)
-    done
+    for machine in "${@:2}"; do launch_unit "$machine"; done
     until_true 60 are_ready "${@:2}"
     is "$1 tells systemd that it is ready" 0 $?
     [ "$failed" = 0 ] || exit 1
@@ -90,21 +91,22 @@ for command in 'user add root:first' 'user add patroni:second' 'role add patroni
     etcdctl $command >>"$work/node-commands.log" 2>&1 || is "etcdctl $command" 0 $?
 done
 patroni_options='{"username": "patroni", "password": "second"}'
+TTL=${PATRONI_TTL:-60} # a busy machine prolongs the outage
 start_databases
-patroni_does() { no_proxy='*' patronictl -c pg0.yml "$1" --wait 2>&1 | tail -n 1; }
 leader_key() { etcdctl --user patroni:second get /service/shop/leader -w fields | grep -E '^"(Create|Mod|Value|Lease)'; }
 started() { for i in 0 1; do sql $i 'select pg_postmaster_start_time()'; done; }
 
-like 'Patroni pauses' '^Success' "$(patroni_does pause)"
 before=$(leader_key && started)
-kill -STOP "${patronis[@]}" # no client may write while the members stop
-etcdctl --user root:first put last 1 >/dev/null
-for machine in 1 2 3; do etcdctl --user root:first --endpoints "127.0.1.$machine:2379" get last >/dev/null; done
-stop_units etcd 1 2 3
-kill -CONT "${patronis[@]}"
 add_drop_in 1 2 3
-start_units consens 1 2 3
-like 'Patroni resumes' '^Success' "$(patroni_does resume)"
+for machine in 1 2 3; do
+    stop_units etcd $machine
+    launch_unit $machine
+    [ $machine = 1 ] || continue
+    until_true 60 has_renewed 0 $(($(renewals 0) + 3))
+    is 'etcd serves Patroni beside a swapped member' 0 $?
+done
+until_true 60 are_ready 1 2 3
+is 'consens tells systemd that it is ready' 0 $?
 until_true 30 has_renewed 0 $(($(renewals 0) + 2))
 is 'pg0 has logged in again, and renews its lease' 0 $?
 is 'the lock, its lease and both servers are the same' "$before" "$(leader_key && started)"

@@ -23,7 +23,7 @@ start_patroni() {
         --arg api "127.0.0.1:${api_ports[$1]}" --arg sql "127.0.0.1:${sql_ports[$1]}" --argjson ttl $TTL '{
         scope: "shop", name: $name, etcd3: ({hosts: $hosts | gsub("https?://"; "")} + $options), watchdog: {mode: "off"},
         restapi: {listen: $api, connect_address: $api},
-        bootstrap: {dcs: {ttl: $ttl, loop_wait: 1, retry_timeout: 9},
+        bootstrap: {dcs: {ttl: $ttl, loop_wait: 1, retry_timeout: ($ttl / 2 - 1)},
                     initdb: ["no-sync", {auth: "trust"}, {locale: "C"}, {"wal-segsize": "1"}]},
         postgresql: {
             listen: $sql, connect_address: $sql, bin_dir: $bin, data_dir: "\($home)/\($name)",

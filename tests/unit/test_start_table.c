@@ -42,6 +42,7 @@ static void decide(enum start_phase phase)
 static void add_consequences(void)
 {
     is[SET_RECOVER] |= is[DISK_LOST] || is[SET_SURVIVOR];
+    is[SET_FORCE] &= !is[SET_RECOVER];
     is[SET_JOIN] |= is[SET_URL] || is[SET_JOIN_ONLY];
     is[DISK_CONFIG] |= is[DISK_STARTED];
     is[DISK_UNUSED] &= !is[DISK_STARTED];
@@ -115,7 +116,10 @@ static bool check_as_etcd(void)
                       (is[FILES_MOVED] || is[FILES_IN_MEMBER] || is[FILES_IN_NATIVE])));
     }
     // An import drops the node's files. With the note they have never voted (C13).
-    assert_false(action == DO_TAKE_OVER && has_own && !is[DISK_IMPORTING]);
+    assert_true(action != DO_TAKE_ALONE ||
+                (is[SET_FORCE] && is[PORT_ASKED] && !is[PORT_DIALED]));
+    assert_false((action == DO_TAKE_OVER || action == DO_TAKE_ALONE) && has_own &&
+                 !is[DISK_IMPORTING]);
     assert_false(action == DO_RESUME && is[FILES_SNAP]);
     if (has_own || is[FILES_ETCD]) { // initial-cluster-state changes nothing
         is[SET_JOIN] = !is[SET_JOIN];
@@ -193,6 +197,12 @@ static bool check_recovery(void)
     if (plan.action != DO_RECOVER) {
         return false;
     }
+    if (is[SET_FORCE]) {
+        assert_false(is[PEERS_QUORUM] || is[WAS_FORCED] || is[PEERS_NEWER] ||
+                     is[PEERS_SUCCESSOR]);
+        assert_true(is[DISK_STARTED] && waited_ms >= START_LISTEN_MS);
+        return true;
+    }
     assert_true(is[DISK_LOST] && is[SET_SURVIVOR]);
     assert_false(is[PEERS_QUORUM] || is[WAS_OUTLIVED] || is[PEERS_NEWER]);
     assert_false(is[PEERS_SUCCESSOR] || is[WAS_SUCCEEDED] || is[WAS_FAILURE]);
@@ -207,7 +217,8 @@ static void a_recovery_needs_its_grounds(void **state)
     (void)state;
     EACH(START_RUNNING, check_recovery, DISK_LOST, WAS_OUTLIVED, SET_SURVIVOR,
          SET_EVIDENCE, SET_JOIN, PEERS_QUORUM, PEERS_NEWER, PEERS_EMPTY, PEERS_EVIDENCE,
-         PEERS_SUCCESSOR, WAS_SUCCEEDED, WAS_FAILURE);
+         PEERS_SUCCESSOR, WAS_SUCCEEDED, WAS_FAILURE, SET_FORCE, WAS_FORCED,
+         DISK_STARTED);
 }
 
 static bool check_two_clusters(void)
@@ -225,7 +236,8 @@ static bool check_two_clusters(void)
         return false;
     }
     assert_int_not_equal(plan.warnings[WARNING_OF_CLUSTERS], WHY_NONE);
-    if (is[PEERS_REPLACED] && is[PEERS_RETURNED] && !has_served && !is[WAS_SERVING]) {
+    if (is[PEERS_REPLACED] && is[PEERS_RETURNED] && !has_served && !is[WAS_SERVING] &&
+        !is[SET_FORCE]) {
         assert_true(plan.action == DO_REFUSE || plan.action == DO_SET_ASIDE ||
                     plan.action == DO_YIELD);
         assert_int_equal(waited_ms, 0);

@@ -59,7 +59,7 @@ int offline_load(const struct settings_source *source,
             (void)error_set(out_error,
                             "%s holds the files of etcd. Nothing was changed. To restore "
                             "a backup, stop etcd and move that directory aside. To "
-                            "recover the member, use etcd's --force-new-cluster",
+                            "recover the member, start it with --force-new-cluster",
                             data_dir);
             return ENGINE_EXIT_DIRECTORY;
         }
