@@ -140,8 +140,15 @@ static void note_client(struct tls *tls)
     }
     tls->has_certificate = true;
     const X509_NAME *subject = X509_get_subject_name(certificate);
-    int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (index < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, index) >= 0) {
+    int index = -1;
+    int count = 0;
+    for (int next = -1;
+         (next = X509_NAME_get_index_by_NID(subject, NID_commonName, next)) >= 0;
+         count++) {
+        index = next; // etcd takes the last CN
+    }
+    if (count == 0 ||
+        (count > 1 && !certificates_settings(tls->certificates)->as_etcd.is_on)) {
         return;
     }
     int bytes = ASN1_STRING_to_UTF8(

@@ -122,6 +122,8 @@ int tls_context_verify(const SSL_CTX *context,
                               SSL_get_peer_cert_chain(ssl)) == 1);
     CHECK(X509_STORE_CTX_set_default(check, "ssl_client") == 1);
     X509_STORE_CTX_set_time(check, 0, (time_t)now_s);
+    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check),
+                                     SSL_get_security_level(ssl));
     int result = X509_V_OK;
     if (tls_flags_verify(check) != 1) {
         result = X509_STORE_CTX_get_error(check);

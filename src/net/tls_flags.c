@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "config/transport.h"
+#include "net/chains.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -171,13 +172,18 @@ static bool has_allowed_host(X509 *certificate, const char *hosts)
 }
 
 // OpenSSL's own check would also refuse anyExtendedKeyUsage, and key usages that etcd ignores.
-static bool is_for_clients(const STACK_OF(X509) * chain)
+static bool verify_for_clients(X509_STORE_CTX *check)
 {
+    if (X509_verify_cert(check) != 1) {
+        return false;
+    }
+    const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
     bool is_fit = true;
     for (int i = 0; i < sk_X509_num(chain); i++) {
         uint32_t usage = X509_get_extended_key_usage(sk_X509_value(chain, i));
         is_fit = is_fit && (usage & (XKU_SSL_CLIENT | XKU_ANYEKU)) != 0;
     }
+    X509_STORE_CTX_set_error(check, is_fit ? X509_V_OK : X509_V_ERR_INVALID_PURPOSE);
     return is_fit;
 }
 
@@ -193,9 +199,6 @@ static int find_objection(X509_STORE_CTX *check, const struct as_etcd_tls *flags
     if (has_revoked) {
         return X509_V_ERR_CERT_REVOKED;
     }
-    if (!is_for_clients(X509_STORE_CTX_get0_chain(check))) {
-        return X509_V_ERR_INVALID_PURPOSE;
-    }
     return has_allowed_host(certificate, flags->allowed_hosts)
                ? X509_V_OK
                : X509_V_ERR_HOSTNAME_MISMATCH;
@@ -208,11 +211,12 @@ int tls_flags_verify(X509_STORE_CTX *check)
     if (flags == NULL) {
         return X509_verify_cert(check);
     }
-    CHECK(X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(check),
-                                        X509_PURPOSE_ANY) == 1);
-    int result = X509_verify_cert(check);
-    if (result != 1) {
-        return result;
+    X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(check);
+    CHECK(X509_VERIFY_PARAM_set_purpose(rules, X509_PURPOSE_ANY) == 1);
+    // Otherwise a CA's name constraints would take a CN like john.doe for a host.
+    X509_VERIFY_PARAM_set_hostflags(rules, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
+    if (!chains_verify(check, verify_for_clients)) {
+        return 0;
     }
     int objection = find_objection(check, flags);
     X509_STORE_CTX_set_error(check, objection);

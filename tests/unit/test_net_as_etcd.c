@@ -146,6 +146,28 @@ static bool settle(void)
     return !expiries[VALIDITY_CLIENT_CA].is_stale;
 }
 
+static void a_client_that_is_named_like_its_ca_passes_all_other_checks(void **state)
+{
+    (void)state;
+    struct refusal refusal = {0};
+    tls_rig_issue("twin", "CA", "ca", 100);
+    tls_rig_issue("expired", "CA", "ca", -1);
+    tls_rig_issue("otherca", "CA", NULL, 100);
+    tls_rig_issue("stranger", "CA", "otherca", 100);
+    SET(settings.as_etcd.tls.crl, "crl");
+    write_crl(OTHER_SERIAL);
+    reopen();
+    assert_false(admits("expired", TLS1_3_VERSION));
+    assert_false(admits("otherca", TLS1_3_VERSION));
+    assert_false(admits("stranger", TLS1_3_VERSION));
+    assert_true(admits("twin", TLS1_3_VERSION));
+    assert_true(tls_check_client(tls, &refusal));
+    write_crl(RIG_SERIAL);
+    assert_true(settle());
+    assert_false(tls_check_client(tls, &refusal));
+    assert_false(admits("twin", TLS1_2_VERSION));
+}
+
 static void a_changed_crl_reaches_new_and_open_connections(void **state)
 {
     (void)state;
@@ -277,6 +299,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_trusted_ca_makes_a_certificate_mandatory),
         TEST(a_cn_is_a_credential_only_with_client_cert_auth),
+        TEST(a_client_that_is_named_like_its_ca_passes_all_other_checks),
         TEST(a_changed_crl_reaches_new_and_open_connections),
         TEST(a_certificate_needs_one_of_the_allowed_hosts),
         TEST(the_suites_and_versions_of_the_flags_apply),
