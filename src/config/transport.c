@@ -15,6 +15,11 @@ const char *transport_secret(const struct settings *settings)
     return as_etcd->is_peer_closed ? "" : as_etcd->peer_secret;
 }
 
+bool transport_encrypts_peers(const struct settings *settings)
+{
+    return transport_secret(settings)[0] != '\0' || settings->as_etcd.is_peer_anonymous;
+}
+
 static bool has_tls_listener(const struct as_etcd *as_etcd, bool is_metrics)
 {
     bool is_found = false;

@@ -13,6 +13,8 @@
 
 /* The file of the node's keyring, or "". */
 const char *transport_secret(const struct settings *settings);
+/* Whether the peers use CURVE: with that secret, or anonymously for peer-auto-tls. */
+bool transport_encrypts_peers(const struct settings *settings);
 
 /* Whether any port takes TLS, so that the node needs a certificate. */
 bool transport_has_tls(const struct settings *settings);

@@ -239,6 +239,25 @@ static void add_hosts(X509 *certificate, struct cs_view hosts)
     GENERAL_NAMES_free(names);
 }
 
+static X509 *begin_server(const char *node_name,
+                          const char *hosts,
+                          int64_t now_s,
+                          int days,
+                          EVP_PKEY **out_key)
+{
+    *out_key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", CURVE_NAME);
+    CHECK(*out_key != NULL);
+    X509 *certificate = begin_certificate(*out_key, node_name);
+    CHECK(ASN1_TIME_adj(X509_getm_notBefore(certificate), (time_t)now_s,
+                        -AUTHORITY_BACKDATED_DAYS, 0) != NULL &&
+          ASN1_TIME_adj(X509_getm_notAfter(certificate), (time_t)now_s, days, 0) != NULL);
+    add_extension(certificate, NULL, NID_basic_constraints, "critical,CA:FALSE");
+    add_extension(certificate, NULL, NID_key_usage, "critical,digitalSignature");
+    add_extension(certificate, NULL, NID_ext_key_usage, "serverAuth");
+    add_hosts(certificate, view_of_text(hosts));
+    return certificate;
+}
+
 X509 *authority_issue(const struct secret *secret,
                       const char *node_name,
                       const char *hosts,
@@ -247,19 +266,21 @@ X509 *authority_issue(const struct secret *secret,
 {
     EVP_PKEY *authority_key = derive_key(secret);
     X509 *authority = make_authority(secret, authority_key);
-    *out_key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", CURVE_NAME);
-    CHECK(*out_key != NULL);
-    X509 *certificate = begin_certificate(*out_key, node_name);
-    CHECK(ASN1_TIME_adj(X509_getm_notBefore(certificate), (time_t)now_s,
-                        -AUTHORITY_BACKDATED_DAYS, 0) != NULL &&
-          ASN1_TIME_adj(X509_getm_notAfter(certificate), (time_t)now_s,
-                        AUTHORITY_VALID_DAYS, 0) != NULL);
-    add_extension(certificate, authority, NID_basic_constraints, "critical,CA:FALSE");
-    add_extension(certificate, authority, NID_key_usage, "critical,digitalSignature");
-    add_extension(certificate, authority, NID_ext_key_usage, "serverAuth");
-    add_hosts(certificate, view_of_text(hosts));
+    X509 *certificate =
+        begin_server(node_name, hosts, now_s, AUTHORITY_VALID_DAYS, out_key);
     sign(certificate, authority, authority_key);
     X509_free(authority);
     EVP_PKEY_free(authority_key);
+    return certificate;
+}
+
+X509 *authority_self_sign(const char *node_name,
+                          const char *hosts,
+                          int64_t now_s,
+                          int days,
+                          EVP_PKEY **out_key)
+{
+    X509 *certificate = begin_server(node_name, hosts, now_s, days, out_key);
+    sign(certificate, certificate, *out_key);
     return certificate;
 }

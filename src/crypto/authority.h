@@ -33,5 +33,11 @@ X509 *authority_issue(const struct secret *secret,
                       const char *hosts,
                       int64_t now_s,
                       EVP_PKEY **out_key);
+/* The same without a CA. */
+X509 *authority_self_sign(const char *node_name,
+                          const char *hosts,
+                          int64_t now_s,
+                          int days,
+                          EVP_PKEY **out_key);
 
 #endif

@@ -94,6 +94,15 @@ void keyring_close(struct keyring **keyring)
     }
 }
 
+struct keyring *keyring_public(void)
+{
+    static struct keyring keyring = {
+        .mutex = PTHREAD_MUTEX_INITIALIZER,
+        .secrets = {.count = 1, .lines = {{"consens 1 peer-auto-tls"}}},
+        .generation = 1};
+    return &keyring;
+}
+
 static bool are_equal(const struct secrets *left, const struct secrets *right)
 {
     return left->count == right->count &&

@@ -17,6 +17,12 @@ struct keyring *keyring_open(const char *file, struct error *out_error);
 void keyring_close(struct keyring **keyring);
 
 /*
+ * A constant secret that everybody knows, only for the peers of peer-auto-tls. CURVE's session keys
+ * are random, so it still encrypts. It must yield no token or certificate. Do not poll or close it.
+ */
+struct keyring *keyring_public(void);
+
+/*
  * Reads the file again; call it every KEYRING_POLL_MS. A change counts once two polls in a row see
  * it, because the file may be half written. An unusable file is logged, and the secrets stay.
  */

@@ -489,7 +489,8 @@ enum engine_exit
 boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
 {
     enum engine_exit code = ENGINE_EXIT_OK;
-    if (engine->settings->keyring != NULL) {
+    if (engine->settings->keyring != NULL ||
+        engine->settings->as_etcd.is_peer_anonymous) {
         engine->zap = zap_open(zmq_context, out_error);
         code = engine->zap != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
     }

@@ -550,6 +550,7 @@ static void fill_poll_set(struct engine *engine)
 
 int engine_run(struct engine *engine)
 {
+    bool owes_ready_line = engine->settings->as_etcd.is_on;
     struct stop stop = {0};
     fill_poll_set(engine);
     etcd_join_watch(engine, clock_now_ms());
@@ -577,6 +578,11 @@ int engine_run(struct engine *engine)
             atomic_store_explicit(&engine->progress->is_catching_up,
                                   service_is_catching_up(engine->service),
                                   memory_order_relaxed);
+            if (owes_ready_line && engine->exit_code == ENGINE_EXIT_OK &&
+                service_serves_etcd(engine->service)) {
+                log_message("ready to serve client requests"); // programs wait for it
+                owes_ready_line = false;
+            }
         }
     }
     routers_leave(engine);

@@ -1,6 +1,7 @@
 #include "node/peering.h"
 
 #include "config/members.h"
+#include "crypto/keyring.h"
 
 enum engine_exit
 peering_open(struct engine *engine, void *zmq_context, struct error *out_error)
@@ -26,7 +27,8 @@ peering_open(struct engine *engine, void *zmq_context, struct error *out_error)
         .frame_bytes_max = LIMIT_FRAME_BYTES,
         .queue_messages_max = LIMIT_PEER_QUEUE_MESSAGES,
         .faults = settings->faults,
-        .keyring = settings->keyring,
+        .keyring =
+            settings->as_etcd.is_peer_anonymous ? keyring_public() : settings->keyring,
         .zap = engine->zap,
         .is_mixed = settings_security(settings) == SETTINGS_MIXED,
     };

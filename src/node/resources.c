@@ -40,7 +40,7 @@ enum {
 struct resource_needs resources_count_needs(const struct settings *settings)
 {
     // CURVE runs on the I/O thread. With their own, the peers do not wait for clients' traffic.
-    uint32_t peer_threads = transport_secret(settings)[0] != '\0' ? 1 : 0;
+    uint32_t peer_threads = transport_encrypts_peers(settings) ? 1 : 0;
     uint32_t grpc_threads = settings->nodes[settings->node_index].etcd[0] != '\0' ? 1 : 0;
     return (struct resource_needs){
         .io_threads = 1 + peer_threads,

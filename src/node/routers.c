@@ -68,7 +68,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
                                      .curve = {.zap = engine->zap,
                                                .port = CURVE_PORT_CLIENT_SECURE,
                                                .handler = handler_of(engine)}};
-    if (engine->zap != NULL) {
+    if (settings->keyring != NULL) {
         const struct curve_pair pair =
             secret_port_pair(&engine->security.secrets.lines[0]);
         memcpy(secure.curve.secret_key, pair.secret_key, CURVE_KEY_BYTES);
@@ -76,7 +76,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
         secure.endpoint = ""; // without a secret, it could only be plain
     }
     if (transport_is_curve(settings) && own->client[0] != '\0') {
-        CHECK(engine->zap != NULL);
+        CHECK(settings->keyring != NULL);
         clients.curve = secure.curve;
         clients.curve.port = CURVE_PORT_CLIENT;
     }

@@ -18,6 +18,7 @@
 #include "front/rest/rest.h"
 #include "handshake/guard.h"
 #include "node/announce.h"
+#include "node/auto_tls.h"
 #include "node/engine.h"
 #include "node/etcd_port.h"
 #include "node/founding.h"
@@ -242,8 +243,10 @@ static int serve_once(void *context, struct starting *starting, const char *vers
     if (run.engine == NULL) {
         return fail(&error, code);
     }
+    code = ENGINE_EXIT_DIRECTORY;
     // Check the port before opening the log, because that writes to it.
-    if (!http_try_port(settings, &code, &error) || !start_engine(&run, &code, &error)) {
+    if (!auto_tls_prepare(settings, &error) || !http_try_port(settings, &code, &error) ||
+        !start_engine(&run, &code, &error)) {
         (void)engine_close(&run.engine);
         return fail(&error, code);
     }

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "kv/pace.h"
+#include "service/reports/health.h"
 #include "service/state.h"
 
 #include <stdlib.h>
@@ -411,6 +412,12 @@ uint64_t service_next_tick_ms(const struct service *service)
 bool service_is_catching_up(const struct service *service)
 {
     return announcer_is_catching_up(&service->announcer);
+}
+
+bool service_serves_etcd(const struct service *service)
+{
+    return health_is_ready(service->replica) && announcer_serves(&service->announcer) &&
+           !service_is_catching_up(service);
 }
 
 cs_slot service_shown_slot(const struct service *service)

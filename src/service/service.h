@@ -149,6 +149,8 @@ void service_flush(struct service *service, uint64_t now_ms);
 
 /* True while etcd's clients are better served by another node (N4). */
 bool service_is_catching_up(const struct service *service);
+/* True if etcd's API would serve a write and a linearizable read now. */
+bool service_serves_etcd(const struct service *service);
 /* The last slot that this or an earlier run can have shown to etcd's clients; 0: unknown. */
 cs_slot service_shown_slot(const struct service *service);
 

@@ -63,7 +63,7 @@ static void check_settings(const struct settings *settings)
     CHECK(!etcd->tls.names_accounts || settings->tls_client_ca[0] != '\0');
     bool has_https = strstr(etcd->peer_urls, "https://") != NULL ||
                      strstr(etcd->initial_cluster, "https://") != NULL;
-    CHECK(!has_https || etcd->peer_secret[0] != '\0');
+    CHECK(!has_https || etcd->peer_secret[0] != '\0' || etcd->is_peer_anonymous);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)

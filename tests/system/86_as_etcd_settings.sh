@@ -51,10 +51,10 @@ like 'but not exceed it' 'space exceeded' "$(put_large 4)"
 stop 0
 stop 1
 
-pasted refusal
+"$etcd" consens recover --force --data-dir data/m1 &>report
 run 1
 until_true 20 answers 1 put b 2
-is 'after the printed command, the member goes on alone' 'a 1 b 2' "$(ctl 1 get a c | xargs)"
+is 'after a recovery, the member goes on alone' 'a 1 b 2' "$(ctl 1 get a c | xargs)"
 stop 1
 
 "$etcd" consens recover backup --data-dir data/m1 >report

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -384,6 +385,29 @@ static void members_are_sorted_and_dialed_at_their_first_url(void **state)
     assert_has(error.text, "differs from this node's initial-advertise-peer-urls");
 }
 
+#define PEER_AUTO_TLS                                                                    \
+    "--peer-auto-tls --listen-peer-urls https://localhost:1 --data-dir ."
+
+static void any_secret_or_peer_certificate_overrides_peer_auto_tls(void **state)
+{
+    (void)state;
+    load(PEER_AUTO_TLS);
+    assert_true(etcd->is_peer_anonymous &&
+                as_etcd_set_initial_members(&settings, &error));
+    assert_string_equal(etcd->peer_secret, "");
+    load("--peer-auto-tls");
+    assert_false(etcd->is_peer_anonymous);
+    load(PEER_AUTO_TLS " --peer-cert-file c");
+    assert_false(etcd->is_peer_anonymous);
+    load("CONSENS_SECRET=missing " PEER_AUTO_TLS);
+    assert_false(etcd->is_peer_anonymous);
+    assert_int_equal(symlink("missing", "consens.secret"), 0);
+    load(PEER_AUTO_TLS);
+    assert_false(etcd->is_peer_anonymous ||
+                 as_etcd_check_secret(&settings, false, &error));
+    assert_int_equal(unlink("consens.secret"), 0);
+}
+
 static void any_https_peer_url_makes_the_secret_necessary(void **state)
 {
     (void)state;
@@ -480,8 +504,6 @@ static void keys_that_protect_nothing_are_named_or_refused(void **state)
                         "allowed-cn is not supported");
     assert_yaml_refused("peer-transport-security: {allowed-cn: a}",
                         "allowed-cn is not supported");
-    assert_yaml_refused("peer-transport-security: {auto-tls: on}",
-                        "peer-auto-tls is not supported");
     assert_yaml_refused("discovery-config: {token: t}",
                         "discovery-token is not supported");
     assert_yaml_refused("name: a\n---\nauto-tls: true\n",
@@ -552,6 +574,7 @@ int main(void)
         cmocka_unit_test(a_check_of_certificates_works_or_is_named),
         cmocka_unit_test(members_are_sorted_and_dialed_at_their_first_url),
         cmocka_unit_test(any_https_peer_url_makes_the_secret_necessary),
+        cmocka_unit_test(any_secret_or_peer_certificate_overrides_peer_auto_tls),
         cmocka_unit_test(a_file_replaces_flags_and_variables_and_says_so),
         cmocka_unit_test(a_file_may_have_any_form_of_yaml),
         cmocka_unit_test(keys_that_protect_nothing_are_named_or_refused),

@@ -152,7 +152,8 @@ int cli_run_etcd(int argc, char **argv)
     settings_source_from_environment(&environment, &source);
     source.join = environment_read("CONSENS_JOIN", join); // JOIN may mean anything
     source.as_etcd = &given;
-    if (!as_etcd_gather(argv + 1, source.variables, &given, &error)) {
+    if (!as_etcd_gather(argv + 1, source.variables, &given, &error) ||
+        !as_etcd_choose_ports(&given, &error)) {
         return fail(CLI_USAGE, &error);
     }
     return given.wants_help      ? print_help()

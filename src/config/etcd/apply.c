@@ -9,6 +9,7 @@ enum {
     PROGRESS_MS_MAX = 3600 * 1000,
     BCRYPT_COST_MIN = 4,
     BCRYPT_COST_MAX = 31,
+    CERTIFICATE_YEARS_MAX = 1000,
 };
 
 static const int64_t NS_PER_MS = 1000000;
@@ -55,6 +56,11 @@ static bool copy_list(const struct as_etcd_given *given,
         }
     }
     return true;
+}
+
+static int64_t clamp(int64_t value, int64_t least, int64_t most)
+{
+    return value < least ? least : value > most ? most : value;
 }
 
 static bool refuse_value(const struct as_etcd_given *given,
@@ -147,6 +153,8 @@ static bool take_secret(const struct as_etcd_given *given,
     memset(settings->secret, 0, sizeof settings->secret);
     settings->is_insecure = true;
     const char *key = as_etcd_text(given, "peer-key-file");
+    etcd->has_peer_auto_tls = as_etcd_is_true(given, "peer-auto-tls") && key[0] == '\0' &&
+                              as_etcd_text(given, "peer-cert-file")[0] == '\0';
     const char *slash = strrchr(key, '/');
     char path[2 * AS_ETCD_TEXT_BYTES];
     if (key[0] == '\0') {
@@ -189,8 +197,9 @@ static bool check_tls(const struct as_etcd_given *given,
 {
     const struct as_etcd_tls *tls = &settings->as_etcd.tls;
     if (settings->tls_certificate[0] == '\0' || settings->tls_key[0] == '\0') {
-        return error_set(out_error,
-                         "an https:// URL needs cert-file and key-file; set both");
+        return error_set(
+            out_error,
+            "an https:// URL needs cert-file and key-file; set both, or auto-tls");
     }
     const char *checking = tls->names_accounts   ? "client-cert-auth"
                            : tls->crl[0] != '\0' ? "client-crl-file"
@@ -200,6 +209,27 @@ static bool check_tls(const struct as_etcd_given *given,
     return checking == NULL || settings->tls_client_ca[0] != '\0' ||
            error_set(out_error, "%s needs trusted-ca-file; set it to the clients' CA",
                      as_etcd_label(given, checking).text);
+}
+
+static bool take_auto_tls(const struct as_etcd_given *given,
+                          struct settings *settings,
+                          struct error *out_error)
+{
+    struct as_etcd *etcd = &settings->as_etcd;
+    char certificate[2 * AS_ETCD_TEXT_BYTES];
+    char key[2 * AS_ETCD_TEXT_BYTES];
+    if (!as_etcd_is_true(given, "auto-tls") || settings->tls_certificate[0] != '\0' ||
+        settings->tls_key[0] != '\0') {
+        return true;
+    }
+    etcd->tls.self_signed_years = (uint32_t)clamp(
+        as_etcd_number(given, "self-signed-cert-validity"), 1, CERTIFICATE_YEARS_MAX);
+    (void)snprintf(certificate, sizeof certificate, "%s/fixtures/client/cert.pem",
+                   etcd->directory);
+    (void)snprintf(key, sizeof key, "%s/fixtures/client/key.pem", etcd->directory);
+    return as_etcd_copy(given, "data-dir", certificate, settings->tls_certificate,
+                        out_error) &&
+           as_etcd_copy(given, "data-dir", key, settings->tls_key, out_error);
 }
 
 static bool take_tls(const struct as_etcd_given *given,
@@ -227,6 +257,7 @@ static bool take_tls(const struct as_etcd_given *given,
                      sizeof tls->allowed_hosts, out_error) &&
            copy_list(given, "cipher-suites", tls->cipher_suites,
                      sizeof tls->cipher_suites, out_error) &&
+           take_auto_tls(given, settings, out_error) &&
            check_tls(given, settings, out_error);
 }
 
@@ -287,11 +318,6 @@ static bool take_log_level(const struct as_etcd_given *given,
     return text[0] == '\0' ||
            refuse_value(given, "log-level", "debug, info, warn, error, panic or fatal",
                         out_error);
-}
-
-static int64_t clamp(int64_t value, int64_t least, int64_t most)
-{
-    return value < least ? least : value > most ? most : value;
 }
 
 // The option ttl of `jwt,...` takes the place of auth-token-ttl.

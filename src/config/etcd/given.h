@@ -43,6 +43,9 @@ bool as_etcd_gather(char *const *arguments,
                     struct as_etcd_given *out_given,
                     struct error *out_error);
 
+/* Replaces port 0 in all URLs by free ports, which stay reserved until the process ends. */
+bool as_etcd_choose_ports(struct as_etcd_given *given, struct error *out_error);
+
 /* Adds the settings of a YAML or JSON text. The error begins with the line's number. */
 bool as_etcd_read_yaml(struct cs_view text,
                        struct as_etcd_given *given,

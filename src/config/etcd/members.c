@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct list {
@@ -79,6 +80,11 @@ add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *o
     return find_node(list, node.name) != NULL || add_node(list, &node, out_error);
 }
 
+static bool is_encrypted(const struct as_etcd *etcd)
+{
+    return etcd->peer_secret[0] != '\0' || etcd->is_peer_anonymous;
+}
+
 bool as_etcd_set_members(struct settings *settings,
                          const char *text,
                          struct error *out_error)
@@ -110,7 +116,7 @@ bool as_etcd_set_members(struct settings *settings,
     settings->node_count = list.count;
     settings->node_index = (uint32_t)(listed - list.nodes);
     // A later start does not read the list, so the node's own settings must demand the secret.
-    if (list.has_tls && settings->as_etcd.peer_secret[0] == '\0') {
+    if (list.has_tls && !is_encrypted(&settings->as_etcd)) {
         return error_set(
             out_error,
             "some peer URLs have https://, but not this node's, which would send "
@@ -170,7 +176,14 @@ bool as_etcd_set_initial_members(struct settings *settings, struct error *out_er
 void as_etcd_require_secret(struct settings *settings)
 {
     struct as_etcd *etcd = &settings->as_etcd;
-    if (etcd->peer_secret[0] == '\0') {
+    struct stat status;
+    if (is_encrypted(etcd)) {
+        return;
+    }
+    // A secret that cannot be read, or a dangling link to one, must not leave the peers open.
+    bool is_absent = lstat(etcd->default_secret, &status) != 0 && errno == ENOENT;
+    etcd->is_peer_anonymous = etcd->has_peer_auto_tls && is_absent;
+    if (!etcd->is_peer_anonymous) {
         memcpy(etcd->peer_secret, etcd->default_secret, sizeof etcd->peer_secret);
     }
 }

@@ -14,7 +14,7 @@
 
 /*
  * Fills `nodes` from NAME=URL,NAME=URL, which must have the own name. A member with several URLs is
- * dialed at the first. If any URL has https://, the node must have a peer_secret.
+ * dialed at the first. If any URL has https://, the node must encrypt, too.
  */
 bool as_etcd_set_members(struct settings *settings,
                          const char *list,
@@ -31,7 +31,7 @@ bool as_etcd_check_secret(struct settings *settings,
                           bool is_alone,
                           struct error *out_error);
 
-/* Names the file that the peers then need, unless one is named already. */
+/* For a peer URL with https://: sets peer_secret or is_peer_anonymous, unless one is set. */
 void as_etcd_require_secret(struct settings *settings);
 
 #endif

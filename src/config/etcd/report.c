@@ -36,25 +36,12 @@ bool as_etcd_has_discovery(const struct as_etcd_given *given)
     return false;
 }
 
-static bool has_entry(const struct as_etcd *etcd, const char *name)
+// etcd would ignore it, too.
+static bool is_moot(const struct as_etcd *etcd, const struct as_etcd_row *row)
 {
     char path[2 * AS_ETCD_TEXT_BYTES];
-    (void)snprintf(path, sizeof path, "%s/member/%s", etcd->directory, name);
-    return access(path, F_OK) == 0;
-}
-
-// etcd would ignore it, too.
-static bool is_moot(const struct as_etcd_given *given,
-                    const struct as_etcd *etcd,
-                    const struct as_etcd_row *row)
-{
-    if (strcmp(row->name, "auto-tls") == 0) {
-        return is_given(given, "cert-file");
-    }
-    if (strcmp(row->name, "peer-auto-tls") == 0) {
-        return is_given(given, "peer-cert-file");
-    }
-    return is_discovery(row) && has_entry(etcd, "snap");
+    (void)snprintf(path, sizeof path, "%s/member/snap", etcd->directory);
+    return is_discovery(row) && access(path, F_OK) == 0;
 }
 
 bool as_etcd_check_refused(const struct as_etcd_given *given,
@@ -64,7 +51,7 @@ bool as_etcd_check_refused(const struct as_etcd_given *given,
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
         if (row->treatment == AS_ETCD_REFUSED && !is_harmless(given, row) &&
-            !is_moot(given, etcd, row)) {
+            !is_moot(etcd, row)) {
             return error_set(out_error, "%s is not supported. %s",
                              as_etcd_label(given, row->name).text, row->advice);
         }
@@ -105,6 +92,12 @@ static void report_rows(const struct as_etcd_given *given, const struct as_etcd 
                      row->name, row->advice);
         }
     }
+    if (is_given(given, "auto-tls") && is_given(given, "cert-file")) {
+        as_etcd_list_add(&ignored, "auto-tls");
+    }
+    if (is_given(given, "peer-auto-tls") && !etcd->is_peer_anonymous) {
+        as_etcd_list_add(&ignored, "peer-auto-tls");
+    }
     report(LOG_LEVEL_INFO, "settings_ignored", &ignored,
            "these settings of etcd have no effect here");
     bool has_secret = etcd->peer_secret[0] != '\0';
@@ -113,16 +106,19 @@ static void report_rows(const struct as_etcd_given *given, const struct as_etcd 
            has_secret
                ? "peer certificates are unused: the cluster's secret authenticates the "
                  "peers, and encrypts their traffic"
+           : etcd->is_peer_anonymous
+               ? "peer-auto-tls authenticates nobody. Set CONSENS_SECRET on all members"
                : "peer certificates are unused, and this node's peer URLs have http://. "
                  "Use https:// on all members, or CONSENS_SECRET");
 }
 
 static void report_tls(const struct as_etcd_given *given, const struct settings *settings)
 {
-    static const char *const NAMES[] = {
-        "cert-file",        "key-file",        "trusted-ca-file",
-        "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname",
-        "cipher-suites",    "tls-min-version", "tls-max-version"};
+    static const char *const NAMES[] = {"cert-file",       "key-file",
+                                        "trusted-ca-file", "client-cert-auth",
+                                        "client-crl-file", "client-cert-allowed-hostname",
+                                        "cipher-suites",   "tls-min-version",
+                                        "tls-max-version", "auto-tls"};
     struct error names = {0};
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
         if (settings->tls_certificate[0] == '\0' && is_given(given, NAMES[i])) {

@@ -12,8 +12,6 @@ static const char QUORUM[] = "the checks of a change of members cannot be turned
 static const char NO_V2[] = "there is no v2 API; its clients must change to v3";
 static const char GATEWAY[] =
     "the JSON gateway stays on, and checks certificates and rights as gRPC does";
-static const char OWN_CERTIFICATE[] =
-    "Remove it, and give the node a certificate with cert-file and key-file";
 static const char PEER_SECRET[] =
     "Peers use no certificates: the cluster's secret admits them, and encrypts their "
     "traffic. Remove the setting, keep the https:// URLs, and give the "
@@ -53,6 +51,7 @@ static const struct as_etcd_row ROWS[] = {
     HONORED("force-new-cluster", BOOL),
     HONORED("log-level", TEXT),
     HONORED("log-outputs", TEXT),
+    HONORED("self-signed-cert-validity", NUMBER),
     HONORED("debug", BOOL),
     HONORED("quota-backend-bytes", NUMBER),
     HONORED("watch-progress-notify-interval", DURATION),
@@ -66,6 +65,8 @@ static const struct as_etcd_row ROWS[] = {
     PROTECTS("cipher-suites", TEXT),
     PROTECTS("tls-min-version", TEXT),
     PROTECTS("tls-max-version", TEXT),
+    PROTECTS("auto-tls", BOOL),
+    PROTECTS("peer-auto-tls", BOOL),
     PROTECTS("cors", TEXT),
     PROTECTS("bcrypt-cost", NUMBER),
     PROTECTS("auth-token-ttl", NUMBER),
@@ -85,8 +86,6 @@ static const struct as_etcd_row ROWS[] = {
     {"enable-v2v3", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, NO_V2},
     {"enable-grpc-gateway", AS_ETCD_BOOL, AS_ETCD_WARNED, "true", GATEWAY},
 
-    {"auto-tls", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", OWN_CERTIFICATE},
-    {"peer-auto-tls", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", PEER_SECRET},
     {"peer-crl-file", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
     {"peer-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
     {"peer-cert-allowed-hostname", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
@@ -163,7 +162,6 @@ static const struct as_etcd_row ROWS[] = {
     IGNORED("proxy-write-timeout", NUMBER),
     IGNORED("raft-read-timeout", DURATION),
     IGNORED("raft-write-timeout", DURATION),
-    IGNORED("self-signed-cert-validity", NUMBER),
     IGNORED("snapshot-catch-up-entries", NUMBER),
     IGNORED("snapshot-catchup-entries", NUMBER),
     IGNORED("snapshot-count", NUMBER),

@@ -162,7 +162,8 @@ bool member_urls_check_security(struct etcd_call *call, struct cs_view list)
     const struct as_etcd *etcd = &call->etcd->settings->as_etcd;
     bool has_secret = etcd->peer_secret[0] != '\0';
     struct error why = {0};
-    if (etcd->is_peer_closed || (has_https(list) && !has_secret)) {
+    if (etcd->is_peer_closed ||
+        (has_https(list) && !has_secret && !etcd->is_peer_anonymous)) {
         error_add(&why, "%s. Make it with `",
                   etcd->is_peer_closed
                       ? "the peers need a shared secret in place of their certificates"

@@ -1,0 +1,88 @@
+/* free_ports.c - replaces port 0 in etcd's URLs by ports that the kernel chooses (given.h). */
+#include "config/etcd/given.h"
+
+#include "base/text.h"
+#include "config/etcd/urls.h"
+
+#include <stdio.h>
+#include <sys/socket.h>
+
+enum { CLIENT_PORT = 2379, PEER_PORT = 2380 };
+
+struct listening { // the ports of one setting, in its order
+    uint32_t count;
+    uint32_t ports[AS_ETCD_LISTENERS_MAX]; // without any, the first is the default
+};
+
+// The socket never listens, and stays open: the kernel then gives its port to no other program,
+// while the node's listeners can bind it with SO_REUSEADDR. Returns 0 if there is no port.
+static uint32_t reserve_port(void)
+{
+    const int on = 1;
+    const int off = 0;
+    struct sockaddr_storage any = {.ss_family = AF_INET6};
+    socklen_t bytes = sizeof any;
+    int handle = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (handle < 0) {
+        any.ss_family = AF_INET;
+        handle = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    }
+    (void)setsockopt(handle, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    bool is_bound = bind(handle, (void *)&any, bytes) == 0 &&
+                    setsockopt(handle, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                    getsockname(handle, (void *)&any, &bytes) == 0;
+    return is_bound ? address_of_socket((void *)&any).port : 0;
+}
+
+// The nth advertised URL gets the port of the nth listener, or else of the first.
+static bool replace(struct as_etcd_given *given,
+                    const char *name,
+                    struct listening *own,
+                    struct error *out_error)
+{
+    bool listens = text_begins(name, "listen-");
+    bool has_changed = false;
+    struct cs_buffer list = {0};
+    struct cs_view rest = view_of_text(as_etcd_text(given, name));
+    struct cs_view item;
+    for (uint32_t i = 0; as_etcd_take_item(&rest, &item); i++) {
+        char end[sizeof "4294967295,"] = ",";
+        struct as_etcd_url url;
+        struct error unused;
+        size_t bytes = item.bytes - (item.data[item.bytes - 1] == '/' ? 1 : 0);
+        bool is_valid = as_etcd_parse_url(item, &url, &unused); // like unix://name:0
+        uint32_t port = is_valid ? url.address.port : 0;
+        if (!is_valid && bytes > 2 && memcmp(item.data + bytes - 2, ":0", 2) == 0) {
+            port = listens ? reserve_port() : own->ports[i < own->count ? i : 0];
+            (void)snprintf(end, sizeof end, "%u,", port);
+            item.bytes = bytes - 1;
+            has_changed = true;
+        }
+        if (listens && port != 0 && own->count < AS_ETCD_LISTENERS_MAX) {
+            own->ports[own->count++] = port;
+        }
+        buffer_append(&list, item.data, item.bytes);
+        text_append(&list, end);
+    }
+    buffer_append(&list, "", 1);
+    const struct as_etcd_row *row = as_etcd_find_row(name);
+    bool is_stored =
+        !has_changed ||
+        as_etcd_give(given, row, given->values[as_etcd_row_index(row)].origin,
+                     (const char *)list.data, out_error);
+    buffer_fini(&list);
+    return is_stored;
+}
+
+bool as_etcd_choose_ports(struct as_etcd_given *given, struct error *out_error)
+{
+    struct listening clients = {.ports = {CLIENT_PORT}};
+    struct listening peers = {.ports = {PEER_PORT}};
+    return replace(given, "listen-client-urls", &clients, out_error) &&
+           replace(given, "advertise-client-urls", &clients, out_error) &&
+           replace(given, "listen-client-http-urls", &clients, out_error) &&
+           replace(given, "listen-metrics-urls", &clients, out_error) &&
+           replace(given, "listen-peer-urls", &peers, out_error) &&
+           replace(given, "initial-advertise-peer-urls", &peers, out_error) &&
+           replace(given, "initial-cluster", &peers, out_error);
+}
