@@ -273,9 +273,6 @@ mistakes: program ## what operators do to one machine: nothing is lost, the node
 kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults and OBJECTS_MB=1000; PARTS='run large'
 	@for part in $(or $(PARTS),run large); do TEST_TIMEOUT=1800 tests/tools/each.sh tests/kubernetes/$$part.sh || exit; done
 
-packages: deps-check-release deb ## install, use, upgrade and purge the packages in a debootstrap root
-	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/packages/install.sh
-
 chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories checked: MINUTES=10 SEED=1
 	@tests/chaos/chaos.py --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 

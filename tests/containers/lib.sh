@@ -8,10 +8,7 @@ mount -t tmpfs tmpfs /run # it hides the sockets of this machine's daemons
 
 assemble() { "$source_root/config/image.sh" "$consens" "$1"; } # DIRECTORY
 
-block() { # TEXT: prints the one code block of the manual that has it
-    awk -v text="$1" '/^```/ { if (is_inside && index(block, text)) { printf "%s", block; count++ }
-        is_inside = !is_inside; block = ""; next } { block = block $0 "\n" } END { exit count != 1 }' "$manual"
-}
+block() { "$source_root/tests/tools/block.sh" "$manual" "$1"; } # TEXT
 
 # follow TEXT: runs that block in this shell, and checks that each line succeeds. The output stays in $work/output.
 follow() {

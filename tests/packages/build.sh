@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `make deb` works in a tree without git, takes the version from level.h, and lintian accepts the packages.
-# The build is not optimized, to save time. `make packages` installs real ones in a new root.
+# The build is not optimized, to save time. deploy/package.sh installs real ones.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../system/lib.sh"

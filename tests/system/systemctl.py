@@ -20,7 +20,6 @@ import time
 
 HOME = "/run/unit/"
 UNIT_PATH = ["/etc", "/run", "/usr/local/lib", "/lib"]
-LINK = "/etc/systemd/system/multi-user.target.wants/consens.service"
 KNOWN = re.compile(
     "Type|TimeoutStartSec|User|EnvironmentFile|ExecStart|StateDirectory(Mode)?|UMask|WorkingDirectory"
     "|Restart(Sec|PreventExitStatus)?|(Protect|Private|Restrict|SystemCall).*"
@@ -118,17 +117,9 @@ def stop():
     os.remove(HOME + "stop")
 
 
-def is_active():
-    sys.exit(0 if try_lock() is None else 3)
-
-
-def is_enabled():
-    print("enabled" if os.path.exists(LINK) else "disabled")
-
-
 STEPS = {"enable": [read_service], "reenable": [read_service], "daemon-reload": [], "start": [start],
-         "stop": [stop], "restart": [stop, start], "is-active": [is_active], "is-enabled": [is_enabled]}
-verb, *names = [word for word in sys.argv[1:] if word not in ("--", "--quiet", "--system")]
+         "stop": [stop], "restart": [stop, start]}
+verb, *names = sys.argv[1:]
 if [name.removesuffix(".service") for name in names] != ([] if verb == "daemon-reload" else ["consens"]):
     sys.exit("no such unit")
 for step in STEPS[verb]:

@@ -130,7 +130,9 @@ tier_check_release() {
     step build-arm64 counts tests/tools/cross.sh
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
     step build-deb counts tests/packages/build.sh
-    step packages counts "${make[@]}" -j1 packages
+    for piece in package swap compose memory power; do
+        step "machine-$piece" counts "tests/deploy/$piece.sh"
+    done
     step debian13-build counts tests/packages/debian13.sh tests/tools/check.sh check 'build*'
     step debian13-check counts tests/packages/debian13.sh make check
     step clang-tidy plain "${make[@]}" clang-tidy

@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade, TLS and a purge.
+# shellcheck disable=SC2016 # the guest's shell expands these
+# shellcheck source=tests/deploy/lib.sh
+. tests/deploy/lib.sh
+prepare_packages
+dpkg-deb -R build/deb/consens_*.deb "$work/earlier"
+strip -o "$work/earlier/usr/bin/consens" "$(tests/released/build.sh bb73c27)"
+sed -i 's/^Version:.*/Version: 0.6.0/' "$work/earlier/DEBIAN/control"
+dpkg-deb -Znone -b "$work/earlier" >/dev/null
+sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' include/consens/client.h >"$work/example.c"
+boot "$work"/{build,earlier.deb,example.c}
+
+INSTALL='dpkg -i build/deb/consens_*.deb'
+PID='$(systemctl show -P MainPID consens)'
+serves() { is "$1" mydata "$(inside 'consens ready --wait 1m >/dev/null; consens get mykey')"; }
+settings() { inside 'cat /etc/consens/consens.cfg /etc/default/consens'; }
+data() { inside 'find /var/{lib,backups}/consens -type f -exec cksum {} + | sort'; }
+journal() { inside "journalctl --sync; journalctl -o cat -t consens -p $1"; }
+
+# ---- install
+
+must 'the packages install as README says' "$(grep -oP 'make deb && sudo \K[^\x60]+' README.md || echo false) -y"
+must 'the node listens when apt returns' 'curl -f localhost:3000/-/live; consens ready --wait 1m'
+is 'only on loopback' 127.0.0.1 "$(inside 'ss -Hltn' | awk '{ print $4 }' | cut -d: -f1 | sort -u)"
+is 'as its own user, in the sandbox' 'consens 0000000000000000 1 2' \
+    "$(inside "stat -c %U /proc/$PID; grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/$PID/status" | cut -f 2 | xargs)"
+is 'only that user can read the data' 'consens 700' "$(inside "stat -c '%U %a' /var/lib/consens")"
+example=$(block README.md 'curl -XDELETE' | sed 's/:[45]000/:3000/; s/^curl/curl -s/')
+is "README's first example works" "$(grep -oP '# \K.*' <<<"$example" | tr -d '\n')" "$(inside "$example" | tr -d '\n')"
+is 'and so does the one in C' $'created: created\nmydata, revision 3' \
+    "$(inside "$(grep -oP 'Compile with .\K[^\x60]+' include/consens/client.h) && ./a.out")"
+must 'the user can save a backup' \
+    'cd /; runuser -u consens -- consens snapshot save /var/backups/consens/keys.snapshot --config /etc/consens/consens.cfg'
+like 'the journal has the start as information' '^web page on' "$(journal info..info)"
+is 'and no warning' '' "$(journal warning)"
+
+# ---- failures
+
+inside "kill -9 $PID"
+serves 'the node returns after SIGKILL'
+inside sync
+cut_power
+serves 'and after a power cut'
+must 'a busy port fails a start' 'systemctl stop consens; systemd-run -u busy python3 -m http.server -b 127.0.0.1 3000
+    soon curl -so /dev/null localhost:3000; ! systemctl start consens'
+like 'which is an error in the journal' '3000' "$(journal err)"
+inside 'systemctl stop busy'
+serves 'the node starts once the port is free'
+must 'invalid settings fail a start' 'printf "%s\n" CONSENS_LOG_LEVEL=loud CONSENS_NOTHING=1 >/etc/default/consens; ! systemctl restart consens'
+is 'for good' '2 failed' "$(inside 'systemctl show -P ExecMainStatus,SubState consens' | sort | xargs)"
+like 'the journal has the error' loud "$(journal err)"
+like 'and the warning' CONSENS_NOTHING "$(journal warning..warning)"
+
+# ---- upgrade, remove, purge
+
+must "0.6.0's program is installed" 'echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
+    rm -r /var/lib/consens/single; dpkg -i earlier.deb; consens ready --wait 1m; consens put mykey mydata'
+edited=$(settings)
+must 'an upgrade restarts the node on the new one' "$INSTALL; test /proc/$PID/exe -ef /usr/bin/consens"
+serves 'the data stays'
+must 'removing the package stops the node' 'dpkg -r consens; ! pgrep -x consens'
+is 'the settings stay' "$edited" "$(settings)"
+kept=$(data)
+like 'there are files to keep' keys.snapshot "$kept"
+must 'the packages are purged' 'dpkg -P consens libconsens0 libconsens-dev'
+like 'which says where the data is' 'data in /var/lib/consens is kept' "$output"
+is 'data and backups are untouched' "$kept" "$(data)"
+is 'nothing else is left' '' "$(inside 'find /etc /usr -name "*consens*"')"
+must 'the package is installed again' "$INSTALL"
+serves 'and serves the same data'
+
+# ---- a secure cluster of one machine
+
+must "security.md's commands work in the sandbox" 'echo 127.0.1.1 kv1.example.org >>/etc/hosts
+    scp() { cp "$1" "$2" "${3#*:}"; }; ssh() { sh -c "$2"; }
+    '"$(block config/docs/security.md 'consens init kv1' | sed 's/ kv[23].example.org//g; s/{1,2,3}/1/')"
+like 'and write over TLS' created "$output"
+follow config/README.md 'consens ready --wait 5m'
+is_unharmed
