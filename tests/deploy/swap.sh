@@ -17,7 +17,7 @@ echo 'DAEMON_ARGS="--key-file /etc/etcd/key --cert-file /var/lib/etcd/cert"' >>"
 boot "$work"/{build,override.conf,m?.env,pki}
 
 INSTALL='dpkg -i build/deb/consens_*.deb'
-others() { echo 'for m in m2 m3; do systemd-run -u $m -p EnvironmentFile=/root/$m.env '"$1"' --name $m --data-dir /srv/$m; done'; }
+others() { echo 'for m in m2 m3; do '"${2:-}"' systemd-run -u $m -p EnvironmentFile=/root/$m.env '"$1"' --name $m --data-dir /srv/$m; done'; } # PROGRAM, BEFORE EACH
 written=0
 serves() {
     must "$1" "soon etcdctl endpoint health; etcdctl put k$((++written)) v; etcdctl get --prefix k --print-value-only"
@@ -29,8 +29,10 @@ must 'etcd is installed' "dpkg -i etcd-server_*.deb; systemctl stop etcd; rm -r 
     install -D -o etcd -m 600 pki/key /etc/etcd/key; cp pki/cert /var/lib/etcd; $(others etcd); systemctl start etcd"
 serves 'and serves'
 must 'consens is installed' "$INSTALL; $(grep -om 1 'systemctl disable --now consens' $manual)"
-must 'the members are swapped' "install -D -m 644 -t /etc/systemd/system/etcd.service.d override.conf; systemctl daemon-reload
-    systemctl stop etcd m2 m3; $(others 'consens etcd'); systemctl start etcd"
+must 'the first member is swapped' "install -D -m 644 -t /etc/systemd/system/etcd.service.d override.conf; systemctl daemon-reload
+    $(grep -om 1 'systemctl restart --no-block etcd' $manual); soon journalctl -u etcd -g etcd_imported"
+must 'the others take a write, and follow' "soon etcdctl --endpoints 127.0.0.2:2379 put k$((++written)) v
+    $(others 'consens etcd' 'systemctl stop $m;'); soon systemctl is-active etcd"
 serves 'the drop-in serves'
 like 'and warns of the purge' 'event=etcd_package' "$(warnings etcd)"
 
@@ -47,10 +49,10 @@ must 'an upgrade restarts it' "$INSTALL"'; test /proc/$(systemctl show -P MainPI
 serves 'it serves'
 must 'no idle node can be backed up' '! consens snapshot save idle && ! consens snapshot save idle --config /etc/consens/consens.cfg'
 must 'etcdctl saves the real one' 'etcdctl snapshot save real.db; consens snapshot verify real.db'
-like 'with its keys' "\\b$written keys" "$output"
+like 'with its keys' "^keys: $written$" "$output"
 must 'and so does consens, with the native ports' 'printf "CONSENS_%s\n" HTTP=127.0.0.1:3000 CLIENT=tcp://127.0.0.1:23000 >>/etc/consens/etcd.env
-    systemctl restart consens; soon etcdctl endpoint health; consens snapshot save real; sync'
-like 'with its keys' "\\b$written keys" "$output"
+    systemctl restart consens; soon etcdctl endpoint health; consens snapshot save real; consens snapshot verify real; sync'
+like 'with its keys' "^keys: $written$" "$output"
 is_unharmed
 cut_power
 inside "$(others 'consens etcd')" >/dev/null
