@@ -35,8 +35,9 @@ logs 4 'would admit anybody'
 is 'peer-auto-tls is no secret for the client port' 0 $?
 
 peer() { echo "https://127.0.0.1:${ports[$1]}"; }
-list="m0=$(peer 0),m1=$(peer 1),m2=$(peer 2)"
-member() { run "$1" "${automatic[@]}" --listen-peer-urls "$(peer "$1")" --initial-cluster "$list" "${@:2}"; }
+long=m$(printf %070d 0) # harnesses name the members after the test
+list="${long}0=$(peer 0),${long}1=$(peer 1),${long}2=$(peer 2)"
+member() { run "$1" --name "$long$1" "${automatic[@]}" --listen-peer-urls "$(peer "$1")" --initial-cluster "$list" "${@:2}"; }
 is_unready() { # node
     logs "$1" "API on" && ! curl -skf -m 2 "$(chosen "$1")/health" && ! grep -q "$ready" "node-$1.log"
 }
@@ -49,7 +50,7 @@ is 'each member serves once it says so' 'OK OK OK' "$(for i in 0 1 2; do ctl $i 
 like 'the peers encrypt' 'peer_port transport=curve' "$(cat node-0.log)"
 is 'the line comes once' 1 "$(grep -c "$ready" node-0.log)"
 like 'a learner can be added' added "$(ctl 0 member add m3 --learner --peer-urls "$(peer 3)")"
-list+=",m3=$(peer 3)"
+list+=",${long}3=$(peer 3)"
 member 3 --initial-cluster-state existing
 is 'and gets ready, too' v "$(ctl 3 get k --consistency s --print-value-only)"
 

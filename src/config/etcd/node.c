@@ -1,6 +1,7 @@
 /* node.c - the name, listeners and URLs of a node that starts as etcd (apply.h). */
 #include "config/etcd/apply.h"
 
+#include "base/digest.h"
 #include "base/text.h"
 #include "config/etcd/members.h"
 #include "config/etcd/urls.h"
@@ -218,6 +219,13 @@ static bool advertise_peers(struct loading *loading)
     return true;
 }
 
+// A name that is too long for the cluster's formats ends with its digest instead.
+static void shorten(struct cs_view name, char out[SETTINGS_NAME_BYTES])
+{
+    (void)snprintf(out, SETTINGS_NAME_BYTES, "%.54s-%08x", (const char *)name.data,
+                   (uint32_t)digest_64(name.data, name.bytes, 0));
+}
+
 // The list is not parsed here: an outdated one must not stop a node that has data.
 static bool take_initial_cluster(struct loading *loading)
 {
@@ -235,8 +243,14 @@ static bool take_initial_cluster(struct loading *loading)
     struct cs_view rest = view_of_text(is_derived ? etcd->peer_urls : text);
     struct cs_view item;
     while (as_etcd_take_item(&rest, &item)) {
-        if (!append_item(loading, prefix, item, etcd->initial_cluster,
-                         sizeof etcd->initial_cluster)) {
+        char brief[SETTINGS_NAME_BYTES] = "";
+        size_t bytes = strcspn((const char *)item.data, "= ");
+        if (bytes >= sizeof brief && bytes < item.bytes) {
+            shorten(view_of(item.data, bytes), brief);
+            item = view_of(item.data + bytes, item.bytes - bytes);
+        }
+        if (!append_item(loading, is_derived ? prefix : brief, item,
+                         etcd->initial_cluster, sizeof etcd->initial_cluster)) {
             return false;
         }
     }
@@ -247,6 +261,11 @@ static bool take_name(struct loading *loading)
 {
     loading->name = "name";
     const char *name = text_or(loading, loading->name, "default");
+    char brief[SETTINGS_NAME_BYTES];
+    if (strlen(name) >= sizeof brief) {
+        shorten(view_of_text(name), brief);
+        name = brief;
+    }
     if (!name_is_of_node(name)) {
         return error_set(&loading->why, "\"%.300s\" " NAME_NOT_OF_NODE, name);
     }
