@@ -170,7 +170,7 @@ uint64_t socket_identity(int descriptor)
     socklen_t bytes = sizeof cookie;
     struct stat status = {0};
     bool has_none = getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes) != 0 &&
-                    errno == ENOPROTOOPT;
+                    (errno == ENOPROTOOPT || errno == EINVAL); // the latter in qemu-user
     return has_none && fstat(descriptor, &status) == 0 ? status.st_ino : cookie;
 }
 

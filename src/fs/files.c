@@ -135,12 +135,29 @@ write_at(void *context, int handle, const void *data, size_t bytes, uint64_t off
     return write_with_flags(handle, data, bytes, offset, 0);
 }
 
+static int sync_file(void *context, int handle)
+{
+    syncs_announce();
+    delay_sync(disk_of(context));
+    int result = -1;
+    do {
+        result = fdatasync(handle); // also syncs a changed size
+    } while (result != 0 && errno == EINTR);
+    return result == 0 ? 0 : -errno;
+}
+
 static int64_t
 write_through(void *context, int handle, const void *data, size_t bytes, uint64_t offset)
 {
     syncs_announce();
     delay_sync(disk_of(context));
-    return write_with_flags(handle, data, bytes, offset, RWF_DSYNC);
+    int64_t written = write_with_flags(handle, data, bytes, offset, RWF_DSYNC);
+    if (written != -EOPNOTSUPP) { // qemu-user has no pwritev2()
+        return written;
+    }
+    written = write_at(context, handle, data, bytes, offset);
+    int result = written < 0 ? 0 : sync_file(context, handle);
+    return result < 0 ? result : written;
 }
 
 static int allocate(void *context, int handle, uint64_t bytes)
@@ -180,17 +197,6 @@ static int shrink(void *context, int handle, uint64_t bytes)
     int result = -1;
     do {
         result = ftruncate(handle, (off_t)bytes);
-    } while (result != 0 && errno == EINTR);
-    return result == 0 ? 0 : -errno;
-}
-
-static int sync_file(void *context, int handle)
-{
-    syncs_announce();
-    delay_sync(disk_of(context));
-    int result = -1;
-    do {
-        result = fdatasync(handle); // also syncs a changed size
     } while (result != 0 && errno == EINTR);
     return result == 0 ? 0 : -errno;
 }
