@@ -49,7 +49,7 @@ for arch in "${@:2}"; do
     # make does not see that a library has changed. -B and -L override the cross compiler's own glibc, which gets no
     # security updates. The linker warns of each function that can load NSS modules, which standalone.c turns off.
     rm -rf "$tree" "$base/objects/consens"
-    make --no-print-directory install-program B="$base/objects" STATIC=1 LTO=1 CC="$triplet-gcc" \
+    make install-program B="$base/objects" STATIC=1 LTO=1 CC="$triplet-gcc" \
         CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
         LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -static-pie \
             -Wl,--gc-sections,-z,now,-z,common-page-size=$page_bytes,-Map=$base/link.map" \

@@ -14,6 +14,7 @@ for workers in 1 4; do
 done
 
 # Copies of the installed library stand for builds that bypass the overrides, or misparse.
+can_preload || exit
 library=$(ldd "$consens" | awk '/libcivetweb/ {print $3}')
 mkdir "$work/lib"
 for change in 's/\x00recv\x00/\x00read\x00/' 's/\x00listen\x00/\x00isatty\x00/' \

@@ -47,28 +47,30 @@ kill -0 "${helpers[0]}"
 is 'and its lease is still renewed' 0 $?
 
 # ---- a node that has applied more than its disk holds is killed, and finds no peer ----
-truncate -s 64 "$work/control" # tests/chaos/control.h
-stop 0
-start 0 CHAOS_CONTROL="$work/control" LD_PRELOAD="$PWD/build/release/chaos-preload.so"
-until_true 30 all_ready
-printf '\377' | dd of="$work/control" bs=1 seek=15 conv=notrunc status=none # syncs take an hour
-# One write only: the leader soon stops streaming to a follower that acknowledges nothing.
-last=$(call 1 kv/put '{"key": "aw=="}' | jq -r .header.revision)
-until_true 10 has_shown 0 "$last"
-is 'a node shows a write that is not on its disk' 0 $?
-kill_nine 0
-kill -STOP "${pids[1]}" "${pids[2]}"
-start 0
-until_true 30 is_live 0
-shown 0 >"$work/json" &
-waiting=($!)
-etcdctl --endpoints "$(etcd_address 0)" --dial-timeout 20s --command-timeout 20s endpoint status -w json >"$work/grpc" &
-waiting+=($!)
-sleep 1.5 # longer than native requests wait for a quorum
-kill -CONT "${pids[1]}" "${pids[2]}"
-wait "${waiting[@]}"
-is 'after a crash a serializable read waits for that revision' "$last" "$(cat "$work/json")"
-is 'and so does Status over gRPC' "$last" "$(jq '.[0].Status.header.revision' "$work/grpc")"
+if can_preload; then
+    truncate -s 64 "$work/control" # tests/chaos/control.h
+    stop 0
+    start 0 CHAOS_CONTROL="$work/control" LD_PRELOAD="$PWD/build/release/chaos-preload.so"
+    until_true 30 all_ready
+    printf '\377' | dd of="$work/control" bs=1 seek=15 conv=notrunc status=none # syncs take an hour
+    # One write only: the leader soon stops streaming to a follower that acknowledges nothing.
+    last=$(call 1 kv/put '{"key": "aw=="}' | jq -r .header.revision)
+    until_true 10 has_shown 0 "$last"
+    is 'a node shows a write that is not on its disk' 0 $?
+    kill_nine 0
+    kill -STOP "${pids[1]}" "${pids[2]}"
+    start 0
+    until_true 30 is_live 0
+    shown 0 >"$work/json" &
+    waiting=($!)
+    etcdctl --endpoints "$(etcd_address 0)" --dial-timeout 20s --command-timeout 20s endpoint status -w json >"$work/grpc" &
+    waiting+=($!)
+    sleep 1.5 # longer than native requests wait for a quorum
+    kill -CONT "${pids[1]}" "${pids[2]}"
+    wait "${waiting[@]}"
+    is 'after a crash a serializable read waits for that revision' "$last" "$(cat "$work/json")"
+    is 'and so does Status over gRPC' "$last" "$(jq '.[0].Status.header.revision' "$work/grpc")"
+fi
 
 # ---- after an orderly stop it needs no peer ----
 until_true 30 all_ready

@@ -97,6 +97,7 @@ like '... and the reason is given' 'raise server/limits/history' "$(cat err)"
 ${CC:-cc} -shared -fPIC -o failing.so "$here/failing_call.c"
 faults=
 for errno in 0 28; do
+    can_preload || break
     for at in $(seq 50); do
         set_both "$errno-$at" && consens txn both >/dev/null
         rm -f failed

@@ -89,6 +89,8 @@ below() {
     fi
 }
 
+can_preload() { ldd "$consens" | grep -q libc.so; } # not into the static program
+
 now_ms() { echo $(($(date +%s%N) / 1000000)); }
 
 # until_true SECONDS COMMAND...: waits for a condition, never longer.

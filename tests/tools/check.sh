@@ -73,6 +73,7 @@ tier_check_full() {
 # step in two when it takes more than half of its 20 minutes on two idle cores.
 tier_check_release() {
     local piece pieces=12
+    local with_dist=(sh -c 'make --no-print-directory dist && exec "$@"' -)
     be_strict
     prerequisite build "${make[@]}" programs explorers released
     step sim counts "${make[@]}" SEEDS=3000 sim
@@ -126,6 +127,16 @@ tier_check_release() {
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes
     step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
+
+    step dist-archives counts "${with_dist[@]}" tests/deploy/dist_archives.sh
+    step dist-again-amd64 counts "${with_dist[@]}" tests/deploy/dist_again.sh amd64
+    step dist-again-arm64 counts "${with_dist[@]}" tests/deploy/dist_again.sh arm64
+    step dist-hosts counts "${with_dist[@]}" tests/deploy/dist_hosts.sh
+    step dist-old-kernel counts "${with_dist[@]}" tests/deploy/dist_old_kernel.sh
+    step dist-arm64 counts "${with_dist[@]}" tests/deploy/dist_arm64.sh
+    step dist-speed counts "${with_dist[@]}" tests/deploy/dist_speed.sh
+    step dist-system counts "${with_dist[@]}" tests/deploy/dist_system.sh system
+    step dist-system-full counts "${with_dist[@]}" tests/deploy/dist_system.sh system-full
 
     step build-arm64 counts tests/tools/cross.sh
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program

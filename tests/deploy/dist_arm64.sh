@@ -1,0 +1,40 @@
+#!/usr/bin/env bash
+# Under qemu-user, the arm64 program shares a cluster with x86-64 nodes, and opens the released data. It needs root.
+# shellcheck source=tests/deploy/lib_dist.sh
+. "$(dirname "$0")/lib_dist.sh"
+# shellcheck source=tests/system/lib_secure.sh
+. "$here/lib_secure.sh"
+unpack arm64
+arm=$work/emulated
+printf '#!/bin/sh\nexec qemu-aarch64 -cpu neoverse-n1 %s "$@"\n' "$work/arm64/bin/consens" >"$arm"
+chmod +x "$arm"
+ask() { insist "$(url "$1")/$2" --oauth2-bearer "$root_token" "${@:3}"; }
+leads() { [ "$(code --oauth2-bearer "$root_token" -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))")" = 200 ]; }
+
+is 'its segments suit pages of 64 KiB' 0x10000 "$(readelf -lW "$work/arm64/bin/consens" | awk '/LOAD/ { print $NF }' | sort -u)"
+secure_init 3
+start 1
+start 2
+for page in 4096 16384 65536; do
+    QEMU_PAGESIZE=$page consens=$arm start 0
+    passes "pages of $page: the cluster is ready" until_true 60 all_ready
+    [ "$failed" = 0 ] || exit
+    for leader in 0 1; do
+        passes "node $leader leads" until_true 30 leads $leader
+        wrong=
+        for bytes in 30 3000 30000 70000 300000 1000000; do # each way to store and to hash a value
+            base64 -w 0 /dev/urandom | head -c $bytes >"$work/value"
+            ask $leader "$page/$bytes" -T "$work/value" >/dev/null
+            [ "$(ask $((1 - leader)) "$page/$bytes")" = "$(cat "$work/value")" ] || wrong+=" $bytes"
+        done
+        is 'the other architecture reads what it wrote' '' "$wrong"
+    done
+    is 'the arm64 command writes' created "$(QEMU_PAGESIZE=$page "$arm" put "$page" value --config "$work/consens.cfg")"
+    passes 'all nodes have the same state' until_true 30 same_digests
+    kill_nine 0
+done
+start 0
+passes 'the x86-64 program opens its directory' until_true 60 same_digests
+for i in 0 1 2; do kill_nine $i; done
+
+passes 'the released data' env CONSENS="$arm" TEST_TIMEOUT=900 "$project/tests/tools/each.sh" "$here/96_released_data.sh"
