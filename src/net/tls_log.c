@@ -90,7 +90,8 @@ const char *tls_log_distrust(long result, bool is_as_etcd)
     case X509_V_ERR_CERT_NOT_YET_VALID:
         return "it or its CA is not valid yet";
     case X509_V_ERR_INVALID_PURPOSE:
-        return "it is not meant for clients (extendedKeyUsage lacks clientAuth)";
+        return "it is not meant for clients (extendedKeyUsage lacks clientAuth, in it or "
+               "in one of its CAs)";
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:

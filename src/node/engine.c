@@ -580,7 +580,8 @@ int engine_run(struct engine *engine)
                                   memory_order_relaxed);
             if (owes_ready_line && engine->exit_code == ENGINE_EXIT_OK &&
                 service_serves_etcd(engine->service)) {
-                log_message("ready to serve client requests"); // programs wait for it
+                // Programs wait for these words.
+                log_text(LOG_LEVEL_INFO, "ready to serve client requests");
                 owes_ready_line = false;
             }
         }

@@ -11,8 +11,6 @@
 #include "wal/halted.h"
 
 #include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 enum {
     ASK_AGAIN_MS = 100,
@@ -135,32 +133,6 @@ void membership_ask_url(struct seating_sources *sources, struct hearing *hearing
     if (!facts[URL_OTHER]) {
         sources->told = listing.book;
     }
-}
-
-/* A port that is busy is reported later. */
-bool membership_is_dialed(const struct settings *settings, int wait_ms)
-{
-    struct address address;
-    struct sockaddr_storage bound;
-    struct error unused;
-    if (settings->as_etcd.is_peer_closed ||
-        !address_read("tcp://", settings->nodes[settings->node_index].peer, &address,
-                      &unused)) {
-        return false;
-    }
-    socklen_t bytes = address_to_socket(&address, &bound);
-    const int yes = 1;
-    struct pollfd port = {socket(bound.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN,
-                          0};
-    if (port.fd < 0) {
-        return false;
-    }
-    bool has_caller =
-        setsockopt(port.fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
-        bind(port.fd, (const struct sockaddr *)&bound, bytes) == 0 &&
-        listen(port.fd, 1) == 0 && poll(&port, 1, wait_ms) > 0;
-    (void)close(port.fd);
-    return has_caller;
 }
 
 /* A node that was started with only its own address, or that others have joined, lists itself. */

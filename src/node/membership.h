@@ -22,8 +22,6 @@ enum engine_exit membership_ask_to_join(struct seating_sources *sources,
                                         struct error *out_error);
 /* For a directory with a Config: finds the facts URL_*. */
 void membership_ask_url(struct seating_sources *sources, struct hearing *hearing);
-/* Opens the peer port for a moment. */
-bool membership_is_dialed(const struct settings *settings, int wait_ms);
 void membership_warn_of_other_list(const struct settings *settings,
                                    const struct seating *seating);
 

@@ -5,13 +5,13 @@
 #include "node/boot.h"
 #include "node/directory.h"
 #include "node/explain.h"
+#include "node/probe.h"
 #include "node/recover.h"
 #include "node/takeover.h"
 #include "node/takeover_import.h"
 #include "paxos/member.h"
 
 enum { WATCH_EVERY_MS = 100, STABLE_MS = 1000 };
-enum { DIAL_MS = 300 }; // members dial a silent peer at least every 220 ms
 
 static bool *facts_of(struct starting *starting)
 {
@@ -299,7 +299,8 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
         explain_misplaced(engine, &starting->found.detail);
     }
     while ((action = step(starting, START_SEATED, &code, out_error)) == DO_ASK_PORT) {
-        facts_of(starting)[PORT_DIALED] = membership_is_dialed(engine->settings, DIAL_MS);
+        facts_of(starting)[PORT_DIALED] =
+            probe_finds_peer(engine->settings, NULL, 0, PROBE_ROUND_MS);
     }
     starting->may_found = action == DO_FOUND;
     return code;

@@ -9,8 +9,8 @@
 #include "node/book_store.h"
 #include "node/directory.h"
 #include "node/findings.h"
-#include "node/membership.h"
 #include "node/neighbors.h"
+#include "node/probe.h"
 #include "node/takeover_files.h"
 #include "paxos/member.h"
 
@@ -191,6 +191,25 @@ static bool list_founders(struct settings *settings, struct error *out_error)
                      why.text);
 }
 
+static bool finds_member(const struct settings *settings)
+{
+    const struct etcd_directory *etcd = &settings->takeover->etcd;
+    struct address peers[PROBE_PEERS_MAX];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < etcd->members.count && count < PROBE_PEERS_MAX; i++) {
+        const char *urls = etcd->members.items[i].peer_urls;
+        struct as_etcd_url url;
+        struct error unused;
+        if (etcd->members.items[i].id != etcd->log.member_id &&
+            as_etcd_parse_peer_url(view_of(urls, strcspn(urls, ",")), &url, &unused) &&
+            address_look_up(&url.address, &unused)) {
+            peers[count++] = url.address;
+        }
+    }
+    return etcd->members.count > 1 &&
+           probe_finds_peer(settings, peers, count, START_LISTEN_MS);
+}
+
 static void drop_other_members(struct etcd_directory *etcd)
 {
     const struct etcd_member *own =
@@ -208,16 +227,17 @@ static void drop_other_members(struct etcd_directory *etcd)
 
 /* ---- the three kinds of directories ---- */
 
-static enum engine_exit begin_takeover(struct settings *settings,
-                                       enum start_action action,
-                                       struct error *out_error)
+static enum engine_exit
+begin_takeover(struct settings *settings, struct start *start, struct error *out_error)
 {
     struct takeover *takeover = settings->takeover;
     enum etcd_opening opening = etcd_directory_open(&takeover->etcd, out_error);
     enum engine_exit code = ENGINE_EXIT_OK;
     settings->is_join = false;
     settings->join_url[0] = '\0';
-    if (opening == ETCD_OPENED && action == DO_TAKE_ALONE) {
+    start->facts[PORT_DIALED] =
+        opening != ETCD_OPENED || (start->facts[PORT_ASKED] && finds_member(settings));
+    if (start_step(start, START_AS_ETCD, 0).action == DO_TAKE_ALONE) {
         drop_other_members(&takeover->etcd);
     }
     if (opening != ETCD_OPENED) {
@@ -276,11 +296,7 @@ static enum engine_exit choose(struct settings *settings,
     facts[FILES_NESTED] = files->has_nested;
     facts[FILES_IN_MEMBER] = neighbors_is_member(settings->as_etcd.directory);
     facts[FILES_IN_NATIVE] = neighbors_has_node(settings->as_etcd.directory);
-    struct start_plan plan;
-    while ((plan = start_step(&found.hearing.start, START_AS_ETCD, 0)).action ==
-           DO_ASK_PORT) {
-        facts[PORT_DIALED] = membership_is_dialed(settings, START_LISTEN_MS);
-    }
+    const struct start_plan plan = start_step(&found.hearing.start, START_AS_ETCD, 0);
     if (plan.action == DO_REFUSE) {
         (void)error_set(&found.detail, "%s",
                         files->has_nested ? "member"
@@ -288,8 +304,8 @@ static enum engine_exit choose(struct settings *settings,
                                           : "wal");
         return findings_explain(&found, plan.reason, NULL, out_error);
     }
-    if (plan.action == DO_TAKE_OVER || plan.action == DO_TAKE_ALONE) {
-        return begin_takeover(settings, plan.action, out_error);
+    if (plan.action == DO_TAKE_OVER || plan.action == DO_ASK_PORT) {
+        return begin_takeover(settings, &found.hearing.start, out_error);
     }
     if (facts[DISK_CONFIG] || facts[DISK_RESTORED]) {
         settings->is_join =

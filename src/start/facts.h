@@ -68,7 +68,7 @@ enum start_fact {
     URL_STRANGE,   // this node's cluster, whose present members neither know nor call it
     URL_ABSENT,    // ... and have none of its name
     PORT_ASKED,
-    PORT_DIALED,   // somebody connects to the peer port
+    PORT_DIALED,   // somebody connects to the peer port, or a member of etcd's list runs
 
     /* ---- the seat ---- */
     SEAT_ALONE,    // the node knows no other

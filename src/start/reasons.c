@@ -165,7 +165,7 @@ static const struct {
     "called. No empty cluster forms meanwhile. Start that node, add it to the list of "
     "nodes, or correct or remove the setting"},
 [WHY_FORCE_DIALED] = {.text =
-    "force-new-cluster has no effect, because another member calls this one. To give up "
+    "force-new-cluster has no effect, because another member is running. To give up "
     "the others, stop them and restart this node"},
 [WHY_FORCE_SPENT] = {.text =
     "force-new-cluster has no further effect: since it was set, the cluster has been "

@@ -78,7 +78,7 @@ if [ "${FAULTS:-}" != all ]; then
     is "the calls were reached" 0 $?
     exit
 fi
-for part in ${PARTS:-crash renames full broken three lagging}; do
+for part in ${PARTS:-crash renames full broken three lagging left}; do
     with_etcd=
     case $part in
     crash) with_etcd=yes && each_call 0 0 ;;
@@ -86,6 +86,17 @@ for part in ${PARTS:-crash renames full broken three lagging}; do
     full) each_call 0 28 ;;
     broken) each_call 0 5 ;;
     lagging) prepare 3 0 && each_call 0 0 FAIL_FROM=members ;;
+    left) # etcd goes on without the one member that has finished
+        prepare 3
+        interrupt '1:1 2:1' 0 FAIL_FROM=before-consens
+        run_as consens 0 && until_true 30 says 0 'event=(started|recovered)' && until_true 30 test -f d0/member/snap
+        run_as etcd 1 && run_as etcd 2 && until_true 30 ctl 1 put a 2 >/dev/null && stop 1 2
+        run_as consens 1 && run_as consens 2
+        until_true 30 says 0 'undo its swap' && until_true 30 says 1 'undo the swap on those'
+        is 'both sides name the remedy for a member that was left behind' 0 $?
+        stop && (cd d0 && eval "$(grep '^cd member' "$here/../../config/docs/move-from-etcd.md")")
+        check '... which keeps the later write' 2
+        ;;
     three)
         prepare 3
         with_etcd=yes

@@ -32,10 +32,14 @@ describe_peer(const struct replica *replica, uint32_t seat, struct findings *out
         return;
     } else if (origin_is_takeover(sight.cluster_id)) {
         uint64_t other = origin_revision_near(sight.cluster_id, revision);
+        const struct wire_rank *ranks = replica_ranks(replica)->heard;
+        bool is_apart =
+            ranks[seat].group != 0 &&
+            ranks[seat].group != ranks[replica_settings_of(replica)->core.seat].group;
         error_add(&out->text, "; %s has revision %llu%s", name, (unsigned long long)other,
-                  other == revision ? " with other keys, leases, users or members, or of "
-                                      "another cluster"
-                                    : "");
+                  is_apart            ? " with another member list or cluster ID"
+                  : other == revision ? " with other data"
+                                      : "");
     } else if (id_is_none(sight.cluster_id) || origin_is_one(sight.cluster_id)) {
         error_add(&out->text, "; %s has no data of etcd", name);
         out->has_empty = true;
@@ -57,11 +61,13 @@ static void add_remedies(const struct replica *replica,
             findings->has_empty ? " (remove and add a member that has lost its data)"
                                 : "");
     }
-    advice_add_seats(replica, ". The directories of ", findings->formed,
-                     " belong to a cluster of consens already. For a restore, replace "
-                     "them too. To join that cluster, empty this one and set "
-                     "initial-cluster-state=existing",
-                     out);
+    advice_add_seats(
+        replica, ". The directories of ", findings->formed,
+        " belong to a cluster of consens already. If etcd has run since, this node has "
+        "the newer data: undo the swap on those (move-from-etcd.md), and restart them. "
+        "For a restore, replace them too. To give up this node's data and join that "
+        "cluster, move it aside and set initial-cluster-state=existing",
+        out);
     advice_add_seats(replica, ". There is no response from ", findings->silent,
                      ": the cluster forms once all members are swapped."
                      " If one is lost for good, "
@@ -74,9 +80,6 @@ bool takeover_advice_add(const struct replica *replica, struct error *out)
     const struct paxos_settings *core = &replica_settings_of(replica)->core;
     bool is_own = origin_is_takeover(core->origin);
     struct findings findings = {.has_empty = !is_own};
-    if (paxos_config_of(replica_core(replica))->started != 0) {
-        return false;
-    }
     if (!id_is_none(replica_ranks(replica)->wanted)) {
         error_add(out, "%s waits to take over from etcd, and fetches the data of %s",
                   replica_own_name(replica),
@@ -86,6 +89,19 @@ bool takeover_advice_add(const struct replica *replica, struct error *out)
     SEATS_FOREACH(seat, seats_of_members(replica) & ~(1u << core->seat))
     {
         describe_peer(replica, seat, &findings);
+    }
+    if (paxos_config_of(replica_core(replica))->started != 0) {
+        bool is_left = is_own && findings.text.text[0] != '\0' && findings.has_takeover &&
+                       replica_view(replica)->accepted.round == 0;
+        if (is_left) {
+            error_add(out,
+                      "%s has taken over from etcd, but has not served, and other "
+                      "members have imported again. Their data may be newer, so do not "
+                      "recover from this node: stop it, undo its swap "
+                      "(move-from-etcd.md), and start it again",
+                      replica_own_name(replica));
+        }
+        return is_left;
     }
     if (!is_own && !findings.has_takeover) {
         return false;

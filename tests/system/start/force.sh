@@ -18,9 +18,13 @@ grow() {
     until_true 30 answers 1
 }
 
+begin 3 && settle && stop
+all_as consens --force-new-cluster
+has 'on all members at once, the flag does not split them' 'm0 m1 m2'
+
 begin 3 && stop 0
 force
-tells 'beside running members of etcd, the flag has no effect' 'another member calls'
+tells 'beside running members of etcd, the flag has no effect' 'another member is running'
 stop
 force
 has "without them, it takes etcd's files over alone" m0
