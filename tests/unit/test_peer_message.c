@@ -248,6 +248,9 @@ static void pack_frame_again(struct cs_buffer *out)
     case WIRE_REPORT:
         wire_pack_report(out, &frame.report);
         return;
+    case WIRE_RANK:
+        wire_pack_rank(out, &frame.rank);
+        return;
     case WIRE_RENEWED:
         wire_pack_renewed(out, &frame.renewed);
         return;
