@@ -75,6 +75,7 @@ struct paxos_news {             // from the ROSTERs of the last 3 seconds
     bool is_called;             // that cluster has a member with this node's name
     bool has_leader;            // a member of this node's own cluster has a leader
     uint32_t foreign_members;   // how many members the other cluster has
+    uint64_t foreign_name;      // of its node
     bool foreign_has_leader;
     bool is_reply; // it has responded at an address that this node dials
 };

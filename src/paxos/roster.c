@@ -284,6 +284,7 @@ static void hear_foreign(struct paxos_core *core, const struct paxos_message *me
         .foreign_id = config->cluster_id,
         .is_called = seat != NO_SEAT,
         .foreign_members = mask_count(paxos_config_members(config)),
+        .foreign_name = message->roster.name,
         .foreign_has_leader = message->roster.is_settled != 0,
         .is_reply = message->roster.is_reply != 0,
     };

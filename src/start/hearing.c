@@ -154,6 +154,18 @@ bool hearing_has_stayed(const struct hearing *hearing, struct paxos_id successor
            strstr(hearing->stayed.text, field_format_id(successor).text) != NULL;
 }
 
+/* A drill's copy is called while its member is silent (Z9), and that member may be back. */
+static bool
+is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
+{
+    bool is_back = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        is_back |= now_ms < replica_returning(replica)->replied_until_ms[seat] &&
+                   card_name_digest(replica_card(replica, seat)->name) == name;
+    }
+    return is_back;
+}
+
 static void hear_clusters(struct hearing *hearing,
                           const struct replica *replica,
                           const struct paxos_sight *sights,
@@ -165,7 +177,8 @@ static void hear_clusters(struct hearing *hearing,
     bool is_other = !id_is_none(news.foreign_id) && !field_same_id(news.foreign_id, own);
     hearing->other = is_other ? news.foreign_id : hearing->other;
     facts[PEERS_SUCCESSOR] = origin_is_successor(news.foreign_id, own);
-    facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply;
+    facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply &&
+                            !is_copy_of_member(replica, news.foreign_name, now_ms);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         // Of several successors, one that is not noted yet comes first.
         if (origin_is_successor(sights[seat].cluster_id, own) &&
