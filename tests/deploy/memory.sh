@@ -24,6 +24,6 @@ must 'a container gets 512 MiB' 'sysctl net.ipv4.tcp_mem="288000 384000 576000";
         -e CONSENS_INSECURE=1 -e CONSENS_ETCD=127.0.0.1:2379 consens; consens ready --wait 1m'
 is 'which is its budget' 512 "$(budget_mib)"
 must 'clients fill it, and stop reading' 'python3 sockets.py $(pgrep -nx consens) 3000 2379 consens'
-while IFS='|' read -r what expected got; do is "$what" "$expected" "$got"; done <<<"$output"
+while IFS='|' read -r what expected got; do is "$what" "$expected" "$got"; done < <(grep -F '|' <<<"$output")
 must 'a backup from inside is whole, in spite of the tmpfs' 'docker exec consens consens snapshot save - >backup; consens snapshot verify backup'
 is_unharmed
