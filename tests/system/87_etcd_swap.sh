@@ -99,9 +99,9 @@ started() { for i in 0 1; do sql $i 'select pg_postmaster_start_time()'; done; }
 before=$(leader_key && started)
 add_drop_in 1 2 3
 for machine in 1 2 3; do
-    stop_units etcd $machine
-    launch_unit $machine
-    [ $machine = 1 ] || continue
+    stop_units etcd "$machine"
+    launch_unit "$machine"
+    [ "$machine" = 1 ] || continue
     until_true 60 has_renewed 0 $(($(renewals 0) + 3))
     is 'etcd serves Patroni beside a swapped member' 0 $?
 done
