@@ -31,6 +31,7 @@ static uint32_t reserve_port(void)
     bool is_bound = bind(handle, (void *)&any, bytes) == 0 &&
                     setsockopt(handle, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
                     getsockname(handle, (void *)&any, &bytes) == 0;
+    // cppcheck-suppress resourceLeak
     return is_bound ? address_of_socket((void *)&any).port : 0;
 }
 
