@@ -87,13 +87,16 @@ void output_send(struct replica *replica, const struct paxos_message *message)
     if (message->type == PAXOS_MEMBERS && members_is_on_trial(replica, message->to)) {
         return;
     }
-    struct paxos_message marked = *message;
     if (message->type == PAXOS_ROSTER) {
-        marked.roster.ticket = tickets_choose(replica, message);
-        wire_pack_roster(frame, &marked, members_pack_cards(replica, message->to));
-    } else {
+        struct paxos_message roster = *message;
+        roster.roster.ticket = tickets_choose(replica, message);
+        wire_pack_roster(frame, &roster, members_pack_cards(replica, message->to));
+    } else if (returning_carries_mark(message)) {
+        struct paxos_message marked = *message;
         returning_mark(&replica->settings.returning, &marked, replica->now_ms);
         pack(replica, &marked, frame);
+    } else {
+        pack(replica, message, frame);
     }
     figures_note_sent(replica, message);
     if (paxos_is_reply(message)) {

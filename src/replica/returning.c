@@ -60,7 +60,7 @@ static void observe_as_member(struct returning *returning,
     }
 }
 
-static bool carries_mark(const struct paxos_message *message)
+bool returning_carries_mark(const struct paxos_message *message)
 {
     return message->type == PAXOS_HELLO_REPLY || message->type == PAXOS_HEARTBEAT_REPLY;
 }
@@ -69,9 +69,7 @@ void returning_mark(const struct returning *returning,
                     struct paxos_message *message,
                     uint64_t now_ms)
 {
-    if (carries_mark(message)) {
-        message->ballot.node = now_ms < returning->stays_until_ms;
-    }
+    message->ballot.node = now_ms < returning->stays_until_ms;
 }
 
 bool returning_admits(struct returning *returning,
@@ -85,7 +83,7 @@ bool returning_admits(struct returning *returning,
     if (message->type == PAXOS_ROSTER && paxos_config_of(core)->member_count > 0) {
         observe_as_member(returning, core, &message->roster, now_ms);
     }
-    if (carries_mark(message) &&
+    if (returning_carries_mark(message) &&
         field_same_id(message->cluster_id, paxos_config_of(core)->cluster_id)) {
         returning->staying &= ~(1u << message->from);
         returning->staying |= (uint32_t)(message->ballot.node != 0) << message->from;

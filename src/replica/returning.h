@@ -32,7 +32,9 @@ bool returning_admits(struct returning *returning,
                       const struct paxos_message *message,
                       uint64_t now_ms);
 
-/* Marks an outgoing reply to a Hello or a heartbeat, in a field that earlier releases ignore. */
+/* True for a reply to a Hello or a heartbeat. */
+bool returning_carries_mark(const struct paxos_message *message);
+/* Marks such an outgoing reply, in a field that earlier releases ignore. */
 void returning_mark(const struct returning *returning,
                     struct paxos_message *message,
                     uint64_t now_ms);
