@@ -189,7 +189,7 @@ HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,a
     $(call in,wire,arguments client_request client_response command reader) \
     $(call in,service,authorizer dispatch postponed service access/callers members/obstacles) \
     $(call in,service/pending,barrier cluster long_polls responder waiters) \
-    $(call in,service,keys/read_path keys/write_path results/reads) \
+    $(call in,service,access/usage keys/read_path keys/write_path results/reads) \
     $(call in,base,bytes digest memory) \
     $(call in,replica,apply growth inspect liveness proposals renewals reports) \
     $(call in,replica,settle slot write_queue) \

@@ -55,7 +55,8 @@ struct caller {
     struct cs_view credential;
     struct cs_view address; // the remote IP address as text, for the audit log
     uint32_t undo_step;     // enum undo_step
-    uint32_t source; // of a login: tells the connections of one address apart; 0: unknown
+    uint32_t source;        // the descriptor of the client's connection; 0: unknown
+    bool is_sequel;   // a further step of a call of etcd's API, which may have written
     uint64_t undo_id; // names the call of etcd's API that the step belongs to
     struct scan_step scan;
 };

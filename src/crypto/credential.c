@@ -54,7 +54,7 @@ static uint8_t copy(uint8_t *to, size_t capacity_bytes, struct cs_view from)
 
 struct credential credential_of(const struct caller *caller)
 {
-    struct credential kept = {.kind = caller->kind};
+    struct credential kept = {.kind = caller->kind, .source = caller->source};
     kept.bytes = copy(kept.data, sizeof kept.data, caller->credential);
     kept.address_bytes = copy(kept.address, sizeof kept.address, caller->address);
     return kept;
@@ -63,6 +63,7 @@ struct credential credential_of(const struct caller *caller)
 struct caller credential_caller(const struct credential *credential)
 {
     return (struct caller){.kind = credential->kind,
+                           .source = credential->source,
                            .credential = view_of(credential->data, credential->bytes),
                            .address =
                                view_of(credential->address, credential->address_bytes)};

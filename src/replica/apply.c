@@ -67,6 +67,7 @@ static void begin_slot(struct replica *replica)
     backlog->spans_turns = false;
     backlog->digest_before = kv_digest(replica->kv);
     slot_begin(&backlog->run, replica->kv, &slot->entry, shared_view(slot->payload));
+    backlog->work_before = kv_work(replica->kv);
 }
 
 static void note_command(struct replica *replica, struct slot_run *run)
@@ -79,6 +80,8 @@ static void note_command(struct replica *replica, struct slot_run *run)
     size_t bytes = run->command->branches.bytes + run->response.results.bytes;
     replica->backlog.work -= WORK_OF_STEP + (int64_t)(bytes / WORK_COPIED_BYTES);
     replica->stats.writes_applied++;
+    run->response.work = kv_work(replica->kv) - replica->backlog.work_before;
+    replica->backlog.work_before += run->response.work;
     bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
     if (!is_own) {
         renewed_maybe_send(replica, run);
@@ -114,6 +117,7 @@ static void take_step(struct replica *replica)
     struct backlog *backlog = &replica->backlog;
     if (kv_needs_sweep(replica->kv)) {
         kv_sweep(replica->kv, (uint64_t)replica_turn_work(replica));
+        backlog->work_before = kv_work(replica->kv);
         backlog->work = 0; // even after the last slice, so that watchers are served
         return;
     }

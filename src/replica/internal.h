@@ -179,6 +179,7 @@ struct backlog {
     // The first of the slots.
     bool is_begun;
     bool spans_turns;
+    uint64_t work_before; // kv_work() before the present command
     struct slot_run run;
     struct cs_digest digest_before;
 };

@@ -86,6 +86,7 @@ static void refuse_stranger(struct authorizer *authorizer,
     }
     authorizer->callers->denials[kind]++;
     responder->refused_count++;
+    usage_add_denial(&responder->usage, &(struct identity){0}, request);
     audit_refusal(authorizer->audit, &subject, response.result.status,
                   replica_now_ms(authorizer->replica));
     responder->callbacks.respond(responder->callbacks.context, client, &response);
@@ -274,6 +275,7 @@ static void forbid(struct authorizer *authorizer,
     struct error why;
     explain_missing(asked->user, request->command.op.number, missing, &why);
     authorizer->callers->denials[DENIAL_FORBIDDEN]++;
+    usage_add_denial(&authorizer->responder->usage, &from->identity, request);
     audit_refusal(authorizer->audit, &subject, CS_FORBIDDEN,
                   replica_now_ms(authorizer->replica));
     responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, why.text);

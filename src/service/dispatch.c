@@ -152,6 +152,8 @@ static void check_and_serve(struct service *service,
         !authorizer_check(&service->authorizer, &from, request, attempt)) {
         return;
     }
+    from.identity.row =
+        usage_add_request(&service->responder.usage, &from.identity, request);
     from.identity.is_etcd = request->is_etcd;
     from.identity.awaits_leader = announcer_awaits_leader(request);
     request->command.is_patient = request->wait_ms > 0;

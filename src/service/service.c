@@ -186,6 +186,7 @@ struct service *service_new(struct replica *replica,
     // After a disk rollback, a boot number can repeat (G3). Random request ids prevent commands of
     // the earlier run from completing requests of this one.
     service->responder.waiters.last_id = limits->core.nonce >> 2;
+    usage_init(&service->responder.usage, &service->callers);
     connect_parts(service);
     const struct replica_observer observer = {
         .context = service,
@@ -221,6 +222,7 @@ void service_destroy(struct service **service_slot)
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
+    usage_fini(&service->responder.usage);
     places_fini(&service->writes.places);
     buffer_fini(&service->writes.failure.found);
     buffer_fini(&service->writes.failure.results);
@@ -359,6 +361,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     }
     misses_sample(&service->responder.misses, replica);
     revocation_flush(&service->revocation);
+    usage_flush(&service->responder.usage, now_ms);
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);

@@ -1,7 +1,8 @@
 #include "wire/caller.h"
 
 enum { MARK = 0xc1, HEAD_BYTES = 2, UNDO_BYTES = 9 };
-enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, HAS_SOURCE = 0x20, KIND_MASK = 0x1f };
+enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, HAS_SOURCE = 0x20, IS_SEQUEL = 0x10 };
+enum { KIND_MASK = 0x0f };
 
 _Static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
 
@@ -22,13 +23,13 @@ void caller_pack(struct cs_buffer *out, const struct caller *caller)
     bool has_undo = caller->undo_step != UNDO_NONE;
     bool has_scan = is_scan(&caller->scan);
     if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo &&
-        !has_scan && caller->source == 0) {
+        !has_scan && caller->source == 0 && !caller->is_sequel) {
         return;
     }
-    const uint8_t head[HEAD_BYTES] = {MARK,
-                                      (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0) |
-                                                (has_scan ? HAS_SCAN : 0) |
-                                                (caller->source != 0 ? HAS_SOURCE : 0))};
+    const uint8_t head[HEAD_BYTES] = {
+        MARK, (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0) |
+                        (has_scan ? HAS_SCAN : 0) | (caller->is_sequel ? IS_SEQUEL : 0) |
+                        (caller->source != 0 ? HAS_SOURCE : 0))};
     buffer_append(out, head, sizeof head);
     pack_field(out, caller->credential);
     pack_field(out, caller->address);
@@ -93,7 +94,8 @@ struct caller caller_take(struct cs_view *message)
         (message->data[1] & KIND_MASK) >= CREDENTIAL_KINDS) {
         return (struct caller){0};
     }
-    struct caller caller = {.kind = (uint32_t)(message->data[1] & KIND_MASK)};
+    struct caller caller = {.kind = (uint32_t)(message->data[1] & KIND_MASK),
+                            .is_sequel = (message->data[1] & IS_SEQUEL) != 0};
     struct cs_view rest =
         view_of(message->data + HEAD_BYTES, message->bytes - HEAD_BYTES);
     if (!take_field(&rest, &caller.credential) || !take_field(&rest, &caller.address) ||

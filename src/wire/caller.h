@@ -5,7 +5,7 @@
  *
  * If the top bit of `kind` is set, an undo step of one byte and its id of eight follow. If the next
  * bit is set, a struct scan_step follows as it lies in memory: the bytes never leave the process.
- * If the third is set, the source follows in four bytes.
+ * If the third is set, the source follows in four bytes. The fourth is `is_sequel`.
  *
  * No msgpack value begins with 0xc1, so every other port rejects such a message as malformed.
  *

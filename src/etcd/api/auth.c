@@ -9,7 +9,6 @@
 #include "etcd/api/handlers.h"
 
 struct login {
-    uint32_t source;
     const char *name;
     char token[TOKEN_TEXT_BYTES];
 };
@@ -70,15 +69,13 @@ take_token(struct etcd_call *call, void *context, const struct response *respons
 
 static void log_in(struct etcd_call *call, const Pb__AuthenticateRequest *given)
 {
-    const struct login *login = call->state;
     size_t name_bytes = strnlen(given->name, LIMIT_ACCOUNT_NAME_BYTES + 1);
     struct request request = {
         .command.op = {.number = OP_LOGIN,
                        // A key cannot be empty. No account has a zero byte in its name.
                        .key = view_of(given->name, name_bytes > 0 ? name_bytes : 1),
                        .value = view_of(given->password,
-                                        strnlen(given->password, PASSWORD_BYTES_MAX))},
-        .caller.source = login->source};
+                                        strnlen(given->password, PASSWORD_BYTES_MAX))}};
     call->credential.kind = CREDENTIAL_NONE; // clients also send their outdated token
     call->credential.bytes = 0;
     (void)call_ask(call, &request, take_token, NULL);
@@ -98,14 +95,9 @@ static void receive_login(struct etcd_call *call, const ProtobufCMessage *messag
     }
 }
 
-static void note_source(struct etcd_call *call, const struct etcd_caller *caller)
-{
-    ((struct login *)call->state)->source = (uint32_t)caller->descriptor;
-}
-
 const struct etcd_handler etcd_authenticate_handler = {.state_bytes =
                                                            sizeof(struct login),
-                                                       .open = note_source,
+
                                                        .receive = receive_login};
 
 /* ---- AuthStatus ---- */

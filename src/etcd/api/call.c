@@ -267,7 +267,7 @@ static void set_caller(const struct etcd_call *call, struct request *request)
 {
     struct caller caller = credential_caller(&call->credential);
     caller.undo_step = request->caller.undo_step;
-    caller.source = request->caller.source;
+    caller.is_sequel = call->has_begun || request->caller.is_sequel;
     caller.undo_id = request->caller.undo_id;
     caller.scan = request->caller.scan;
     request->caller = caller;
@@ -292,6 +292,8 @@ uint32_t call_ask_now(struct etcd_call *call,
         return 0;
     }
     set_caller(call, request);
+    call->has_begun |= !call->method->takes_stream &&
+                       op_row_of(request->command.op.number)->kind != OP_IS_LOCAL;
     const struct inproc_pending pending = {.owner = call,
                                            .tickets = &call->first_ticket,
                                            .callback = (void (*)(void))callback,
@@ -467,7 +469,8 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
     struct etcd *etcd = link->etcd;
     size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
     struct call_block *block = recycler_alloc(sizeof *block + state_bytes);
-    struct caller anonymous = {.address = view_of_text(caller->address)};
+    struct caller anonymous = {.address = view_of_text(caller->address),
+                               .source = (uint32_t)caller->descriptor};
     struct etcd_call *call = &block->call;
     *call = (struct etcd_call){
         .etcd = etcd,

@@ -73,6 +73,7 @@ struct etcd_call {
     void *resume_context;
     uint32_t first_ticket; // of its pending requests; 0: none
     bool has_request;
+    bool has_begun; // its further requests are sequels (struct caller)
     bool is_trusted;
     bool is_released;
 };

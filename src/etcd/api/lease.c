@@ -180,6 +180,7 @@ finish_renewal(struct etcd_call *call, void *context, const struct response *res
     } else if ((status == CS_DISK_FULL || status == CS_MEMORY_FULL) &&
                !renewals->has_all_requests) {
         struct request request = request_of(OP_LEASE, renewal->id);
+        request.caller.is_sequel = true;
         request.command.op.listing.limit = 1;
         (void)call_ask(call, &request, take_time_left, renewal);
     } else if (call_check(call, response)) {

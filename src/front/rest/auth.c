@@ -163,7 +163,8 @@ static void warn_of_plain_token(struct exchange *exchange)
 bool auth_check_head(struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
-    const struct caller anonymous = {.address = view_of_text(request->address)};
+    const struct caller anonymous = {.address = view_of_text(request->address),
+                                     .source = (uint32_t)request->descriptor};
     enum settings_security security = security_of(exchange);
     exchange->credential = credential_of(&anonymous);
     exchange->trust = needs_credential(exchange) ? TRUST_STRANGER : TRUST_KNOWN;

@@ -69,7 +69,8 @@ struct client *senders_find(struct router *router,
 
 struct caller senders_caller_of(const struct client *client)
 {
-    struct caller caller = {.address = view_of_text(client->address)};
+    struct caller caller = {.address = view_of_text(client->address),
+                            .source = (uint32_t)client->descriptor};
     if (client->has_key) {
         caller.kind = CREDENTIAL_KEY;
         caller.credential = view_of(client->key, sizeof client->key);

@@ -21,10 +21,11 @@ struct identity {        // stays with a request or a watch until it ends
     uint32_t generation; // of an account, as in struct command; otherwise 0
     uint32_t
         checked;   // kv_auth_changes() when that account's rights were found to suffice
+    uint16_t row;  // usage.h
     uint8_t sight; // enum sight
-    bool is_etcd;  // the request has that option
-    bool awaits_leader; // without a quorum the request waits, up to its deadline
-    bool is_node;       // the service has made the request, so nobody gets the response
+    bool is_etcd : 1;       // the request has that option
+    bool awaits_leader : 1; // without a quorum the request waits, up to its deadline
+    bool is_node : 1; // the service has made the request, so nobody gets the response
 };
 
 static inline bool identity_is_anonymous(const struct identity *identity)

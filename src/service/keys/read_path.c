@@ -56,6 +56,7 @@ try_read(struct read_path *reads, const struct read *read, struct response *out_
     uint64_t work = 0;
     bool is_done = read_try(reads->replica, read, &reads->memory, &work, out_response);
     reads->work -= (int64_t)work;
+    out_response->work = work;
     uint64_t wanted =
         read->past.revision != 0 ? read->past.revision : read->past.preferred;
     if (wanted != 0 && wanted != out_response->revision) {
@@ -159,6 +160,7 @@ static bool run_slice(struct read_path *reads, struct waiter *waiter)
     struct page page;
     enum scan_state state = page_scan_continue(waiter->scan, slice_work(reads), &page);
     reads->work -= (int64_t)page.work;
+    waiter->scan_work += page.work;
     if (state == SCAN_RUNNING) {
         return true;
     }
@@ -170,6 +172,7 @@ static bool run_slice(struct read_path *reads, struct waiter *waiter)
     }
     struct response response = read_conclude(
         reads->replica, &waiter->read, waiter->scan_revision, &page, &reads->memory);
+    response.work = waiter->scan_work;
     respond_or_hold(reads, waiter, &response);
     return false;
 }
@@ -246,6 +249,8 @@ void read_path_add(struct read_path *reads,
     if (is_ready && reads->work > 0 && is_readable(reads) &&
         try_read(reads, &read, &response)) {
         complete(reads, &read, &response);
+        usage_offer(&reads->responder->usage, &from->identity, &request->command,
+                    &response);
         responder_send(reads->responder, from, &response);
         return;
     }

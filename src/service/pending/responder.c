@@ -14,6 +14,7 @@ static void deliver(struct responder *responder,
     if (identity->is_node) {
         return;
     }
+    usage_add_response(usage_row_of(&responder->usage, identity), response);
     // A replay repeats the revision of the first response, even if that is 0.
     uint64_t own_revision = kv_revision(replica_state(responder->replica));
     if (response->revision == 0 && !response->is_replay) {
@@ -70,7 +71,31 @@ void responder_forget(struct responder *responder, struct waiter *waiter)
         long_polls_end(responder->polls, waiter);
     }
     responder->waiters.anonymous_count -= is_anonymous(waiter);
+    usage_row_of(&responder->usage, &waiter->identity)->waiting--;
     waiters_remove(&responder->waiters, waiter);
+}
+
+static struct command command_of(const struct waiter *waiter)
+{
+    if (waiter->item != NULL) {
+        return write_item_command(waiter->item);
+    }
+    if (waiter->operation == OP_TXN || op_row_of(waiter->operation)->kind == OP_IS_READ) {
+        return (struct command){.op = waiter->read.op, .branches = waiter->read.branches};
+    }
+    return (struct command){.op.number = waiter->operation};
+}
+
+/* The command is decoded only in the rare case that it is the costliest. */
+static void note_cost(struct responder *responder,
+                      const struct waiter *waiter,
+                      const struct response *response)
+{
+    const struct usage_row *row = usage_row_of(&responder->usage, &waiter->identity);
+    if (usage_work_of(response) > row->now.costliest.work) {
+        const struct command command = command_of(waiter);
+        usage_offer(&responder->usage, &waiter->identity, &command, response);
+    }
 }
 
 static void
@@ -83,19 +108,9 @@ finish(struct responder *responder, struct waiter *waiter, struct response *resp
     if (waiter->audit_entry != NULL) {
         audit_finish(responder->audit, waiter->audit_entry, response->result.status);
     }
+    note_cost(responder, waiter, response);
     deliver(responder, waiter->client, &waiter->identity, response);
     responder_forget(responder, waiter);
-}
-
-static struct command command_of(const struct waiter *waiter)
-{
-    if (waiter->item != NULL) {
-        return write_item_command(waiter->item);
-    }
-    if (waiter->operation == OP_TXN || op_row_of(waiter->operation)->kind == OP_IS_READ) {
-        return (struct command){.op = waiter->read.op, .branches = waiter->read.branches};
-    }
-    return (struct command){.op.number = waiter->operation};
 }
 
 static bool maybe_end_restricted(struct responder *responder, struct waiter *waiter)
@@ -215,6 +230,7 @@ struct waiter *responder_await(struct responder *responder,
         responder->waiters.held_bytes += waiter->audit_entry->bytes;
     }
     responder->waiters.anonymous_count += is_anonymous(waiter);
+    usage_row_of(&responder->usage, &waiter->identity)->waiting++;
     if (waiter->is_cancellable) {
         long_polls_begin(responder->polls, waiter);
     }

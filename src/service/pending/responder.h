@@ -15,6 +15,7 @@
 
 #include "kv/store/list_page.h"
 #include "service/access/audit.h"
+#include "service/access/usage.h"
 #include "service/pending/long_polls.h"
 #include "service/results/misses.h"
 #include "service/service.h"
@@ -49,6 +50,7 @@ struct responder {
     struct audit *audit;
     struct service_callbacks callbacks;
     struct waiters waiters;
+    struct usage usage;
     uint64_t refused_count;
     uint64_t failed_write_count; // submitted, and not committed in time
     struct misses misses;

@@ -94,6 +94,7 @@ struct waiter {
     struct read read;
     struct page_scan *scan; // READY reads; NULL: none is in progress
     uint64_t scan_revision;
+    uint64_t scan_work;
     struct cs_buffer page; // the scan's items
 
     // Cancellable requests

@@ -131,6 +131,9 @@ static void forget(struct watches *watches, struct watcher *watcher)
     buffer_fini(&watcher->cursor);
     memory_count(MEMORY_WATCHES, &watches->counted_bytes,
                  watches->counted_bytes - count_bytes(watcher));
+    struct usage_row *row = usage_row_of(&watches->responder->usage, &watcher->identity);
+    row->watches--;
+    row->watch_bytes -= count_bytes(watcher);
     free(watcher);
     watches->count--;
     if (watches->count == 0 && watches->chains.capacity > CHAIN_LINKS) {
@@ -213,6 +216,9 @@ struct watcher *watches_add(struct watches *watches,
     chains_reserve(&watches->chains, watches->count);
     memory_count(MEMORY_WATCHES, &watches->counted_bytes,
                  watches->counted_bytes + count_bytes(watcher));
+    struct usage_row *row = usage_row_of(&watches->responder->usage, &watcher->identity);
+    row->watches++;
+    row->watch_bytes += count_bytes(watcher);
     watches->anonymous_count += identity_is_anonymous(&watcher->identity);
     watches->heartbeat_count += watcher->watching.heartbeat_ms > 0;
     return watcher;
@@ -368,6 +374,19 @@ void watches_clear_message(struct watches *watches)
     watches->is_message_full = false;
 }
 
+static void count_event(struct usage *usage,
+                        const struct watcher *watcher,
+                        const struct response *event)
+{
+    struct usage_row *row = usage_row_of(usage, &watcher->identity);
+    usage_add_response(row, event);
+    if (usage_work_of(event) > row->now.costliest.work) {
+        const struct command command = {
+            .op = {.number = OP_WATCH, .key = watcher_range(watcher).key}};
+        usage_offer(usage, &watcher->identity, &command, event);
+    }
+}
+
 bool watches_send(struct watches *watches,
                   struct watcher *watcher,
                   enum watch_event event,
@@ -378,6 +397,7 @@ bool watches_send(struct watches *watches,
         .result.status = CS_OK,
         .revision = revision,
         .event = event,
+        .work = (uint64_t)watches->message_items * WORK_OF_STEP,
         .is_list = event == WATCH_EVENT_CHANGES,
         .list_count = watches->message_items,
         .has_more = watches->is_message_full,
@@ -398,6 +418,7 @@ bool watches_send(struct watches *watches,
     if (!callbacks->send_event(callbacks->context, watcher->client, &response)) {
         return false;
     }
+    count_event(&watches->responder->usage, watcher, &response);
     uint64_t *number = connection_number(watcher);
     *number = 2 * replica_now_ms(watches->replica) + (*number & CONNECTION_IS_SPLIT);
     return true;

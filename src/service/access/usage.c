@@ -1,0 +1,256 @@
+#include "service/access/usage.h"
+
+#include "base/alloc.h"
+#include "base/digest.h"
+#include "base/escape.h"
+#include "base/extremes.h"
+#include "base/text.h"
+#include "replica/inspect.h"
+#include "wire/branches.h"
+
+#include <stdlib.h>
+
+#define MAPPED_PREFIX "::ffff:"
+
+static uint8_t keep(uint8_t *to, size_t capacity_bytes, struct cs_view from)
+{
+    from.bytes = smaller(from.bytes, capacity_bytes);
+    store_view(to, from);
+    return (uint8_t)from.bytes;
+}
+
+void usage_init(struct usage *usage, const struct callers *callers)
+{
+    *usage = (struct usage){.callers = callers, .end = USAGE_OTHERS + 1};
+    usage->capacity = usage->end;
+    usage->rows = alloc_zeroed(usage->capacity, sizeof *usage->rows);
+    struct usage_row *others = &usage->rows[USAGE_OTHERS];
+    others->address_bytes =
+        keep(others->address, sizeof others->address, view_of_text("others"));
+}
+
+void usage_fini(struct usage *usage)
+{
+    free(usage->rows);
+}
+
+/* ---- rows ---- */
+
+struct cs_view usage_name_of(const struct usage *usage,
+                             const struct identity *identity,
+                             const struct caller *caller)
+{
+    const struct user *user = callers_user_of(usage->callers, identity);
+    if (user != NULL) {
+        return user->name;
+    }
+    return caller->kind == CREDENTIAL_NAME ? caller->credential : view_of_text("");
+}
+
+struct cs_view usage_address_of(const struct caller *caller)
+{
+    const struct cs_view address = caller->address;
+    size_t skipped = view_begins_with(address, view_of_text(MAPPED_PREFIX))
+                         ? strlen(MAPPED_PREFIX)
+                         : 0;
+    return skipped > 0 ? view_of(address.data + skipped, address.bytes - skipped)
+                       : address;
+}
+
+static uint16_t *chain_of(struct usage *usage, uint64_t user, struct cs_view address)
+{
+    return &usage->chains[digest_64(address.data, address.bytes, user) % USAGE_CHAINS];
+}
+
+static bool is_row_of(const struct usage_row *row, uint64_t user, struct cs_view address)
+{
+    return row->is_used && row->user == user &&
+           view_compare(view_of(row->address, row->address_bytes), address) == 0;
+}
+
+/* A freed row keeps its counts: a request that waited for a login may still add to them. */
+static uint16_t take_free(struct usage *usage)
+{
+    uint16_t index = usage->free_first;
+    usage->count++;
+    if (index != 0) {
+        usage->free_first = usage->rows[index].next;
+        return index;
+    }
+    usage->rows =
+        alloc_room(usage->rows, usage->end, &usage->capacity, sizeof *usage->rows);
+    usage->rows[usage->end] = (struct usage_row){0};
+    return (uint16_t)usage->end++;
+}
+
+static uint16_t find_or_add(struct usage *usage,
+                            uint64_t user,
+                            const struct identity *identity,
+                            const struct caller *caller)
+{
+    struct cs_view address = usage_address_of(caller);
+    address.bytes = smaller(address.bytes, USAGE_ADDRESS_BYTES);
+    uint16_t *chain = chain_of(usage, user, address);
+    for (uint16_t at = *chain; at != 0; at = usage->rows[at].next) {
+        if (is_row_of(&usage->rows[at], user, address)) {
+            return at;
+        }
+    }
+    // Strangers with many addresses cannot hide the users.
+    if (usage->count + USAGE_OTHERS + 1 >=
+        (identity->sight == SEES_NOTHING ? USAGE_ROWS_MAX / 2 : USAGE_ROWS_MAX)) {
+        return USAGE_OTHERS;
+    }
+    uint16_t index = take_free(usage);
+    struct usage_row *row = &usage->rows[index];
+    row->is_used = true;
+    row->user = user;
+    row->since_ms = replica_now_ms(usage->callers->replica);
+    row->address_bytes = keep(row->address, sizeof row->address, address);
+    row->name_bytes =
+        keep(row->name, sizeof row->name, usage_name_of(usage, identity, caller));
+    row->next = *chain;
+    *chain = index;
+    return index;
+}
+
+static void release(struct usage *usage, uint16_t index)
+{
+    struct usage_row *row = &usage->rows[index];
+    uint16_t *link =
+        chain_of(usage, row->user, view_of(row->address, row->address_bytes));
+    while (*link != index) {
+        link = &usage->rows[*link].next;
+    }
+    *link = row->next;
+    row->is_used = false;
+    row->next = usage->free_first;
+    usage->free_first = index;
+    usage->count--;
+}
+
+void usage_flush(struct usage *usage, uint64_t now_ms)
+{
+    if (now_ms < usage->period_ms + USAGE_PERIOD_MS) {
+        return;
+    }
+    for (uint32_t i = 0; i < usage->end; i++) {
+        struct usage_row *row = &usage->rows[i];
+        row->before = row->now;
+        row->now = (struct usage_period){0};
+        row->since_ms = larger(row->since_ms, usage->period_ms);
+        if (row->is_used && row->before.requests + row->before.work == 0 &&
+            row->watches + row->waiting == 0) {
+            release(usage, (uint16_t)i);
+        }
+    }
+    usage->period_ms = now_ms;
+}
+
+/* ---- counts ---- */
+
+uint16_t usage_add_request(struct usage *usage,
+                           const struct identity *identity,
+                           const struct request *request)
+{
+    const struct caller *caller = &request->caller;
+    const struct command *command = &request->command;
+    uint64_t user = identity->root != 0 ? UINT64_MAX : identity->user;
+    if (user == 0 && caller->kind == CREDENTIAL_NAME) {
+        user = digest_64(caller->credential.data, caller->credential.bytes, 0);
+    }
+    if (!is_row_of(&usage->rows[usage->last], user, caller->address)) {
+        usage->last = find_or_add(usage, user, identity, caller);
+    }
+    struct usage_period *period = &usage->rows[usage->last].now;
+    uint64_t bytes =
+        command->op.key.bytes + command->op.value.bytes + command->branches.bytes;
+    period->requests += !caller->is_sequel;
+    period->bytes += bytes;
+    period->work += bytes / WORK_COPIED_BYTES;
+    return usage->last;
+}
+
+void usage_add_denial(struct usage *usage,
+                      const struct identity *identity,
+                      const struct request *request)
+{
+    const struct response response = {.result.status = CS_FORBIDDEN};
+    uint16_t index = usage_add_request(usage, identity, request);
+    usage_add_response(&usage->rows[index], &response);
+}
+
+static struct cs_view key_of_txn(const struct branches *branches)
+{
+    const struct branch_size total = branches->total;
+    for (uint32_t i = 0; i < total.operation_count; i++) {
+        if (op_takes(branches->operations[i].number, TAKES_PREFIX)) {
+            return branches->operations[i].key;
+        }
+    }
+    for (uint32_t i = 0; i < total.condition_count; i++) {
+        const struct condition *condition = &branches->conditions[i];
+        if (condition->end.bytes > 0 || condition->what == CONDITION_COUNT ||
+            total.operation_count == 0) {
+            return condition->key;
+        }
+    }
+    return total.operation_count > 0 ? branches->operations[0].key : view_of(NULL, 0);
+}
+
+struct usage_sample
+usage_sample_of(const struct usage *usage, const struct command *command, uint64_t work)
+{
+    struct usage_sample sample = {.work = work, .operation = (uint8_t)command->op.number};
+    enum op_right right = op_row_of(command->op.number)->right;
+    struct branches branches;
+    const char *reason = NULL;
+    // Other operations have names there, or a token that was pasted by mistake.
+    if (right == NEEDS_READ || right == NEEDS_WRITE) {
+        sample.key_bytes = keep(sample.key, sizeof sample.key, command->op.key);
+    } else if (right == NEEDS_BRANCHES &&
+               branches_unpack(command->branches, usage->callers->storage, &branches,
+                               &reason)) {
+        sample.key_bytes = keep(sample.key, sizeof sample.key, key_of_txn(&branches));
+    }
+    return sample;
+}
+
+void usage_offer(struct usage *usage,
+                 const struct identity *identity,
+                 const struct command *command,
+                 const struct response *response)
+{
+    struct usage_sample *costliest = &usage_row_of(usage, identity)->now.costliest;
+    if (usage_work_of(response) > costliest->work) {
+        *costliest = usage_sample_of(usage, command, usage_work_of(response));
+    }
+}
+
+/* ---- reports ---- */
+
+static uint64_t per_second(uint64_t count, uint64_t span_ms)
+{
+    return (count * 1000 + span_ms - 1) / span_ms;
+}
+
+struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
+{
+    const struct usage_period *now = &row->now;
+    const struct usage_period *before = &row->before;
+    uint64_t span_ms = larger(now_ms - row->since_ms, 1000);
+    return (struct usage_period){
+        .requests = per_second(now->requests + before->requests, span_ms),
+        .refusals = per_second(now->refusals + before->refusals, span_ms),
+        .bytes = per_second(now->bytes + before->bytes, span_ms),
+        .work = per_second(now->work + before->work, span_ms),
+        .costliest =
+            (now->costliest.work >= before->costliest.work ? now : before)->costliest};
+}
+
+void usage_append_caller(const struct usage_row *row, struct cs_buffer *out)
+{
+    escape_append(out, view_of(row->name, row->name_bytes));
+    text_append(out, row->name_bytes > 0 ? "@" : "");
+    escape_append(out, view_of(row->address, row->address_bytes));
+}

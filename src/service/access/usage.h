@@ -1,0 +1,131 @@
+/*
+ * usage.h - what each caller, a user at an address, asks of this node and holds on it.
+ *
+ * A row counts in two periods, the present one and the one before, so rates are means over 5 to
+ * 10 s. A row that holds nothing is freed after two idle periods.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_USAGE_H
+#define CONSENS_SERVICE_USAGE_H
+
+#include "base/work.h"
+#include "service/access/callers.h"
+
+enum {
+    USAGE_ROWS_MAX =
+        16384, // of about 600 bytes; a Kubernetes cluster has up to 5,000 machines
+    USAGE_UNCOUNTED = 0, // the row of the service's own requests, which no report shows
+    USAGE_OTHERS = 1,    // the row of all callers that have found the table full
+    USAGE_CHAINS = 4096,
+    USAGE_PERIOD_MS = 5000,
+    USAGE_KEY_BYTES = 120, // the rest of a key is cut
+    USAGE_ADDRESS_BYTES = 48,
+};
+
+struct usage_sample { // one request or watch event
+    uint64_t work;    // base/work.h; 0: there was none
+    uint8_t operation;
+    uint8_t key_bytes;
+    uint8_t key[USAGE_KEY_BYTES];
+};
+
+struct usage_period {
+    uint64_t requests;
+    uint64_t refusals;
+    uint64_t bytes; // of keys and values, in both directions
+    uint64_t work;
+    struct usage_sample costliest;
+};
+
+struct usage_row {
+    uint64_t user; // an id, or the digest of a certificate's name
+    uint16_t next; // in its chain, or in the free list; 0: none
+    uint8_t address_bytes;
+    uint8_t name_bytes;
+    bool is_used;
+    uint32_t waiting; // pending requests, long polls included
+    uint32_t watches;
+    uint64_t watch_bytes;
+    uint8_t address[USAGE_ADDRESS_BYTES];
+    struct usage_period now;
+    struct usage_period before;
+    uint64_t since_ms; // the start of these counts
+    uint8_t name[LIMIT_USER_NAME_BYTES];
+};
+
+struct usage {
+    const struct callers *callers;
+    struct usage_row *rows; // they move when the table grows
+    size_t capacity;
+    uint32_t end; // of the rows that have ever been used
+    uint32_t count;
+    uint16_t free_first;
+    uint16_t last; // found: the requests of a batch have the same caller
+    uint64_t period_ms;
+    uint16_t chains[USAGE_CHAINS];
+};
+
+void usage_init(struct usage *usage, const struct callers *callers);
+void usage_fini(struct usage *usage);
+
+/* The user's name or, while auth is off, that of the client certificate. Empty: none. */
+struct cs_view usage_name_of(const struct usage *usage,
+                             const struct identity *identity,
+                             const struct caller *caller);
+/* An IPv4 address looks the same on every port, also on one that listens on [::]. */
+struct cs_view usage_address_of(const struct caller *caller);
+
+/* Counts a request whose caller has been checked, and returns its row, for identity.row. */
+uint16_t usage_add_request(struct usage *usage,
+                           const struct identity *identity,
+                           const struct request *request);
+/* Counts a request that has failed that check. */
+void usage_add_denial(struct usage *usage,
+                      const struct identity *identity,
+                      const struct request *request);
+
+static inline struct usage_row *usage_row_of(const struct usage *usage,
+                                             const struct identity *identity)
+{
+    return &usage->rows[identity->row];
+}
+
+static inline uint64_t usage_bytes_of(const struct response *response)
+{
+    return response->result.value.bytes + response->result.items.bytes +
+           response->results.bytes;
+}
+
+static inline uint64_t usage_work_of(const struct response *response)
+{
+    return WORK_OF_STEP + response->work + usage_bytes_of(response) / WORK_COPIED_BYTES;
+}
+
+/* Counts a response or a watch event. */
+static inline void usage_add_response(struct usage_row *row,
+                                      const struct response *response)
+{
+    row->now.bytes += usage_bytes_of(response);
+    row->now.work += usage_work_of(response);
+    row->now.refusals += !response_is_result(response->result.status);
+}
+
+/* Of a txn, the sample has the first range, or else the first key. It never has a value. */
+struct usage_sample
+usage_sample_of(const struct usage *usage, const struct command *command, uint64_t work);
+/* Keeps the command's key if it is the caller's costliest of this period. */
+void usage_offer(struct usage *usage,
+                 const struct identity *identity,
+                 const struct command *command,
+                 const struct response *response);
+
+/* Call in each turn. */
+void usage_flush(struct usage *usage, uint64_t now_ms);
+
+/* Both periods together, with the counts as rates per second, rounded up. */
+struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms);
+/* Appends USER@ADDRESS or ADDRESS, escaped. */
+void usage_append_caller(const struct usage_row *row, struct cs_buffer *out);
+
+#endif
