@@ -175,9 +175,32 @@ void call_refuse(struct etcd_call *call, const struct response *response)
     call_end(call, call_failure_of(call, response, &storage));
 }
 
+/*
+ * After a swap, clients still have etcd's login tokens. etcd ignores the token of a renewal, so
+ * Patroni does not log in for one, but demotes its primary. It does repeat a renewal after
+ * UNAVAILABLE, while its other thread logs in, and sends no token meanwhile.
+ */
+static bool awaits_new_login(struct etcd_call *call)
+{
+    enum { PATIENCE_MS = 10 * 1000 };
+    struct etcd *etcd = call->etcd;
+    if (etcd->foreign_token_ms == 0 && etcd->settings->as_etcd.is_on &&
+        call->credential.kind == CREDENTIAL_LOGIN && call->credential.bytes == 0) {
+        etcd->foreign_token_ms = clock_now_ms();
+    }
+    bool is_renewal = call->method->takes_stream && !call->method->is_lasting;
+    return is_renewal && call->sink->format == PARTS_JSON &&
+           etcd->foreign_token_ms != 0 &&
+           clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
+}
+
 bool call_check(struct etcd_call *call, const struct response *response)
 {
-    if (response_is_error(response->result.status)) {
+    if (response->result.status == CS_UNAUTHORIZED && awaits_new_login(call)) {
+        call_end(call,
+                 OWN_FAILURE(UNAVAILABLE, "the lease was not renewed: etcd's tokens "
+                                          "are not valid here. Log in, and retry"));
+    } else if (response_is_error(response->result.status)) {
         call_refuse(call, response);
     }
     return !call->has_ended;
