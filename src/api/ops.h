@@ -16,7 +16,7 @@
 enum op_kind {
     OP_IS_WRITE, // goes through the log; every node applies it
     OP_IS_READ,  // reads keys
-    OP_IS_LOCAL, // reports on the node itself
+    OP_IS_LOCAL, // concerns the nodes themselves, and needs no quorum
     OP_IS_ORDER, // changes the cluster, not its keys
     OP_IS_FILE,  // reads a file that the node creates for the client
     OP_IS_WATCH, // reports changes until it is cancelled
@@ -241,6 +241,10 @@ enum op_target { // of an HTTP request
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(ENDPOINTS, endpoints, 36, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,     \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(CALLERS, callers, 38, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_NOTHING,        \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+    X(BRAKE, brake, 39, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_ADMIN, TAKES_VALUE,              \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
     USER_OPS(X) ETCD_OPS(X) AUTH_OPS(X) MEMBER_OPS(X)
 // clang-format on
 

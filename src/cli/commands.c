@@ -225,6 +225,40 @@ static const struct cli_command COMMANDS[] = {
      .operation = OP_STATUS,
      .options = cli_status_options,
      .run_client = cli_run_status},
+    {.name = "top",
+     .about = "show which callers load the cluster",
+     .usage = "usage: consens top [OPTIONS]\n",
+     .notes =
+      "\n"
+      "Lists the 100 heaviest callers of all nodes, by user and address: live on a\n"
+      "terminal, and once otherwise. Rates are means over 5 to 10 s. It needs an\n"
+      "administrator. An endpoint may be a client URL of etcd's API, and etcdctl's\n"
+      "variables apply.\n"
+      "\n"
+      "  REQ/S      requests\n"
+      "  DENY/S     requests that were refused or have failed\n"
+      "  WORK%      the estimated work on keys, in percent of one core\n"
+      "  KB/S       keys and values in both directions, with watch events\n"
+      "  WATCHES    open watches\n"
+      "  WAITS      requests in progress, with long polls\n"
+      "  COSTLIEST  the operation and the key of the costliest request\n",
+     .operation = OP_CALLERS,
+     .options = cli_top_options,
+     .run_client = cli_run_top},
+    {.name = "brake",
+     .about = "limit the request rate of a caller for a time",
+     .usage = "usage: consens brake CALLER RATE --for TIME [OPTIONS]\n"
+              "       consens brake CALLER off [OPTIONS]\n",
+     .notes =
+      "\n"
+      "CALLER is USER, ADDRESS or USER@ADDRESS, as \"consens top\" shows it. Each node\n"
+      "admits RATE of its requests a second, and refuses the rest with 429. Renewals\n"
+      "pass, and open watches go on. A node forgets its brakes when it restarts.\n"
+      "It needs an administrator. An endpoint may be a client URL of etcd's API.\n"
+      "\n"
+      "Exit codes: 0 all nodes have the change, 5 the named ones were not reached.\n",
+     .options = cli_brake_options,
+     .run_client = cli_run_brake},
     {.name = "ready",
      .about = "check whether a node can serve requests",
      .usage =

@@ -62,6 +62,8 @@ extern const char cli_etcd_usage[];
 extern const struct cli_option cli_member_options[], cli_env_options[],
     cli_sync_options[];
 extern const struct cli_option cli_status_options[];
+extern const struct cli_option cli_top_options[];
+extern const struct cli_option cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
     cli_server_options[], cli_snapshot_options[], cli_token_options[],
@@ -92,6 +94,8 @@ int cli_run_lock(struct remote *remote);
 int cli_run_member(struct remote *remote);
 int cli_run_operation(struct remote *remote);
 int cli_run_status(struct remote *remote);
+int cli_run_top(struct remote *remote);
+int cli_run_brake(struct remote *remote);
 int cli_run_sync(struct remote *remote);
 int cli_run_token(struct remote *remote);
 int cli_run_txn(struct remote *remote);

@@ -15,7 +15,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-enum { RESPONSE_BYTES_MAX = 64 * 1024, READ_BYTES = 4096, ZMTP_SIGNATURE = 0xff };
+enum { RESPONSE_BYTES_MAX = 1024 * 1024, READ_BYTES = 4096, ZMTP_SIGNATURE = 0xff };
 
 static enum fetch_outcome report_down(int error, struct error *out_error)
 {
@@ -80,6 +80,28 @@ static bool use_certificate(SSL_CTX *context,
                      request->certificate, key);
 }
 
+static bool require_host(SSL_CTX *context,
+                         const struct fetch_request *request,
+                         struct error *out_error)
+{
+    X509_VERIFY_PARAM *expected = SSL_CTX_get0_param(context);
+    char address[ADDRESS_TEXT_BYTES];
+    address_format("", &request->address, address, sizeof address);
+    bool is_ipv6 = address[0] == '[';
+    address[strcspn(address, is_ipv6 ? "%]" : ":")] = '\0';
+    CHECK((request->host[0] != '\0'
+               ? X509_VERIFY_PARAM_set1_host(expected, request->host, 0)
+               : X509_VERIFY_PARAM_set1_ip_asc(expected, address + is_ipv6)) == 1);
+    (void)X509_VERIFY_PARAM_set_flags(expected, X509_V_FLAG_PARTIAL_CHAIN);
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    if (request->authority == NULL) {
+        (void)SSL_CTX_set_default_verify_paths(context);
+        return true;
+    }
+    return SSL_CTX_load_verify_file(context, request->authority) == 1 ||
+           error_set(out_error, "cannot read a CA from %s", request->authority);
+}
+
 /* Puts TLS in front of *stream. */
 static enum fetch_outcome shake_hands(BIO **stream,
                                       const struct fetch_request *request,
@@ -93,7 +115,8 @@ static enum fetch_outcome shake_hands(BIO **stream,
         (void)error_set(out_error, "OpenSSL cannot start TLS; check its configuration");
         return FETCH_REFUSED;
     }
-    if (request->certificate != NULL && !use_certificate(context, request, out_error)) {
+    if ((request->certificate != NULL && !use_certificate(context, request, out_error)) ||
+        (request->verifies && !require_host(context, request, out_error))) {
         SSL_CTX_free(context);
         return FETCH_REFUSED;
     }
@@ -110,11 +133,16 @@ static enum fetch_outcome shake_hands(BIO **stream,
         return FETCH_OK;
     }
     int error = errno;
-    long result = secret != NULL ? SSL_get_verify_result(ssl) : X509_V_OK;
+    long result =
+        secret != NULL || request->verifies ? SSL_get_verify_result(ssl) : X509_V_OK;
     if (result == X509_V_ERR_CERT_NOT_YET_VALID ||
         result == X509_V_ERR_CERT_HAS_EXPIRED) {
         (void)error_set(out_error, "its certificate is not valid at this time; check the "
                                    "clocks of both machines");
+    } else if (result != X509_V_OK && request->verifies) {
+        (void)error_set(out_error,
+                        "its certificate is refused (%s); check --cacert and the host",
+                        X509_verify_cert_error_string(result));
     } else if (result != X509_V_OK) {
         (void)error_set(
             out_error,
@@ -139,15 +167,25 @@ static void send_request(BIO *stream, const struct fetch_request *request)
         const struct token root = secret_root_token(request->secret);
         token_format(&root, credential);
         field = "Authorization: Bearer ";
+    } else if (request->token != NULL && request->token[0] != '\0' &&
+               (request->is_https || !request->is_token_secret)) {
+        (void)snprintf(credential, sizeof credential, "%s", request->token);
+        field = "Authorization: Bearer ";
     } else if (request->login != NULL) {
         (void)EVP_EncodeBlock((uint8_t *)credential, (const uint8_t *)request->login,
                               (int)strnlen(request->login, FETCH_LOGIN_BYTES));
         field = "Authorization: Basic ";
     }
     address_format("", &request->address, host, sizeof host);
-    (void)BIO_printf(stream, "GET %s HTTP/1.0\r\n%s%s%sHost: %s\r\n\r\n", request->path,
+    char length[48] = "";
+    if (request->body != NULL) {
+        (void)snprintf(length, sizeof length, "Content-Length: %zu\r\n",
+                       strlen(request->body));
+    }
+    (void)BIO_printf(stream, "%s %s HTTP/1.0\r\n%s%s%s%sHost: %s\r\n\r\n%s",
+                     request->body != NULL ? "POST" : "GET", request->path,
                      field != NULL ? field : "", credential, field != NULL ? "\r\n" : "",
-                     host);
+                     length, host, request->body != NULL ? request->body : "");
 }
 
 struct fetch_response fetch_parse(struct cs_view bytes)

@@ -1,5 +1,5 @@
 /*
- * fetch.h - one HTTP GET from a node, for --join, for URLs as endpoints, and for `consens dev`.
+ * fetch.h - one HTTP request to a node, for --join, for URLs as endpoints, and for `consens dev`.
  *
  * Thread: any. It blocks for a few times the patience at most. SIGPIPE must be ignored or blocked.
  */
@@ -30,6 +30,12 @@ struct fetch_request {
     const char *login;       // NAME:PASSWORD for HTTP Basic, instead of a token; or NULL
     const char *certificate; // the PEM file of a client certificate; or NULL
     const char *key;         // NULL: it is in that file
+    const char *body;        // makes it a POST; or NULL
+    const char *token;       // instead of the secret's; or NULL or ""
+    bool is_token_secret;    // it is sent only over HTTPS
+    bool verifies;           // the server's certificate, by the next two
+    const char *authority;   // a PEM file; NULL: the CAs of the system
+    const char *host;        // its name; "": its address
 };
 
 struct fetch_response {

@@ -3,6 +3,8 @@
  *
  * A follower whose disk is full or stuck still forwards writes, but soon gets no more entries.
  * Without a response, its clients would give up leases that the cluster has renewed.
+ *
+ * With boot 0, which no process has, the same frame carries the notes of the services.
  */
 #include "base/level.h"
 #include "kv/txn/renewal.h"
@@ -51,6 +53,25 @@ void renewed_maybe_send(struct replica *replica, const struct slot_run *run)
     buffer_fini(&result);
 }
 
+bool replica_send_note(struct replica *replica, const struct peer_note *note)
+{
+    if (!mask_has(replica->view.peers, note->seat) ||
+        paxos_member_of(replica->core, note->seat).level < LEVEL_RENEWED) {
+        return false;
+    }
+    const struct wire_renewed frame = {
+        .from = replica->settings.core.seat,
+        .to = note->seat,
+        .cluster_id = paxos_config_of(replica->core)->cluster_id,
+        .request_id = note->id,
+        .branch = note->is_answer,
+        .result = note->body,
+    };
+    wire_pack_renewed(&replica->output.frame, &frame);
+    output_send_frame(replica, note->seat);
+    return true;
+}
+
 static bool has_results(struct cs_view rest)
 {
     struct key_result result;
@@ -64,6 +85,12 @@ static bool has_results(struct cs_view rest)
 
 void renewed_receive(struct replica *replica, const struct wire_renewed *renewed)
 {
+    if (renewed->boot == 0 && replica->observer.note_received != NULL) {
+        const struct peer_note note = {renewed->from, renewed->request_id,
+                                       renewed->branch != 0, renewed->result};
+        replica->observer.note_received(replica->observer.context, &note);
+        return;
+    }
     const struct write_item *item = settle_find(&replica->settling, renewed->request_id);
     if (renewed->boot != replica->settings.core.boot || item == NULL) {
         return; // meant for an earlier run, or the request has ended

@@ -70,6 +70,13 @@ struct read_barriers { // ids rise; 0: none
 };
 
 /* Reports to the layer above, which may submit, withdraw and destroy writes during a call. */
+struct peer_note { // a message between the services of two nodes; it may be lost
+    uint32_t seat; // of the other node
+    uint64_t id;
+    bool is_answer;
+    struct cs_view body; // of a question: at most WIRE_RESULT_BYTES_MAX
+};
+
 struct replica_observer {
     void *context;
     // Called from within the state machine.
@@ -93,6 +100,7 @@ struct replica_observer {
     // The verdict on a replica_change() with this id. It may come during that call, and more
     // than once. Optional.
     void (*change_judged)(void *context, const struct paxos_change *change);
+    void (*note_received)(void *context, const struct peer_note *note); // optional
 };
 
 /* ---- start ---- */
@@ -188,6 +196,8 @@ bool replica_flush_slots(struct replica *replica, uint64_t now_ms);
 void replica_ask_barrier(struct replica *replica);
 /* Proposes or forwards the submitted writes. Without a quorum it refuses them. */
 void replica_flush_writes(struct replica *replica);
+/* False: the peer is too old for the frame. Release 0.6.0 ignores a question. */
+bool replica_send_note(struct replica *replica, const struct peer_note *note);
 /* Transfers leadership, or asks the leader to. The request may be lost. */
 void replica_hand_over(struct replica *replica, uint32_t seat);
 /* Asks the leader to change a member (Z6). Repeat it every 20 ms or so until it is judged. */

@@ -285,6 +285,9 @@ static bool is_audited(const struct authorizer *authorizer, const struct request
 {
     const struct service_settings *settings = authorizer->settings;
     enum op_right right = op_row_of(request->command.op.number)->right;
+    if (request->command.op.number == OP_CALLERS) {
+        return false; // `consens top` asks every 2 s
+    }
     if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
         return settings->security != SERVICE_OPEN || settings->audits_writes ||
                request->command.op.number == OP_AUTH_CHANGE ||

@@ -81,6 +81,9 @@ static void dispatch(struct service *service,
     case OP_IS_LOCAL:
         if (request->command.op.number == OP_CLUSTER) {
             serve_cluster(service, from);
+        } else if (request->command.op.number == OP_CALLERS ||
+                   request->command.op.number == OP_BRAKE) {
+            inquiries_add(&service->inquiries, from, request);
         } else {
             serve_local(service, from, request);
         }
@@ -139,6 +142,20 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
     }
 }
 
+static bool passes_brakes(struct service *service,
+                          const struct requester *from,
+                          const struct request *request)
+{
+    struct error why;
+    bool passes = brakes_admit(&service->brakes, &from->identity, request, &why);
+    if (!passes) {
+        usage_offer(&service->responder.usage, &from->identity, &request->command,
+                    &(struct response){0});
+        responder_refuse_text(&service->responder, from, CS_OVERLOADED, why.text);
+    }
+    return passes;
+}
+
 /* The only way to dispatch(). */
 static void check_and_serve(struct service *service,
                             uint64_t client,
@@ -168,7 +185,7 @@ static void check_and_serve(struct service *service,
             "only etcd's API changes the member table: use etcdctl member");
     } else if (obstacles != 0) {
         responder_refuse(&service->responder, &from, obstacles_status(obstacles));
-    } else {
+    } else if (service->brakes.count == 0 || passes_brakes(service, &from, request)) {
         dispatch(service, &from, request);
     }
 }

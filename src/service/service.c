@@ -94,6 +94,11 @@ static void change_judged(void *context, const struct paxos_change *change)
     member_changes_take_verdict(&((struct service *)context)->changes, change);
 }
 
+static void note_received(void *context, const struct peer_note *note)
+{
+    inquiries_receive(&((struct service *)context)->inquiries, note);
+}
+
 /* ---- start and end ---- */
 
 static void connect_parts(struct service *service)
@@ -187,6 +192,12 @@ struct service *service_new(struct replica *replica,
     // the earlier run from completing requests of this one.
     service->responder.waiters.last_id = limits->core.nonce >> 2;
     usage_init(&service->responder.usage, &service->callers);
+    service->brakes.replica = replica;
+    service->brakes.usage = &service->responder.usage;
+    service->brakes.callbacks = &service->responder.callbacks;
+    service->inquiries.responder = &service->responder;
+    service->inquiries.brakes = &service->brakes;
+    service->inquiries.last_id = service->responder.waiters.last_id;
     connect_parts(service);
     const struct replica_observer observer = {
         .context = service,
@@ -196,6 +207,7 @@ struct service *service_new(struct replica *replica,
         .advanced = advanced,
         .snapshot_read = snapshot_read,
         .change_judged = change_judged,
+        .note_received = note_received,
     };
     replica_observe(replica, &observer);
     return service;
@@ -222,6 +234,7 @@ void service_destroy(struct service **service_slot)
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
+    inquiries_fini(&service->inquiries);
     usage_fini(&service->responder.usage);
     places_fini(&service->writes.places);
     buffer_fini(&service->writes.failure.found);
@@ -293,6 +306,7 @@ void service_on_tick(struct service *service, uint64_t now_ms)
 {
     replica_on_tick(service->replica, now_ms);
     expire(service, now_ms);
+    inquiries_expire(&service->inquiries, now_ms);
 }
 
 static void refuse_held(struct responder *responder, enum cs_status status)
@@ -339,6 +353,7 @@ static void maybe_take_leave(struct service *service)
         member_changes_note_removed(&service->changes);
         responder_finish_all(&service->responder);
         dispatch_refuse_postponed(service);
+        inquiries_expire(&service->inquiries, UINT64_MAX);
         logins_refuse_all(&service->logins);
         watches_stop(&service->watches, UINT32_MAX);
     }
@@ -361,6 +376,9 @@ void service_flush(struct service *service, uint64_t now_ms)
     }
     misses_sample(&service->responder.misses, replica);
     revocation_flush(&service->revocation);
+    slow_log_flush(&service->responder.slow, &service->responder.usage,
+                   &service->responder.callbacks, now_ms);
+    brakes_flush(&service->brakes);
     usage_flush(&service->responder.usage, now_ms);
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
@@ -433,6 +451,7 @@ cs_slot service_shown_slot(const struct service *service)
 void service_stop(struct service *service, uint64_t now_ms)
 {
     refuse_held(&service->responder, CS_STOPPING); // clients can retry on another node
+    inquiries_expire(&service->inquiries, UINT64_MAX);
     admission_stop(&service->admission);
     logins_refuse_all(&service->logins);
     replica_stop(service->replica, now_ms);

@@ -8,6 +8,7 @@
 
 #include "service/admin/backups.h"
 #include "service/admin/handover.h"
+#include "service/admin/inquiries.h"
 #include "service/admin/member_changes.h"
 #include "service/announcer.h"
 #include "service/authorizer.h"
@@ -35,6 +36,8 @@ struct service {
     struct handovers handovers;
     struct member_changes changes;
     struct backups backups;
+    struct brakes brakes;
+    struct inquiries inquiries;
     struct watches watches;
     struct admission admission;
     struct postponed postponed;

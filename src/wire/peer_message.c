@@ -242,9 +242,15 @@ void wire_pack_forward(struct cs_buffer *out, const struct wire_forward *forward
     pack_fields(out, WIRE_FORWARD, FORWARD_FIELDS, forward, &forward->batch);
 }
 
+static size_t result_bytes_max(const struct wire_renewed *renewed)
+{
+    return renewed->boot == 0 && renewed->branch != 0 ? WIRE_ANSWER_BYTES_MAX
+                                                      : WIRE_RESULT_BYTES_MAX;
+}
+
 void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed)
 {
-    CHECK(renewed->result.bytes <= WIRE_RESULT_BYTES_MAX);
+    CHECK(renewed->result.bytes <= result_bytes_max(renewed));
     pack_fields(out, WIRE_RENEWED, RENEWED_FIELDS, renewed, &renewed->result);
 }
 
@@ -418,7 +424,7 @@ unpack_renewed(struct reader *reader, size_t left, struct wire_renewed *renewed)
         return WIRE_MALFORMED;
     }
     fields_take(reader, RENEWED_FIELDS, renewed);
-    renewed->result = reader_take_bytes(reader, WIRE_RESULT_BYTES_MAX);
+    renewed->result = reader_take_bytes(reader, result_bytes_max(renewed));
     return WIRE_OK;
 }
 

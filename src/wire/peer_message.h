@@ -29,6 +29,7 @@ enum {
     WIRE_FORWARD_COMMANDS_MAX = LIMIT_BATCH_COMMANDS,
     WIRE_SNAPSHOT_BYTES_MAX = 1024 * 1024, // in one frame
     WIRE_RESULT_BYTES_MAX = 1024,          // of a RENEWED
+    WIRE_ANSWER_BYTES_MAX = 512 * 1024,    // of one that answers a note
 };
 
 enum wire_status {
@@ -83,7 +84,10 @@ struct wire_refused {
     uint64_t request_ids[WIRE_FORWARD_COMMANDS_MAX];
 };
 
-/* A renewal that the leader has applied, for the node that forwarded it (T6). */
+/*
+ * A renewal that the leader has applied, for the node that forwarded it (T6). With boot 0 it is a
+ * note between services, which earlier releases ignore: a question with branch 0, else an answer.
+ */
 struct wire_renewed {
     uint32_t from;
     uint32_t to;

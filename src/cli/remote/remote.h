@@ -46,6 +46,13 @@ struct delivery_options { // of `sync` and `env`
     const char *splay;
 };
 
+struct tls_options { // for a client URL of etcd's API (etcd_url.h)
+    const char *authority;
+    const char *certificate;
+    const char *key;
+    bool trusts_any;
+};
+
 struct remote {
     const char *command; // argv[0]
     uint32_t operation;  // enum op; 0: the command has none
@@ -61,7 +68,9 @@ struct remote {
     struct token_rights rights;
     struct keep_options keep;
     struct delivery_options delivery;
-    bool shows_all; // status --all
+    struct tls_options tls;
+    const char *duration; // brake --for
+    bool shows_all;       // status --all
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments
     char *const

@@ -267,7 +267,7 @@ static bool check_head(struct exchange *exchange)
     }
     return request->refusal == NULL && host_check(&head, settings, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
-           (exchange->target.page != PAGE_NONE || host_check_origin(&head, refusal));
+           (!view_is_text(request->method, "POST") || host_check_origin(&head, refusal));
 }
 
 // True if the call goes straight to the engine, and follows one of a known caller.
@@ -398,13 +398,26 @@ static void put_probe(struct exchange *exchange)
     }
 }
 
+static void read_page_body(struct exchange *exchange)
+{
+    struct cs_buffer message = {0};
+    if (exchange->target.page == PAGE_CALLERS) {
+        struct json json = json_over(&message);
+        json_open_object(&json, NULL);
+        json_put_base64(&json, "value", exchange->request->body);
+        json_close_object(&json);
+    }
+    relay_read_body(&exchange->relay, view_of_buffer(&message));
+    buffer_fini(&message);
+}
+
 static enum http_step serve_page(struct exchange *exchange)
 {
     const struct target *target = &exchange->target;
     if (target->method != NULL && !exchange->is_running) {
         if (open_unpooled_call(exchange)) {
-            relay_read_body(&exchange->relay, view_of(NULL, 0));
-        } else if (target->page == PAGE_METRICS) {
+            read_page_body(exchange);
+        } else if (target->page != PAGE_PROBE) {
             return HTTP_STEP_FAILED;
         }
     }
@@ -415,6 +428,8 @@ static enum http_step serve_page(struct exchange *exchange)
         put_probe(exchange);
     } else if (target->page == PAGE_METRICS) {
         exchange->reply = scrape_reply(&exchange->relay);
+    } else if (target->page == PAGE_CALLERS) {
+        put_output(exchange);
     } else {
         exchange->reply = (struct http_reply){.status = 200,
                                               .content_fields = GATEWAY_JSON_FIELDS,

@@ -32,6 +32,10 @@ static struct target find_page(struct cs_view path, struct cs_view query)
         target.page = PAGE_VERSION;
     } else if (view_is_text(path, "/metrics")) {
         target = (struct target){.method = &etcd_metrics_page, .page = PAGE_METRICS};
+    } else if (view_is_text(path, "/-/callers")) {
+        target = (struct target){.method = &etcd_callers_page, .page = PAGE_CALLERS};
+    } else if (view_is_text(path, "/-/brake")) {
+        target = (struct target){.method = &etcd_brake_page, .page = PAGE_CALLERS};
     } else if (probes_find(path, query, &target.probe)) {
         target.method = probes_method_of(&target.probe);
         target.page = PAGE_PROBE;
@@ -46,7 +50,7 @@ bool paths_find_target(const struct http_request *request,
     // HAProxy checks with OPTIONS by default, which etcd answers on every path.
     bool is_options = view_is_text(request->method, "OPTIONS");
     *out = find_page(request->path, request->query);
-    if (is_options && (out->page == PAGE_NONE || out->page == PAGE_METRICS)) {
+    if (is_options && out->page != PAGE_VERSION && out->page != PAGE_PROBE) {
         *out = find_page(view_of_text("/livez"), view_of(NULL, 0));
     }
     if (request->is_metrics_port && out->page != PAGE_METRICS &&
@@ -55,11 +59,11 @@ bool paths_find_target(const struct http_request *request,
                       "this port serves only /metrics, /health, /livez and /readyz; the "
                       "API is on the client URLs");
     }
-    if (out->page != PAGE_NONE) {
+    if (out->page != PAGE_NONE && out->method != &etcd_brake_page) {
         return view_is_text(request->method, "GET") || request->is_head || is_options ||
                refuse_method("GET, HEAD", refusal);
     }
-    out->method = etcd_method_of_json(request->path);
+    out->method = out->method != NULL ? out->method : etcd_method_of_json(request->path);
     if (out->method == NULL) {
         return refuse_path(request->path, refusal);
     }

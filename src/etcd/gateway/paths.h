@@ -18,6 +18,7 @@ enum page {
     PAGE_VERSION,
     PAGE_PROBE,
     PAGE_METRICS,
+    PAGE_CALLERS, // and brakes
 };
 
 struct target {

@@ -7,6 +7,7 @@
 #include "front/rest/json_request.h"
 #include "front/rest/rest_session.h"
 #include "front/rest/survey.h"
+#include "wire/inquiry.h"
 
 #include <stdlib.h>
 
@@ -91,6 +92,9 @@ static enum http_step plan(void *state, struct http_plan *out)
     } else if (route->operation == OP_TOKEN_ADD) {
         out->body_name = "list of rights";
         out->body_bytes_max = TOKENS_BODY_BYTES_MAX;
+    } else if (route->operation == OP_BRAKE) {
+        out->body_name = "brake";
+        out->body_bytes_max = INQUIRY_BYTES_MAX;
     } else if (op_takes(route->operation, TAKES_VALUE)) {
         out->body_name = "value";
         out->body_bytes_max = exchange->shared->settings->limit_value_bytes;

@@ -51,6 +51,8 @@ static const struct {
     {"/-/txn", ROUTE_TXN, OP_TXN},
     {"/-/tokens", ROUTE_REPORT, OP_TOKENS},
     {"/-/whoami", ROUTE_REPORT, OP_WHOAMI},
+    {"/-/callers", ROUTE_REPORT, OP_CALLERS},
+    {"/-/brake", ROUTE_REPORT, OP_BRAKE},
     {"/-/ui", ROUTE_REDIRECT, OP_STATUS},
 };
 

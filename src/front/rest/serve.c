@@ -248,6 +248,9 @@ bool serve_query_node(struct exchange *exchange,
                       struct response *out_response)
 {
     struct request request = {.command = {.op.number = operation}};
+    if (op_takes(operation, TAKES_VALUE)) {
+        request.command.op.value = exchange->request->body;
+    }
     if (!serve_call(exchange, &request, out_response)) {
         return false;
     }

@@ -144,6 +144,15 @@ static void add_operations(struct cs_buffer *out, const struct branches *branche
     }
 }
 
+void audit_log_event(const struct service_callbacks *callbacks, struct cs_buffer *line)
+{
+    buffer_append(line, "", 1);
+    if (callbacks->audit != NULL) {
+        callbacks->audit(callbacks->context, LOG_SHARE_EVENTS, (const char *)line->data);
+    }
+    buffer_fini(line);
+}
+
 static void emit(struct audit *audit, enum log_share share)
 {
     buffer_append(&audit->line, "", 1);

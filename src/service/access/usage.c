@@ -2,12 +2,11 @@
 
 #include "base/alloc.h"
 #include "base/digest.h"
-#include "base/escape.h"
 #include "base/extremes.h"
-#include "base/text.h"
 #include "replica/inspect.h"
 #include "wire/branches.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define MAPPED_PREFIX "::ffff:"
@@ -248,9 +247,23 @@ struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
             (now->costliest.work >= before->costliest.work ? now : before)->costliest};
 }
 
-void usage_append_caller(const struct usage_row *row, struct cs_buffer *out)
+const struct usage_row *usage_find_most(const struct usage *usage,
+                                        uint64_t (*measure)(const struct usage_row *))
 {
-    escape_append(out, view_of(row->name, row->name_bytes));
-    text_append(out, row->name_bytes > 0 ? "@" : "");
-    escape_append(out, view_of(row->address, row->address_bytes));
+    const struct usage_row *most = &usage->rows[USAGE_OTHERS];
+    for (const struct usage_row *row = most; row < usage->rows + usage->end; row++) {
+        most = measure(row) > measure(most) ? row : most;
+    }
+    return most;
+}
+
+struct usage_caller usage_caller_of(const struct usage_row *row)
+{
+    struct usage_caller caller;
+    (void)snprintf(caller.text, sizeof caller.text, "%.*s%s%.*s",
+                   (int)smaller(row->name_bytes, sizeof row->name),
+                   (const char *)row->name, row->name_bytes > 0 ? "@" : "",
+                   (int)smaller(row->address_bytes, sizeof row->address),
+                   (const char *)row->address);
+    return caller;
 }

@@ -125,7 +125,21 @@ void usage_flush(struct usage *usage, uint64_t now_ms);
 
 /* Both periods together, with the counts as rates per second, rounded up. */
 struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms);
-/* Appends USER@ADDRESS or ADDRESS, escaped. */
-void usage_append_caller(const struct usage_row *row, struct cs_buffer *out);
+
+static inline uint64_t usage_work_us(uint64_t work)
+{
+    return (work + 9) / 10;
+}
+
+/* The row with the highest measure. */
+const struct usage_row *usage_find_most(const struct usage *usage,
+                                        uint64_t (*measure)(const struct usage_row *));
+
+struct usage_caller {
+    char
+        text[LIMIT_USER_NAME_BYTES + USAGE_ADDRESS_BYTES + 2]; // USER@ADDRESS, or ADDRESS
+};
+
+struct usage_caller usage_caller_of(const struct usage_row *row);
 
 #endif

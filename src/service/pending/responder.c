@@ -86,7 +86,14 @@ static struct command command_of(const struct waiter *waiter)
     return (struct command){.op.number = waiter->operation};
 }
 
-/* The command is decoded only in the rare case that it is the costliest. */
+/* Backups and orders take their time. */
+static bool is_timed(const struct waiter *waiter)
+{
+    enum op_kind kind = op_row_of(waiter->operation)->kind;
+    return !waiter->identity.is_node && (kind == OP_IS_READ || kind == OP_IS_WRITE);
+}
+
+/* The command is decoded only in the rare case that it is the costliest or the slowest. */
 static void note_cost(struct responder *responder,
                       const struct waiter *waiter,
                       const struct response *response)
@@ -95,6 +102,15 @@ static void note_cost(struct responder *responder,
     if (usage_work_of(response) > row->now.costliest.work) {
         const struct command command = command_of(waiter);
         usage_offer(&responder->usage, &waiter->identity, &command, response);
+    }
+    uint64_t now_ms = replica_now_ms(responder->replica);
+    if (now_ms >= waiter->slow_ms && is_timed(waiter) &&
+        slow_log_add(&responder->slow, now_ms - waiter->slow_ms + SLOW_REQUEST_MS,
+                     now_ms)) {
+        const struct command command = command_of(waiter);
+        responder->slow.row = waiter->identity.row;
+        responder->slow.sample =
+            usage_sample_of(&responder->usage, &command, usage_work_of(response));
     }
 }
 
@@ -224,6 +240,7 @@ struct waiter *responder_await(struct responder *responder,
         return NULL;
     }
     waiter->identity = from->identity;
+    waiter->slow_ms = replica_now_ms(replica) + request->wait_ms + SLOW_REQUEST_MS;
     waiter->audit_entry = from->audit_entry;
     if (waiter->audit_entry != NULL) {
         waiter->held_bytes += (uint32_t)waiter->audit_entry->bytes;

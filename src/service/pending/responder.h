@@ -15,7 +15,7 @@
 
 #include "kv/store/list_page.h"
 #include "service/access/audit.h"
-#include "service/access/usage.h"
+#include "service/access/slow_log.h"
 #include "service/pending/long_polls.h"
 #include "service/results/misses.h"
 #include "service/service.h"
@@ -51,6 +51,7 @@ struct responder {
     struct service_callbacks callbacks;
     struct waiters waiters;
     struct usage usage;
+    struct slow_log slow;
     uint64_t refused_count;
     uint64_t failed_write_count; // submitted, and not committed in time
     struct misses misses;

@@ -68,6 +68,7 @@ struct waiter {
     struct waiter_list *list;        // NULL: in none
     TAILQ_ENTRY(waiter) by_deadline;
     uint64_t deadline_ms;
+    uint64_t slow_ms;   // a response from then on is slow (slow_log.h)
     uint32_t state;     // enum waiter_state
     uint32_t operation; // enum op
     uint32_t held_bytes;

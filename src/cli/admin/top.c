@@ -1,0 +1,200 @@
+/*
+ * top.c - `consens top` and `consens brake`. Any node serves them for its whole cluster, on a
+ * native port or on a client URL of etcd's API.
+ */
+#include "base/json.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "cli/admin/top_view.h"
+#include "cli/console.h"
+#include "cli/remote/etcd_url.h"
+#include "client/request.h"
+#include "wire/in_json.h"
+#include "wire/inquiry.h"
+
+#include <poll.h>
+#include <unistd.h>
+
+enum { REFRESH_MS = 2000 };
+
+const struct cli_option cli_top_options[] = {ETCD_URL_OPTIONS, {0}};
+const struct cli_option cli_brake_options[] = {
+    {"for", "TIME", CLI_FIELD(struct remote, duration),
+     .help = "how long the brake lasts, from 1s to 24h"},
+    ETCD_URL_OPTIONS,
+    {0},
+};
+
+struct link {
+    const struct remote *remote;
+    consens_client_t *client; // NULL: it uses `url`
+    struct etcd_url url;
+};
+
+static int open_link(const struct remote *remote, struct link *out)
+{
+    *out = (struct link){.remote = remote};
+    int code = etcd_url_open(remote, &out->url);
+    return code == CLI_CONTINUE ? remote_connect(remote, &out->client) : code;
+}
+
+/* `order` is the JSON of a brake, or NULL. */
+static int ask(struct link *link, const char *order, json_t **out_report)
+{
+    if (link->client == NULL) {
+        return etcd_url_call(&link->url, order != NULL ? "/-/brake" : "/-/callers", order,
+                             out_report);
+    }
+    consens_request_t *request = request_of(order != NULL ? OP_BRAKE : OP_CALLERS, NULL,
+                                            0, order, view_of_text(order).bytes);
+    consens_future_t *future = consens_send(link->client, request);
+    const struct consens_answer *answer = consens_future_get(future);
+    int code = remote_check(link->remote, answer);
+    if (answer->code == CONSENS_MALFORMED) {
+        log_message("consens %s: the node needs release 0.7.0 or later",
+                    link->remote->command);
+    }
+    *out_report =
+        code == CLI_OK ? in_json_load(view_of(answer->value, answer->value_bytes)) : NULL;
+    consens_future_destroy(&future);
+    consens_request_destroy(&request);
+    return code;
+}
+
+/* False: all members have reported. */
+static bool add_unreached(const json_t *report, struct cs_buffer *out)
+{
+    const json_t *names = json_object_get(report, "unreached");
+    if (json_array_size(names) > 0) {
+        text_append(out, "not reached: ");
+        top_view_add_names(names, out);
+        text_append(out, " (down, cut off, or older than 0.7.0)\n");
+    }
+    return json_array_size(names) > 0;
+}
+
+static void print(const struct remote *remote, const json_t *report, struct cs_view text)
+{
+    if (remote->is_json) {
+        (void)json_dumpf(report, stdout, JSON_COMPACT | JSON_ENSURE_ASCII);
+        text = view_of_text("\n");
+    }
+    console_write(text.data, text.bytes);
+}
+
+/* ---- top ---- */
+
+static bool is_live(const struct remote *remote)
+{
+    return !remote->is_json && isatty(STDOUT_FILENO);
+}
+
+static int show_callers(struct link *link)
+{
+    json_t *report = NULL;
+    int code = ask(link, NULL, &report);
+    if (code != CLI_OK) {
+        return code;
+    }
+    struct cs_buffer text = {0};
+    text_append(&text, "callers of ");
+    top_view_add_names(json_object_get(report, "nodes"), &text);
+    text_append(&text, is_live(link->remote) ? "; Ctrl-C ends\n" : "\n");
+    (void)add_unreached(report, &text);
+    top_view_add_brakes(report, &text);
+    text_append(&text, "\n");
+    top_view_add_callers(report, &text);
+    if (is_live(link->remote)) {
+        top_view_draw(view_of_buffer(&text));
+    } else {
+        print(link->remote, report, view_of_buffer(&text));
+    }
+    buffer_fini(&text);
+    json_decref(report);
+    return console_flush(CLI_OK);
+}
+
+int cli_run_top(struct remote *remote)
+{
+    struct link link;
+    int code = open_link(remote, &link);
+    code = code == CLI_OK ? show_callers(&link) : code;
+    // Once it runs, it outlasts the restart of a node.
+    for (bool goes_on = code == CLI_OK && is_live(remote); goes_on;) {
+        (void)poll(NULL, 0, REFRESH_MS);
+        code = show_callers(&link);
+        goes_on = code != CLI_DENIED && code != CLI_IO_ERROR;
+    }
+    consens_client_destroy(&link.client);
+    return code;
+}
+
+/* ---- brake ---- */
+
+static bool
+write_order(const struct remote *remote, struct cs_buffer *out, struct error *why)
+{
+    const struct cli_arguments given = remote->arguments;
+    const struct value_rule rates = {VALUE_COUNT, .max = BRAKE_RATE_MAX};
+    const struct value_rule times = {VALUE_DURATION, 1000,
+                                     .max = BRAKE_SECONDS_MAX * 1000ull};
+    struct value rate = {0};
+    struct value duration = {0};
+    if (given.count != 2 ||
+        (strcmp(given.values[1], "off") == 0) != (remote->duration == NULL)) {
+        return error_set(why,
+                         "expected CALLER RATE --for TIME, such as ci 10 --for 15m; or "
+                         "CALLER off. \"consens top\" lists callers and brakes");
+    }
+    if (remote->duration != NULL &&
+        (!value_parse(&rates, given.values[1], &rate, why) ||
+         !value_parse(&times, remote->duration, &duration, why))) {
+        return false;
+    }
+    struct json json = json_over(out);
+    json_open_object(&json, NULL);
+    json_put_text(&json, "caller", given.values[0]);
+    json_put_u64(&json, "rate", rate.number);
+    json_put_u64(&json, "seconds", (duration.number + 999) / 1000);
+    json_close_object(&json);
+    struct brake_order order;
+    bool is_valid = brake_order_read(view_of_buffer(out), &order, why);
+    buffer_append(out, "", 1);
+    return is_valid || error_set(why, "the caller must be USER, ADDRESS or USER@ADDRESS");
+}
+
+static int show_brakes(const struct remote *remote, const json_t *report)
+{
+    struct cs_buffer text = {0};
+    top_view_add_brakes(report, &text);
+    if (text.bytes == 0) {
+        text_append(&text, "no brake is set on ");
+        top_view_add_names(json_object_get(report, "nodes"), &text);
+        text_append(&text, "\n");
+    }
+    bool is_partial = add_unreached(report, &text);
+    print(remote, report, view_of_buffer(&text));
+    buffer_fini(&text);
+    return console_flush(is_partial ? CLI_UNKNOWN : CLI_OK);
+}
+
+int cli_run_brake(struct remote *remote)
+{
+    struct cs_buffer order = {0};
+    struct link link = {0};
+    struct error why;
+    json_t *report = NULL;
+    int code = CLI_USAGE;
+    if (write_order(remote, &order, &why)) {
+        remote->arguments.count = 0; // they must not be printed as a key
+        code = open_link(remote, &link);
+    } else {
+        log_message("consens brake: %s", why.text);
+    }
+    code = code == CLI_OK ? ask(&link, (const char *)order.data, &report) : code;
+    code = code == CLI_OK ? show_brakes(remote, report) : code;
+    consens_client_destroy(&link.client);
+    json_decref(report);
+    buffer_fini(&order);
+    return code;
+}

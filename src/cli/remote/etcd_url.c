@@ -1,0 +1,207 @@
+#include "cli/remote/etcd_url.h"
+
+#include "base/log.h"
+#include "cli/console.h"
+#include "cli/remote/url.h"
+
+#include <signal.h>
+#include <stdlib.h>
+
+enum { PATIENCE_MS = 10 * 1000 };
+
+static int fail(const struct etcd_url *url, int code, struct error *why)
+{
+    console_sanitize(why->text);
+    log_message("consens %s: %s", url->remote->command, why->text);
+    return code;
+}
+
+static const char *choose(const char *option, const char *variable, char *storage)
+{
+    return option != NULL ? option : environment_read(variable, storage);
+}
+
+/* As in etcdctl, an endpoint may lack its scheme. */
+static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
+{
+    return strstr(endpoint->name, "://") != NULL
+               ? url_read_endpoint(endpoint, out_reason)
+               : address_read("", endpoint->name, &endpoint->address, out_reason);
+}
+
+/* Tries each address of the endpoint's host. */
+static enum fetch_outcome
+fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_why)
+{
+    const struct endpoint *endpoint = &url->endpoints.items[url->index];
+    struct fetch_request request = url->request;
+    struct address_list found = {0};
+    struct error reason = {0};
+    enum fetch_outcome outcome = FETCH_DOWN;
+    request.host = endpoint->address.name;
+    request.is_https = url_is_https(endpoint) ||
+                       (endpoint->locate == NULL &&
+                        (request.authority != NULL || request.certificate != NULL));
+    *out = (struct fetch_response){0};
+    (void)address_look_up_all(&endpoint->address, &found, &reason);
+    for (uint32_t i = 0; i < found.count && outcome == FETCH_DOWN; i++) {
+        request.address = found.[i];
+        outcome = fetch_get(&request, out, &reason);
+    }
+    (void)error_set(out_why, "%s: %s%s", endpoint->name, reason.text,
+                    out->has_alert ? "; pass a valid --cert and --key" : "");
+    return outcome;
+}
+
+static enum fetch_outcome
+fetch_any(struct etcd_url *url, struct fetch_response *out, struct error *out_why)
+{
+    enum fetch_outcome outcome = fetch(url, out, out_why);
+    for (uint32_t i = 1; i < url->endpoints.count && outcome == FETCH_DOWN; i++) {
+        url->index = (url->index + 1) % url->endpoints.count;
+        outcome = fetch(url, out, out_why);
+    }
+    return outcome;
+}
+
+static const char *message_of(const struct fetch_response *response)
+{
+    const char *message = json_string_value(json_object_get(response->body, "message"));
+    return message != NULL ? message : "it does not respond like a consens node";
+}
+
+static int refuse(const struct etcd_url *url, struct fetch_response *response)
+{
+    const char *message = message_of(response);
+    bool is_denied = response->status == 401 || response->status == 403 ||
+                     strstr(message, "user name is empty") != NULL ||
+                     strstr(message, "authentication failed") != NULL;
+    struct error why;
+    (void)error_set(
+        &why, "%s: %s%s", url->endpoints.items[url->index].name, message,
+        is_denied ? ". Pass --user NAME:PASSWORD or --cert, of a user with the "
+                    "rights for this command"
+        : response->status == 404 ? ". Pass a client URL of consens 0.7.0 or later"
+                                  : "");
+    json_decref(response->body);
+    return fail(url, is_denied ? CLI_DENIED : CLI_NOT_APPLIED, &why);
+}
+
+static int exchange(struct etcd_url *url,
+                    const char *path,
+                    const char *body,
+                    struct fetch_response *out)
+{
+    struct error why;
+    url->request.path = path;
+    url->request.body = body;
+    enum fetch_outcome outcome = fetch_any(url, out, &why);
+    if (outcome == FETCH_OK) {
+        return CLI_OK;
+    }
+    int silent_code = body != NULL ? CLI_UNKNOWN : CLI_NOT_APPLIED;
+    return fail(url, outcome == FETCH_REFUSED ? CLI_DENIED : silent_code, &why);
+}
+
+static int log_in(struct etcd_url *url)
+{
+    struct fetch_response response;
+    json_t *login =
+        json_pack("{ssss}", "name", url->account.name, "password", url->account.password);
+    char *body = json_dumps(login, 0);
+    int code =
+        exchange(url, "/v3/auth/authenticate", body != NULL ? body : "{}", &response);
+    json_decref(login);
+    free(body);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const char *token = json_string_value(json_object_get(response.body, "token"));
+    if (token == NULL && strstr(message_of(&response), "not enabled") == NULL) {
+        return refuse(url, &response);
+    }
+    (void)snprintf(url->token, sizeof url->token, "%s", token != NULL ? token : "");
+    json_decref(response.body);
+    return CLI_OK;
+}
+
+// No other thread changes the environment. NOLINTBEGIN(concurrency-mt-unsafe)
+static int find_credential(struct etcd_url *url)
+{
+    const struct target_options *target = &url->remote->target;
+    const char *user = getenv("ETCDCTL_USER");
+    const char *password = getenv("ETCDCTL_PASSWORD");
+    char text[ENVIRONMENT_TEXT_BYTES];
+    struct error why;
+    const char *token =
+        choose(target->token_file != NULL ? target->token : NULL, "CONSENS_TOKEN", text);
+    url->account = target->account;
+    url->request.token = url->token;
+    if (url->account.name[0] == '\0' && token != NULL) {
+        (void)snprintf(url->token, sizeof url->token, "%.*s", TOKEN_TEXT_BYTES, token);
+        url->request.is_token_secret = true;
+    } else if (url->account.name[0] == '\0' && user != NULL && user[0] != '\0') {
+        (void)snprintf(text, sizeof text, "%s%s%s", user, password != NULL ? ":" : "",
+                       password != NULL ? password : "");
+        if (!account_read(text, &url->account, &why)) {
+            return fail(url, CLI_USAGE, &why);
+        }
+    }
+    return url->account.name[0] != '\0' ? log_in(url) : CLI_OK;
+}
+// NOLINTEND(concurrency-mt-unsafe)
+
+int etcd_url_open(const struct remote *remote, struct etcd_url *out)
+{
+    const struct tls_options *tls = &remote->tls;
+    char text[ENVIRONMENT_TEXT_BYTES];
+    struct error why;
+    const char *own = remote->target.config != NULL
+                          ? remote->target.endpoints
+                          : choose(remote->target.endpoints, "CONSENS_ENDPOINTS", text);
+    const char *list =
+        target_has_file(&remote->target) ? own : choose(own, "ETCDCTL_ENDPOINTS", text);
+    *out = (struct etcd_url){.remote = remote};
+    if (list == NULL || strstr(list, "tcp://") != NULL ||
+        !endpoints_parse_with(read_endpoint, list, &out->endpoints, &why)) {
+        return CLI_CONTINUE;
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    out->request = (struct fetch_request){
+        .path = "/-/live",
+        .patience_ms = FETCH_PATIENCE_MS,
+        .authority = choose(tls->authority != NULL ? tls->authority : remote->target.ca,
+                            "ETCDCTL_CACERT", out->variables[0]),
+        .certificate = choose(tls->certificate, "ETCDCTL_CERT", out->variables[1]),
+        .key = choose(tls->key, "ETCDCTL_KEY", out->variables[2])};
+    struct fetch_response response;
+    enum fetch_outcome outcome = fetch_any(out, &response, &why);
+    bool is_etcd = json_is_integer(json_object_get(response.body, "code")); // of gRPC
+    bool is_meant = own == NULL || out->request.certificate != NULL || response.has_alert;
+    json_decref(response.body);
+    if (outcome != FETCH_OK && is_meant) {
+        return fail(out, outcome == FETCH_REFUSED ? CLI_DENIED : CLI_NOT_APPLIED, &why);
+    }
+    out->request.patience_ms = PATIENCE_MS;
+    out->request.verifies = !tls->trusts_any;
+    return is_etcd || own == NULL ? find_credential(out) : CLI_CONTINUE;
+}
+
+int etcd_url_call(struct etcd_url *url,
+                  const char *path,
+                  const char *body,
+                  json_t **out_reply)
+{
+    struct fetch_response response;
+    int code = exchange(url, path, body, &response);
+    if (code == CLI_OK && response.status == 401 && url->account.name[0] != '\0') {
+        json_decref(response.body);
+        code = log_in(url);
+        code = code == CLI_OK ? exchange(url, path, body, &response) : code;
+    }
+    if (code == CLI_OK && (response.status != 200 || response.body == NULL)) {
+        code = refuse(url, &response);
+    }
+    *out_reply = code == CLI_OK ? response.body : NULL;
+    return code;
+}

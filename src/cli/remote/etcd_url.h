@@ -1,0 +1,49 @@
+/*
+ * etcd_url.h - sends JSON to a client URL of etcd's API, for nodes that have no native port.
+ *
+ * It takes etcdctl's options and variables for the endpoints, for TLS and for the user. No
+ * credential is sent before the server's certificate has been verified.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_REMOTE_ETCD_URL_H
+#define CONSENS_CLI_REMOTE_ETCD_URL_H
+
+#include "cli/remote/remote.h"
+#include "node/fetch.h"
+
+// Rows for the options of a command that uses it.
+// clang-format off
+#define ETCD_URL_OPTIONS                                                                 \
+    {"cacert", "FILE", CLI_FIELD(struct remote, tls.authority),                          \
+     .help = "the CA of an etcd client URL (or ETCDCTL_CACERT)"},                        \
+    {"cert", "FILE", CLI_FIELD(struct remote, tls.certificate),                          \
+     .help = "a client certificate for it (or ETCDCTL_CERT)"},                           \
+    {"key", "FILE", CLI_FIELD(struct remote, tls.key),                                   \
+     .help = "that certificate's key (or ETCDCTL_KEY)"},                                 \
+    {"insecure-skip-tls-verify", NULL, CLI_FIELD(struct remote, tls.trusts_any),         \
+     .help = "accept any certificate there, as for auto-tls"}
+// clang-format on
+
+struct etcd_url {
+    const struct remote *remote;
+    struct endpoints endpoints;
+    uint32_t index; // of the endpoint in use
+    struct fetch_request request;
+    struct account_text account;
+    char token[TOKEN_TEXT_BYTES + FETCH_LOGIN_BYTES];
+    char variables[3][ENVIRONMENT_TEXT_BYTES];
+};
+
+/* CLI_OK: an endpoint is such a URL. CLI_CONTINUE: use the native port. Else a printed error. */
+int etcd_url_open(const struct remote *remote, struct etcd_url *out);
+/*
+ * GET, or POST if there is a body. If the node does not respond, the request goes to the next one,
+ * so it must be safe to repeat. Returns CLI_OK and JSON for json_decref(), or a printed error.
+ */
+int etcd_url_call(struct etcd_url *url,
+                  const char *path,
+                  const char *body,
+                  json_t **out_reply);
+
+#endif

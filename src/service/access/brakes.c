@@ -1,0 +1,130 @@
+#include "service/access/brakes.h"
+
+#include "base/extremes.h"
+#include "base/text.h"
+#include "kv/txn/renewal.h"
+#include "replica/inspect.h"
+#include "service/access/audit.h"
+
+enum { REQUEST_CREDIT = 1000 }; // so a rate per second is the credit per millisecond
+
+static void log_brake(const struct brakes *brakes,
+                      const char *event,
+                      const struct brake *brake,
+                      const char *field,
+                      uint64_t number)
+{
+    struct cs_buffer line = {0};
+    text_append(&line, event);
+    text_append(&line, " caller=");
+    audit_quote(&line, view_of_text(brake->order.caller));
+    text_append(&line, " rate=");
+    text_append_u64(&line, brake->order.rate);
+    text_append(&line, field);
+    text_append_u64(&line, number);
+    audit_log_event(brakes->callbacks, &line);
+}
+
+static void end(struct brakes *brakes, struct brake *brake)
+{
+    log_brake(brakes, "event=brake_ends", brake, " refused=", brake->refused_count);
+    *brake = brakes->items[--brakes->count];
+}
+
+bool brakes_set(struct brakes *brakes, const struct brake_order *order)
+{
+    uint64_t now_ms = replica_now_ms(brakes->replica);
+    for (uint32_t i = brakes->count; i-- > 0;) {
+        if (strcmp(brakes->items[i].order.caller, order->caller) == 0) {
+            end(brakes, &brakes->items[i]);
+        }
+    }
+    if (order->seconds == 0 || brakes->count == BRAKES_MAX) {
+        return order->seconds == 0;
+    }
+    struct brake *brake = &brakes->items[brakes->count++];
+    *brake = (struct brake){.order = *order,
+                            .until_ms = now_ms + order->seconds * 1000,
+                            .credit = order->rate * REQUEST_CREDIT,
+                            .credit_ms = now_ms};
+    log_brake(brakes, "event=brake_begins", brake, " seconds=", order->seconds);
+    return true;
+}
+
+void brakes_flush(struct brakes *brakes)
+{
+    for (uint32_t i = brakes->count; i-- > 0;) {
+        if (replica_now_ms(brakes->replica) >= brakes->items[i].until_ms) {
+            end(brakes, &brakes->items[i]);
+        }
+    }
+}
+
+/* A user's name may contain @, so the text is compared, and not split. */
+bool brake_matches(const struct brake *brake, struct cs_view name, struct cs_view address)
+{
+    const char *caller = brake->order.caller;
+    return view_is_text(name, caller) || view_is_text(address, caller) ||
+           (view_begins_with(view_of_text(caller), name) && caller[name.bytes] == '@' &&
+            view_is_text(address, caller + name.bytes + 1));
+}
+
+/* A client may also keep a key alive by writing it again. That passes ten times in a TTL. */
+static bool is_renewal(const struct replica *replica, const struct command *command)
+{
+    if (!kv_may_renew(&command->op)) {
+        return false;
+    }
+    const struct kv_renewal renewal = kv_renewal_of(replica_state(replica), command);
+    return kv_only_renews(replica_state(replica), command) ||
+           (renewal.deadline_ms != UINT64_MAX &&
+            renewal.deadline_ms <=
+                replica_log_time_ms(replica) + renewal.ttl_ms / 10 * 9);
+}
+
+/* Logins, sessions, health checks and administration pass: renewals and operators need them. */
+static bool is_exempt(const struct replica *replica, const struct request *request)
+{
+    uint32_t number = request->command.op.number;
+    enum op_right right = op_row_of(number)->right;
+    bool is_on_data = right == NEEDS_READ || right == NEEDS_WRITE ||
+                      right == NEEDS_BRANCHES || number == OP_LEASE_GRANT ||
+                      number == OP_LEASE || number == OP_LEASES;
+    return !is_on_data || request->caller.is_sequel ||
+           is_renewal(replica, &request->command);
+}
+
+bool brakes_admit(struct brakes *brakes,
+                  const struct identity *identity,
+                  const struct request *request,
+                  struct error *out_why)
+{
+    const uint64_t now_ms = replica_now_ms(brakes->replica);
+    const struct cs_view name = usage_name_of(brakes->usage, identity, &request->caller);
+    struct brake *brake = NULL; // the strictest
+    for (struct brake *at = brakes->items; at < brakes->items + brakes->count; at++) {
+        if (now_ms < at->until_ms &&
+            (brake == NULL || at->order.rate < brake->order.rate) &&
+            brake_matches(at, name, usage_address_of(&request->caller))) {
+            brake = at;
+        }
+    }
+    if (brake == NULL || is_exempt(brakes->replica, request)) {
+        return true;
+    }
+    const uint64_t rate = brake->order.rate;
+    brake->credit = smaller(brake->credit + (now_ms - brake->credit_ms) * rate,
+                            rate * REQUEST_CREDIT);
+    brake->credit_ms = now_ms;
+    if (brake->credit >= REQUEST_CREDIT) {
+        brake->credit -= REQUEST_CREDIT;
+        return true;
+    }
+    brake->refused_count++;
+    return error_set(
+        out_why,
+        "an administrator has limited this caller's requests to %llu a second, "
+        "for another %llu s (consens brake). Nothing was applied; retry later",
+        (unsigned long long)rate,
+        (unsigned long long)(brake->until_ms - now_ms + 999) / 1000);
+}

@@ -1,0 +1,58 @@
+#include "service/access/slow_log.h"
+
+#include "base/extremes.h"
+#include "base/text.h"
+#include "service/access/audit.h"
+
+bool slow_log_add(struct slow_log *slow, uint64_t took_ms, uint64_t now_ms)
+{
+    bool is_slowest = took_ms > slow->took_ms;
+    slow->due_ms = slow->count++ == 0 ? now_ms + SLOW_PERIOD_MS : slow->due_ms;
+    slow->took_ms = larger(slow->took_ms, took_ms);
+    return is_slowest;
+}
+
+static void add_request(struct cs_buffer *line,
+                        const char *prefix,
+                        const struct usage_row *row,
+                        const struct usage_sample *sample)
+{
+    audit_quote(line, view_of_text(usage_caller_of(row).text));
+    text_append(line, prefix);
+    text_append(line, "operation=");
+    text_append(line, sample->work > 0 ? op_row_of(sample->operation)->word : "-");
+    text_append(line, prefix);
+    text_append(line, "key=");
+    audit_quote(line, view_of(sample->key, sample->key_bytes));
+    text_append(line, prefix);
+    text_append(line, "work_us=");
+    text_append_u64(line, usage_work_us(sample->work));
+}
+
+static uint64_t work_of(const struct usage_row *row)
+{
+    return row->now.work + row->before.work;
+}
+
+void slow_log_flush(struct slow_log *slow,
+                    const struct usage *usage,
+                    const struct service_callbacks *callbacks,
+                    uint64_t now_ms)
+{
+    if (slow->count == 0 || now_ms < slow->due_ms) {
+        return;
+    }
+    const struct usage_row *busiest = usage_find_most(usage, work_of);
+    const struct usage_period rates = usage_rates_of(busiest, now_ms);
+    struct cs_buffer line = {0};
+    text_append(&line, "event=slow_requests count=");
+    text_append_u64(&line, slow->count);
+    text_append(&line, " ms=");
+    text_append_u64(&line, slow->took_ms);
+    text_append(&line, " caller=");
+    add_request(&line, " ", &usage->rows[slow->row], &slow->sample);
+    text_append(&line, " busiest=");
+    add_request(&line, " busiest_", busiest, &rates.costliest);
+    audit_log_event(callbacks, &line);
+    *slow = (struct slow_log){0};
+}

@@ -1,0 +1,41 @@
+/*
+ * inquiry.h - the JSON of the operations `callers` and `brake` (config/docs/admin-api.md).
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_WIRE_INQUIRY_H
+#define CONSENS_WIRE_INQUIRY_H
+
+#include "base/bytes.h"
+#include "base/error.h"
+
+enum {
+    INQUIRY_BYTES_MAX = 1024, // of a brake's JSON: every release takes so much in a frame
+    INQUIRY_CALLERS_MAX = 100,
+    BRAKE_CALLER_BYTES = 320,
+    BRAKE_RATE_MAX = 1000 * 1000,
+    BRAKE_SECONDS_MAX = 24 * 3600,
+};
+
+struct brake_order {
+    char caller[BRAKE_CALLER_BYTES]; // USER, ADDRESS or USER@ADDRESS
+    uint64_t rate;                   // requests per second, on each node
+    uint64_t seconds;                // 0 removes the brake
+};
+
+/* An IPv6 address gets the spelling that the ports use. */
+bool brake_order_read(struct cs_view json,
+                      struct brake_order *out,
+                      struct error *out_error);
+
+/* Orders the callers. A leak does no work, so a kB of watches counts as a microsecond. */
+static inline uint64_t
+inquiry_load_of(uint64_t work_us, uint64_t watch_bytes, uint64_t waiting)
+{
+    return work_us + watch_bytes / 1000 + waiting;
+}
+
+/* Appends the sum of the nodes' reports, which take a line each. Malformed ones add nothing. */
+void inquiry_merge(struct cs_view reports, struct cs_buffer *out);
+
+#endif
