@@ -45,7 +45,9 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
     *out = (struct fetch_response){0};
     (void)address_look_up_all(&endpoint->address, &found, &reason);
     for (uint32_t i = 0; i < found.count && outcome == FETCH_DOWN; i++) {
-        request.address = found.[i];
+        request.address = endpoint->address;
+        request.address.ip = found.ips[i];
+        request.address.name[0] = '\0';
         outcome = fetch_get(&request, out, &reason);
     }
     (void)error_set(out_why, "%s: %s%s", endpoint->name, reason.text,
