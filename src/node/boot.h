@@ -25,6 +25,7 @@
 #include "node/security.h"
 #include "node/starting.h"
 #include "node/step_trace.h"
+#include "node/warning_log.h"
 #include "peers/peers.h"
 #include "service/service.h"
 #include "snapshot/thread.h"
@@ -80,6 +81,7 @@ struct engine {
     atomic_bool is_stop_requested;
     uint64_t stop_requested_ms; // only the main thread uses it
     struct operator_log operator_log;
+    struct warning_log warning_log;
     struct security security;
     struct passwords *passwords;
     struct realm realm;

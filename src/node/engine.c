@@ -420,6 +420,7 @@ static void turn(struct engine *engine)
     }
     routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
+    warning_log_update(&engine->warning_log, engine->service, now_ms);
     founding_watch(engine);
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);

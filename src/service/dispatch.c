@@ -1,22 +1,53 @@
 /* dispatch.c - the way of a new request: postponed, checked, and passed on by its kind. */
+#include "base/text.h"
 #include "service/members/obstacles.h"
 #include "service/pending/cluster.h"
 #include "service/reports/etcd_metrics.h"
+#include "service/reports/health.h"
 #include "service/state.h"
+
+static void describe(const struct service *service, struct security_figures *out)
+{
+    const struct service_callbacks *callbacks = &service->responder.callbacks;
+    if (callbacks->describe != NULL) {
+        callbacks->describe(callbacks->context, out);
+    }
+    if (service->settings.etcd_url != NULL && service->settings.etcd_url[0] != '\0') {
+        misses_warn(&service->responder.misses, service->replica,
+                    &out->warnings[FIGURES_WARNING_HISTORY]);
+    }
+    out->usage = &service->responder.usage;
+}
+
+uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out)
+{
+    struct security_figures figures = {0};
+    describe(service, &figures);
+    return warnings_collect(service->replica, &service->settings, &figures, out);
+}
+
+void service_blame(const struct service *service,
+                   const char *warning,
+                   struct cs_buffer *out)
+{
+    bool is_held = strcmp(warning, "memory") == 0 || strcmp(warning, "open_files") == 0;
+    bool is_written =
+        strcmp(warning, "quota") == 0 || strcmp(warning, "idempotency") == 0;
+    const struct usage_row *row = usage_find_most(
+        &service->responder.usage, is_held ? usage_by_watches : usage_by_work);
+    if ((is_held || is_written) && row->is_used) {
+        text_append(out, is_held ? " most_watches=" : " busiest=");
+        audit_quote(out, view_of_text(usage_caller_of(row).text));
+    }
+}
 
 static void serve_local(struct service *service,
                         const struct requester *from,
                         const struct request *request)
 {
-    const struct service_callbacks *callbacks = &service->responder.callbacks;
     struct security_figures figures = {0};
-    if (callbacks->describe != NULL &&
-        op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
-        callbacks->describe(callbacks->context, &figures);
-    }
-    if (service->settings.etcd_url != NULL && service->settings.etcd_url[0] != '\0') {
-        misses_warn(&service->responder.misses, service->replica,
-                    &figures.warnings[FIGURES_WARNING_HISTORY]);
+    if (op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
+        describe(service, &figures);
     }
     const struct status_facts facts = {
         .misses = &service->responder.misses,

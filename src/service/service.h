@@ -154,6 +154,13 @@ bool service_serves_etcd(const struct service *service);
 /* The last slot that this or an earlier run can have shown to etcd's clients; 0: unknown. */
 cs_slot service_shown_slot(const struct service *service);
 
+/* Appends the name and the text of each warning of the status, with NULs. Returns their number. */
+uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out);
+/* If callers can cause the warning of this name, appends a log field with the likeliest one. */
+void service_blame(const struct service *service,
+                   const char *warning,
+                   struct cs_buffer *out);
+
 /* Transfers leadership, and refuses new requests with 503 stopping. */
 void service_stop(struct service *service, uint64_t now_ms);
 /* True if no request is pending and no leadership remains to be transferred. */

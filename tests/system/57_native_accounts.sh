@@ -26,6 +26,9 @@ run() { timeout 20 "$consens" "$@" 2>&1 </dev/null; echo " exit $?"; }
 app='app:a:b ü'
 is "a proxy's password is ignored while auth is off" 201 "$(code -u proxy:other -XPUT "$http/app/k" -d 1)"
 call enable '{}' >out
+renew() { code "$at/v3/lease/keepalive" -d '{"ID": 1}' "$@"; }
+is "a renewal with etcd's token, or during the new login, is to be repeated" '400 503 503' \
+    "$(renew) $(renew -H 'Authorization: AbcdefghAbcdefgh.9') $(renew)"
 
 # ---- HTTP
 for path in app/k app/ 'app/?watch' -/status -/version -/limits -/metrics -/members -/snapshot -/whoami -/tokens -/none; do

@@ -160,8 +160,9 @@ def check_json_form():
 
 
 def check_pages():
-    for page in "live ready status members metrics version limits whoami snapshot openapi.json ui/".split():
+    for page in "live ready status members metrics version limits callers whoami snapshot openapi.json ui/".split():
         check(200, "GET", "/-/" + page)
+    check(200, "POST", "/-/brake", "", {"caller": "nobody", "rate": 1, "seconds": 1})
     check(302, "GET", "/-/ui")
     check(302, "GET", "/", "", None, {"Sec-Fetch-Mode": "navigate"})
     check(200, "POST", "/-/leader", "?to=" + json.load(send("GET", "/-/status"))["leader"])

@@ -38,7 +38,10 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
     struct address_list found = {0};
     struct error reason = {0};
     enum fetch_outcome outcome = FETCH_DOWN;
-    request.host = endpoint->address.name;
+    // address_read() turns this one name into a number.
+    bool is_local =
+        endpoint->address.name[0] == '\0' && strstr(endpoint->name, "localhost") != NULL;
+    request.host = is_local ? "localhost" : endpoint->address.name;
     request.is_https = url_is_https(endpoint) ||
                        (endpoint->locate == NULL &&
                         (request.authority != NULL || request.certificate != NULL));

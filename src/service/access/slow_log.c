@@ -29,11 +29,6 @@ static void add_request(struct cs_buffer *line,
     text_append_u64(line, usage_work_us(sample->work));
 }
 
-static uint64_t work_of(const struct usage_row *row)
-{
-    return row->now.work + row->before.work;
-}
-
 void slow_log_flush(struct slow_log *slow,
                     const struct usage *usage,
                     const struct service_callbacks *callbacks,
@@ -42,7 +37,7 @@ void slow_log_flush(struct slow_log *slow,
     if (slow->count == 0 || now_ms < slow->due_ms) {
         return;
     }
-    const struct usage_row *busiest = usage_find_most(usage, work_of);
+    const struct usage_row *busiest = usage_find_most(usage, usage_by_work);
     const struct usage_period rates = usage_rates_of(busiest, now_ms);
     struct cs_buffer line = {0};
     text_append(&line, "event=slow_requests count=");

@@ -247,6 +247,16 @@ struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
             (now->costliest.work >= before->costliest.work ? now : before)->costliest};
 }
 
+uint64_t usage_by_work(const struct usage_row *row)
+{
+    return row->now.work + row->before.work;
+}
+
+uint64_t usage_by_watches(const struct usage_row *row)
+{
+    return row->watch_bytes;
+}
+
 const struct usage_row *usage_find_most(const struct usage *usage,
                                         uint64_t (*measure)(const struct usage_row *))
 {

@@ -131,7 +131,9 @@ static inline uint64_t usage_work_us(uint64_t work)
     return (work + 9) / 10;
 }
 
-/* The row with the highest measure. */
+uint64_t usage_by_work(const struct usage_row *row);
+uint64_t usage_by_watches(const struct usage_row *row);
+/* The row with the highest of such a measure. */
 const struct usage_row *usage_find_most(const struct usage *usage,
                                         uint64_t (*measure)(const struct usage_row *));
 

@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 #include "base/json.h"
-#include "service/access/callers.h"
+#include "service/access/usage.h"
 
 enum { FIGURES_FINGERPRINT_BYTES = 16 };
 
@@ -40,6 +40,7 @@ struct security_figures { // all 0 before the node fills it in
     uint64_t peer_sent_bytes[PAXOS_MEMBERS_MAX]; // by seat
     uint64_t peer_dropped_frames[PAXOS_MEMBERS_MAX];
     struct error warnings[FIGURES_WARNINGS]; // "": none
+    const struct usage *usage;               // the service adds this
 };
 
 /* `security` is an enum service_security. */

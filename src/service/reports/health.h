@@ -29,7 +29,7 @@ summary_write(const struct replica *replica, uint32_t warning_count, struct erro
 
 /* ---- warnings.c ---- */
 
-/* Appends each warning as a NUL-terminated string. Returns their number. */
+/* Appends the name and the text of each warning, both with a NUL. Returns their number. */
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
                           const struct security_figures *figures,

@@ -51,7 +51,7 @@ void memory_report_write_metrics(struct cs_buffer *out)
                        memory_room_for_watches());
 }
 
-bool memory_report_add_warning(struct error *out)
+bool memory_report_add_warning(const struct usage *usage, struct error *out)
 {
     uint64_t used_bytes = memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
     uint64_t room_bytes = memory_room_for_watches();
@@ -61,11 +61,21 @@ bool memory_report_add_warning(struct error *out)
     error_add(
         out,
         "watches and connections take %llu MiB, and this node's memory budget of "
-        "%llu MiB has only %llu MiB left for them. Beyond that, new ones are refused. "
-        "Spread the clients over more nodes, or give the node more memory (and raise "
-        "server/limits/memory if it is set)",
+        "%llu MiB has only %llu MiB left for them. Beyond that, new ones are refused. ",
         (unsigned long long)used_bytes / MEBIBYTE,
         (unsigned long long)memory_budget() / MEBIBYTE,
         (unsigned long long)room_bytes / MEBIBYTE);
+    // The status is for monitors too, who may not see callers. The log adds the name.
+    const struct usage_row *most = usage_find_most(usage, usage_by_watches);
+    if (most->watch_bytes > used_bytes / 4) {
+        error_add(
+            out, "One caller holds %u watches, and may leak them: `consens top` names it",
+            most->watches);
+    } else {
+        error_add(
+            out,
+            "Look for a leak with `consens top`. Spread the clients over more nodes, or give the node more memory "
+            "(and raise server/limits/memory if it is set)");
+    }
     return true;
 }

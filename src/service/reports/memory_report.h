@@ -8,11 +8,12 @@
 
 #include "base/error.h"
 #include "base/json.h"
+#include "service/access/usage.h"
 
 /* These two write nothing if there is no budget. */
 void memory_report_write_status(struct json *json);
 void memory_report_write_metrics(struct cs_buffer *out);
 /* Appends a warning and returns true if watches and connections have little memory left. */
-bool memory_report_add_warning(struct error *out);
+bool memory_report_add_warning(const struct usage *usage, struct error *out);
 
 #endif

@@ -170,6 +170,7 @@ static void write_warnings(const struct status_facts *facts, struct json *json)
     const char *text = (const char *)texts.data;
     json_open_array(json, "warnings");
     for (uint32_t i = 0; i < count; i++, text += strlen(text) + 1) {
+        text += strlen(text) + 1; // its name
         json_put_text(json, NULL, text);
     }
     json_close_array(json);

@@ -142,47 +142,63 @@ struct list {
 };
 
 /* Ignores NULL and "". */
-static void warn(struct list *list, const char *text)
+static void warn(struct list *list, const char *name, const char *text)
 {
     CHECK(list != NULL);
     if (text != NULL && text[0] != '\0') {
+        buffer_append(list->texts, name, strlen(name) + 1);
         buffer_append(list->texts, text, strlen(text) + 1);
         list->count++;
     }
     list->next.text[0] = '\0';
 }
 
-#define WARN(list, ...)                                                                  \
-    ((void)error_set(&(list)->next, __VA_ARGS__), warn(list, (list)->next.text))
+#define WARN(list, name, ...)                                                            \
+    ((void)error_set(&(list)->next, __VA_ARGS__), warn(list, name, (list)->next.text))
 
 static void warn_of_cluster(const struct replica *replica, struct list *list)
 {
-    static bool (*const ADD[])(const struct replica *, struct error *) = {
-        add_unreachable,    add_learners,       add_stuck,         health_add_delay,
-        add_slow_disk,      add_slow_link,      errors_add_repair, advice_add,
-        clones_add_running, clones_add_refused, levels_add_held,   levels_add_passed,
+    static const struct {
+        const char *name;
+        bool (*add)(const struct replica *, struct error *);
+    } KINDS[] = {
+        {"unreachable", add_unreachable},
+        {"learners", add_learners},
+        {"stuck", add_stuck},
+        {"delay", health_add_delay},
+        {"slow_disk", add_slow_disk},
+        {"slow_link", add_slow_link},
+        {"repair", errors_add_repair},
+        {"advice", advice_add},
+        {"clone", clones_add_running},
+        {"address", clones_add_refused},
+        {"level_held", levels_add_held},
+        {"level_passed", levels_add_passed},
     };
     struct error lossy = {0};
     if (advice_add_names(replica, paths_find_lossy(replica), &lossy) > 0) {
-        WARN(list, PATHS_WARNING, replica_own_name(replica), lossy.text);
+        WARN(list, "mtu", PATHS_WARNING, replica_own_name(replica), lossy.text);
     }
-    for (size_t i = 0; i < sizeof ADD / sizeof ADD[0]; i++) {
-        warn(list, ADD[i](replica, &list->next) ? list->next.text : NULL);
+    for (size_t i = 0; i < sizeof KINDS / sizeof KINDS[0]; i++) {
+        warn(list, KINDS[i].name,
+             KINDS[i].add(replica, &list->next) ? list->next.text : NULL);
     }
     const char *vanished = replica_storage_of(replica).vanished;
     if (vanished != NULL) {
-        WARN(list, WARNING_VANISHED, vanished);
+        WARN(list, "vanished", WARNING_VANISHED, vanished);
     }
     if (replica_other_release(replica) != NULL) {
-        WARN(list, WARNING_OTHER_RELEASE, replica_other_release(replica));
+        WARN(list, "other_release", WARNING_OTHER_RELEASE,
+             replica_other_release(replica));
     }
     struct error names = {0};
     if (advice_add_names(replica, replica_differing(replica), &names) > 0) {
-        WARN(list, WARNING_DIFFERS, replica_own_name(replica), names.text);
+        WARN(list, "states_differ", WARNING_DIFFERS, replica_own_name(replica),
+             names.text);
     }
     uint32_t count = mask_count(replica_view(replica)->voters);
     if (count % 2 == 0 && paxos_config_of(replica_core(replica))->is_guest == 0) {
-        WARN(list,
+        WARN(list, "even_voters",
              "a cluster of %u %s tolerates %s, the same as a cluster of %u: "
              "use an odd number of %s",
              count, errors_voters_word(replica),
@@ -193,21 +209,23 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
 
 static void warn_of_settings(const struct service_settings *settings, struct list *list)
 {
-    warn(list, settings->port_warning);
+    warn(list, "ports", settings->port_warning);
     if (settings->security == SERVICE_MIXED) {
-        warn(list, "insecure is set, so clients without a token can read and write all "
-                   "keys. Remove it and restart each node once "
-                   "consens_requests_without_credential_total has stopped rising and "
-                   "consens_requests_without_credential_open is 0");
+        warn(list, "insecure",
+             "insecure is set, so clients without a token can read and write all "
+             "keys. Remove it and restart each node once "
+             "consens_requests_without_credential_total has stopped rising and "
+             "consens_requests_without_credential_open is 0");
     }
     if (settings->durability != WAL_SYNC) {
-        warn(list,
+        warn(list, "durability",
              "durability is not sync: a power failure can lose acknowledged writes");
     }
-    warn(list, settings->disk_warning);
+    warn(list, "disk_type", settings->disk_warning);
     if (settings->log_io == SERVICE_IO_BUFFERED) {
-        warn(list, "the log is written through the page cache: this file system has no "
-                   "direct I/O, so a failed write may go unnoticed");
+        warn(list, "page_cache",
+             "the log is written through the page cache: this file system has no "
+             "direct I/O, so a failed write may go unnoticed");
     }
 }
 
@@ -217,20 +235,21 @@ static void warn_of_space(const struct replica *replica, struct list *list)
     const struct state_limit limit = replica_state_limit(replica);
     uint64_t bytes = kv_bytes(replica_state(replica));
     if (storage.space_error != NULL) {
-        WARN(list,
+        WARN(list, "disk_full",
              "this node rejects new values: %s. Writes resume automatically once this "
              "is resolved. Do not delete files from the data directory",
              storage.space_error);
     }
-    warn(list, warnings_add_volume(replica, &list->next) ? list->next.text : NULL);
+    warn(list, "small_volume",
+         warnings_add_volume(replica, &list->next) ? list->next.text : NULL);
     if (storage.snapshot_error != NULL) {
-        WARN(list,
+        WARN(list, "snapshots",
              "a snapshot could not be written, so the log keeps growing: %s. This node "
              "retries automatically",
              storage.snapshot_error);
     }
     if (bytes >= limit.bytes_max - limit.bytes_max / GROWTH_WARNING_PART) {
-        WARN(list,
+        WARN(list, "quota",
              "the data takes %llu of the %llu bytes for which %s has %s. At that quota, "
              "writes that add data fail with 507. Delete keys, or add capacity to that "
              "node",
@@ -242,14 +261,14 @@ static void warn_of_space(const struct replica *replica, struct list *list)
     if (!mask_has(replica_view(replica)->voters, own->core.seat) &&
         own->state_bytes_max != 0 && bytes > own->state_bytes_max) {
         WARN(
-            list,
+            list, "learner_memory",
             "the data takes %llu bytes, more than the %llu of this node's "
             "server/limits/memory. Only voters limit writes, so this node may run out of "
             "memory, and cannot be promoted. Give it more memory",
             (unsigned long long)bytes, (unsigned long long)own->state_bytes_max);
     }
     if (kv_is_idempotency_nearly_full(replica_state(replica))) {
-        warn(list,
+        warn(list, "idempotency",
              "the table of idempotency keys is more than 90% full. Once it is full, "
              "writes with a new key fail with 429. Each response is stored for 5 "
              "minutes: use idempotency keys for fewer writes");
@@ -261,17 +280,25 @@ uint32_t warnings_collect(const struct replica *replica,
                           const struct security_figures *figures,
                           struct cs_buffer *out)
 {
+    static const char *const NAMES[] = {"peer_secret", "certificate", "secret",
+                                        "etcd_files",  "unused_data", "alone",
+                                        "realm",       "clusters",    "restore",
+                                        "recover",     "history",     "open_files"};
+    _Static_assert(sizeof NAMES / sizeof *NAMES == FIGURES_WARNINGS,
+                   "enum figures_warning");
     struct list list = {.texts = out};
     warn_of_cluster(replica, &list);
     warn_of_settings(settings, &list);
     if (settings->security == SERVICE_OPEN && kv_user_count(replica_state(replica)) > 0) {
-        warn(&list, WARNING_TOKENS_IGNORED);
+        warn(&list, "tokens", WARNING_TOKENS_IGNORED);
     }
     for (uint32_t i = 0; i < FIGURES_WARNINGS; i++) {
-        warn(&list, figures->warnings[i].text);
+        warn(&list, NAMES[i], figures->warnings[i].text);
     }
     warn_of_space(replica, &list);
-    warn(&list, memory_report_add_warning(&list.next) ? list.next.text : NULL);
-    warn(&list, replica_is_stopping(replica) ? "this node is shutting down" : NULL);
+    warn(&list, "memory",
+         memory_report_add_warning(figures->usage, &list.next) ? list.next.text : NULL);
+    warn(&list, "stopping",
+         replica_is_stopping(replica) ? "this node is shutting down" : NULL);
     return list.count;
 }
