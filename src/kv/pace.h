@@ -19,6 +19,11 @@
 
 /* The work (base/work.h) of all changes so far, and of the keys that conditions have counted. */
 uint64_t kv_work(const struct kv *kv);
+/*
+ * The work of a command's conditions and reads, and of sending their results, if all its branches
+ * ran now. It takes logarithmic time for each range.
+ */
+uint64_t kv_estimate_reads(const struct kv *kv, const struct command *command);
 
 /* Sets the work budget after which deletions only mark their keys. The default is unlimited. */
 void kv_mark_after(struct kv *kv, uint64_t work);

@@ -52,6 +52,7 @@ struct worker {
     struct job_list urgent;
     struct job_list runnable;
     struct job_list heavy; // nor do small requests wait for all of these
+    uint64_t heavy_us;     // until then they yield, for as long as they last ran (Q6)
     uint64_t now_ms;       // of the turn
     uint64_t tick_ms;
     uint64_t parse_until_us;
@@ -363,7 +364,14 @@ void worker_turn(struct worker *worker)
     }
     run_some(worker, &worker->urgent);
     run_some(worker, &worker->runnable);
-    run_some(worker, &worker->heavy);
+    bool has_others = !TAILQ_EMPTY(&worker->urgent) || !TAILQ_EMPTY(&worker->runnable) ||
+                      can_parse(worker);
+    if (!TAILQ_EMPTY(&worker->heavy) &&
+        (!has_others || clock_now_us() >= worker->heavy_us)) {
+        const uint64_t began_us = clock_now_us();
+        run_some(worker, &worker->heavy);
+        worker->heavy_us = 2 * clock_now_us() - began_us;
+    }
     worker->parse_until_us = 0;
 }
 

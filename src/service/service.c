@@ -122,6 +122,7 @@ static void connect_parts(struct service *service)
                                           .polls = polls,
                                           .barrier = barrier};
     service->writes.failure.storage = &service->storage;
+    service->writes.pacer.responder = responder;
     places_init(&service->writes.places);
     undo_init(&service->undo, &service->writes);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
@@ -395,6 +396,7 @@ void service_flush(struct service *service, uint64_t now_ms)
         serve_woken(service, now_ms);
     }
     undo_flush(&service->undo);
+    pacer_flush(&service->writes.pacer);
     replica_flush_writes(replica);
     handover_flush(&service->handovers);
     member_changes_flush(&service->changes);
@@ -414,6 +416,9 @@ uint64_t service_next_tick_ms(const struct service *service)
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, is_busy(service));
+    if (service->reads.ready.has_waiters || service->writes.pacer.lanes.has_waiters) {
+        next_ms = smaller(next_ms, now_ms + 1); // a front does not report its progress
+    }
     next_ms = smaller(next_ms, watches_next_ms(&service->watches));
     next_ms = smaller(next_ms, admission_next_ms(&service->admission));
     next_ms = smaller(next_ms, dispatch_next_ms(service, now_ms));

@@ -32,6 +32,8 @@ struct service_callbacks {
     bool (*send_event)(void *context, uint64_t client, const struct response *response);
     // True if such a client has since read enough for another attempt. NULL: always.
     bool (*can_send)(void *context, uint64_t client);
+    // True while the client's front is behind with large responses. NULL: never.
+    bool (*is_congested)(void *context, uint64_t client);
     // True if the request's connection is closed (base/socket.h). NULL: never.
     bool (*has_hung_up)(int descriptor);
     // A user or a root credential has been removed: service_identify() may no longer know a

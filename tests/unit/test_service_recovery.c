@@ -315,11 +315,35 @@ static void a_recovery_is_exact_and_fails_only_for_a_gap(void **state)
     assert_in_range(lost_count, ROUNDS / 5, ROUNDS * 4 / 5);
 }
 
+/* The turns of finish() would not suffice for reading the whole history. */
+static void a_resumed_watch_skips_only_the_changes_of_other_keys(void **state)
+{
+    (void)state;
+    enum { CHANGES = 300000, APART = 40009 };
+    char expected[TEXT_BYTES] = "";
+    kv_keep_history(kv, (struct history_limits){.bytes_max = 1 << 26});
+    put("a", "");
+    const uint64_t since = kv_revision(kv);
+    for (uint32_t i = 1; i <= CHANGES; i++) {
+        const char *own = i % 2 == 0 ? "b" : "c";
+        put(i % 2 == 0 ? "a" : "d", "");
+        if (i % APART == 0 || i % APART == APART - 1 || i == CHANGES) {
+            put(own, "");
+            append(expected, kv_revision(kv), '+', view_of_text(own));
+        }
+    }
+    const uint64_t first = watch(since, 0);
+    nodes_run(nodes, 1000); // it builds the index
+    assert_hears(first, expected);
+    assert_hears(watch(since, 0), expected);
+}
+
 int main(void)
 {
 #define ON_NODE(test) cmocka_unit_test_setup_teardown(test, start, stop)
     const struct CMUnitTest tests[] = {
         ON_NODE(a_range_has_previous_items_from_the_mark_on),
+        ON_NODE(a_resumed_watch_skips_only_the_changes_of_other_keys),
         ON_NODE(a_start_in_the_future_is_awaited),
         ON_NODE(progress_follows_the_events_of_its_own_connection),
         ON_NODE(old_values_do_not_push_out_the_changes),

@@ -213,7 +213,14 @@ static int compare_rows(const void *left_row, const void *right_row)
 static void sort_and_cut(struct selection *selection)
 {
     size_t count = selection_row_count(selection);
-    if (count > 1 && !is_in_key_order(selection->request)) {
+    struct row *rows = rows_of(selection);
+    if (limit_of(selection->request) == 1) { // each contender for a mutex asks this
+        for (size_t i = 1; i < count; i++) {
+            if (compare_rows(&rows[i], rows) < 0) {
+                rows[0] = rows[i];
+            }
+        }
+    } else if (count > 1 && !is_in_key_order(selection->request)) {
         qsort(selection->rows.data, count, sizeof(struct row), compare_rows);
     }
     if (count > limit_of(selection->request)) {

@@ -1,5 +1,6 @@
 #include "etcd/grpc/hub.h"
 
+#include "base/clock.h"
 #include "etcd/grpc/stream.h"
 
 #include <sys/epoll.h>
@@ -11,9 +12,11 @@ enum { // of the shared link, in one turn
     // Parts are counted only when their streams advance. Until then the engine sees free
     // memory, and replaces each page that is read.
     PARTS_MAX = 4,
+    TIMED_RESPONSES = 4, // between looks at the clock
 };
 
 enum { AMPLE_BYTES = 128 * 1024 * 1024 }; // of unsent events
+enum { SLICE_MS = 3 }; // of a turn, for the shared link and for the lasting calls
 
 bool hub_init(struct hub *hub, const struct grpc_setup *setup)
 {
@@ -29,6 +32,7 @@ bool hub_init(struct hub *hub, const struct grpc_setup *setup)
         hub->handler->open(setup->handler_context, hub->poll, &hub->gateway_polled);
     trunk_init(&hub->trunk, hub->poll, &hub->trunk_polled);
     TAILQ_INIT(&hub->ready);
+    TAILQ_INIT(&hub->lasting);
     TAILQ_INIT(&hub->due);
     TAILQ_INIT(&hub->waiting);
     TAILQ_INIT(&hub->dirty);
@@ -60,11 +64,13 @@ void hub_notice(struct hub *hub, const struct polled *polled)
 static bool read_link(struct hub *hub)
 {
     size_t memory_bytes_max = hub->memory_bytes + RESPONSE_BYTES_MAX;
+    const uint64_t end_ms = clock_now_ms() + SLICE_MS;
     uint32_t count = 0;
     hub->part_count = 0;
     hub->may_have_responses = true;
     while (hub->may_have_responses && count < RESPONSES_MAX &&
-           hub->memory_bytes < memory_bytes_max && hub->part_count < PARTS_MAX) {
+           hub->memory_bytes < memory_bytes_max && hub->part_count < PARTS_MAX &&
+           (count % TIMED_RESPONSES != TIMED_RESPONSES - 1 || clock_now_ms() < end_ms)) {
         hub->may_have_responses = etcd_link_receive(hub->link);
         count += hub->may_have_responses ? 1 : 0;
     }
@@ -106,6 +112,14 @@ void hub_advance(struct hub *hub)
         state_queue(stream, NULL);
         stream_advance(stream);
     }
+    const struct stream *last = TAILQ_LAST(&hub->lasting, stream_queue);
+    hub->slice_end_ms = last != NULL ? clock_now_ms() + SLICE_MS : 0;
+    for (bool is_over = false; !is_over && !TAILQ_EMPTY(&hub->lasting);) {
+        struct stream *stream = TAILQ_FIRST(&hub->lasting);
+        state_queue(stream, NULL);
+        stream_advance(stream);
+        is_over = stream == last || clock_now_ms() >= hub->slice_end_ms;
+    }
 }
 
 // Any use of a call may have consumed the link's edge, so the link is read last.
@@ -113,6 +127,6 @@ bool hub_has_work(struct hub *hub)
 {
     return hub->handler->advance(hub->gateway, false) || hub->may_have_responses ||
            read_link(hub) || hub->trunk.may_have_input || !TAILQ_EMPTY(&hub->ready) ||
-           !TAILQ_EMPTY(&hub->dirty) ||
+           !TAILQ_EMPTY(&hub->lasting) || !TAILQ_EMPTY(&hub->dirty) ||
            (hub->has_released && !TAILQ_EMPTY(&hub->waiting));
 }

@@ -18,7 +18,7 @@ void hub_fini(struct hub *hub);
 
 /* Notes the event of the shared link, the trunk or the gateway, and ignores others. */
 void hub_notice(struct hub *hub, const struct polled *polled);
-/* Passes the engine's responses to their calls, and advances each queued stream once. */
+/* Passes the engine's responses to their calls, and advances each queued stream at most once. */
 void hub_advance(struct hub *hub);
 /* Ends a turn. True: the next one must not wait for an event. */
 bool hub_has_work(struct hub *hub);

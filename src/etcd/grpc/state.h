@@ -73,7 +73,9 @@ struct hub {
     uint32_t asking_count; // likewise, of strangers
     atomic_bool is_stopping;
     uint32_t stream_count;
-    struct stream_queue ready; // these have work to do
+    struct stream_queue ready;   // these have work to do
+    struct stream_queue lasting; // likewise, but they share a slice of each turn (Q6)
+    uint64_t slice_end_ms;
     struct stream_queue
         waiting;                // for a state without an event; tried again in every turn
     struct stream_queue due;    // in this turn
@@ -276,7 +278,8 @@ static inline void state_queue(struct stream *stream, struct stream_queue *queue
 
 static inline void state_wake(struct stream *stream)
 {
-    state_queue(stream, &stream->session->hub->ready);
+    struct hub *hub = stream->session->hub;
+    state_queue(stream, stream->is_lasting ? &hub->lasting : &hub->ready);
 }
 
 /* Ends the withholding of a session. */

@@ -347,7 +347,7 @@ static void read_link(struct stream *stream)
         if (!etcd_link_receive(stream->link)) {
             break;
         }
-        count++;
+        count = clock_now_ms() < hub->slice_end_ms ? count + 1 : RESPONSES_MAX;
     }
     // More may follow, or a response may have ended a pause of the input.
     if (count == RESPONSES_MAX || (count > 0 && stream->input.bytes > 0)) {

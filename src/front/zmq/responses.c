@@ -433,6 +433,15 @@ bool router_has_drained(const struct router *router, uint64_t client)
     return client_has_drained(call->client);
 }
 
+bool router_is_congested(const struct router *router, uint64_t client)
+{
+    const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
+    CHECK(call != NULL);
+    return router->settings.is_inner && !call->client->is_lane &&
+           call->client->unread != NULL &&
+           atomic_load(&call->client->unread->bytes) > LIMIT_LIST_BYTES;
+}
+
 /* ---- refusals ---------------------------------------------------------------------- */
 
 static struct response response_of(const struct refusal *refusal)

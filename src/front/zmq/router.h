@@ -119,5 +119,7 @@ bool router_send_event(struct router *router,
                        const struct response *response);
 /* After such a refusal: true if the client has read enough to make another attempt worthwhile. */
 bool router_has_drained(const struct router *router, uint64_t client);
+/* True if the request came on a link that calls of etcd's API share, with over a page unread. */
+bool router_is_congested(const struct router *router, uint64_t client);
 
 #endif

@@ -10,6 +10,7 @@
 #include "kv/history/past.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "base/tree.h"
 #include "base/work.h"
 #include "kv/history/history_store.h"
@@ -139,6 +140,19 @@ static void finish_run(struct run *run, const struct history *history)
         }
     }
     key_sort_fini(&run->sort);
+}
+
+/* Takes one step, and returns its work. */
+static uint64_t build_run(struct run *run, const struct history *history)
+{
+    uint64_t work = 0;
+    while (work < run->count && !key_sort_is_done(&run->sort)) {
+        work += key_sort_step(&run->sort, history);
+    }
+    if (key_sort_is_done(&run->sort)) {
+        finish_run(run, history);
+    }
+    return work;
 }
 
 static int64_t growth_before(const struct run *run, uint32_t at)
@@ -294,14 +308,7 @@ static uint64_t add_run(struct past_walk *walk, uint32_t count)
 {
     struct run *run = get_run(walk->history->index, walk->position, count);
     if (run->groups == NULL) {
-        uint64_t work = 0;
-        while (work < count && !key_sort_is_done(&run->sort)) {
-            work += key_sort_step(&run->sort, walk->history);
-        }
-        if (key_sort_is_done(&run->sort)) {
-            finish_run(run, walk->history);
-        }
-        return work;
+        return build_run(run, walk->history);
     }
     struct cursor cursor = {.run = run,
                             .at = find_entry(walk, run, 0),
@@ -340,16 +347,23 @@ static uint32_t shortest_run(const struct history *history)
     return count;
 }
 
+/* The length of the longest run at the walk's position. Less than `shortest`: there is none. */
+static uint32_t next_run(const struct past_walk *walk, uint32_t shortest)
+{
+    uint32_t count = shortest * RUN_FACTOR * RUN_FACTOR;
+    while (count >= shortest &&
+           ((walk->position & (count - 1)) != 0 || count > walk->end - walk->position)) {
+        count /= RUN_FACTOR;
+    }
+    return count;
+}
+
 bool past_walk_prepare(struct past_walk *walk, uint64_t work_max, uint64_t *work)
 {
     const uint32_t shortest =
         walk->position < walk->end ? shortest_run(walk->history) : 0;
     while (walk->position < walk->end && *work < work_max) {
-        uint32_t count = shortest * RUN_FACTOR * RUN_FACTOR;
-        while (count >= shortest && ((walk->position & (count - 1)) != 0 ||
-                                     count > walk->end - walk->position)) {
-            count /= RUN_FACTOR;
-        }
+        const uint32_t count = next_run(walk, shortest);
         if (count >= shortest) {
             *work += add_run(walk, count);
             walk->history->index->was_used = true;
@@ -406,6 +420,39 @@ void past_walk_advance(struct past_walk *walk)
         cursor = cursors_of(walk)[walk->heap.bytes / sizeof cursor];
     }
     replace_first(walk, cursor);
+}
+
+uint64_t past_skip(const struct history *history,
+                   uint64_t position,
+                   struct past_range range,
+                   uint64_t *work)
+{
+    const struct past_walk walk = {.history = history,
+                                   .range = range,
+                                   .position = position,
+                                   .end = history->end - 1};
+    const uint32_t shortest = shortest_run(history);
+    uint32_t count = next_run(&walk, shortest);
+    if (count < shortest) {
+        const uint64_t end = smaller((position | (shortest - 1)) + 1, walk.end);
+        for (; position < end && place_of(&walk, position) != 0; position++) {
+            *work += position % 2 * WORK_OF_VISIT;
+        }
+        return position;
+    }
+    struct run *run = get_run(history->index, position, count);
+    history->index->was_used = true;
+    if (run->groups == NULL) {
+        *work += build_run(run, history);
+        return position;
+    }
+    const uint32_t first = find_entry(&walk, run, 0);
+    const uint32_t end = find_entry(&walk, run, 1);
+    for (uint32_t at = first; at < end; at++) {
+        count = run->entries[at].offset < count ? run->entries[at].offset : count;
+    }
+    *work += 2 * WORK_OF_STEP + (end - first) / GROUP_ENTRIES;
+    return position + count;
 }
 
 /* ---- new keys ------------------------------------------------------------------------ */

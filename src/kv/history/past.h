@@ -53,6 +53,15 @@ struct item *past_walk_skip_new(const struct past_walk *walk,
                                 uint64_t work_max,
                                 uint64_t *work);
 
+/*
+ * Returns a position, from this one up to the history's last, before which the range has no record.
+ * It takes one step, and adds its work to *work. A step that builds the index skips nothing.
+ */
+uint64_t past_skip(const struct history *history,
+                   uint64_t position,
+                   struct past_range range,
+                   uint64_t *work);
+
 /* ---- for the history ---- */
 
 struct past_index *past_index_new(void);

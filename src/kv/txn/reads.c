@@ -1,8 +1,10 @@
 #include "kv/txn/reads.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/level.h"
 #include "base/work.h"
+#include "kv/pace.h"
 #include "kv/store/list_page.h"
 #include "kv/txn/operations.h"
 
@@ -14,6 +16,7 @@ enum {
     SMALL_OWNER_KEYS = 4096,
     // Each list is compared with all writes. Beyond LIMIT_CASE_PARTS, so many count as a visit.
     VISIT_WRITES = 8,
+    SAMPLED_KEYS = 8, // stand for the sizes of all keys of a range
 };
 
 struct tally {
@@ -218,6 +221,53 @@ enum kv_cause reads_check(const struct kv *kv,
     return tally.visited > LIMIT_VISITED_KEYS ? CAUSE_VISITS_TOO_MANY
            : tally.bytes > LIMIT_READ_BYTES   ? CAUSE_READS_TOO_MUCH
                                               : CAUSE_NONE;
+}
+
+/* ---- estimates, which affect no result -------------------------------------------------- */
+
+static uint64_t estimate_range(const struct items *items, const struct operation *read)
+{
+    const struct key_range range = operation_range(read);
+    const uint64_t all = items_count(items, range);
+    const uint64_t first = item_tree_rank_after(&items->tree, range) - all;
+    const uint64_t count =
+        read->listing.owner.bytes > 0 ? all : smaller(all, limit_of(read));
+    uint64_t bytes = 0;
+    for (uint64_t i = 0; i < SAMPLED_KEYS && count > 0; i++) {
+        bytes +=
+            bytes_of(item_tree_find_rank(&items->tree, first + i * count / SAMPLED_KEYS),
+                     !read->listing.keys_only);
+    }
+    return WORK_OF_RANGE +
+           smaller(bytes / SAMPLED_KEYS * count, LIMIT_READ_BYTES) / WORK_RESULT_BYTES;
+}
+
+uint64_t kv_estimate_reads(const struct kv *kv, const struct command *command)
+{
+    struct branches branches;
+    if (!state_decode(kv, command, &branches)) {
+        return 0;
+    }
+    uint64_t work = (uint64_t)branches.total.condition_count * WORK_OF_STEP;
+    for (uint32_t i = 0; i < branches.total.condition_count; i++) {
+        const struct condition *condition = &branches.conditions[i];
+        if (condition->end.bytes > 0 && condition->what != CONDITION_COUNT) {
+            const struct key_range range = {condition->key, condition->end};
+            work += WORK_OF_RANGE + items_count(&kv->items, range) *
+                                        (WORK_OF_VISIT + condition->text.bytes / 1024);
+        }
+    }
+    for (uint32_t i = 0; i < branches.total.operation_count; i++) {
+        const struct operation *step = &branches.operations[i];
+        bool has_previous = (step->flags & OPERATION_PREV_ITEM) != 0;
+        if (step->number == OP_LIST ||
+            (has_previous && op_effect(step->number) == EFFECT_CLEARS)) {
+            work += estimate_range(&kv->items, step);
+        } else if (step->number == OP_GET || has_previous) {
+            work += bytes_of(items_find(&kv->items, step->key), true) / WORK_RESULT_BYTES;
+        }
+    }
+    return work;
 }
 
 /* ---- reading ---------------------------------------------------------------------------- */

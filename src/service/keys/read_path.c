@@ -91,8 +91,8 @@ defer(struct read_path *reads, struct waiter *waiter, struct waiter_list *list)
 
 static void defer_to_lane(struct read_path *reads, struct waiter *waiter)
 {
-    defer(reads, waiter, &reads->ready[waiter->connection % READ_LANES]);
-    reads->has_ready = true;
+    defer(reads, waiter, &reads->ready.lists[waiter->lane]);
+    reads->ready.has_waiters = true;
 }
 
 /* True if the read waits for another result than this one. */
@@ -228,9 +228,14 @@ void read_path_finish(struct read_path *reads, struct waiter *waiter)
     begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
 }
 
+static bool may_begin(const struct read_path *reads, uint64_t client, uint32_t operation)
+{
+    return reads->work > 0 && !responder_must_wait(reads->responder, client, operation);
+}
+
 void read_path_serve(struct read_path *reads, struct waiter *waiter)
 {
-    if (reads->work > 0) {
+    if (may_begin(reads, waiter->client, waiter->operation)) {
         read_path_finish(reads, waiter);
     } else {
         defer_to_lane(reads, waiter);
@@ -246,8 +251,8 @@ void read_path_add(struct read_path *reads,
     bool is_local = request->consistency == REQUEST_LOCAL;
     bool is_ready =
         is_local && kv_revision(replica_state(reads->replica)) >= request->min_revision;
-    if (is_ready && reads->work > 0 && is_readable(reads) &&
-        try_read(reads, &read, &response)) {
+    if (is_ready && may_begin(reads, from->client, read.op.number) &&
+        is_readable(reads) && try_read(reads, &read, &response)) {
         complete(reads, &read, &response);
         usage_offer(&reads->responder->usage, &from->identity, &request->command,
                     &response);
@@ -294,8 +299,8 @@ void read_path_serve_reached(struct read_path *reads)
 
 bool read_path_has_work(const struct read_path *reads)
 {
-    return reads->has_ready || reads->scanning.first != NULL ||
-           reads->unplaced.first != NULL;
+    return (reads->ready.has_waiters && reads->work <= 0) ||
+           reads->scanning.first != NULL || reads->unplaced.first != NULL;
 }
 
 void read_path_resume(struct read_path *reads)
@@ -305,13 +310,9 @@ void read_path_resume(struct read_path *reads)
         return;
     }
     continue_scans(reads);
-    uint32_t empty_count = 0; // consecutive empty lanes
-    while (reads->has_ready && reads->work > 0) {
-        struct waiter *waiter = reads->ready[reads->next_lane++ % READ_LANES].first;
-        empty_count = waiter == NULL ? empty_count + 1 : 0;
-        reads->has_ready = empty_count < READ_LANES;
-        if (waiter != NULL) {
-            read_path_serve(reads, waiter);
-        }
+    struct waiter *waiter = NULL;
+    while (reads->work > 0 &&
+           (waiter = responder_take_next(reads->responder, &reads->ready)) != NULL) {
+        read_path_finish(reads, waiter);
     }
 }

@@ -17,21 +17,16 @@
 
 #include "service/keys/write_path.h"
 
-enum {
-    READ_LANES = 1024,  // connections rarely share a lane
-    READ_SCANS_MAX = 8, // each holds up to two pages, and sees every change
-};
+enum { READ_SCANS_MAX = 8 }; // each holds up to two pages, and sees every change
 
 struct read_path {
     const struct replica *replica;
     struct responder *responder;
     struct long_polls *polls;
     struct barrier *barrier;
-    struct write_path *writes;            // explains the outcome of a transaction
-    int64_t work;                         // budget left in this turn
-    struct waiter_list ready[READ_LANES]; // waiting only for budget
-    bool has_ready;                       // false: all lanes are empty
-    uint32_t next_lane;
+    struct write_path *writes; // explains the outcome of a transaction
+    int64_t work;              // budget left in this turn
+    struct waiter_lanes ready; // waiting only for budget, or for their front (Q6)
     struct waiter_list scanning;
     struct waiter_list unplaced; // waiting for a place among the scans
     struct read_memory memory;
@@ -52,7 +47,7 @@ void read_path_serve_reached(struct read_path *reads);
 void read_path_serve(struct read_path *reads, struct waiter *waiter);
 /* Likewise, but begins now even if the budget is spent. */
 void read_path_finish(struct read_path *reads, struct waiter *waiter);
-/* True if read_path_resume() has something to do. */
+/* True if read_path_resume() has something to do, other than to wait for a front. */
 bool read_path_has_work(const struct read_path *reads);
 /* End of a turn: resets the work budget and serves the deferred reads. */
 void read_path_resume(struct read_path *reads);

@@ -1,7 +1,7 @@
 /*
  * write_path.c - writes, including blocking writes that wait for their conditions.
  *
- * A write is proposed immediately. If a condition fails, a blocking write waits for a change of
+ * A write is proposed (pacer.h). If a condition fails, a blocking write waits for a change of
  * that condition's key, and is proposed again once all conditions are true on this node. The writes
  * that wait for one key form a queue. Only the oldest write whose conditions are true is proposed,
  * and the next one after that is applied. Releasing a lock with thousands of waiters therefore
@@ -227,7 +227,7 @@ uint64_t write_path_add(struct write_path *writes,
     waiter->state = WAITER_SUBMITTED;
     waiter->item = new_write(writes, waiter, &request->command);
     if (request->wait_ms == 0 || !join_queue(writes, waiter)) {
-        replica_submit(writes->replica, waiter->item);
+        pacer_add(&writes->pacer, waiter, &request->command);
     }
     return waiter->id;
 }
@@ -329,6 +329,9 @@ void write_path_finish(struct write_path *writes,
     prefetch(waiter->item, 1);
     // Writes are applied in order of arrival, which is usually that of their deadlines.
     prefetch(TAILQ_NEXT(waiter, by_deadline), offsetof(struct waiter, key));
+    if (waiter->operation == OP_TXN) {
+        pacer_note_applied(&writes->pacer, waiter, response);
+    }
     if (status == CS_OVERLOADED) {
         responder_finish_text(writes->responder, waiter, CS_OVERLOADED, IDEMPOTENCY_FULL);
         return;

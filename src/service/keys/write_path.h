@@ -8,6 +8,7 @@
 #define CONSENS_SERVICE_WRITE_PATH_H
 
 #include "base/error.h"
+#include "service/keys/pacer.h"
 #include "service/keys/places.h"
 #include "service/pending/barrier.h"
 
@@ -24,6 +25,7 @@ struct write_path {
     struct long_polls *polls;
     struct barrier *barrier;
     struct places places;
+    struct pacer pacer;
     struct waiter_list cancelled; // in flight when cancelled; they may come back
     struct failure failure;
 };

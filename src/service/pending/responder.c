@@ -323,3 +323,30 @@ void responder_finish_all(struct responder *responder)
         responder_finish_error(responder, waiter, is_open ? CS_UNKNOWN : CS_STOPPING);
     }
 }
+
+bool responder_must_wait(const struct responder *responder,
+                         uint64_t client,
+                         uint32_t operation)
+{
+    const struct service_callbacks *callbacks = &responder->callbacks;
+    return (operation == OP_LIST || operation == OP_TXN) &&
+           callbacks->is_congested != NULL &&
+           callbacks->is_congested(callbacks->context, client);
+}
+
+struct waiter *responder_take_next(const struct responder *responder,
+                                   struct waiter_lanes *lanes)
+{
+    bool has_waiters = false;
+    for (uint32_t i = 0; lanes->has_waiters && i < WAITER_LANES; i++) {
+        struct waiter *waiter = lanes->lists[lanes->next++ % WAITER_LANES].first;
+        if (waiter != NULL &&
+            !responder_must_wait(responder, waiter->client, waiter->operation)) {
+            waiter_list_remove(waiter);
+            return waiter;
+        }
+        has_waiters = has_waiters || waiter != NULL;
+    }
+    lanes->has_waiters = has_waiters;
+    return NULL;
+}

@@ -112,4 +112,12 @@ void responder_forget(struct responder *responder, struct waiter *waiter);
 bool responder_awaits_leader(const struct responder *responder,
                              const struct identity *identity);
 
+/* True if the response may be large, and the client's front has yet to take earlier ones (Q6). */
+bool responder_must_wait(const struct responder *responder,
+                         uint64_t client,
+                         uint32_t operation);
+/* Removes the first waiter of the next lane that need not wait. NULL: there is none. */
+struct waiter *responder_take_next(const struct responder *responder,
+                                   struct waiter_lanes *lanes);
+
 #endif

@@ -130,6 +130,7 @@ struct waiter *waiters_add(struct waiters *waiters,
         waiter->timeout_ms = timeout_ms;
         waiter->min_revision = request->min_revision;
         waiter->connection = request->connection;
+        waiter->lane = (request->connection + request->caller.source) % WAITER_LANES;
     }
     if (waiter->is_cancellable) {
         waiter->wait_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms;

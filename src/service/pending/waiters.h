@@ -52,6 +52,14 @@ struct waiter_list { // first in, first out; a waiter is in at most one
     struct waiter *last;
 };
 
+enum { WAITER_LANES = 1024 }; // connections rarely share a lane
+
+struct waiter_lanes { // by connection; they take turns
+    struct waiter_list lists[WAITER_LANES];
+    bool has_waiters; // false: all lanes are empty
+    uint32_t next;
+};
+
 /*
  * The parts are ordered by how many requests use them. A request sets and clears only the parts
  * that it needs, and the others stay zero, so a put touches two cache lines of its waiter.
@@ -92,6 +100,8 @@ struct waiter {
     cs_slot min_slot;       // BACKUP: the snapshot must include this slot
     uint64_t offset;        // BACKUP: of the part
     uint32_t target;        // HANDOVER, changes: member index; NO_SEAT: not known
+    uint32_t lane;          // of its connection
+    uint64_t charge;        // SUBMITTED: see keys/pacer.h
     struct read read;
     struct page_scan *scan; // READY reads; NULL: none is in progress
     uint64_t scan_revision;
@@ -171,5 +181,11 @@ struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision);
 void waiter_list_push(struct waiter_list *list, struct waiter *waiter);
 /* Does nothing if the waiter is in no list. */
 void waiter_list_remove(struct waiter *waiter);
+
+static inline void waiter_lanes_push(struct waiter_lanes *lanes, struct waiter *waiter)
+{
+    waiter_list_push(&lanes->lists[waiter->lane], waiter);
+    lanes->has_waiters = true;
+}
 
 #endif

@@ -11,6 +11,8 @@
  */
 #include "service/watch/watches.h"
 
+#include "base/extremes.h"
+#include "kv/history/past.h"
 #include "service/members/obstacles.h"
 #include "wire/client_response.h"
 
@@ -153,6 +155,31 @@ static bool take_revision(struct watches *watches, struct watcher *watcher)
     return true;
 }
 
+static int place_key(const void *watcher, struct cs_view key)
+{
+    return view_compare(key, watcher_range(watcher).key) < 0
+               ? -1
+               : !watcher_has_key(watcher, key);
+}
+
+/* A watcher without links passes the changes of other keys by the history's index (Q8). */
+static bool maybe_skip(struct watches *watches, struct watcher *watcher)
+{
+    const struct history *history = history_of(watches);
+    const struct past_range range = {place_key, watcher};
+    uint64_t work = 1;
+    if (watcher->link != 0 || watcher->position < history->first ||
+        watcher->position + 1 == history->end ||
+        watcher_has_key(watcher, history_key(history, watcher->position))) {
+        return false;
+    }
+    watcher->position = past_skip(history, watcher->position, range, &work);
+    watcher->sent_revision =
+        larger(watcher->sent_revision, history_revision(history, watcher->position) - 1);
+    watches->work -= (int64_t)work;
+    return true;
+}
+
 /* The watcher has missed changes after sent_revision. */
 static void fall_behind(struct watches *watches, struct watcher *watcher)
 {
@@ -214,6 +241,9 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
         return true;
     }
     while (watcher->position != 0 && watches->work > 0) {
+        if (maybe_skip(watches, watcher)) {
+            continue;
+        }
         uint64_t position = watcher->position;
         uint64_t link = watcher->link;
         uint64_t sent_revision = watcher->sent_revision;

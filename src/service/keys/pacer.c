@@ -1,0 +1,63 @@
+#include "service/keys/pacer.h"
+
+#include "base/extremes.h"
+#include "base/work.h"
+#include "kv/pace.h"
+
+enum { DEBT_TURNS = 3, HALVINGS_MAX = 16 };
+
+void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command *command)
+{
+    struct replica *replica = pacer->responder->replica;
+    if (waiter->operation != OP_TXN || waiter->identity.is_node ||
+        kv_estimate_reads(replica_state(replica), command) < WORK_OF_RANGE) {
+        replica_submit(replica, waiter->item);
+        return;
+    }
+    if (pacer->lanes.lists[waiter->lane].first == NULL) {
+        pacer->halvings[waiter->lane] = 0;
+    }
+    waiter_lanes_push(&pacer->lanes, waiter);
+}
+
+void pacer_flush(struct pacer *pacer)
+{
+    if (pacer->debt == 0 && !pacer->lanes.has_waiters) {
+        return;
+    }
+    struct replica *replica = pacer->responder->replica;
+    const uint64_t now_ms = replica_now_ms(replica);
+    const bool is_idle = replica_applied(replica) >= replica_view(replica)->decided;
+    struct waiter *waiter = NULL;
+    if (pacer->idle_ms != 0) {
+        pacer->debt = minus(pacer->debt, (now_ms - pacer->idle_ms) * WORK_OF_MS);
+    }
+    pacer->idle_ms = is_idle ? now_ms : 0;
+    while (is_idle && pacer->debt < DEBT_TURNS * (uint64_t)replica_turn_work(replica) &&
+           (waiter = responder_take_next(pacer->responder, &pacer->lanes)) != NULL) {
+        if (responder_maybe_end_revoked(pacer->responder, waiter)) {
+            continue;
+        }
+        const struct command command = write_item_command(waiter->item);
+        uint64_t work = kv_estimate_reads(replica_state(replica), &command);
+        waiter->charge = larger(work >> pacer->halvings[waiter->lane], WORK_OF_RANGE);
+        pacer->debt += waiter->charge;
+        replica_submit(replica, waiter->item);
+    }
+}
+
+void pacer_note_applied(struct pacer *pacer,
+                        struct waiter *waiter,
+                        const struct response *response)
+{
+    uint8_t *halvings = &pacer->halvings[waiter->lane];
+    uint64_t work =
+        WORK_OF_RANGE + response->work + response->results.bytes / WORK_RESULT_BYTES;
+    if (work < waiter->charge / 2 && *halvings < HALVINGS_MAX) {
+        ++*halvings;
+    } else if (waiter->charge > 0 && work > 2 * waiter->charge) {
+        *halvings = 0;
+    }
+    pacer->debt = minus(pacer->debt, waiter->charge);
+    waiter->charge = 0;
+}
