@@ -17,10 +17,12 @@ from typing import Callable, Iterator
 from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, fetch, run, wait_for
 from load import BUILD, Outcome, Workload, find_engine, generate, preload
 from members import Changing, CheckedLoad, probe_disk
+from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
 
 OURS, BASE = "consens", "earlier"
 SLICES = 4  # of a run
+NEIGHBOR_SECONDS = 8  # of a heavy load, at most
 WALKS = 3  # through all changes of members, per run
 
 BATCHED_PUT = Workload("zeromq", "put", 16, 64)
@@ -314,6 +316,22 @@ def churn(cluster: Cluster, must_stop: threading.Event) -> tuple[int, int]:
     return next(numbers) - int(left), len(files - cluster.list_files())
 
 
+def neighbors(bench: Bench) -> None:
+    for name, load in LOADS.items():
+        for system in (OURS,) if load.front == "http" else (OURS, "etcd"):
+            with Consens(BUILD, has_etcd_api=True) if system == OURS else Etcd() as cluster:
+                ballot, at = cluster.ballot(), cluster.nodes[cluster.leader - load.is_forwarded]
+                node = Node(cluster.processes[at].pid, cluster.ports[at], cluster.etcd_ports[at])
+                figures = measure_neighbor(name, node, NEIGHBOR_SECONDS)
+                if system == OURS:
+                    bench.require(not figures["failed"], f"neighbors, {name}: small requests failed")
+                    bench.require(cluster.ballot() == ballot, f"neighbors, {name}: there was an election")
+            print(f"  {name}: {system}", file=sys.stderr)
+            bench.add(f"neighbor_{name}", system, **figures)
+            bench.add(f"neighbor_{name}", f"{system}, p99, ms", cells=figures["p99_ms"])
+            bench.add(f"neighbor_{name}", f"{system}, lost leases", cells=figures["lost"])
+
+
 def stalls(bench: Bench) -> None:
     workload = replace(GRPC_PUT, keys=100000)
     for system in (OURS, "etcd"):
@@ -343,4 +361,5 @@ def stalls(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    puts, requests, library, watches, large, million, failover, members, secure, etcd, scale, cost, overload, stalls)}
+    puts, requests, library, watches, large, million, failover, members, secure, etcd, scale, cost, overload,
+    neighbors, stalls)}

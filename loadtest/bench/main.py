@@ -28,7 +28,7 @@ from load import BUILD
 
 LAST_RELEASE = "bb73c27"  # 0.6.0
 PROJECTION = "Calculated limits"
-PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(("etcd", "scale", "stalls"), ("etcd", ETCD))
+PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(("etcd", "scale", "neighbors", "stalls"), ("etcd", ETCD))
 
 Record = dict[str, Any]  # of one group: machine, method, samples, problems
 
@@ -57,7 +57,7 @@ def describe_machine() -> str:
 
 
 def describe_method(group: str, bench: Bench) -> str:
-    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": f"{bench.runs} runs"}.get(
+    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": f"{bench.runs} runs", "neighbors": "1 run"}.get(
         group, f"{bench.runs} x {bench.seconds:g} s")
     if group not in PEERS:
         return method

@@ -4,6 +4,7 @@ from statistics import median
 from typing import Optional
 
 from groups import BASE, LARGE_PUT, OURS
+from neighbors import LOADS
 
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
 
@@ -127,6 +128,9 @@ TABLES = (
         Row("files that it deleted or recycled", "stall.deleted"),
         Row("keys that expired", "stall.expired"),
         Row("the ballot changed (1) or not (0)", "stall.election"))),
+    Table("A small client beside a heavy one", "neighbors", has_ratios=False,
+          systems=tuple(f"{system}, {figure}" for figure in ("p99, ms", "lost leases") for system in (OURS, "etcd")),
+          rows=tuple(Row(load.label, f"neighbor_{name}.cells") for name, load in LOADS.items())),
     Table("Overload", "overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
         Row("peak of puts, /s", "peak.rate"),
         Row("due, /s", "overload.due"),
