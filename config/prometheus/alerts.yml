@@ -148,7 +148,7 @@ groups:
           summary: >-
             1% of the {{ $labels.operation }}s on {{ or $labels.pod $labels.instance }} take over {{ $value | humanizeDuration }}.
           description: >-
-            Check the sync times, the processor load, and round_trip_ms in /-/members.
+            Look for a heavy caller with `consens top`. Check the sync times, the processor load, and round_trip_ms in /-/members.
 
       # Neither the mistakes of clients count, nor the readiness probes.
       - alert: ConsensManyRefusals

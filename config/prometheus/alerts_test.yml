@@ -214,6 +214,18 @@ tests:
         values: 0+1000x15
       - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="put", le="+Inf"}'
         values: 0+1000x15
+      - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="txn", le="1"}'
+        values: 0+950x15
+      - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="txn", le="2.5"}'
+        values: 0+1000x15
+      - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="txn", le="+Inf"}'
+        values: 0+1000x15
+      - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="list", le="1"}'
+        values: 0+950x15
+      - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="list", le="2.5"}'
+        values: 0+1000x15
+      - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="list", le="+Inf"}'
+        values: 0+1000x15
       - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="get", le="1"}'
         values: 0+995x15
       - series: 'consens_request_duration_seconds_bucket{job="consens-a", instance="n1", operation="get", le="2.5"}'
@@ -225,6 +237,8 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="ConsensSlowRequests", job="consens-a", instance="n1", operation="put"}', value: 1}
+          - {labels: '{alertname="ConsensSlowRequests", job="consens-a", instance="n1", operation="txn"}', value: 1}
+          - {labels: '{alertname="ConsensSlowRequests", job="consens-a", instance="n1", operation="list"}', value: 1}
 
   - name: failures of the store or of HTTP alert, but not probes and mistakes of clients
     interval: 1m

@@ -114,6 +114,7 @@ is "status is JSON" sync "$(field 0 durability)"
 is "metrics are in Prometheus's format" "" \
     "$(curl -s "$u/-/metrics" | tee "$work/metrics" | python3 "$here/exposition.py")"
 for series in consens_requests_total'.operation="put",code="created". [1-9]' \
+    consens_request_duration_seconds_count'.operation="'{txn,list,clear}'". [0-9]' \
     consens_request_duration_seconds_count'.operation="put". [1-9]' \
     consens_log_sync_duration_seconds_count' [1-9]' consens_log_bytes' [1-9]'; do
     like "$series" "^$series" "$(cat "$work/metrics")"

@@ -451,13 +451,16 @@ static void write_requests(const struct traffic *traffic, struct cs_buffer *out)
 
 static void write_durations(const struct traffic *traffic, struct cs_buffer *out)
 {
-    static const struct metric_label get[] = {{"operation", "get"}, {0}};
-    static const struct metric_label put[] = {{"operation", "put"}, {0}};
+    static const uint32_t TIMED[] = {OP_GET, OP_PUT,  OP_DELETE,
+                                     OP_TXN, OP_LIST, OP_CLEAR};
     struct metric requests =
         metric_of(out, "histogram", "consens_request_duration_seconds",
                   "Time from a request's arrival at the store to its response.");
-    metric_add_timings(&requests, get, &traffic->timings[OP_GET]);
-    metric_add_timings(&requests, put, &traffic->timings[OP_PUT]);
+    for (size_t i = 0; i < sizeof TIMED / sizeof *TIMED; i++) {
+        const struct metric_label labels[] = {{"operation", op_row_of(TIMED[i])->word},
+                                              {0}};
+        metric_add_timings(&requests, labels, &traffic->timings[TIMED[i]]);
+    }
 }
 
 static enum cs_status respond_metrics(const struct status_facts *facts,
