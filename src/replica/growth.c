@@ -11,6 +11,7 @@
 
 enum {
     STORING_BYTES_MIN = 7, // of an operation in a txn that stores a value
+    ROOM_PART = 16,        // of a small limit: less room than that counts as none
     EXPIRE_MS = 1000,      // between the slots that let stored responses expire
 };
 
@@ -87,7 +88,23 @@ static bool passes_limit(struct replica *replica, const struct command *command)
         return true;
     }
     uint64_t more = kv_growth(replica->kv, command);
-    return more > 0 && bytes + more > bytes_max;
+    bool passes = more > 0 && bytes + more > bytes_max;
+    replica->growth.refused_bytes = passes ? more : growth->refused_bytes;
+    return passes;
+}
+
+/*
+ * The rest is too small for the largest value, which all nodes can tell. Under a limit of a few such
+ * values that would always hold, so there the leader also goes by the last write that it refused.
+ */
+bool replica_lacks_room(const struct replica *replica)
+{
+    uint64_t bytes_max = replica_state_limit(replica).bytes_max;
+    uint64_t largest = kv_growth_max(1, LIMIT_VALUE_BYTES);
+    uint64_t needed = bytes_max / ROOM_PART < largest ? bytes_max / ROOM_PART : largest;
+    uint64_t refused = replica->growth.refused_bytes;
+    needed = refused > needed && refused < bytes_max / 2 ? refused : needed;
+    return kv_bytes(replica->kv) + needed > bytes_max;
 }
 
 /* True for a write of keys with a TTL that needs no more space. */

@@ -206,7 +206,8 @@ struct growth { // upper bounds of the growth by proposed writes that are not ap
     uint64_t older_bytes; // in slots up to older_last
     cs_slot older_last;
     uint64_t newer_bytes;
-    uint64_t expire_at_ms; // a refusal may ask for an empty slot again then
+    uint64_t refused_bytes; // the growth of the last write that the limit refused
+    uint64_t expire_at_ms;  // a refusal may ask for an empty slot again then
 };
 
 /* `count` writes of `bytes` in total have been proposed. */

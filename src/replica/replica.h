@@ -214,6 +214,8 @@ void replica_note_decided(struct replica *replica);
 
 /* False if a member may be unable to apply this write (K3). */
 bool replica_supports(const struct replica *replica, const struct command *command);
+/* True if the state is so near its limit that it refuses writes, although small ones may fit. */
+bool replica_lacks_room(const struct replica *replica);
 /* CS_DISK_FULL or CS_MEMORY_FULL if the command must be refused for lack of space, else CS_OK. */
 enum cs_status replica_check_space(struct replica *replica,
                                    const struct command *command);

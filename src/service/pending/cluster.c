@@ -155,7 +155,7 @@ void cluster_write_report(const struct replica *replica,
         const char *leader = replica_leader_name(replica);
         report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
         report.state_bytes_max = replica_state_limit(replica).bytes_max;
-        report.is_full = cluster_is_full(replica);
+        report.is_full = cluster_is_full(replica) || replica_lacks_room(replica);
         report.compaction_mark = kv_compaction_mark(kv);
     }
     if (sight == SEES_ALL) {
