@@ -46,6 +46,14 @@ struct txn_trace {
     uint16_t operation; // the refused operation, from 1; 0: all of them together
 };
 
+/* What the state machine did for a write. */
+struct write_effect {
+    uint64_t prior_revision;
+    uint64_t deleted_count;             // keys, with those of owners and leases
+    const struct operation *operations; // those that ran; `results` has theirs, if any
+    uint32_t operation_count;
+};
+
 enum watch_event {
     WATCH_EVENT_NONE = 0, // the final response to a request
     WATCH_EVENT_CHANGES,  // of one revision; of several during a resync
@@ -67,6 +75,7 @@ struct response {
     uint64_t session;     // the session that was opened
     bool is_replay;       // a retried write: this is its first response
     bool is_gone;         // likewise, and the lock that it acquired no longer exists (K5)
+    const struct write_effect *effect; // not sent; NULL: nothing ran on this node
 
     // Lists and watches: result.value holds list_count packed items.
     bool is_list;

@@ -208,6 +208,8 @@ static void apply(struct kv *kv,
                   uint64_t time_ms,
                   struct response *out_response)
 {
+    kv->effect = (struct write_effect){kv->revision, 0, &command->op,
+                                       command->op.number != OP_TXN};
     kv_raise_level(kv, command->op.number == OP_TXN ? LEVEL_FIRST : LEVEL_PLAIN);
     if (command->op.number == OP_SESSION) {
         out_response->result.status = CS_OK;
@@ -234,6 +236,7 @@ static void apply(struct kv *kv,
     }
     if (!out_response->is_replay) {
         out_response->revision = kv->revision;
+        out_response->effect = &kv->effect;
     }
 }
 

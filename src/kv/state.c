@@ -123,6 +123,7 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
 
 void state_remove(struct kv *kv, struct item *item, enum change_reason reason)
 {
+    kv->effect.deleted_count++;
     expiries_note_deleted(&kv->items.expiries, item_key(item));
     if (kv->work < kv->mark_at_work) {
         free_item(kv, item, reason);
@@ -177,6 +178,7 @@ void state_end_lease(struct kv *kv, struct lease *lease)
 {
     CHECK(kv->ending == 0); // so many keys end the expiry of a slot
     if (lease->key_count > LIMIT_CLEARED_KEYS && kv->mark_at_work != UINT64_MAX) {
+        kv->effect.deleted_count += lease->key_count;
         kv->ending = lease->terms.id; // even marking them would take too long
         return;
     }

@@ -60,6 +60,7 @@ struct kv {
     struct member_table members;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     struct kv_counts counts;
+    struct write_effect effect; // of the last command
     struct history history;
     uint64_t time_ms; // of the last command or expiry, for the history
     struct scratch *scratch;

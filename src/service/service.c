@@ -25,6 +25,34 @@ static void key_changed(void *context, const struct kv_change *change)
     }
 }
 
+/* Every node logs it, because the request may have timed out, or its node may have failed. */
+static void log_deletion(struct service *service,
+                         const struct command *command,
+                         const struct response *response,
+                         uint64_t request_id)
+{
+    const struct responder *responder = &service->responder;
+    bool is_catching_up =
+        request_id == 0 && replica_lag_ms(responder->replica) == RESPONSE_LAG_UNKNOWN;
+    if (is_catching_up || !audit_admit_deletion(&service->audit, response->effect,
+                                                replica_now_ms(responder->replica))) {
+        return;
+    }
+    const struct waiter *waiter = waiters_find(&responder->waiters, request_id);
+    struct identity identity = {.user = command->user, .generation = command->generation};
+    struct caller caller = {0};
+    if (waiter != NULL) {
+        identity = waiter->identity;
+        const struct usage_row *row = usage_row_of(&responder->usage, &identity);
+        caller = (struct caller){.kind = row->name_bytes > 0 ? CREDENTIAL_NAME
+                                                             : CREDENTIAL_NONE,
+                                 .credential = view_of(row->name, row->name_bytes),
+                                 .address = view_of(row->address, row->address_bytes)};
+    }
+    audit_deletion(&service->audit, callers_user_of(responder->callers, &identity),
+                   &caller, response);
+}
+
 static void command_applied(void *context,
                             const struct command *command,
                             struct response *response,
@@ -33,6 +61,9 @@ static void command_applied(void *context,
     struct service *service = context;
     if (command->once.bytes > 0) {
         long_polls_note_applied(&service->polls, command);
+    }
+    if (response->effect != NULL && response->effect->deleted_count > 0) {
+        log_deletion(service, command, response, request_id);
     }
     if (request_id == 0) {
         return; // another node responds

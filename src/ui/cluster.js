@@ -40,7 +40,7 @@ const PLOTS = [
     series: [['reads', 'Reads'], ['writes', 'Writes'], ['transactions', 'Transactions']],
   },
   {
-    title: 'Latency', note: () => 'of gets and puts', format: formatDuration, least: 1, idle: 'No gets or puts',
+    title: 'Latency', note: () => 'of reads and writes', format: formatDuration, least: 1, idle: 'No reads or writes',
     series: [['latency50', 'Median'], ['latency99', '99th percentile']],
   },
   {

@@ -98,7 +98,7 @@ static void answers_are_told_by_operation_and_code(void **state)
                 "\nconsens_requests_total{operation=\"unreadable\",code=\"malformed\"} 2"
                 "\nconsens_requests_total{operation=\"put\",code=\"created\"} 7\n",
                 true);
-    assert_line(nodes, 0, "operation=\"delete\"", false);
+    assert_line(nodes, 0, "total{operation=\"delete\"", false);
     assert_line(nodes, 0,
                 "\nconsens_request_duration_seconds_bucket{operation=\"get\","
                 "le=\"0.0005\"} 1\n",

@@ -57,9 +57,9 @@ static void writes_are_logged_on_request_without_their_values(void **state)
                   CS_OK, "");
     assert_string_equal(
         logged(), "event=audit user=web address=::1 operation=put "
-                  "key=\"web/\\x22 result=ok\\n\\xff\\\\\" result=created\n"
+                  "key=\"web/\\x22 result=ok\\n\\xff\\\\\" result=created revision=2\n"
                   "event=audit user=- address=::1 operation=txn put=\"a\" clear=\"b\" "
-                  "result=ok\n");
+                  "count=0 result=ok branch=then revision=3\n");
 }
 
 static void leases_and_ranges_are_logged_but_no_reads(void **state)
@@ -79,7 +79,81 @@ static void leases_and_ranges_are_logged_but_no_reads(void **state)
         logged(),
         "event=audit user=web address=::1 operation=lease_grant lease=7 result=created\n"
         "event=audit user=web address=::1 operation=txn put=\"web/a\" lease=7 "
-        "clear=\"web/b\" end=\"web/c\" result=ok\n");
+        "clear=\"web/b\" end=\"web/c\" count=0 result=ok branch=then revision=2\n");
+}
+
+static void a_txn_is_logged_with_the_branch_that_ran(void **state)
+{
+    (void)state;
+    static const char TOGGLE[] = "{'if':[['version','a','=',0]],'then':[['put','a','']],"
+                                 "'else':[['delete','a'],['delete','b']]}";
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(secure_txn("root", TOGGLE), CS_OK, "");
+    secure_expect(secure_txn("root", TOGGLE), CS_OK, "");
+    assert_int_equal(count_logged("=txn put=\"a\" result=ok branch=then revision=2\n"),
+                     1);
+    assert_int_equal(
+        count_logged(
+            "=txn delete=\"a\" count=1 delete=\"b\" count=0 result=ok branch=else deleted=1 revision=3\n"),
+        1);
+    assert_int_equal(count_logged("keys_deleted"), 0);
+}
+
+static void put_keys(int count, const char *owner, uint64_t lease)
+{
+    for (int i = 0; i < count; i++) {
+        char key[] = "web/k/?";
+        key[sizeof key - 2] = (char)('a' + i);
+        struct request put = secure_request("web", OP_PUT, key);
+        put.command.op.owner = view_of_text(owner);
+        put.command.op.lease = lease;
+        secure_expect(put, CS_CREATED, "");
+    }
+}
+
+static void ranges_owners_and_leases_that_take_keys_are_always_logged(void **state)
+{
+    (void)state;
+    put_keys(2, NULL, 0);
+    secure_expect(
+        secure_txn("web",
+                   "{'then':[['clear','web/x'],['clear','web/k/'],['put','web/o','']]}"),
+        CS_OK, "");
+    secure_expect(secure_request("web", OP_CLEAR, "web/k/"), CS_DELETED, "");
+    put_keys(AUDIT_MANY_KEYS, "web/o", 0);
+    secure_expect(secure_request("web", OP_DELETE, "web/o"), CS_DELETED, "");
+    struct request lease = secure_request("web", OP_LEASE_GRANT, "");
+    lease.command.op.lease = 7;
+    lease.command.op.amount = 500000;
+    secure_expect(lease, CS_CREATED, "");
+    put_keys(AUDIT_MANY_KEYS, NULL, 7);
+    lease = secure_request("web", OP_LEASE_REVOKE, "");
+    lease.command.op.lease = 7;
+    secure_expect(lease, CS_DELETED, "");
+    assert_int_equal(count_logged("event=keys_deleted user=web address=::1 "), 3);
+    assert_int_equal(count_logged("::1 deleted=2 revision=4 clear=\"web/k/\"\n"), 1);
+    assert_int_equal(count_logged("::1 deleted=11 revision=15 delete=\"web/o\"\n"), 1);
+    assert_int_equal(count_logged("::1 deleted=10 revision=26 lease=7\n"), 1);
+    assert_int_equal(count_logged("user=web address=- deleted=2 revision=4 "), 2);
+}
+
+static void routine_deletions_neither_flood_the_log_nor_hide_a_large_one(void **state)
+{
+    (void)state;
+    const struct service_callbacks none = {0};
+    struct audit audit = {.callbacks = &none};
+    const struct write_effect routine = {.deleted_count = 20};
+    const struct write_effect large = {.deleted_count = 40};
+    for (int i = 0; i < 100; i++) {
+        assert_int_equal(audit_admit_deletion(&audit, &routine, 0),
+                         i < AUDIT_PERIOD_DELETIONS);
+    }
+    assert_true(audit_admit_deletion(&audit, &large, 0));
+    assert_false(audit_admit_deletion(&audit, &large, 0));
+    assert_true(audit_admit_deletion(&audit, &routine, AUDIT_PERIOD_MS));
+    assert_string_equal((const char *)audit.line.data,
+                        "event=deletions_not_logged count=91");
+    audit_fini(&audit);
 }
 
 static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)
@@ -100,7 +174,7 @@ static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)
     assert_int_equal(count_logged(" delete=\""), 5);
     assert_int_equal(count_logged("event=audit user=root address=::1 operation=txn "), 3);
     assert_int_equal(count_logged("operation=txn line=3 delete=\"e"), 1);
-    assert_int_equal(count_logged("\\x7f\"... result=ok\n"), 3);
+    assert_int_equal(count_logged("\\x7f\"... count=0 result=ok branch=then\n"), 3);
     assert_true(strcspn(logged(), "\n") < LOG_LINE_BYTES - 256);
     buffer_fini(&json);
 }
@@ -188,6 +262,9 @@ int main(void)
         SECURE_TEST(administration_is_logged_with_its_result),
         SECURE_TEST(writes_are_logged_on_request_without_their_values),
         SECURE_TEST(leases_and_ranges_are_logged_but_no_reads),
+        SECURE_TEST(a_txn_is_logged_with_the_branch_that_ran),
+        SECURE_TEST(ranges_owners_and_leases_that_take_keys_are_always_logged),
+        SECURE_TEST(routine_deletions_neither_flood_the_log_nor_hide_a_large_one),
         SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
         SECURE_TEST(each_reader_of_a_backup_is_logged_once),
         SECURE_TEST(a_log_that_is_behind_refuses_only_writes),

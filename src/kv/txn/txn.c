@@ -172,9 +172,14 @@ static void run_step(struct kv *kv, struct txn_run *run, const struct operation 
     }
 }
 
-static void conclude(struct kv *kv, uint32_t count, struct response *out_response)
+static void conclude(struct kv *kv,
+                     const struct operation *operations,
+                     uint32_t count,
+                     struct response *out_response)
 {
     struct scratch *scratch = kv->scratch;
+    kv->effect.operations = operations;
+    kv->effect.operation_count = count;
     if (count == 1) {
         out_response->result = scratch->run.result;
     }
@@ -225,7 +230,7 @@ static void write_some(struct kv *kv, struct txn_run *run, struct response *resp
             return;
         }
     }
-    conclude(kv, run->reduction.operation_count, response);
+    conclude(kv, run->reduction.operations, run->reduction.operation_count, response);
 }
 
 void kv_continue(struct kv *kv, struct response *response)
@@ -276,7 +281,7 @@ void txn_apply(struct kv *kv,
         key_result_pack(&kv->scratch->results, &run->result);
     }
     (void)state_remove_owned(kv);
-    conclude(kv, count, out_response);
+    conclude(kv, operations, count, out_response);
 }
 
 void kv_read_txn(const struct kv *kv,

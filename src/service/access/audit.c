@@ -6,12 +6,13 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "wire/auth_change.h"
+#include "wire/client_response.h"
 
 #include <stdio.h>
 
 // A line this long gets no further key. One more, escaped, must fit into a line of the log.
 enum { LINE_FULL_BYTES = 2048 };
-_Static_assert(LINE_FULL_BYTES + 4 * AUDIT_KEY_BYTES + 256 < LOG_LINE_BYTES, "fits");
+_Static_assert(LINE_FULL_BYTES + 4 * AUDIT_KEY_BYTES + 512 < LOG_LINE_BYTES, "fits");
 
 void audit_fini(struct audit *audit)
 {
@@ -90,20 +91,27 @@ static void add_auth_change(struct cs_buffer *out, struct cs_view value)
     }
 }
 
-static void
-describe(struct cs_buffer *out, const char *event, const struct audit_subject *subject)
+static void begin_line(struct cs_buffer *out,
+                       const char *event,
+                       const struct user *user,
+                       const struct caller *caller)
 {
-    const struct caller *caller = &subject->request->caller;
     out->bytes = 0;
     text_append(out, event);
     text_append(out, " user=");
-    escape_append(out, subject->user != NULL ? subject->user->name : view_of_text("-"));
-    if (subject->user == NULL && caller->kind == CREDENTIAL_NAME) {
+    escape_append(out, user != NULL ? user->name : view_of_text("-"));
+    if (user == NULL && caller->kind == CREDENTIAL_NAME) {
         text_append(out, " certificate=");
         audit_quote(out, caller->credential);
     }
     text_append(out, " address=");
     escape_append(out, caller->address.bytes > 0 ? caller->address : view_of_text("-"));
+}
+
+static void
+describe(struct cs_buffer *out, const char *event, const struct audit_subject *subject)
+{
+    begin_line(out, event, subject->user, &subject->request->caller);
     text_append(out, " operation=");
     if (subject->request->command.op.number == OP_AUTH_CHANGE) {
         add_auth_change(out, subject->request->command.op.value);
@@ -117,30 +125,82 @@ describe(struct cs_buffer *out, const char *event, const struct audit_subject *s
     add_arguments(out, &subject->request->command.op);
 }
 
-/* Continues the line in `out`. Further lines repeat its head. */
-static void add_operations(struct cs_buffer *out, const struct branches *branches)
+/* Takes the step's result, and returns the number of keys that it deleted itself. */
+static uint64_t take_count(const struct operation *step, struct cs_view *results)
+{
+    struct key_result result;
+    uint64_t count = 0;
+    if (!key_result_take(results, &result)) {
+        return 1; // a plain command has one step, and packs no result
+    }
+    return step->number == OP_CLEAR && text_parse_u64(result.value, &count)
+               ? count
+               : result.status == CS_DELETED;
+}
+
+static bool is_line_full(size_t bytes, const struct operation *next)
+{
+    return bytes + (next->end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0) >= LINE_FULL_BYTES;
+}
+
+static void add_step(struct cs_buffer *out, const struct operation *step)
+{
+    if (step->number != OP_LEASE_REVOKE) {
+        text_append(out, " ");
+        text_append(out, op_row_of(step->number)->word);
+        text_append(out, "=");
+        audit_quote(out, step->key);
+    }
+    add_arguments(out, step);
+}
+
+/* Continues the line in `out`. Further lines repeat its head. `results` may be empty. */
+static void add_steps(struct cs_buffer *out,
+                      const struct operation *steps,
+                      uint32_t count,
+                      struct cs_view results)
 {
     size_t head_bytes = out->bytes;
     size_t line_start = 0;
     uint32_t line_count = 1;
-    for (uint32_t i = 0; i < branches->total.operation_count; i++) {
-        if (!op_is_write(branches->operations[i].number)) {
+    const bool has_run = results.bytes > 0;
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t deleted_count = take_count(&steps[i], &results);
+        if (!op_is_write(steps[i].number)) {
             continue;
         }
-        size_t end_bytes =
-            branches->operations[i].end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0;
-        if (out->bytes - line_start + end_bytes >= LINE_FULL_BYTES) {
+        if (is_line_full(out->bytes - line_start, &steps[i])) {
             text_append(out, "\n");
             line_start = out->bytes;
             uint8_t *head = buffer_extend(out, head_bytes);
             memcpy(head, out->data, head_bytes);
             add_number(out, "line", ++line_count);
         }
-        text_append(out, " ");
-        text_append(out, op_row_of(branches->operations[i].number)->word);
-        text_append(out, "=");
-        audit_quote(out, branches->operations[i].key);
-        add_arguments(out, &branches->operations[i]);
+        add_step(out, &steps[i]);
+        if (has_run && (steps[i].number == OP_DELETE || steps[i].number == OP_CLEAR)) {
+            add_number(out, "count", deleted_count);
+        }
+    }
+}
+
+static void add_outcome(struct cs_buffer *out, const struct response *response)
+{
+    const struct write_effect *effect = response->effect;
+    text_append(out, " result=");
+    text_append(out, status_word(response->result.status));
+    if (response->branch.bytes > 0) {
+        uint8_t first = response->branch.data[0];
+        text_append(out, " branch=");
+        escape_append(out, first == DECISION_HOLDS   ? txn_branch_name(1)
+                           : first == DECISION_FAILS ? txn_branch_name(2)
+                                                     : response->branch);
+    }
+    text_append(out, response->is_replay ? " replay=1" : "");
+    if (effect != NULL && effect->deleted_count > 0) {
+        add_number(out, "deleted", effect->deleted_count);
+    }
+    if (effect != NULL && effect->prior_revision != response->revision) {
+        add_number(out, "revision", response->revision);
     }
 }
 
@@ -160,14 +220,6 @@ static void emit(struct audit *audit, enum log_share share)
         audit->callbacks->audit(audit->callbacks->context, share,
                                 (const char *)audit->line.data);
     }
-}
-
-static void
-emit_with_result(struct audit *audit, enum log_share share, enum cs_status result)
-{
-    text_append(&audit->line, " result=");
-    text_append(&audit->line, status_word(result));
-    emit(audit, share);
 }
 
 static enum log_share share_of(const struct request *request)
@@ -203,8 +255,11 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
     const struct request *request = subject->request;
     struct cs_buffer *text = &audit->line;
     describe(text, "event=audit", subject);
+    size_t head_bytes = 0;
     if (subject->branches != NULL) {
-        add_operations(text, subject->branches);
+        head_bytes = text->bytes;
+        add_steps(text, subject->branches->operations,
+                  subject->branches->total.operation_count, view_of(NULL, 0));
     }
     if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
         add_number(text, "slot", request->snapshot_slot);
@@ -215,6 +270,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
     text_append(text, "\n");
     struct audit_entry *begun = alloc_bytes(sizeof *begun + text->bytes);
     begun->share = share_of(request);
+    begun->head_bytes = head_bytes;
     begun->bytes = text->bytes;
     memcpy(begun->lines, text->data, text->bytes);
     return begun;
@@ -222,26 +278,105 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
 
 void audit_finish(struct audit *audit,
                   const struct audit_entry *begun,
-                  enum cs_status result)
+                  const struct response *response)
 {
-    for (size_t at = 0, bytes = 0; begun != NULL && at < begun->bytes; at += bytes + 1) {
-        const char *end = memchr(begun->lines + at, '\n', begun->bytes - at);
-        bytes = (size_t)(end - begun->lines) - at;
+    if (begun == NULL) {
+        return;
+    }
+    const struct write_effect *effect = response->effect;
+    struct cs_view lines = view_of(begun->lines, begun->bytes);
+    struct cs_buffer ran = {0};
+    if (begun->head_bytes > 0 && effect != NULL && response->result.status == CS_OK) {
+        buffer_append(&ran, begun->lines, begun->head_bytes);
+        add_steps(&ran, effect->operations, effect->operation_count, response->results);
+        text_append(&ran, "\n");
+        lines = view_of_buffer(&ran);
+    }
+    for (size_t at = 0, bytes = 0; at < lines.bytes; at += bytes + 1) {
+        const uint8_t *end = memchr(lines.data + at, '\n', lines.bytes - at);
+        bytes = (size_t)(end - lines.data) - at;
         audit->line.bytes = 0;
-        buffer_append(&audit->line, begun->lines + at, bytes);
-        emit_with_result(audit, begun->share, result);
+        buffer_append(&audit->line, lines.data + at, bytes);
+        add_outcome(&audit->line, response);
+        emit(audit, begun->share);
+    }
+    buffer_fini(&ran);
+}
+
+static void emit_skipped(struct audit *audit, const char *event, uint64_t count)
+{
+    if (count > 0) {
+        audit->line.bytes = 0;
+        text_append(&audit->line, event);
+        add_number(&audit->line, "count", count);
+        emit(audit, LOG_SHARE_EVENTS);
     }
 }
 
 void audit_flush(struct audit *audit, uint64_t now_ms)
 {
-    if (audit->skipped_count > 0 && now_ms >= audit->period_end_ms) {
-        audit->line.bytes = 0;
-        text_append(&audit->line, "event=refusals_not_logged");
-        add_number(&audit->line, "count", audit->skipped_count);
-        emit(audit, LOG_SHARE_EVENTS);
-        audit->skipped_count = 0;
+    if (audit->period.end_ms != 0 && now_ms >= audit->period.end_ms) {
+        emit_skipped(audit, "event=refusals_not_logged", audit->period.skipped_refusals);
+        emit_skipped(audit, "event=deletions_not_logged",
+                     audit->period.skipped_deletions);
+        audit->period = (struct audit_period){0};
     }
+}
+
+static struct audit_period *enter_period(struct audit *audit, uint64_t now_ms)
+{
+    audit_flush(audit, now_ms);
+    if (audit->period.end_ms == 0) {
+        audit->period.end_ms = now_ms + AUDIT_PERIOD_MS;
+    }
+    return &audit->period;
+}
+
+/* A much larger deletion passes the limit, so that routine ones cannot hide it. */
+bool audit_admit_deletion(struct audit *audit,
+                          const struct write_effect *effect,
+                          uint64_t now_ms)
+{
+    bool is_wanted = effect->deleted_count >= AUDIT_MANY_KEYS;
+    for (uint32_t i = 0; i < effect->operation_count; i++) {
+        is_wanted |= effect->operations[i].number == OP_CLEAR;
+    }
+    if (!is_wanted) {
+        return false;
+    }
+    struct audit_period *period = enter_period(audit, now_ms);
+    if (effect->deleted_count >= 2 * period->largest_count) {
+        period->largest_count = effect->deleted_count;
+    } else if (period->deletion_lines >= AUDIT_PERIOD_DELETIONS) {
+        period->skipped_deletions++;
+        return false;
+    }
+    period->deletion_lines++;
+    return true;
+}
+
+void audit_deletion(struct audit *audit,
+                    const struct user *user,
+                    const struct caller *caller,
+                    const struct response *response)
+{
+    const struct write_effect *effect = response->effect;
+    struct cs_buffer *out = &audit->line;
+    struct cs_view results = response->results;
+    begin_line(out, "event=keys_deleted", user, caller);
+    add_number(out, "deleted", effect->deleted_count);
+    add_number(out, "revision", response->revision);
+    for (uint32_t i = 0; i < effect->operation_count; i++) {
+        if (take_count(&effect->operations[i], &results) == 0) {
+            continue;
+        }
+        if (is_line_full(out->bytes, &effect->operations[i])) {
+            text_append(out, " more=1");
+            break;
+        }
+        add_step(out, &effect->operations[i]);
+    }
+    emit(audit, LOG_SHARE_EVENTS);
 }
 
 /* Strangers have a share of their own, so that they cannot hide the refusals of a user. */
@@ -250,18 +385,15 @@ void audit_refusal(struct audit *audit,
                    enum cs_status result,
                    uint64_t now_ms)
 {
-    if (now_ms >= audit->period_end_ms) {
-        audit_flush(audit, now_ms);
-        audit->period_end_ms = now_ms + AUDIT_PERIOD_MS;
-        audit->stranger_lines = 0;
-        audit->user_lines = 0;
-    }
-    uint32_t *lines = subject->user != NULL ? &audit->user_lines : &audit->stranger_lines;
+    struct audit_period *period = enter_period(audit, now_ms);
+    uint32_t *lines =
+        subject->user != NULL ? &period->user_lines : &period->stranger_lines;
     if (*lines == AUDIT_PERIOD_REFUSALS) {
-        audit->skipped_count++;
+        period->skipped_refusals++;
         return;
     }
     (*lines)++;
     describe(&audit->line, "event=refused", subject);
-    emit_with_result(audit, LOG_SHARE_EVENTS, result);
+    add_outcome(&audit->line, &(struct response){.result.status = result});
+    emit(audit, LOG_SHARE_EVENTS);
 }

@@ -37,7 +37,7 @@ void responder_send(struct responder *responder,
                     struct response *response)
 {
     response->id = from->ticket;
-    audit_finish(responder->audit, from->audit_entry, response->result.status);
+    audit_finish(responder->audit, from->audit_entry, response);
     free(from->audit_entry);
     deliver(responder, from->client, &from->identity, response);
 }
@@ -122,7 +122,7 @@ finish(struct responder *responder, struct waiter *waiter, struct response *resp
     responder->callers->denials[DENIAL_FORBIDDEN] +=
         response->result.status == CS_FORBIDDEN;
     if (waiter->audit_entry != NULL) {
-        audit_finish(responder->audit, waiter->audit_entry, response->result.status);
+        audit_finish(responder->audit, waiter->audit_entry, response);
     }
     note_cost(responder, waiter, response);
     deliver(responder, waiter->client, &waiter->identity, response);
