@@ -19,6 +19,7 @@ const ICONS = {
   chevron: 'M9 6l6 6l-6 6',
   copy: 'M9 9h11v11h-11zM5 15h-1v-11h11v1',
   download: 'M12 4v11M7 11l5 5l5-5M5 20h14',
+  bars: 'M4 6h16M4 12h10M4 18h5',
   edit: 'M4 20l1-4l11-11l3 3l-11 11zM14 7l3 3',
   trash: 'M4 7h16M9 7v-3h6v3M6 7l1 13h10l1-13',
   search: 'M11 4a7 7 0 1 0 0 14a7 7 0 1 0 0-14M16 16l5 5',

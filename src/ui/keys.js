@@ -11,6 +11,7 @@ import { Feed } from './keys_feed.js';
 import { PAGE_ENTRIES } from './keys_listing.js';
 import { address, folderOf, foldersOf, isSame, keyName, parseKey, rootsOf } from './keys_names.js';
 import { listRequest } from './keys_requests.js';
+import { openSizes } from './keys_sizes.js';
 import { Tree } from './keys_tree.js';
 import { unsavedList } from './keys_unsaved.js';
 import { watch } from './keys_watch.js';
@@ -169,6 +170,7 @@ class KeysView {
     const mayClear = prefix.length > 0 && covers(this.#context.rights.write, prefix);
     const clear = () => openClear(prefix, this.#context);
     fill(this.#prefixActions,
+      h('button', { class: 'button', onclick: () => openSizes(prefix) }, icon('bars'), 'Sizes'),
       h('button', { class: 'button', onclick: () => openExport(prefix) }, icon('download'), 'Export'),
       mayClear && h('button', { class: 'button danger', onclick: clear }, icon('trash'), 'Delete prefix'));
     const tree = new Tree(prefix, signal);

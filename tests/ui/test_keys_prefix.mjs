@@ -1,7 +1,7 @@
-// Exporting and deleting a prefix. PREFIX_KEYS sets the size of the large one.
+// Exporting, measuring and deleting a prefix. PREFIX_KEYS sets the size of the large one.
 import assert from 'node:assert/strict';
 import { button, confirm, dialog, pathOf, sharedNode, stored, transact } from './keys_support.mjs';
-import { test } from './rig.mjs';
+import { screenshot, test } from './rig.mjs';
 
 const PREFIX_KEYS = Number(process.env.PREFIX_KEYS ?? 1500);
 const count = async (node, prefix) => Number((await node.must('GET', `/${prefix}?count`)).text);
@@ -44,6 +44,23 @@ test('prefix: an export has one revision, and consens import restores every byte
     await page.route(/after-hex/, (route) => route.fulfill(lost));
     await button(page, 'Export').click();
     await page.getByText('No file was saved. The node dropped the revision').waitFor();
+});
+
+test('prefix: sizes are summed across pages, and the largest comes first', async (rig) => {
+    const node = await sharedNode(rig);
+    await transact(node, Array.from({ length: 120 }, (_, i) => ['put', `size/a${i}`, 'ü']));
+    for (const i of [1, 2, 3]) await node.must('PUT', `/size/logs/${i}/x`, { body: Buffer.alloc(700 * 1024, 0xff) });
+    await node.must('PUT', pathOf(Buffer.from('size/<b>\xff', 'latin1')), { body: 'x'.repeat(91) });
+    const page = await rig.open(node, '#/keys?prefix=size/');
+    await button(page, 'Sizes').click();
+    await page.getByText('2.05 MiB in 124 keys under size/. These are the largest 100 of 122 entries.').waitFor();
+    const cells = (index) => dialog(page).getByRole('row').nth(index).locator('th, td').allTextContents();
+    assert.deepEqual(await cells(1), ['size/logs/', '3', '2.05 MiB', '100%']);
+    assert.deepEqual(await cells(2), ['size/<b>\\xff', '1', '100 B', '0%']);
+    await screenshot(page, 'sizes');
+    await dialog(page).getByRole('link', { name: 'size/logs/' }).click();
+    await page.waitForURL(/prefix=size\/logs\/$/);
+    await dialog(page).waitFor({ state: 'detached' });
 });
 
 test('prefix: a deletion counts first, and takes no key that it has not announced', async (rig) => {
