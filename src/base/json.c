@@ -104,6 +104,13 @@ void json_put_u64(struct json *json, const char *name, uint64_t number)
     json_put_raw(json, name, view_of(digits + at, sizeof digits - at));
 }
 
+void json_put_i64(struct json *json, const char *name, int64_t number)
+{
+    char text[24];
+    (void)snprintf(text, sizeof text, "%lld", (long long)number);
+    json_put_raw(json, name, view_of_text(text));
+}
+
 void json_put_u64_or_null(struct json *json,
                           const char *name,
                           bool is_known,

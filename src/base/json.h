@@ -33,6 +33,7 @@ void json_close_line(struct json *json);
 void json_put_null(struct json *json, const char *name);
 void json_put_bool(struct json *json, const char *name, bool value);
 void json_put_u64(struct json *json, const char *name, uint64_t number);
+void json_put_i64(struct json *json, const char *name, int64_t number);
 void json_put_u64_or_null(struct json *json,
                           const char *name,
                           bool is_known,

@@ -99,6 +99,7 @@ static const struct cli_command COMMANDS[] = {
       "owner. All keys are from one revision, unless a warning says otherwise.\n"
       "--wait blocks until there is a key.\n",
      .operation = OP_LIST,
+     .options = cli_list_options,
      .run_client = cli_run_list},
     {.name = "watch",
      .about = "print changes to keys, or run a command for each",
@@ -200,8 +201,9 @@ static const struct cli_command COMMANDS[] = {
       "Writes all keys, or those that begin with PREFIX, with their values, TTLs and\n"
       "owners. All keys are from one revision. If the node's history loses it, the\n"
       "export continues with a warning; with --revision it fails. Keys with a lease of\n"
-      "etcd's API are written without it, with a warning.\n",
+      "etcd's API have its ID, for import --keep-leases.\n",
      .takes = TAKES_PAST | TAKES_END,
+     .options = cli_export_options,
      .run_client = cli_run_export},
     {.name = "import",
      .about = "import keys from consens, etcd or Consul",
@@ -209,10 +211,11 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "\n"
       "Reads JSON from FILE or stdin: the output of consens export, an HTTP list,\n"
-      "etcdctl get -w json or consul kv export. Existing keys are overwritten, and\n"
+      "etcdctl get -w json or consul kv export. By default it overwrites keys, and\n"
       "TTLs restart. Keys whose owner is missing are skipped (exit code 3). A failed\n"
       "import reports how many keys it wrote, and is safe to repeat.\n",
      .takes = TAKES_GUARD,
+     .options = cli_import_options,
      .run_client = cli_run_import},
     {.name = "status",
      .about = "show the status of a node",

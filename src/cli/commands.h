@@ -59,6 +59,8 @@ void cli_print_help(const struct cli_command *command);
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
 extern const char cli_etcd_usage[];
+extern const struct cli_option cli_export_options[], cli_import_options[],
+    cli_list_options[];
 extern const struct cli_option cli_member_options[], cli_env_options[],
     cli_sync_options[];
 extern const struct cli_option cli_status_options[];

@@ -21,6 +21,9 @@ static void put_fields(struct json *json, const struct response_item *item)
     if (item->owner.bytes > 0) {
         json_put_bytes(json, "owner", item->owner);
     }
+    if (item->lease != 0) {
+        json_put_i64(json, "lease", (int64_t)item->lease); // signed, as in etcd
+    }
 }
 
 static void put_item(struct json *json, const struct response_item *item)

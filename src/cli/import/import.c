@@ -5,6 +5,8 @@
  * one. Only one batch is in flight, so the last line for a key wins. A batch that is definitely
  * rejected is resent key by key to find the invalid one. Keys with an owner are written last,
  * because the owner must exist; if it does not, they are skipped.
+ *
+ * With --if-absent each key is a condition of its batch, which is resent without those that exist.
  */
 #include "base/digest.h"
 #include "base/json.h"
@@ -14,6 +16,7 @@
 #include "cli/console.h"
 #include "cli/import/import_owned.h"
 #include "cli/remote/fencing.h"
+#include "client/request.h"
 #include "fs/files.h"
 
 #include <signal.h>
@@ -27,6 +30,15 @@ enum {
     OWNED_AT_ONCE = 64,       // concurrent puts when a batch has a missing owner
     SKIPPED_SHOWN = 10,       // skipped keys that are reported by name
     PUT_BYTES = 32,           // encoding overhead of a put
+};
+
+const struct cli_option cli_import_options[] = {
+    {"if-absent", NULL, CLI_FIELD(struct remote, flags[OPTION_IF_ABSENT]),
+     .help = "leave existing keys as they are"},
+    {"keep-leases", NULL, CLI_FIELD(struct remote, keeps_leases),
+     .help = "attach keys to their leases of etcd's API, and skip\n"
+             "those whose lease has ended"},
+    {0},
 };
 
 struct batch { // at most one put per key
@@ -47,7 +59,8 @@ struct import {
     uint32_t reading;
     consens_future_t *future; // of the batch in flight
     uint64_t keys;            // written so far
-    uint64_t skipped;         // keys that could not be attached to their owner
+    uint64_t kept;            // existing keys, with --if-absent
+    uint64_t skipped;         // keys that could not be attached to their owner or lease
     bool is_rejected;         // a request failed: nothing more is sent
     bool is_unknown;          // a request may or may not have been applied
     bool is_complete;         // except for the skipped keys
@@ -123,9 +136,15 @@ static void skip(struct import *import, const consens_request_t *put)
     if (import->skipped++ < SKIPPED_SHOWN) {
         console_clear_progress();
         log_message("consens import: \"%.*s\" is skipped: it cannot be attached to its "
-                    "owner",
-                    (int)(bytes < LOG_LINE_BYTES / 4 ? bytes : LOG_LINE_BYTES / 4), key);
+                    "%s",
+                    (int)(bytes < LOG_LINE_BYTES / 4 ? bytes : LOG_LINE_BYTES / 4), key,
+                    put->base.command.op.lease != 0 ? "lease" : "owner");
     }
+}
+
+static bool lacks_holder(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE;
 }
 
 /* Sends the batch as single puts, `at_once` at a time, until one fails. Returns the exit code. */
@@ -146,7 +165,11 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
             const struct consens_answer *answer = consens_future_get(futures[i]);
             if (answer->applied == CONSENS_APPLIED_YES) {
                 import->keys++;
-            } else if (answer->code == CONSENS_NO_OWNER) {
+            } else if (answer->code == CONSENS_PRECONDITION_FAILED &&
+                       answer->item_revision > 0 &&
+                       import->remote->flags[OPTION_IF_ABSENT]) {
+                import->kept++;
+            } else if (lacks_holder(answer)) {
                 skip(import, puts[i]);
             } else {
                 int put_code = fail_answer(import, answer, puts[i]);
@@ -158,6 +181,47 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
     return code;
 }
 
+/* False: an option is invalid, and an error was printed. */
+static bool send_batch(struct import *import, const struct batch *batch)
+{
+    consens_request_t *txn = consens_request_txn();
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct cs_view key = batch->puts[i]->base.command.op.key;
+        consens_txn_then(txn, batch->puts[i]);
+        if (import->remote->flags[OPTION_IF_ABSENT]) {
+            consens_txn_if(txn, CONSENS_KEY_VERSION, key.data, key.bytes, CONSENS_EQUAL,
+                           0);
+        }
+    }
+    fencing_add_outer(import->remote->values[OPTION_FENCE], txn);
+    consens_future_destroy(&import->future);
+    if (remote_set_options(import->remote, txn)) {
+        import->future = consens_send(import->client, txn);
+    }
+    consens_request_destroy(&txn);
+    return import->future != NULL;
+}
+
+/* True if the batch in flight has failed for keys that exist. They are removed from it. */
+static bool drop_existing(struct import *import, struct batch *batch)
+{
+    const struct consens_answer *answer = consens_future_get(import->future);
+    const uint32_t count = batch->count;
+    if (answer->code != CONSENS_PRECONDITION_FAILED || answer->result_count < count) {
+        return false;
+    }
+    batch->count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (answer->results[i]->code == CONSENS_PRECONDITION_FAILED) {
+            consens_request_destroy(&batch->puts[i]);
+            import->kept++;
+        } else {
+            batch->puts[batch->count++] = batch->puts[i];
+        }
+    }
+    return batch->count < count;
+}
+
 /* Waits for the batch in flight. Returns the exit code. */
 static int finish(struct import *import)
 {
@@ -166,13 +230,16 @@ static int finish(struct import *import)
     if (import->future == NULL) {
         return CLI_OK;
     }
+    while (import->remote->flags[OPTION_IF_ABSENT] && drop_existing(import, batch) &&
+           batch->count > 0) {
+        (void)send_batch(import, batch);
+    }
     const struct consens_answer *answer = consens_future_get(import->future);
     bool is_rejected = answer->applied == CONSENS_APPLIED_NO && !answer->is_retryable;
-    if (answer->applied == CONSENS_APPLIED_YES) {
+    if (answer->applied == CONSENS_APPLIED_YES || batch->count == 0) {
         import->keys += batch->count;
     } else if (is_rejected && answer->code != CONSENS_PRECONDITION_FAILED) {
-        code = write_singly(import, batch,
-                            answer->code == CONSENS_NO_OWNER ? OWNED_AT_ONCE : 1);
+        code = write_singly(import, batch, lacks_holder(answer) ? OWNED_AT_ONCE : 1);
     } else {
         code = fail_answer(import, answer, NULL);
     }
@@ -189,18 +256,10 @@ static int flush(struct import *import)
     if (import->is_rejected || batch->count == 0) {
         return code;
     }
-    consens_request_t *txn = consens_request_txn();
-    fencing_add_outer(import->remote->values[OPTION_FENCE], txn);
-    for (uint32_t i = 0; i < batch->count; i++) {
-        consens_txn_then(txn, batch->puts[i]);
+    if (!send_batch(import, batch)) {
+        return CLI_USAGE;
     }
-    if (remote_set_options(import->remote, txn)) {
-        import->future = consens_send(import->client, txn);
-        import->reading = 1 - import->reading;
-    } else {
-        code = CLI_USAGE;
-    }
-    consens_request_destroy(&txn);
+    import->reading = 1 - import->reading;
     return code;
 }
 
@@ -209,7 +268,9 @@ static int add(struct import *import, const struct import_key *line)
 {
     struct batch *batch = &import->batches[import->reading];
     size_t bytes = line->key.bytes + line->value.bytes + line->owner.bytes + PUT_BYTES;
-    if (batch->count == PUTS_MAX ||
+    // Fencing tokens need room among the conditions.
+    if (batch->count ==
+            (import->remote->flags[OPTION_IF_ABSENT] ? PUTS_MAX / 2 : PUTS_MAX) ||
         (batch->count > 0 && batch->bytes + bytes > BATCH_BYTES)) {
         int code = flush(import);
         if (code != CLI_OK) {
@@ -224,6 +285,10 @@ static int add(struct import *import, const struct import_key *line)
     }
     if (line->owner.bytes > 0) {
         consens_request_set_owner(put, line->owner.data, line->owner.bytes);
+    }
+    if (line->lease != 0) {
+        request_set_option(put, OPTION_LEASE,
+                           (struct option_value){.number = line->lease});
     }
     uint16_t *bucket = find_bucket(batch, line->key);
     if (*bucket != 0) {
@@ -338,10 +403,11 @@ static int run(struct import *import)
     if (code == CLI_OK && import->skipped > 0) {
         import->is_complete = true;
         fail(import, consens_code_word(CONSENS_NO_OWNER),
-             "no_owner: %s %s skipped: the owner is missing, has expired or has an "
+             "no_owner: %s %s skipped: %sthe owner is missing, has expired or has an "
              "owner itself, or the key owns keys",
              plural_of(import->skipped, "key").text,
-             import->skipped == 1 ? "was" : "were");
+             import->skipped == 1 ? "was" : "were",
+             import->remote->keeps_leases ? "the lease has ended, or " : "");
         return CLI_CONFLICT;
     }
     return code;
@@ -356,6 +422,9 @@ static void print_json(const struct import *import)
     json_open_object(&json, NULL);
     json_put_text(&json, "code", import->error_code != NULL ? import->error_code : "ok");
     json_put_u64(&json, "keys", import->keys);
+    if (import->remote->flags[OPTION_IF_ABSENT]) {
+        json_put_u64(&json, "kept", import->kept);
+    }
     if (import->skipped > 0) {
         json_put_u64(&json, "skipped", import->skipped);
     }
@@ -371,6 +440,10 @@ static void print_summary(const struct import *import)
     if (import->remote->is_json) {
         print_json(import);
         return;
+    }
+    if (import->kept > 0) {
+        log_message("consens import: %s existed and stayed unchanged",
+                    plural_of(import->kept, "key").text);
     }
     if (import->error_code == NULL) {
         (void)printf("%llu keys\n", (unsigned long long)keys); // scripts read this
@@ -399,7 +472,9 @@ int cli_run_import(struct remote *remote)
                              "it takes one file")) {
         return CLI_USAGE;
     }
-    import = (struct import){.remote = remote, .file.input = &import.input};
+    import = (struct import){.remote = remote,
+                             .file.input = &import.input,
+                             .fields.keeps_leases = remote->keeps_leases};
     int code = CLI_USAGE;
     if (input_open(&import.input, remote)) {
         code = remote_connect(remote, &import.client);

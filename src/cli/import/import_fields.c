@@ -36,7 +36,7 @@ static const struct {
     [FIELD_OWNER] = {"owner", CONSENS | ETCD | CONSUL},
     [FIELD_PREFIX] = {"prefix", 0},
     [FIELD_MOD_REVISION] = {"mod_revision", ETCD},
-    [FIELD_LEASE] = {"lease", ETCD},
+    [FIELD_LEASE] = {"lease", CONSENS | ETCD},
     [FIELD_FLAGS] = {"flags", CONSUL},
     {"revision", CONSENS},
     {"created", CONSENS},
@@ -110,7 +110,7 @@ static void warn_about_source(const struct object *object)
         warn(object, "this looks like an etcd or Consul object, but its base64 is "
                      "not decoded; to decode it, import the whole export");
     }
-    if (object->source == ETCD && is_nonzero(object, FIELD_LEASE)) {
+    if (!object->fields->keeps_leases && is_nonzero(object, FIELD_LEASE)) {
         warn(object, "etcd leases are not imported: their keys get no TTL");
     }
     if (object->source == ETCD && !has(object, FIELD_VALUE)) {
@@ -247,6 +247,15 @@ static bool read_ttl(const struct object *object, uint64_t *out_ms)
                                     "milliseconds, like 30000 without quotes");
 }
 
+static bool read_lease(const struct object *object, uint64_t *out)
+{
+    struct reader reader = reader_over(object->values[FIELD_LEASE], false);
+    bool is_kept = object->fields->keeps_leases && has(object, FIELD_LEASE);
+    *out = is_kept ? (uint64_t)reader_take_i64(&reader) : 0;
+    return !reader.has_failed ||
+           error_set(object->error, "\"lease\" is not a whole number");
+}
+
 bool import_fields_read(struct import_fields *fields,
                         const struct import_file *file,
                         struct import_key *out_key,
@@ -257,7 +266,7 @@ bool import_fields_read(struct import_fields *fields,
     object.source = find_source(&object);
     if (!read_key(&object, &out_key->key) || !read_value(&object, &out_key->value) ||
         !read_text(&object, FIELD_OWNER, &out_key->owner) ||
-        !read_ttl(&object, &out_key->ttl_ms)) {
+        !read_lease(&object, &out_key->lease) || !read_ttl(&object, &out_key->ttl_ms)) {
         return false;
     }
     warn_about_source(&object);

@@ -20,6 +20,7 @@ struct import_key {
     struct cs_view value;
     struct cs_view owner; // empty: none
     uint64_t ttl_ms;      // 0: none
+    uint64_t lease;       // likewise
 };
 
 struct import_fields {    // zero at first
@@ -27,6 +28,7 @@ struct import_fields {    // zero at first
     struct cs_buffer value;
     uint64_t warned[IMPORT_WARNINGS_MAX]; // digests, to print each warning once
     uint32_t warned_count;
+    bool keeps_leases; // the caller may set it
 };
 
 /* Reads the file's current object; views are valid until the next one. False: see out_error. */

@@ -1,39 +1,131 @@
 /*
- * list.c - `consens ls` prints key names; `consens export` prints everything that `consens import`
+ * list.c - `consens ls` prints names or sizes; `consens export` prints everything that `consens import`
  * needs to recreate the keys.
  */
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/plural.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
+#include "client/request.h"
+#include "kv/store/list_page.h"
+#include "node/backup.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+enum { HEADS_AT_ONCE = 250, WRITTEN_BYTES = 64 * 1024 };
+
+const struct cli_option cli_list_options[] = {
+    {"sizes", NULL, CLI_FIELD(struct remote, shows_sizes),
+     .help = "print the bytes and the number of keys of each group.\n"
+             "The default delimiter is /"},
+    {"from", "BACKUP", CLI_FIELD(struct remote, backup),
+     .help = "with --sizes, read this file instead of a cluster"},
+    {0},
+};
+
+const struct cli_option cli_export_options[] = {
+    {"from", "BACKUP", CLI_FIELD(struct remote, backup),
+     .help = "read a backup, or a snapshot of etcd, instead of\n"
+             "a cluster"},
+    {0},
+};
+
 struct list_output {
+    const struct remote *remote;
     const char *command;
-    struct cs_buffer out; // of one page
+    consens_client_t *client;
+    struct key_range range;
+    struct cs_buffer out; // not written yet
     bool is_json;
     bool is_terminal;
     bool shows_progress;
-    uint64_t keys;
-    uint64_t revision; // of the first page
+    bool shows_leases;
+    bool has_leases;
     bool has_warned;
-    bool warns_of_leases;
+    uint64_t keys;
+    uint64_t revision;      // of the first page
+    struct cs_buffer group; // --sizes: the name of the present one
+    uint64_t group_keys;
+    uint64_t group_bytes;
 };
 
 /* Names are printed verbatim, except that control characters are masked on a terminal. */
-static void put_name(struct list_output *listing, const struct consens_item *item)
+static void put_name(struct list_output *listing, struct cs_view name)
 {
     size_t from = listing->out.bytes;
-    buffer_append(&listing->out, item->key, item->key_bytes);
+    buffer_append(&listing->out, name.data, name.bytes);
     if (listing->is_terminal) {
-        escape_mask(listing->out.data + from, item->key_bytes);
+        escape_mask(listing->out.data + from, name.bytes);
     }
+    buffer_append(&listing->out, "\n", 1);
+}
+
+static void end_group(struct list_output *listing)
+{
+    if (listing->group_keys > 0 && listing->is_json) {
+        struct json json = json_over(&listing->out);
+        json_open_object(&json, NULL);
+        json_put_bytes(&json, "name", view_of_buffer(&listing->group));
+        json_put_u64(&json, "bytes", listing->group_bytes);
+        json_put_u64(&json, "keys", listing->group_keys);
+        json_close_line(&json);
+    } else if (listing->group_keys > 0) {
+        char figures[48];
+        (void)snprintf(figures, sizeof figures,
+                       listing->is_terminal ? "%12llu B %9llu  " : "%llu\t%llu\t",
+                       (unsigned long long)listing->group_bytes,
+                       (unsigned long long)listing->group_keys);
+        text_append(&listing->out, figures);
+        put_name(listing, view_of_buffer(&listing->group));
+    }
+    listing->group.bytes = listing->group_keys = listing->group_bytes = 0;
+}
+
+static void add_to_group(struct list_output *listing, const struct response_item *item)
+{
+    const char *given = listing->remote->values[OPTION_DELIMITER];
+    struct cs_view name = item->key;
+    size_t from = range_common_prefix(listing->range).bytes;
+    const uint8_t *end =
+        from < name.bytes
+            ? memchr(name.data + from, given != NULL ? given[0] : '/', name.bytes - from)
+            : NULL;
+    name.bytes = end != NULL ? (size_t)(end - name.data) + 1 : name.bytes;
+    if (view_compare(name, view_of_buffer(&listing->group)) != 0) {
+        end_group(listing);
+        buffer_append(&listing->group, name.data, name.bytes);
+    }
+    listing->group_keys++;
+    listing->group_bytes += item->key.bytes + item->value.bytes;
+}
+
+static void put_item(struct list_output *listing, const struct response_item *item)
+{
+    listing->keys++;
+    if (listing->remote->shows_sizes) {
+        add_to_group(listing, item);
+    } else if (listing->is_json) {
+        listing->has_leases |= item->lease != 0;
+        response_json_put_item(&listing->out, item);
+        buffer_append(&listing->out, "\n", 1);
+    } else {
+        put_name(listing, item->key);
+    }
+}
+
+static void write_out(struct list_output *listing)
+{
+    if (listing->shows_progress) {
+        console_show_progress(listing->keys, UINT64_MAX);
+    }
+    console_write(listing->out.data, listing->out.bytes);
+    listing->out.bytes = 0;
 }
 
 static void check_revision(struct list_output *listing, const struct consens_answer *page)
@@ -52,16 +144,38 @@ static void check_revision(struct list_output *listing, const struct consens_ans
     }
 }
 
-static void check_leases(struct list_output *listing, const struct consens_answer *page)
+/* A page only says that some key has a lease, so each key is asked. Returns the exit code. */
+static int put_with_leases(struct list_output *listing,
+                           const struct consens_answer *page,
+                           uint32_t from)
 {
-    if (page->lease != 0 && listing->warns_of_leases) {
-        listing->warns_of_leases = false;
-        console_clear_progress();
-        log_message("consens %s: warning: etcd leases are not exported, so their keys "
-                    "would never expire after an import. consens snapshot save "
-                    "includes them",
-                    listing->command);
+    consens_future_t *futures[HEADS_AT_ONCE];
+    const struct consens_item *const *items = page->items + from;
+    uint32_t count = 0;
+    int code = CLI_OK;
+    for (; count < HEADS_AT_ONCE && from + count < page->item_count; count++) {
+        consens_request_t *head =
+            consens_request_head(items[count]->key, items[count]->key_bytes);
+        if (listing->remote->values[OPTION_REVISION] == NULL) {
+            request_set_option(head, OPTION_PREFER_REVISION,
+                               (struct option_value){.number = page->revision});
+        }
+        (void)remote_set_options(listing->remote, head);
+        futures[count] = consens_send(listing->client, head);
+        consens_request_destroy(&head);
     }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct consens_answer *head = consens_future_get(futures[i]);
+        struct response_item item = items_convert(items[i]);
+        item.lease = head->lease;
+        if (code == CLI_OK && head->code == CONSENS_OK) {
+            put_item(listing, &item);
+        } else if (code == CLI_OK && head->code != CONSENS_NOT_FOUND) {
+            code = remote_check(listing->remote, head);
+        }
+        consens_future_destroy(&futures[i]);
+    }
+    return code;
 }
 
 static int print_count(void *context, const struct consens_answer *page)
@@ -79,43 +193,94 @@ static int print_count(void *context, const struct consens_answer *page)
 static int print_page(void *context, const struct consens_answer *page)
 {
     struct list_output *listing = context;
-    listing->out.bytes = 0;
+    bool has_leases = listing->shows_leases && page->lease != 0;
+    int code = CLI_OK;
     check_revision(listing, page);
-    check_leases(listing, page);
-    if (listing->is_json) {
-        const struct consens_result details = items_details_of(page);
-        items_put_lines(&listing->out, &details);
-    } else {
-        for (uint32_t i = 0; i < page->item_count; i++) {
-            put_name(listing, page->items[i]);
-            buffer_append(&listing->out, "\n", 1);
+    for (uint32_t i = 0; has_leases && i < page->item_count && code == CLI_OK;
+         i += HEADS_AT_ONCE) {
+        code = put_with_leases(listing, page, i);
+    }
+    for (uint32_t i = 0; !has_leases && i < page->item_count; i++) {
+        const struct response_item item = items_convert(page->items[i]);
+        put_item(listing, &item);
+    }
+    write_out(listing);
+    return console_flush(code == CLI_OK ? CLI_CONTINUE : code);
+}
+
+static bool print_stored(void *context, const struct kv_item *item)
+{
+    struct list_output *listing = context;
+    if (!range_reaches(listing->range, item->key)) {
+        return false;
+    }
+    struct response_item converted = response_item_of(item, true);
+    converted.lease = item->lease;
+    put_item(listing, &converted);
+    if (listing->out.bytes >= WRITTEN_BYTES) {
+        write_out(listing);
+    }
+    return true;
+}
+
+static int print_backup(struct list_output *listing)
+{
+    const struct remote *remote = listing->remote;
+    const struct settings settings = {.limit_key_bytes = LIMIT_KEY_BYTES,
+                                      .limit_value_bytes = LIMIT_VALUE_BYTES,
+                                      .limit_memory_bytes = UINT64_MAX};
+    struct meter meter = meter_of_stderr();
+    const struct backup_source source = {.path = remote->backup,
+                                         .settings = &settings,
+                                         .meter = &meter};
+    struct backup backup = {0};
+    struct error error = {0};
+    for (int id = 0; id < OPTION_COUNT; id++) {
+        if (remote->values[id] != NULL && id != OPTION_END && id != OPTION_DELIMITER &&
+            id != OPTION_TIMEOUT) {
+            log_message(
+                "consens %s: --from reads the one revision of a file; select keys only by a prefix and --end",
+                listing->command);
+            return CLI_USAGE;
         }
     }
-    listing->keys += page->item_count;
-    if (listing->shows_progress) {
-        console_show_progress(listing->keys, UINT64_MAX);
+    int code = backup_check_wrapping(source.path, &error)
+                   ? backup_read(&source, &backup, &error)
+                   : CLI_USAGE;
+    meter_clear(&meter);
+    if (code == CLI_OK) {
+        kv_walk_from(backup.kv, listing->range.key, print_stored, listing);
+    } else {
+        log_message("consens %s: %s", listing->command, error.text);
     }
-    console_write(listing->out.data, listing->out.bytes);
-    return console_flush(CLI_CONTINUE);
+    backup_fini(&backup);
+    return code;
 }
 
 static int print_keys(const struct remote *remote,
                       struct key_scan *scan,
                       struct list_output *listing)
 {
-    consens_client_t *client = NULL;
-    int code = remote_connect(remote, &client);
-    if (code != CLI_OK) {
-        return code;
-    }
     scan->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : NULL;
     scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
-    listing->command = remote->command;
     scan->context = listing;
-    code = key_scan_run(remote, client, scan);
+    listing->remote = remote;
+    listing->command = remote->command;
+    listing->range = (struct key_range){view_of_text(scan->prefix),
+                                        view_of_text(remote->values[OPTION_END])};
+    int code = remote->backup != NULL ? print_backup(listing)
+                                      : remote_connect(remote, &listing->client);
+    if (listing->client != NULL) {
+        code = key_scan_run(remote, listing->client, scan);
+    }
+    if (code == CLI_OK) {
+        end_group(listing);
+        write_out(listing);
+    }
     console_clear_progress();
-    consens_client_destroy(&client);
+    consens_client_destroy(&listing->client);
     buffer_fini(&listing->out);
+    buffer_fini(&listing->group);
     return code;
 }
 
@@ -141,7 +306,15 @@ int cli_run_list(struct remote *remote)
     if (!read_page_options(remote, &scan.limit)) {
         return CLI_USAGE;
     }
-    scan.is_keys_only = !remote->is_json || remote->flags[OPTION_KEYS];
+    if (remote->shows_sizes ? remote->flags[OPTION_COUNT_KEYS] || scan.limit > 0
+                            : remote->backup != NULL) {
+        log_message("consens ls: %s", remote->shows_sizes
+                                          ? "--sizes excludes --count and --limit"
+                                          : "--from needs --sizes");
+        return CLI_USAGE;
+    }
+    scan.is_keys_only =
+        !remote->shows_sizes && (!remote->is_json || remote->flags[OPTION_KEYS]);
     if (remote->flags[OPTION_COUNT_KEYS]) {
         scan = (struct key_scan){.is_keys_only = true, .limit = 1};
     }
@@ -158,10 +331,14 @@ int cli_run_export(struct remote *remote)
         return CLI_USAGE;
     }
     struct list_output listing = {.is_json = true,
-                                  .warns_of_leases = true,
+                                  .shows_leases = true,
                                   .shows_progress = isatty(STDERR_FILENO) != 0 &&
                                                     isatty(STDOUT_FILENO) == 0};
     int code = print_keys(remote, &scan, &listing);
+    if (listing.has_leases) {
+        log_message(
+            "consens export: warning: etcd leases are not exported, only their IDs, so their keys would never expire after an import without --keep-leases");
+    }
     if (code == CLI_OK && listing.shows_progress) {
         (void)fprintf(stderr, "%s\n", plural_of(listing.keys, "key").text);
     }

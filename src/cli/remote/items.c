@@ -1,9 +1,8 @@
 #include "cli/remote/items.h"
 
-static void
-pack_item(struct cs_buffer *out, const struct consens_item *item, struct cs_view previous)
+struct response_item items_convert(const struct consens_item *item)
 {
-    const struct response_item converted = {
+    return (struct response_item){
         .key = view_of(item->key, item->key_bytes),
         .reason = (enum change_reason)item->reason,
         .is_prefix = item->is_folder,
@@ -14,8 +13,14 @@ pack_item(struct cs_buffer *out, const struct consens_item *item, struct cs_view
         .version = item->version,
         .ttl_ms = item->ttl_ms,
         .owner = view_of(item->owner, item->owner_bytes),
-        .previous = previous,
     };
+}
+
+static void
+pack_item(struct cs_buffer *out, const struct consens_item *item, struct cs_view previous)
+{
+    struct response_item converted = items_convert(item);
+    converted.previous = previous;
     response_item_pack(out, &converted);
 }
 

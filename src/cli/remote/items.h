@@ -11,6 +11,8 @@
 
 #include <consens/client.h>
 
+/* Leaves out the previous item. */
+struct response_item items_convert(const struct consens_item *item);
 /* Appends the packed items, each with its previous item. */
 void items_pack(struct cs_buffer *out,
                 const struct consens_item *const *items,

@@ -16,7 +16,7 @@ static consens_request_t *request_list(const struct remote *remote,
     if (scan->is_keys_only) {
         consens_request_set_keys_only(request);
     }
-    if (remote->values[OPTION_DELIMITER] != NULL) {
+    if (remote->values[OPTION_DELIMITER] != NULL && !remote->shows_sizes) {
         consens_request_set_delimiter(request, remote->values[OPTION_DELIMITER][0]);
     }
     if (after != NULL && after[0] != '\0') {

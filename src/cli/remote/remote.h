@@ -71,6 +71,9 @@ struct remote {
     struct tls_options tls;
     const char *duration; // brake --for
     bool shows_all;       // status --all
+    bool shows_sizes;     // ls --sizes
+    bool keeps_leases;    // import --keep-leases
+    const char *backup;   // --from
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments
     char *const
