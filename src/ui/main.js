@@ -1,6 +1,7 @@
 // Starts the page: finds the user's rights, mounts the view that the address names, and polls the node.
 
 import { ApiError, connection, getCredential, json, send } from './api.js';
+import * as callers from './callers.js';
 import * as cluster from './cluster.js';
 import { emptyState, fill, h } from './dom.js';
 import { createFrame } from './frame.js';
@@ -20,6 +21,7 @@ const POLL_MS = 1000;
 const VIEWS = [
   { path: '/', title: 'Cluster', mount: cluster.mount, allows: (/** @type {Rights} */ { monitor }) => monitor },
   { path: '/keys', title: 'Keys', mount: keys.mount, allows: (/** @type {Rights} */ { read }) => read.length > 0 },
+  { path: '/callers', title: 'Callers', mount: callers.mount, allows: (/** @type {Rights} */ { admin }) => admin },
   {
     path: '/tokens', title: 'Tokens', mount: tokens.mount,
     allows: (/** @type {Rights} */ { admin, name }) => admin && name !== null,
