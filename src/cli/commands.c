@@ -213,7 +213,8 @@ static const struct cli_command COMMANDS[] = {
       "Reads JSON from FILE or stdin: the output of consens export, an HTTP list,\n"
       "etcdctl get -w json or consul kv export. By default it overwrites keys, and\n"
       "TTLs restart. Keys whose owner is missing are skipped (exit code 3). A failed\n"
-      "import reports how many keys it wrote, and is safe to repeat.\n",
+      "import reports how many keys it wrote, and is safe to repeat.\n"
+      "With --if-absent, the endpoints may be client URLs of etcd's API.\n",
      .takes = TAKES_GUARD,
      .options = cli_import_options,
      .run_client = cli_run_import},

@@ -94,8 +94,8 @@ static bool passes_limit(struct replica *replica, const struct command *command)
 }
 
 /*
- * The rest is too small for the largest value, which all nodes can tell. Under a limit of a few such
- * values that would always hold, so there the leader also goes by the last write that it refused.
+ * The rest is too small for the largest value, which all nodes can tell. Under a limit of a few
+ * such values that would always hold, so there the leader also goes by its last refusal.
  */
 bool replica_lacks_room(const struct replica *replica)
 {

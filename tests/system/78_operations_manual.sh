@@ -322,6 +322,7 @@ serves "and serves" recovered
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
+grep -lE 'keys_deleted|deleted\.json|--sizes' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # restores/undo.sh runs these
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |

@@ -92,10 +92,9 @@ static void a_txn_is_logged_with_the_branch_that_ran(void **state)
     secure_expect(secure_txn("root", TOGGLE), CS_OK, "");
     assert_int_equal(count_logged("=txn put=\"a\" result=ok branch=then revision=2\n"),
                      1);
-    assert_int_equal(
-        count_logged(
-            "=txn delete=\"a\" count=1 delete=\"b\" count=0 result=ok branch=else deleted=1 revision=3\n"),
-        1);
+    assert_int_equal(count_logged("=txn delete=\"a\" count=1 delete=\"b\" count=0 "
+                                  "result=ok branch=else deleted=1 revision=3\n"),
+                     1);
     assert_int_equal(count_logged("keys_deleted"), 0);
 }
 

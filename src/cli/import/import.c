@@ -14,6 +14,7 @@
 #include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/import/import_etcd.h"
 #include "cli/import/import_owned.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
@@ -38,6 +39,7 @@ const struct cli_option cli_import_options[] = {
     {"keep-leases", NULL, CLI_FIELD(struct remote, keeps_leases),
      .help = "attach keys to their leases of etcd's API, and skip\n"
              "those whose lease has ended"},
+    ETCD_URL_OPTIONS,
     {0},
 };
 
@@ -50,7 +52,8 @@ struct batch { // at most one put per key
 
 struct import {
     const struct remote *remote;
-    consens_client_t *client;
+    consens_client_t *client; // NULL: it uses `etcd`
+    struct import_etcd etcd;
     struct input input;
     struct import_file file;
     struct import_fields fields;
@@ -248,6 +251,46 @@ static int finish(struct import *import)
     return code;
 }
 
+/* Returns the exit code. */
+static int write_to_etcd(struct import *import, struct batch *batch)
+{
+    consens_request_t *puts[PUTS_MAX];
+    uint32_t count = 0;
+    uint32_t written = 0;
+    int code = CLI_OK;
+    for (uint32_t i = 0; i < batch->count && code == CLI_OK; i++) {
+        const struct operation *put = &batch->puts[i]->base.command.op;
+        bool is_live = true;
+        if (put->ttl_ms > 0 || put->owner.bytes > 0 ||
+            batch->puts[i]->refusal != CONSENS_OK) {
+            fail(import, "malformed", "%s",
+                 batch->puts[i]->reason != NULL
+                     ? batch->puts[i]->reason
+                     : "a key with a TTL or an owner needs a native port");
+            code = CLI_USAGE;
+        } else if (put->lease != 0) {
+            code = import_etcd_find_lease(&import->etcd, put->lease, &is_live);
+        }
+        if (is_live) {
+            puts[count++] = batch->puts[i];
+        } else {
+            skip(import, batch->puts[i]);
+        }
+    }
+    if (code == CLI_OK && count > 0) {
+        code = import_etcd_write(&import->etcd, puts, count, &written);
+        import->is_unknown = code != CLI_OK && code != CLI_DENIED;
+    }
+    if (code != CLI_OK) {
+        import->is_rejected = true;
+        fail(import, "failed", "a request to the client URL has failed");
+    }
+    import->keys += written;
+    import->kept += code == CLI_OK ? count - written : 0;
+    clear(batch);
+    return code;
+}
+
 /* Waits for the batch in flight, then sends the current one. Returns the exit code. */
 static int flush(struct import *import)
 {
@@ -255,6 +298,9 @@ static int flush(struct import *import)
     int code = finish(import);
     if (import->is_rejected || batch->count == 0) {
         return code;
+    }
+    if (import->client == NULL) {
+        return write_to_etcd(import, batch);
     }
     if (!send_batch(import, batch)) {
         return CLI_USAGE;
@@ -465,6 +511,23 @@ static void print_summary(const struct import *import)
     }
 }
 
+/*
+ * A request to a client URL may be repeated, which only --if-absent makes safe. ETCDCTL_ENDPOINTS
+ * does not count: in a move from etcd it names the source.
+ */
+static int open_cluster(struct import *import)
+{
+    const struct remote *remote = import->remote;
+    char text[ENVIRONMENT_TEXT_BYTES];
+    bool may_be_etcd = remote->flags[OPTION_IF_ABSENT] &&
+                       remote->values[OPTION_FENCE] == NULL &&
+                       (remote->target.endpoints != NULL ||
+                        environment_read("CONSENS_ENDPOINTS", text) != NULL);
+    int code = may_be_etcd ? etcd_url_open(remote, &import->etcd.url) : CLI_CONTINUE;
+    import->etcd.leases = code == CLI_OK ? json_object() : NULL;
+    return code == CLI_CONTINUE ? remote_connect(remote, &import->client) : code;
+}
+
 int cli_run_import(struct remote *remote)
 {
     static struct import import; // too large for the stack
@@ -477,15 +540,16 @@ int cli_run_import(struct remote *remote)
                              .fields.keeps_leases = remote->keeps_leases};
     int code = CLI_USAGE;
     if (input_open(&import.input, remote)) {
-        code = remote_connect(remote, &import.client);
+        code = open_cluster(&import);
     }
-    if (import.client != NULL) {
+    if (code == CLI_OK) {
         catch_interrupts();
         code = run(&import);
         print_summary(&import);
         code = console_flush(code);
     }
     consens_client_destroy(&import.client);
+    json_decref(import.etcd.leases);
     input_close(&import.input);
     import_owned_fini(&import.owned);
     import_fields_fini(&import.fields);

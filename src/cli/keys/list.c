@@ -1,6 +1,6 @@
 /*
- * list.c - `consens ls` prints names or sizes; `consens export` prints everything that `consens import`
- * needs to recreate the keys.
+ * list.c - `consens ls` prints names or sizes; `consens export` prints everything that
+ * `consens import` needs to recreate the keys.
  */
 #include "base/escape.h"
 #include "base/log.h"
@@ -238,9 +238,9 @@ static int print_backup(struct list_output *listing)
     for (int id = 0; id < OPTION_COUNT; id++) {
         if (remote->values[id] != NULL && id != OPTION_END && id != OPTION_DELIMITER &&
             id != OPTION_TIMEOUT) {
-            log_message(
-                "consens %s: --from reads the one revision of a file; select keys only by a prefix and --end",
-                listing->command);
+            log_message("consens %s: --from reads the one revision of a file; "
+                        "select keys only by a prefix and --end",
+                        listing->command);
             return CLI_USAGE;
         }
     }
@@ -336,8 +336,9 @@ int cli_run_export(struct remote *remote)
                                                     isatty(STDOUT_FILENO) == 0};
     int code = print_keys(remote, &scan, &listing);
     if (listing.has_leases) {
-        log_message(
-            "consens export: warning: etcd leases are not exported, only their IDs, so their keys would never expire after an import without --keep-leases");
+        log_message("consens export: warning: etcd leases are not exported, only their "
+                    "IDs, so their keys would never expire after an import without "
+                    "--keep-leases");
     }
     if (code == CLI_OK && listing.shows_progress) {
         (void)fprintf(stderr, "%s\n", plural_of(listing.keys, "key").text);

@@ -1,0 +1,112 @@
+#!/usr/bin/env bash
+# Runs "Undo a deletion" of recovery.md as it is written, with KEYS keys (3000): on three nodes, and on one that
+# starts as etcd with TLS, users and no native port.
+# needs: tools
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+cd "$work" || exit 1
+mkdir bin && ln -s "$consens" bin/consens
+export PATH=$work/bin:$PATH no_proxy='*' ETCDCTL_API=3 LC_ALL=C
+keys=${KEYS:-3000}
+journalctl() { cat "$log"; }
+follow() { # PATTERN: runs that line of the manual
+    eval "$(grep -E -- "$1" "$here/../../config/docs/recovery.md" |
+        sed "s/^\$ //; s/5207/$((revision - 1))/; s|/var/backups/consens/||")"
+}
+revision=0
+is_logged() { follow 'grep keys_deleted' | grep -q -- "$1"; }
+find_revision() {
+    until_true 20 is_logged "$1 revision=[0-9]* clear=\"app/\""
+    is "the log has $1" 0 $?
+    revision=$(follow 'grep keys_deleted' | grep -- "$1" | grep -oP 'revision=\K\d+')
+}
+grant() { etcdctl lease grant 600 | cut -d' ' -f2; }
+contents() { etcdctl get app/ --prefix -w json --command-timeout 1m | tr , '\n' | grep -E '"(key|value|lease)"' | md5sum; }
+fill() { # [OPTION...]: the keys, of which app/ended has a lease that `ruin` revokes
+    { seq -f '{"key":"app/k/%g","value":"'"$(printf %0100d 0)"'"}' $((keys - 4))
+        echo '{"key_base64":"YXBwL/8ACg==","value_base64":"AP8="}'; } | consens import --if-absent "$@"
+    etcdctl put app/leased '' --lease "$(grant)" && etcdctl put app/newer new
+    wanted=$(contents) ended=$(grant)
+    etcdctl put app/ended x --lease "$ended" && etcdctl put app/newer old && etcdctl put apps outside
+} >out
+ruin() { etcdctl lease revoke "$ended" && etcdctl put app/newer new; } >out
+undo() { # WHAT EXPORT IMPORT
+    local began
+    began=$(now_ms)
+    follow "$2" 2>out && follow "$3" >out 2>&1
+    like "$1: a key is skipped, and one is kept" "^3 .*app/ended.*1 key existed.*all other $((keys - 2)) keys" "$? $(paste -s out)"
+    below "$1: milliseconds" 60000 $(($(now_ms) - began))
+    is "$1: keys, values and leases are back" "$wanted" "$(contents)"
+}
+
+# ---- native ports
+etcd_cluster 3
+CONSENS_ENDPOINTS=$(url 0) ETCDCTL_ENDPOINTS=$(etcd_address 0) log=node-2.log
+export CONSENS_ENDPOINTS ETCDCTL_ENDPOINTS
+fill
+consens snapshot save keys.snapshot >out
+bytes=$(($(seq $((keys - 4)) | wc -c) + 105 * (keys - 4) + 41))
+is 'the largest prefix comes last' "11 1 apps $bytes $keys app/" "$(follow '^consens ls --sizes' | xargs)"
+is 'a backup has the same sizes' "$(consens ls app/ --sizes --json)" "$(consens ls app/ --sizes --json --from keys.snapshot)"
+code -XDELETE "$(url 0)/app/?recurse" >out
+ruin
+find_revision "deleted=$keys"
+like 'the node that was asked has the address' 'keys_deleted user=- address=127.0.0.1 ' "$(cat node-0.log)"
+undo history 'export .*--revision' 'import .*leases$'
+mv deleted.json past.json
+follow 'export .*--from' 2>out
+is 'the backup gives the same file' '' "$(cmp past.json deleted.json 2>&1)"
+is 'a second import writes only the key that loses its lease' '{"code":"ok","keys":1,"kept":'$((keys - 1))'}' \
+    "$(consens import deleted.json --if-absent --json 2>out)"
+like 'a stale fencing token is not taken for existing keys' 'precondition_failed","keys":0,"kept":1' \
+    "$(printf '{"key":"%s","value":""}' apps none | consens import --if-absent --fence apps=1 --json)"
+head -c 100000 keys.snapshot >cut.snapshot
+is 'a damaged backup gives no key' 65 "$(consens export --from cut.snapshot 2>out; echo $?)"
+is 'a backup has no past' 2 "$(consens export --from keys.snapshot --revision 1 2>out; echo $?)"
+for i in 0 1 2; do kill_nine $i; done
+
+# ---- a deletion that is larger than the history
+free_ports 1 && etcd_ports=() && start_all && until_true 30 all_ready
+CONSENS_ENDPOINTS=$(url 0) log=node-0.log
+head -c 1000000 /dev/urandom >value
+code -XPUT "$(url 0)/app/[1-20]?ttl=1h" --data-binary @value >out
+{ consens put app/0 owned --owner app/9 && consens snapshot save keys.snapshot && consens clear app/; } >out
+find_revision 'address=127.0.0.1 deleted=21'
+like 'the history has lost it' changes_lost "$(follow 'export .*--revision' 2>&1)"
+is 'the backup has it' '21 keys' "$(follow 'export .*--from' && follow 'import .*leases$')"
+like 'with TTLs and owners' '"owner":"app/9".*"ttl_ms":3600000' "$(consens ls --json --keys | paste -s)"
+kill_nine 0
+
+# ---- started as etcd
+free_ports 3 && with_etcd
+unset CONSENS_ENDPOINTS
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=root -addext subjectAltName=IP:127.0.0.1 \
+    -keyout key.pem -out cert.pem 2>out
+at=https://$(etcd_address 0) log=node-etcd.log
+consens etcd --bcrypt-cost 4 --listen-client-urls "$at" --advertise-client-urls "$at" --listen-peer-urls "$(url 0)" \
+    --cert-file cert.pem --key-file key.pem --trusted-ca-file cert.pem --client-cert-auth >$log 2>&1 &
+pids[0]=$!
+export ETCDCTL_ENDPOINTS=$at ETCDCTL_CACERT=cert.pem ETCDCTL_CERT=cert.pem ETCDCTL_KEY=key.pem
+until_true 30 grep -q 'ready to serve' $log
+{ etcdctl user add root:secret && etcdctl auth enable; } >out 2>&1
+fill --endpoints "$at"
+etcdctl snapshot save keys.snapshot >out 2>&1
+etcdctl del app/ --prefix --command-timeout 1m >out
+ruin
+find_revision "user=root address=127.0.0.1 deleted=$keys"
+undo 'as etcd' '^etcdctl get' 'import .*--endpoints'
+printf 'version("apps") = "0"\n\ndel apps\n\ndel app/ --prefix\n\n' | etcdctl txn --command-timeout 1m >out
+find_revision "deleted=$((keys - 1))"
+etcdctl put app/newer new >out
+undo 'as etcd, from a snapshot' 'export .*--from' 'import .*--endpoints'
+
+# ---- a snapshot that etcd wrote
+kill_nine 0
+unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
+ETCDCTL_ENDPOINTS=$(url 1)
+etcd --data-dir real --listen-client-urls "$(url 1)" --advertise-client-urls "$(url 1)" --listen-peer-urls "$(url 2)" >etcd.log 2>&1 &
+pids[1]=$!
+until_true 30 etcdctl put app/k v >out 2>&1
+etcdctl snapshot save keys.snapshot >out 2>&1
+follow 'export .*--from'
+like "etcd's snapshot is read" '^\{"key":"app/k","value":"v",' "$(cat deleted.json)"
