@@ -258,9 +258,10 @@ static void warn_of_space(const struct replica *replica, struct list *list)
              limit.is_for_disk ? "disk space" : "memory");
     }
     if (replica_lacks_room(replica)) {
-        warn(list, "the store is out of space (alarm NOSPACE): new values are refused "
-                   "unless they fit the rest of the quota. `consens ls --sizes` "
-                   "shows the largest prefixes");
+        warn(list, "nospace",
+             "the store is out of space (alarm NOSPACE): new values are refused "
+             "unless they fit the rest of the quota. `consens ls --sizes` "
+             "shows the largest prefixes");
     }
     const struct replica_settings *own = replica_settings_of(replica);
     if (!mask_has(replica_view(replica)->voters, own->core.seat) &&
