@@ -146,7 +146,7 @@ static bool read_mix(struct reading *reading, const char *value)
             (equals != NULL && !read_number(equals + 1, 1000000, &share))) {
             return refuse(
                 reading, item,
-                "expected shares of put, get, local, delete, cas: put=50,get=50");
+                "expected shares of put, get, local, delete, cas, list, connect: put=50,get=50");
         }
         plan->mix_sum += (uint32_t)share - plan->mix[kind];
         plan->mix[kind] = (uint32_t)share;
@@ -268,6 +268,9 @@ static const struct flag flags[] = {
      FORM_TEXT, AT(token_file), 0, 0, NULL},
     {"ca", "FILE", "the cluster's ca.pem [CONSENS_CA]",
      FORM_TEXT, AT(ca_file), 0, 0, NULL},
+    {"cert", "FILE", "a client certificate for https:// endpoints",
+     FORM_TEXT, AT(certificate_file), 0, 0, NULL},
+    {"key", "FILE", "its private key", FORM_TEXT, AT(key_file), 0, 0, NULL},
     {"clients", "N", "concurrent clients, one message in flight each [1]",
      FORM_NUMBER, AT(clients), 1, PLAN_CLIENTS_MAX, NULL},
     {"batch", "N", "operations per message, ZeroMQ only [1]",
@@ -276,6 +279,8 @@ static const struct flag flags[] = {
      FORM_NUMBER, AT(threads), 1, PLAN_THREADS_MAX, NULL},
     {"connections", "N", "ZeroMQ, gRPC: shared by the clients [one per endpoint]",
      FORM_NUMBER, AT(connections), 1, PLAN_CLIENTS_MAX, NULL},
+    {"watchers", "N", "gRPC: watch streams that must receive each put [0]",
+     FORM_NUMBER, AT(watchers), 0, PLAN_CLIENTS_MAX, NULL},
     {"rate", "N", "open loop: operations per second, timed from when each is due",
      FORM_BIG, AT(rate), 1, UINT64_C(100000000), NULL},
     {"duration", "TIME", "length of the measurement: 10s, 500ms, 2m [10s]",
@@ -284,7 +289,7 @@ static const struct flag flags[] = {
      FORM_TIME, AT(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
     {"timeout", "TIME", "fail an operation that gets no response in this time [5s]",
      FORM_TIME, AT(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
-    {"mix", "LIST", "shares of put, get, local, delete, cas [put]",
+    {"mix", "LIST", "shares of put, get, local, delete, cas, list, connect [put]",
      FORM_OWN, 0, 0, 0, read_mix},
     {"value-size", "N", "value size in bytes, or MIN..MAX [100]",
      FORM_OWN, 0, 0, 0, read_sizes},
@@ -429,8 +434,12 @@ static const char *find_security_conflict(const struct plan *plan)
     if (plan->is_secure && plan->local_nodes == 0) {
         return "--secure requires --local; pass other clusters' tokens with --token-file";
     }
-    if (plan->protocol == PLAN_GRPC && plan->is_https) {
-        return "--protocol grpc requires http:// endpoints";
+    if ((plan->certificate_file != NULL) != (plan->key_file != NULL) ||
+        (plan->key_file != NULL && !plan->is_https)) {
+        return "--cert and --key require each other, and https:// endpoints";
+    }
+    if (plan->protocol == PLAN_GRPC && plan->token_file != NULL) {
+        return "--protocol grpc sends no token; use --cert and --key";
     }
     return plan->local_nodes > 0 && (plan->token_file != NULL || plan->ca_file != NULL)
                ? "--token-file and --ca require --endpoints; with --local, use --secure"
@@ -446,6 +455,21 @@ static const char *find_batch_conflict(const struct plan *plan)
     }
     return plan->rate > 0 && plan->rate < plan->batch ? "--rate must be at least --batch"
                                                       : NULL;
+}
+
+static const char *find_grpc_conflict(const struct plan *plan)
+{
+    if (plan->protocol != PLAN_GRPC &&
+        plan->watchers + plan->mix[OPERATION_LIST] + plan->mix[OPERATION_CONNECT] > 0) {
+        return "--watchers, list and connect require --protocol grpc";
+    }
+    if (plan->watchers > 0 &&
+        (plan->threads > 1 || plan->mix[OPERATION_PUT] != plan->mix_sum)) {
+        return "--watchers requires one thread and --mix put";
+    }
+    return plan->mix[OPERATION_CONNECT] > 0 && plan->connections != plan->clients
+               ? "connect requires as many --connections as --clients"
+               : NULL;
 }
 
 /* Returns an error message if two options conflict, otherwise NULL. */
@@ -475,7 +499,7 @@ static const char *find_conflict(const struct reading *reading)
     if (plan->history_path != NULL && !plan->must_check) {
         return "--history requires --check";
     }
-    if ((plan->protocol == PLAN_ZEROMQ || plan->protocol == PLAN_GRPC) &&
+    if (plan->protocol == PLAN_ZEROMQ &&
         plan->connections > PLAN_LANES_MAX * plan->threads) {
         return "at most 7 --connections per thread are allowed";
     }
@@ -483,6 +507,7 @@ static const char *find_conflict(const struct reading *reading)
         return "--threads must not exceed --clients";
     }
     const char *conflict = find_batch_conflict(plan);
+    conflict = conflict != NULL ? conflict : find_grpc_conflict(plan);
     return conflict != NULL ? conflict : find_security_conflict(plan);
 }
 
@@ -542,7 +567,8 @@ bool command_line_read(int argument_count,
 
 const char *operation_kind_name(enum operation_kind kind)
 {
-    static const char *const names[] = {"put", "get", "local", "delete", "cas"};
+    static const char *const names[] = {"put", "get",  "local",  "delete",
+                                        "cas", "list", "connect"};
     return kind < OPERATION_KINDS ? names[kind] : "unknown";
 }
 

@@ -1,20 +1,25 @@
 /*
- * grpc.c - the driver for etcd's gRPC API, without TLS. Clients share the connections of their
+ * grpc.c - the driver for etcd's gRPC API. Clients share the connections of their
  * thread, with one HTTP/2 stream for each request. A connection that breaks is opened again, to
  * the next endpoint, when one of its clients sends.
+ *
+ * With watchers, a put ends when it has its response and every watcher has its event. A watcher
+ * is never resumed, so the puts time out if one breaks, or gets an event twice or out of order.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): ppoll
 #include "loadtest/driver.h"
 
 #include "base/check.h"
 #include "etcd/proto/message.h"
-#include "loadtest/message.h"
 #include "loadtest/now.h"
+#include "loadtest/protobuf.h"
+#include "loadtest/tls.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
+#include <openssl/ssl.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -30,13 +35,19 @@ struct lane {
     struct grpc *grpc;
     nghttp2_session *session; // NULL: closed
     int socket;
+    SSL *tls;                       // NULL: plain
+    enum tls_client_step handshake; // READY if plain
     uint32_t endpoint;
     struct cs_buffer out;
 };
 
-struct stream { // of one client
+struct stream { // of one client or watcher
     int32_t id; // 0: no request is in flight
     bool is_ok; // grpc-status was 0
+    bool is_watch;
+    bool is_created;        // a watch has had its first response
+    uint32_t awaited_count; // the response and the events that a request still lacks
+    uint64_t revision;      // of a watch's last event; UINT64_MAX after a wrong one
     size_t sent_bytes;
     struct cs_buffer request;
     struct cs_buffer response;
@@ -44,66 +55,16 @@ struct stream { // of one client
 
 struct grpc {
     struct driver_setup setup;
-    struct lane lanes[PLAN_LANES_MAX];
+    struct lane *lanes;
+    struct pollfd *polled; // by lane
     uint32_t lane_count;
-    struct stream *streams; // by client
+    struct stream *streams; // the clients, then the watchers
+    uint32_t stream_count;
+    uint32_t created_count;
     struct cs_buffer value;
 };
 
-/* ---- messages ---- */
-
-static const char *pack_request(struct grpc *grpc,
-                                const struct driver_operation *operation,
-                                struct cs_buffer *out)
-{
-    char text[MESSAGE_KEY_BYTES_MAX];
-    size_t bytes = message_print_key(text, grpc->setup.plan->prefix, operation->key);
-    ProtobufCBinaryData key = message_bytes(view_of(text, bytes));
-    if (operation->kind == OPERATION_PUT) {
-        Pb__PutRequest put = PB__PUT_REQUEST__INIT;
-        grpc->value.bytes = 0;
-        driver_put_value(buffer_extend(&grpc->value, operation->value_bytes),
-                         operation->value, operation->value_bytes);
-        put.key = key;
-        put.value = message_bytes(view_of_buffer(&grpc->value));
-        message_pack(out, &put.base);
-        return "/etcdserverpb.KV/Put";
-    }
-    if (operation->kind == OPERATION_DELETE) {
-        Pb__DeleteRequest deletion = PB__DELETE_REQUEST__INIT;
-        deletion.key = key;
-        message_pack(out, &deletion.base);
-        return "/etcdserverpb.KV/DeleteRange";
-    }
-    Pb__RangeRequest range = PB__RANGE_REQUEST__INIT;
-    range.key = key;
-    range.serializable = operation->kind == OPERATION_LOCAL;
-    message_pack(out, &range.base);
-    return "/etcdserverpb.KV/Range";
-}
-
-static uint32_t read_result(enum operation_kind kind, struct cs_view bytes)
-{
-    const ProtobufCMessageDescriptor *type =
-        kind == OPERATION_PUT      ? &pb__put_response__descriptor
-        : kind == OPERATION_DELETE ? &pb__delete_response__descriptor
-                                   : &pb__range_response__descriptor;
-    struct arena arena = {0};
-    struct error error = {0};
-    const void *response = message_unpack(type, bytes, &arena, &error);
-    uint32_t result = CS_UPDATED;
-    if (response == NULL) {
-        result = DRIVER_GARBLED;
-    } else if (kind == OPERATION_DELETE) {
-        const Pb__DeleteResponse *deletion = response;
-        result = deletion->deleted > 0 ? CS_DELETED : CS_NOT_FOUND;
-    } else if (kind != OPERATION_PUT) {
-        const Pb__RangeResponse *range = response;
-        result = range->n_kvs > 0 ? CS_OK : CS_NOT_FOUND;
-    }
-    arena_fini(&arena);
-    return result;
-}
+/* ---- completion ---- */
 
 static void finish(struct grpc *grpc, uint32_t client, uint32_t result)
 {
@@ -113,6 +74,44 @@ static void finish(struct grpc *grpc, uint32_t client, uint32_t result)
     operation->version = UINT64_MAX;
     grpc->streams[client].id = 0;
     grpc->setup.finish(grpc->setup.context, client);
+}
+
+static void count_event(struct grpc *grpc, uint64_t value)
+{
+    for (uint32_t client = 0; client < grpc->setup.client_count; client++) {
+        struct stream *stream = &grpc->streams[client];
+        if (stream->id != 0 && grpc->setup.clients[client].operations->value == value &&
+            --stream->awaited_count == 0) {
+            finish(grpc, client, CS_UPDATED);
+        }
+    }
+}
+
+static void take_events(struct grpc *grpc, struct stream *watch)
+{
+    struct cs_buffer *in = &watch->response;
+    size_t at = 0;
+    while (in->bytes - at >= PREFIX_BYTES) {
+        uint32_t length = 0;
+        memcpy(&length, in->data + at + 1, sizeof length);
+        struct cs_view response = view_of(in->data + at + PREFIX_BYTES, ntohl(length));
+        if (response.bytes > in->bytes - at - PREFIX_BYTES) {
+            break;
+        }
+        at += PREFIX_BYTES + response.bytes;
+        grpc->created_count += watch->is_created ? 0U : 1U;
+        watch->is_created = true;
+        struct protobuf_event event;
+        while (protobuf_take_event(&response, &event)) {
+            watch->revision =
+                event.revision > watch->revision ? event.revision : UINT64_MAX;
+            if (watch->revision != UINT64_MAX) {
+                count_event(grpc, event.value);
+            }
+        }
+    }
+    in->bytes -= at;
+    memmove(in->data, in->data + at, in->bytes);
 }
 
 /* ---- callbacks of nghttp2; an expired request has no stream ---- */
@@ -136,6 +135,7 @@ static ssize_t give_request(nghttp2_session *session,
     if (left <= bytes) {
         bytes = left;
         *flags |= NGHTTP2_DATA_FLAG_EOF;
+        *flags |= stream->is_watch ? NGHTTP2_DATA_FLAG_NO_END_STREAM : 0U;
     }
     memcpy(out, stream->request.data + stream->sent_bytes, bytes);
     stream->sent_bytes += bytes;
@@ -172,10 +172,12 @@ static int take_data(nghttp2_session *session,
                      void *lane)
 {
     (void)flags;
-    (void)lane;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream != NULL && stream->response.bytes < WINDOW_BYTES) {
         buffer_append(&stream->response, data, bytes);
+        if (stream->is_watch) {
+            take_events(((struct lane *)lane)->grpc, stream);
+        }
     }
     return 0;
 }
@@ -185,19 +187,21 @@ static int end_stream(nghttp2_session *session, int32_t id, uint32_t code, void 
 {
     (void)code;
     struct grpc *grpc = ((struct lane *)context)->grpc;
-    const struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
-    if (stream == NULL) {
+    struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
+    if (stream == NULL || stream->is_watch) {
         return 0;
     }
     uint32_t client = (uint32_t)(stream - grpc->streams);
     const struct cs_buffer *response = &stream->response;
     uint32_t result = CS_UNKNOWN;
     if (stream->is_ok && response->bytes >= PREFIX_BYTES) {
-        result = read_result(
-            grpc->setup.clients[client].operations->kind,
+        result = protobuf_read_result(
+            grpc->setup.clients[client].operations->kind, grpc->setup.plan->key_count,
             view_of(response->data + PREFIX_BYTES, response->bytes - PREFIX_BYTES));
     }
-    finish(grpc, client, result);
+    if (result != CS_UPDATED || --stream->awaited_count == 0) {
+        finish(grpc, client, result);
+    }
     return 0;
 }
 
@@ -225,8 +229,9 @@ static bool open_lane(struct lane *lane)
     const int one = 1;
     struct address address = {0};
     struct sockaddr_storage to;
-    if (!driver_resolve(&plan->endpoints[lane->endpoint++ % plan->endpoint_count],
-                        &address)) {
+    const struct plan_endpoint *endpoint =
+        &plan->endpoints[lane->endpoint++ % plan->endpoint_count];
+    if (!driver_resolve(endpoint, &address)) {
         return false;
     }
     socklen_t bytes = address_to_socket(&address, &to);
@@ -236,6 +241,12 @@ static bool open_lane(struct lane *lane)
     }
     (void)setsockopt(lane->socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     (void)connect(lane->socket, (const struct sockaddr *)&to, bytes); // send() will tell
+    if (plan->tls != NULL) {
+        static const uint8_t protocols[] = {2, 'h', '2'};
+        lane->tls = tls_client_new(plan->tls, lane->socket, endpoint->host);
+        CHECK(SSL_set_alpn_protos(lane->tls, protocols, sizeof protocols) == 0);
+        lane->handshake = TLS_CLIENT_WANTS_OUT;
+    }
     start_session(lane);
     return true;
 }
@@ -246,6 +257,8 @@ static void close_lane(struct lane *lane)
     nghttp2_session_del(lane->session);
     lane->session = NULL;
     lane->out.bytes = 0;
+    SSL_free(lane->tls);
+    lane->tls = NULL;
     (void)close(lane->socket);
     for (uint32_t client = (uint32_t)(lane - grpc->lanes);
          client < grpc->setup.client_count; client += grpc->lane_count) {
@@ -255,7 +268,7 @@ static void close_lane(struct lane *lane)
     }
 }
 
-/* These two return false if the connection is lost. */
+/* These three return false if the connection is lost. */
 static bool send_frames(struct lane *lane)
 {
     const uint8_t *frames = NULL;
@@ -266,7 +279,9 @@ static bool send_frames(struct lane *lane)
     if (bytes < 0 || lane->out.bytes == 0) {
         return bytes == 0;
     }
-    bytes = send(lane->socket, lane->out.data, lane->out.bytes, MSG_NOSIGNAL);
+    bytes = lane->tls != NULL
+                ? tls_client_send(lane->tls, lane->out.data, lane->out.bytes)
+                : send(lane->socket, lane->out.data, lane->out.bytes, MSG_NOSIGNAL);
     if (bytes > 0) {
         lane->out.bytes -= (size_t)bytes;
         memmove(lane->out.data, lane->out.data + bytes, lane->out.bytes);
@@ -277,31 +292,31 @@ static bool send_frames(struct lane *lane)
 static bool receive_frames(struct lane *lane)
 {
     uint8_t frames[READ_BYTES];
-    ssize_t bytes = recv(lane->socket, frames, sizeof frames, 0);
-    if (bytes < 0) {
-        return errno == EAGAIN || errno == EINTR;
+    do { // poll() does not report the records that OpenSSL has read ahead
+        ssize_t bytes = lane->tls != NULL
+                            ? tls_client_receive(lane->tls, frames, sizeof frames)
+                            : recv(lane->socket, frames, sizeof frames, 0);
+        if (bytes < 0) {
+            return errno == EAGAIN || errno == EINTR;
+        }
+        if (bytes == 0 ||
+            nghttp2_session_mem_recv(lane->session, frames, (size_t)bytes) < 0) {
+            return false;
+        }
+    } while (lane->tls != NULL && SSL_has_pending(lane->tls) == 1);
+    return true;
+}
+
+static bool serve_lane(struct lane *lane, int events)
+{
+    if (lane->handshake != TLS_CLIENT_READY) {
+        lane->handshake = tls_client_shake(lane->tls);
+        return lane->handshake != TLS_CLIENT_FAILED;
     }
-    return bytes > 0 &&
-           nghttp2_session_mem_recv(lane->session, frames, (size_t)bytes) >= 0;
+    return events == POLLOUT || receive_frames(lane);
 }
 
 /* ---- the driver ---- */
-
-static void *grpc_open(const struct driver_setup *setup)
-{
-    const struct plan *plan = setup->plan;
-    struct grpc *grpc = calloc(1, sizeof *grpc);
-    CHECK(grpc != NULL);
-    grpc->setup = *setup;
-    grpc->streams = calloc(setup->client_count, sizeof *grpc->streams);
-    CHECK(grpc->streams != NULL);
-    grpc->lane_count = (plan->connections + plan->threads - 1) / plan->threads;
-    for (uint32_t i = 0; i < grpc->lane_count; i++) {
-        grpc->lanes[i].grpc = grpc;
-        grpc->lanes[i].endpoint = setup->thread + i * plan->threads;
-    }
-    return grpc;
-}
 
 static nghttp2_nv header_of(const char *name, const char *value)
 {
@@ -311,24 +326,29 @@ static nghttp2_nv header_of(const char *name, const char *value)
                         NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
 }
 
-static void grpc_start(void *state, uint32_t client)
+/* Returns false if there is no connection. */
+static bool start_stream(struct grpc *grpc, uint32_t index)
 {
-    struct grpc *grpc = state;
-    struct lane *lane = &grpc->lanes[client % grpc->lane_count];
-    struct stream *stream = &grpc->streams[client];
+    const struct plan *plan = grpc->setup.plan;
+    struct lane *lane = &grpc->lanes[index % grpc->lane_count];
+    struct stream *stream = &grpc->streams[index];
     if (lane->session == NULL && !open_lane(lane)) {
-        finish(grpc, client, DRIVER_NOT_SENT);
-        return;
+        return false;
     }
+    stream->is_watch = index >= grpc->setup.client_count;
+    stream->awaited_count = 1 + plan->watchers;
     stream->is_ok = false;
     stream->sent_bytes = stream->request.bytes = stream->response.bytes = 0;
     *buffer_extend(&stream->request, PREFIX_BYTES) = 0;
     const char *path =
-        pack_request(grpc, grpc->setup.clients[client].operations, &stream->request);
+        stream->is_watch
+            ? protobuf_pack_watch(plan->prefix, &stream->request)
+            : protobuf_pack_request(plan->prefix, grpc->setup.clients[index].operations,
+                                    &grpc->value, &stream->request);
     const uint32_t length = htonl((uint32_t)(stream->request.bytes - PREFIX_BYTES));
     memcpy(stream->request.data + 1, &length, sizeof length);
     const nghttp2_nv headers[] = {header_of(":method", "POST"),
-                                  header_of(":scheme", "http"),
+                                  header_of(":scheme", plan->is_https ? "https" : "http"),
                                   header_of(":path", path),
                                   header_of(":authority", "loadtest"),
                                   header_of("content-type", "application/grpc"),
@@ -339,20 +359,35 @@ static void grpc_start(void *state, uint32_t client)
     if (stream->id < 0) { // the connection has run out of ids
         close_lane(lane);
     }
+    return true;
+}
+
+static void grpc_start(void *state, uint32_t client)
+{
+    struct grpc *grpc = state;
+    struct lane *lane = &grpc->lanes[client % grpc->lane_count];
+    if (grpc->setup.clients[client].operations->kind == OPERATION_CONNECT &&
+        lane->session != NULL) {
+        close_lane(lane);
+    }
+    if (!start_stream(grpc, client)) {
+        finish(grpc, client, DRIVER_NOT_SENT);
+    }
 }
 
 static void grpc_wait(void *state, uint64_t until_ns)
 {
     struct grpc *grpc = state;
-    struct pollfd polled[PLAN_LANES_MAX];
+    struct pollfd *polled = grpc->polled;
     for (uint32_t i = 0; i < grpc->lane_count; i++) {
         struct lane *lane = &grpc->lanes[i];
-        if (lane->session != NULL && !send_frames(lane)) {
+        if (lane->session != NULL && lane->handshake == TLS_CLIENT_READY &&
+            !send_frames(lane)) {
             close_lane(lane);
         }
-        polled[i] =
-            (struct pollfd){.fd = lane->session == NULL ? -1 : lane->socket,
-                            .events = lane->out.bytes > 0 ? POLLIN | POLLOUT : POLLIN};
+        bool wants_out = lane->out.bytes > 0 || lane->handshake == TLS_CLIENT_WANTS_OUT;
+        polled[i] = (struct pollfd){.fd = lane->session == NULL ? -1 : lane->socket,
+                                    .events = wants_out ? POLLIN | POLLOUT : POLLIN};
     }
     uint64_t now = now_ns();
     uint64_t left_ns = until_ns > now ? until_ns - now : 0;
@@ -360,10 +395,44 @@ static void grpc_wait(void *state, uint64_t until_ns)
                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
     (void)ppoll(polled, grpc->lane_count, &left, NULL);
     for (uint32_t i = 0; i < grpc->lane_count; i++) {
-        if ((polled[i].revents & ~POLLOUT) != 0 && !receive_frames(&grpc->lanes[i])) {
+        if (polled[i].revents != 0 && !serve_lane(&grpc->lanes[i], polled[i].revents)) {
             close_lane(&grpc->lanes[i]);
         }
     }
+}
+
+static void start_watchers(struct grpc *grpc)
+{
+    const struct plan *plan = grpc->setup.plan;
+    uint64_t until_ns = now_ns() + plan->timeout_ms * NS_PER_MS;
+    for (uint32_t i = grpc->setup.client_count; i < grpc->stream_count; i++) {
+        (void)start_stream(grpc, i);
+    }
+    while (grpc->created_count < plan->watchers && now_ns() < until_ns) {
+        grpc_wait(grpc, until_ns);
+    }
+}
+
+static void *grpc_open(const struct driver_setup *setup)
+{
+    const struct plan *plan = setup->plan;
+    struct grpc *grpc = calloc(1, sizeof *grpc);
+    CHECK(grpc != NULL);
+    grpc->setup = *setup;
+    grpc->stream_count = setup->client_count + plan->watchers;
+    grpc->streams = calloc(grpc->stream_count, sizeof *grpc->streams);
+    CHECK(grpc->streams != NULL);
+    grpc->lane_count = (plan->connections + plan->threads - 1) / plan->threads;
+    grpc->lanes = calloc(grpc->lane_count, sizeof *grpc->lanes);
+    grpc->polled = calloc(grpc->lane_count, sizeof *grpc->polled);
+    CHECK(grpc->lanes != NULL);
+    CHECK(grpc->polled != NULL);
+    for (uint32_t i = 0; i < grpc->lane_count; i++) {
+        grpc->lanes[i].grpc = grpc;
+        grpc->lanes[i].endpoint = setup->thread + i * plan->threads;
+    }
+    start_watchers(grpc);
+    return grpc;
 }
 
 static void grpc_expire(void *state, uint32_t client)
@@ -385,12 +454,14 @@ static void grpc_close(void *state)
         }
         buffer_fini(&grpc->lanes[i].out);
     }
-    for (uint32_t i = 0; i < grpc->setup.client_count; i++) {
+    for (uint32_t i = 0; i < grpc->stream_count; i++) {
         buffer_fini(&grpc->streams[i].request);
         buffer_fini(&grpc->streams[i].response);
     }
     buffer_fini(&grpc->value);
     free(grpc->streams);
+    free(grpc->lanes);
+    free(grpc->polled);
     free(grpc);
 }
 

@@ -24,7 +24,9 @@ enum operation_kind {
     OPERATION_GET,   // linearizable
     OPERATION_LOCAL, // a read of the node's own state
     OPERATION_DELETE,
-    OPERATION_CAS, // a put, if the key still has the revision last seen
+    OPERATION_CAS,     // a put, if the key still has the revision last seen
+    OPERATION_LIST,    // gRPC: a linearizable read of all keys
+    OPERATION_CONNECT, // gRPC: a new connection, and a local read on it
     OPERATION_KINDS,
 };
 
@@ -35,7 +37,7 @@ enum {
     PLAN_THREADS_MAX = 64,
     PLAN_CLIENTS_MAX = 16384,
     PLAN_BATCH_MAX = 1024,
-    PLAN_LANES_MAX = 7, // ZeroMQ sockets or gRPC connections of a thread
+    PLAN_LANES_MAX = 7, // ZeroMQ sockets of a thread
     PLAN_NODES_MAX = 7,
     PLAN_PIDS_MAX = 16,
     PLAN_SECONDS_MAX = 24 * 3600,
@@ -63,8 +65,10 @@ struct plan {
 
     bool is_https;          // of the endpoints
     bool is_secure;         // a local cluster has a secret
-    const char *token_file; // these two may be NULL
+    const char *token_file; // these four may be NULL
     const char *ca_file;
+    const char *certificate_file;
+    const char *key_file;
     // Set by security.h:
     char token[TOKEN_TEXT_BYTES]; // "": none
     struct credential curve;      // the first key is used
@@ -74,6 +78,7 @@ struct plan {
     uint32_t batch;   // operations of a message
     uint32_t threads;
     uint32_t connections; // ZeroMQ, gRPC: shared by the clients; HTTP: one a client
+    uint32_t watchers;    // gRPC: streams on those connections that watch the prefix
     uint64_t rate;        // operations a second, at fixed moments; 0: closed loop
     uint64_t warmup_ms;
     uint64_t duration_ms;

@@ -140,6 +140,12 @@ static double fault_second(const struct report *report, uint64_t at_ns)
                : ((double)at_ns - (double)report->measure_ns) / (double)NS_PER_S;
 }
 
+/* A put is only answered once every watcher has its event. */
+static uint64_t count_events(const struct report *report)
+{
+    return report->counts->answered_in_time * report->plan->watchers;
+}
+
 void report_print_text(FILE *out, const struct report *report)
 {
     print_plan(out, report->plan);
@@ -151,6 +157,11 @@ void report_print_text(FILE *out, const struct report *report)
     }
     (void)fprintf(out, "  %.0f operations/s, %" PRIu64 " failed\n",
                   report_throughput(report), worker_counts_failed(report->counts));
+    if (report->plan->watchers > 0) {
+        (void)fprintf(out, "  %" PRIu64 " watch events received, %.0f/s\n",
+                      count_events(report),
+                      report_throughput(report) * report->plan->watchers);
+    }
     (void)fputs(
         "  latency        count     p50 us     p90 us     p99 us   p99.9 us  p99.99 "
         "us     max us\n",
@@ -327,6 +338,7 @@ void report_print_json(FILE *out, const struct report *report)
                   counts->measured_ns / NS_PER_MS, report_throughput(report),
                   worker_counts_failed(counts), counts->unsent,
                   (double)counts->unsent_wait_ns / 1e6);
+    (void)fprintf(out, ",\"events\":%" PRIu64, count_events(report));
     put_latencies(out, counts);
     put_moments(out, counts);
     put_surroundings(out, report);

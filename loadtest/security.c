@@ -23,7 +23,15 @@ static bool open_tls(struct plan *plan, const char *ca_file, struct error *out_e
 {
     (void)signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL
     plan->tls = tls_client_trust(ca_file, out_error);
-    return plan->tls != NULL;
+    if (plan->tls == NULL || plan->certificate_file == NULL) {
+        return plan->tls != NULL;
+    }
+    return (SSL_CTX_use_certificate_chain_file(plan->tls, plan->certificate_file) == 1 &&
+            SSL_CTX_use_PrivateKey_file(plan->tls, plan->key_file, SSL_FILETYPE_PEM) ==
+                1 &&
+            SSL_CTX_check_private_key(plan->tls) == 1) ||
+           error_set(out_error, "cannot read a certificate from %s and its key from %s",
+                     plan->certificate_file, plan->key_file);
 }
 
 static void set_token(struct plan *plan, const struct token *token)

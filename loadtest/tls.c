@@ -20,7 +20,9 @@ SSL_CTX *tls_client_trust(const char *ca_file, struct error *out_error)
     char groups[] = "X25519:P-256:P-384";
     (void)SSL_CTX_set1_groups_list(context, groups);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
+                                        SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN); // as Go's clients
     (void)SSL_CTX_set_read_ahead(context, 1); // one system call for a record, not two
     if ((ca_file != NULL ? SSL_CTX_load_verify_file(context, ca_file)
                          : SSL_CTX_set_default_verify_paths(context)) != 1) {

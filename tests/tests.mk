@@ -387,5 +387,5 @@ cppcheck: generated
 	@mkdir -p build/cppcheck
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \
-	    --suppress='unreadVariable:src/etcd/api/*' --suppress=unreadVariable:loadtest/grpc.c \
+	    --suppress='unreadVariable:src/etcd/api/*' --suppress=unreadVariable:loadtest/protobuf.c \
 	    --cppcheck-build-dir=build/cppcheck $(LINT_FLAGS) $(LINT_FILES)

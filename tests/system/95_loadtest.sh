@@ -100,3 +100,28 @@ key=$(sed -n 's/^lied about //p' "$work/liar.out")
 like '... who told one lie' '^check-' "$key"
 like '... which the judges see' 'search: VIOLATED' "$(cat "$work/load.out")"
 like '... and show' "\* line .* get $key .* found" "$(cat "$work/load.out")"
+
+# etcd's gRPC API, on a node that requires a client certificate.
+free_ports 2
+openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=load -addext subjectAltName=IP:127.0.0.1 \
+    -keyout "$work/key" -out "$work/pem" 2>/dev/null
+"$consens" etcd --data-dir "$work/etcd" --listen-client-urls "https://127.0.0.1:${ports[0]}" --listen-peer-urls "$(url 1)" \
+    --cert-file "$work/pem" --key-file "$work/key" --trusted-ca-file "$work/pem" >"$work/etcd.log" 2>&1 &
+helpers+=($!)
+until_true 20 grep -qs 'ready to serve client' "$work/etcd.log"
+grpc=(--protocol grpc --endpoints "https://127.0.0.1:${ports[0]}" --ca "$work/pem" --warmup 0 --duration 300ms
+    --timeout 30s --keys 50 --json "$work/grpc.json")
+load 'gRPC: no client certificate' 3 "${grpc[@]}"
+
+# results ARGUMENTS...: an open loop, which also counts the responses that come after its end.
+results() {
+    rm -f "$work/grpc.json"
+    "$loadtest" --quiet "${grpc[@]}" --cert "$work/pem" --key "$work/key" --rate 500 "$@" >"$work/load.out"
+    json grpc.json '" ".join(r["results"])'
+}
+is 'gRPC: lists' ok "$(results --mix list --preload --value-size 20000 --clients 8)"
+is '... fail if a key is missing' garbled "$(results --mix list --keys 51)"
+is 'gRPC: gets on 64 connections' ok "$(results --mix get --clients 64 --connections 64)"
+is 'gRPC: handshakes' ok "$(results --mix connect --clients 4 --connections 4)"
+is 'gRPC: puts reach all watchers' updated \
+    "$(results --watchers 20 --connections 2 --clients 2 --value-size 16..40000 --duration 1s)"
