@@ -166,6 +166,9 @@ enum {
     LIMIT_HTTP_STRANGERS = 256,
     // The wait for admission while server/http/threads requests are running.
     LIMIT_HTTP_QUEUE_MS = 1000,
+    // Requests that wait for the check of a password; at most a third of the open files.
+    // Each takes about 28 KiB, and a large one counts several times.
+    LIMIT_HTTP_LOGINS = 2304,
     // TLS handshakes in progress; further ones wait. Each takes 50 KiB, a hostile one 250 KiB.
     LIMIT_HTTP_HANDSHAKES = 512,
     LIMIT_HTTP_IDLE_MS = 60 * 1000,

@@ -10,7 +10,6 @@ enum {
     DATA_FIFTHS = 3,   // of the budget
     RESERVE_SHARE = 4, // a quarter of the clients' memory is for transfers alone
     OWNERS_MAX = 8,    // of watches and connections
-    NEW_CONNECTIONS_BYTES = 4 * 1024 * 1024,
 };
 
 static _Atomic uint64_t budget_bytes;
@@ -105,7 +104,7 @@ uint64_t memory_excess(void)
 
 uint64_t memory_room_for_watches(void)
 {
-    return minus(memory_room(MEMORY_WATCHES), NEW_CONNECTIONS_BYTES);
+    return minus(memory_room(MEMORY_WATCHES), MEMORY_NEW_CONNECTIONS_BYTES);
 }
 
 uint64_t memory_watches_max(void)

@@ -24,6 +24,8 @@ enum {
     MEMORY_CLIENTS_MIN_BYTES = 32 * 1024 * 1024,
     // Each holder of transfers may have this much, so that none can stop the others.
     MEMORY_OWN_BYTES = 5 * 1024 * 1024,
+    // Watches leave this much for connections and renewals.
+    MEMORY_NEW_CONNECTIONS_BYTES = 4 * 1024 * 1024,
     // A small explicit limits/memory does not shrink the budget below this.
     MEMORY_BUDGET_MIN_BYTES = 512 * 1024 * 1024,
 };

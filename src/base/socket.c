@@ -3,6 +3,7 @@
 
 #include "base/tsan.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -178,4 +179,24 @@ void socket_discard_on_close(int descriptor)
 {
     const struct linger reset = {.l_onoff = 1};
     (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+}
+
+void socket_format_host(const struct sockaddr_storage *address,
+                        char out[SOCKET_HOST_BYTES])
+{
+    enum { MAPPED_IPV4_AT = 12 };
+    struct sockaddr_in ipv4;
+    struct sockaddr_in6 ipv6;
+    memcpy(&ipv4, address, sizeof ipv4);
+    memcpy(&ipv6, address, sizeof ipv6);
+    if (address->ss_family == AF_UNIX) {
+        (void)snprintf(out, SOCKET_HOST_BYTES, "unix");
+    } else if (address->ss_family == AF_INET) {
+        (void)inet_ntop(AF_INET, &ipv4.sin_addr, out, SOCKET_HOST_BYTES);
+    } else if (IN6_IS_ADDR_V4MAPPED(&ipv6.sin6_addr)) {
+        (void)inet_ntop(AF_INET, &ipv6.sin6_addr.s6_addr[MAPPED_IPV4_AT], out,
+                        SOCKET_HOST_BYTES);
+    } else {
+        (void)inet_ntop(AF_INET6, &ipv6.sin6_addr, out, SOCKET_HOST_BYTES);
+    }
 }

@@ -97,4 +97,10 @@ uint64_t socket_identity(int descriptor);
 /* Makes close() reset the connection. Otherwise the kernel keeps its output for minutes. */
 void socket_discard_on_close(int descriptor);
 
+struct sockaddr_storage;
+enum { SOCKET_HOST_BYTES = 46 }; // INET6_ADDRSTRLEN
+/* The IP address of an accepted client, or "unix". A mapped IPv4 address is written as IPv4. */
+void socket_format_host(const struct sockaddr_storage *address,
+                        char out[SOCKET_HOST_BYTES]);
+
 #endif

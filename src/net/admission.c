@@ -1,6 +1,12 @@
 #include "net/admission.h"
 
+#include "base/descriptors.h"
+#include "base/extremes.h"
+#include "net/http.h"
+
 #include <stddef.h>
+
+enum { PLACE_TEXT_BYTES = 4096 }; // of a request, for each further place that it takes
 
 void admission_init_line(struct line *line, struct admission *admission, uint32_t index)
 {
@@ -39,6 +45,22 @@ bool admission_enter(struct line *line, struct place *place, uint64_t now_ms)
         return false;
     }
     place->line = line;
+    line->count++;
+    return true;
+}
+
+bool admission_enter_reserve(struct line *line,
+                             struct place *place,
+                             const struct share *share)
+{
+    struct admission *admission = line->admission;
+    uint32_t reserve = admission->size - admission->size % SHARE_LEVELS;
+    if (!share_fits(share, minus(reserve, atomic_load(&admission->reserve_count)),
+                    reserve)) {
+        return false;
+    }
+    (void)atomic_fetch_add(&admission->reserve_count, 1);
+    *place = (struct place){.line = line, .is_in_reserve = true};
     line->count++;
     return true;
 }
@@ -87,8 +109,31 @@ void admission_leave(struct place *place)
     if (place->is_waiting) {
         end_wait(place);
     } else {
-        (void)atomic_fetch_sub(&place->line->admission->count, 1);
+        struct admission *admission = place->line->admission;
+        (void)atomic_fetch_sub(
+            place->is_in_reserve ? &admission->reserve_count : &admission->count, 1);
     }
     place->line->count--;
-    place->line = NULL;
+    *place = (struct place){0};
+}
+
+bool http_begin_login(const struct http_request *request, struct cs_view user)
+{
+    struct share *share = &request->client->login;
+    size_t bytes = request->path.bytes + request->query.bytes + request->body.bytes;
+    for (size_t i = 0; i < request->field_count; i++) {
+        bytes += request->fields[i].name.bytes + request->fields[i].value.bytes;
+    }
+    *share = share_of(SHARE_HTTP_LOGINS, view_of_text(request->address),
+                      share_user_of(user), (uint32_t)request->descriptor);
+    uint64_t further = bytes / PLACE_TEXT_BYTES;
+    bool fits = share_fits_limit(share, share_total(SHARE_HTTP_LOGINS) + further,
+                                 smaller(LIMIT_HTTP_LOGINS, descriptors_pool() / 3));
+    share_set(share, fits ? 1 + further : 0);
+    return fits;
+}
+
+void http_end_login(const struct http_request *request)
+{
+    share_set(&request->client->login, 0);
 }

@@ -8,6 +8,8 @@
 #ifndef CONSENS_NET_ADMISSION_H
 #define CONSENS_NET_ADMISSION_H
 
+#include "base/shares.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,12 +27,14 @@ struct admission { // starts zeroed, except the first two
     uint32_t size;
     uint32_t line_count;
     atomic_uint count;                               // of admitted requests
+    atomic_uint reserve_count;                       // of those beyond `size`
     _Atomic uint64_t oldest_ms[ADMISSION_LINES_MAX]; // of each line; 0: it is empty
 };
 
 struct place {         // a request's; starts zeroed
     struct line *line; // NULL: neither admitted nor waiting
     bool is_waiting;
+    bool is_in_reserve;
     uint64_t since_ms;
     TAILQ_ENTRY(place) links;
 };
@@ -46,6 +50,10 @@ struct line {
 void admission_init_line(struct line *line, struct admission *admission, uint32_t index);
 /* False: there is no room, or others are first. */
 bool admission_enter(struct line *line, struct place *place, uint64_t now_ms);
+/* About `size` further places are a reserve for callers that hold few (B5). */
+bool admission_enter_reserve(struct line *line,
+                             struct place *place,
+                             const struct share *share);
 void admission_await(struct line *line, struct place *place, uint64_t now_ms);
 /*
  * Whether to admit waiting requests now: half of the places are free, or the last time is long ago.

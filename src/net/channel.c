@@ -28,6 +28,7 @@ struct channel *channel_new(struct connection *connection)
     struct channel *channel = alloc_bytes(sizeof *channel);
     *channel = (struct channel){.descriptor = connection->descriptor,
                                 .tls = connection->tls,
+                                .share = connection->share,
                                 .input = connection->input};
     memcpy(channel->address, connection->address, sizeof channel->address);
     if (channel->tls != NULL) {
@@ -35,6 +36,7 @@ struct channel *channel_new(struct connection *connection)
     }
     connection->descriptor = -1;
     connection->tls = NULL;
+    connection->share.amount = 0;
     connection->input = (struct cs_buffer){0};
     connection_keep_alive(channel->descriptor, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
@@ -48,6 +50,7 @@ void channel_destroy(struct channel **channel)
     tls_destroy(ending->tls);
     socket_memory_close(ending->descriptor);
     buffer_fini(&ending->input);
+    share_set(&ending->share, 0);
     free(ending);
 }
 

@@ -7,6 +7,7 @@
 #ifndef CONSENS_NET_CHANNEL_H
 #define CONSENS_NET_CHANNEL_H
 
+#include "base/shares.h"
 #include "net/tls.h"
 
 #include <netinet/in.h>
@@ -21,6 +22,7 @@ struct channel {
     struct tls *tls;        // or NULL
     struct cs_buffer input; // has been read already, and begins with the preface
     char address[INET6_ADDRSTRLEN];
+    struct share share;
     struct cs_view client_name; // as in struct http_request
     uint8_t name_bytes[TLS_NAME_BYTES];
 };

@@ -40,6 +40,8 @@ struct connection {           // starts zeroed, except `descriptor`
     bool may_skip_line;     // the input follows a request
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
     char address[INET6_ADDRSTRLEN];
+    struct share share;
+    uint64_t memo; // see struct http_client
     // For its worker:
     struct job *job;  // or NULL
     uint32_t polled;  // the events
@@ -48,6 +50,7 @@ struct connection {           // starts zeroed, except `descriptor`
     struct {          // for handshakes.c
         TAILQ_ENTRY(connection) links;
         uint32_t phase;
+        bool is_excess;
         uint64_t since_ms;
     } handshake;
     // For its owner:

@@ -7,8 +7,7 @@
 #ifndef CONSENS_NET_CROWDING_H
 #define CONSENS_NET_CROWDING_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "net/connection.h"
 
 /*
  * Counts the connections in MEMORY_CONNECTIONS, with `buffer_bytes` for the input and TLS of those
@@ -18,5 +17,17 @@ bool crowding_update(uint32_t count,
                      uint32_t stranger_count,
                      uint64_t buffer_bytes,
                      uint64_t *counted_bytes);
+
+/*
+ * Any thread. Whether a connection must close after its reply: open files are short, and its
+ * address holds many. Connections that are never idle could otherwise keep new clients out.
+ */
+bool crowding_must_close(const struct share *share);
+
+/*
+ * The oldest idle connection of the largest address. One within `grace_ms` is preferred only if its
+ * address holds most of all connections.
+ */
+struct connection *crowding_find_idle(struct connection *oldest, uint32_t grace_ms);
 
 #endif

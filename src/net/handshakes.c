@@ -1,6 +1,7 @@
 #include "net/handshakes.h"
 
 #include "base/clock.h"
+#include "base/extremes.h"
 
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@ enum { RESERVED_PART = 4 }; // of the places, for addresses within their share
 // An overload begins when the oldest has waited this many times `grace_ms`. A shorter backlog is
 // served in order, since a handshake that is overtaken may wait until the overload ends.
 enum { OVERLOAD_GRACES = 12 };
+enum { PATIENT_GRACES = 12, CALM_GRACES = 40, SHARE_MIN = 16 };
 
 bool handshakes_init(struct handshakes *all)
 {
@@ -35,8 +37,14 @@ enter(struct handshakes *all, struct connection *connection, enum handshake_phas
     all->count += phase == PHASE_BEGUN ? 1 : 0;
 }
 
+uint32_t handshakes_share(const struct handshakes *all)
+{
+    return (uint32_t)larger(all->count_max / RESERVED_PART, SHARE_MIN);
+}
+
 void handshakes_add(struct handshakes *all, struct connection *connection, bool is_excess)
 {
+    connection->handshake.is_excess = is_excess;
     enter(all, connection, is_excess ? PHASE_WAITING_EXCESS : PHASE_WAITING);
 }
 
@@ -71,15 +79,48 @@ struct connection *handshakes_find_next(const struct handshakes *all)
                : NULL;
 }
 
-struct connection *handshakes_find_stalled(const struct handshakes *all)
+struct connection *handshakes_find_older(const struct handshakes *all, uint64_t age_ms)
 {
     struct connection *oldest = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
-    bool is_awaited = !TAILQ_EMPTY(&all->lists[PHASE_WAITING]) ||
-                      !TAILQ_EMPTY(&all->lists[PHASE_WAITING_EXCESS]);
-    return oldest != NULL && is_awaited && handshakes_find_next(all) == NULL &&
-                   clock_now_ms() - oldest->handshake.since_ms >= all->grace_ms
+    return oldest != NULL && clock_now_ms() - oldest->handshake.since_ms >= age_ms
                ? oldest
                : NULL;
+}
+
+static uint32_t count_stalled(const struct handshakes *all)
+{
+    bool is_calm =
+        clock_now_ms() - all->stalled_ms >= (uint64_t)CALM_GRACES * all->grace_ms;
+    return is_calm ? 0 : all->stalled_count;
+}
+
+struct connection *handshakes_find_stalled(const struct handshakes *all)
+{
+    bool has_small = !TAILQ_EMPTY(&all->lists[PHASE_WAITING]);
+    if ((!has_small && TAILQ_EMPTY(&all->lists[PHASE_WAITING_EXCESS])) ||
+        handshakes_find_next(all) != NULL) {
+        return NULL;
+    }
+    struct connection *victim = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
+    struct connection *excess = victim;
+    while (excess != NULL && !excess->handshake.is_excess) {
+        excess = TAILQ_NEXT(excess, handshake.links);
+    }
+    uint64_t now_ms = clock_now_ms();
+    uint64_t patient_ms = (uint64_t)PATIENT_GRACES * all->grace_ms;
+    if (victim == NULL || now_ms - victim->handshake.since_ms >= patient_ms) {
+        return victim;
+    }
+    victim = excess != NULL ? excess : victim;
+    bool is_patient = !has_small && count_stalled(all) < handshakes_share(all);
+    return !is_patient && now_ms - victim->handshake.since_ms >= all->grace_ms ? victim
+                                                                               : NULL;
+}
+
+void handshakes_note_stalled(struct handshakes *all)
+{
+    all->stalled_count = count_stalled(all) + 1;
+    all->stalled_ms = clock_now_ms();
 }
 
 struct connection *handshakes_take_ready(const struct handshakes *all)

@@ -6,6 +6,9 @@
  * memory of OpenSSL. Those of addresses above their share of strangers begin last, and cannot take
  * all places.
  *
+ * A crowd behind one address may be slow, as after a restart. So only a handshake of a small
+ * address displaces another soon, and a crowd's first. Crowds lose this patience while many stall.
+ *
  * Thread: the listener's. No function needs its lock.
  */
 #ifndef CONSENS_NET_HANDSHAKES_H
@@ -21,6 +24,8 @@ struct handshakes { // starts zeroed, except the first three
     uint32_t grace_ms;  // a younger one does not lose its place
     int poll;           // readable while handshakes_take_ready() has one
     uint32_t count;
+    uint32_t stalled_count;               // closed in a row, without a long pause
+    uint64_t stalled_ms;                  // when the last was closed
     struct connection_list lists[PHASES]; // oldest first
 };
 
@@ -28,14 +33,20 @@ struct handshakes { // starts zeroed, except the first three
 bool handshakes_init(struct handshakes *all);
 void handshakes_fini(struct handshakes *all);
 
+/* The share of one address. */
+uint32_t handshakes_share(const struct handshakes *all);
 /* The connection stays with its owner, who must remove it before closing it. */
 void handshakes_add(struct handshakes *all,
                     struct connection *connection,
                     bool is_excess);
 void handshakes_remove(struct handshakes *all, struct connection *connection);
 
+/* One that began at least so long ago, or NULL. */
+struct connection *handshakes_find_older(const struct handshakes *all, uint64_t age_ms);
 /* One that must be closed so that the next can begin, or NULL. */
 struct connection *handshakes_find_stalled(const struct handshakes *all);
+/* Call it when that one is closed. */
+void handshakes_note_stalled(struct handshakes *all);
 /* The one that can begin now, or NULL. */
 struct connection *handshakes_find_next(const struct handshakes *all);
 /* One that has begun and whose client has responded, or NULL. */

@@ -19,6 +19,7 @@
 #include "base/error.h"
 #include "base/lanes.h"
 #include "base/limits.h"
+#include "base/shares.h"
 #include "base/validity.h"
 #include "config/settings.h"
 
@@ -57,6 +58,9 @@ struct http_client { // the event loop's side of a request
     enum http_presence (*check)(struct http_client *client, bool is_long_poll);
     int descriptor; // of a connection that carries only this request; otherwise -1
     bool is_heavy; // set before wake(): that step has much to convert, so others go first
+    struct share login; // see http_begin_login()
+    uint64_t
+        *memo; // for the front; starts at 0 and lasts as long as the connection; or NULL
 };
 
 struct http_request { // valid until finish()
@@ -77,6 +81,9 @@ struct http_request { // valid until finish()
     bool has_whole_body; // or none; so nobody must wait for it
     bool is_stranger;    // the connection has had no reply yet
     bool is_head;        // the server omits the reply's body
+    // A long poll that writes has got no place. The front tries it once, and replies with this
+    // refusal if it would have to wait. Otherwise NULL.
+    const struct refusal *no_wait;
     // If set, the server has refused the request, and respond() only formats the error.
     const struct refusal *refusal;
     struct http_client *client;
@@ -96,6 +103,8 @@ struct http_plan {
     // As in the reply. Requires HTTP_POOL_NONE. The body must then be small and have a length, and
     // the request begins again once it has arrived.
     bool is_stranger;
+    bool is_write; // see http_request.no_wait
+    uint64_t user; // of a long poll or a stream, for its share (base/shares.h)
 };
 
 struct http_reply {
@@ -114,6 +123,13 @@ struct http_reply {
     bool is_stranger;
 };
 
+/*
+ * Call it before a request waits for the check of this user's password. Until http_end_login(), it
+ * has no place in a pool and holds back no other request. False: its caller has too many (B5).
+ */
+bool http_begin_login(const struct http_request *request, struct cs_view user);
+void http_end_login(const struct http_request *request);
+
 enum http_flow { HTTP_FLOW_IDLE, HTTP_FLOW_MORE, HTTP_FLOW_END };
 
 /*
@@ -131,7 +147,11 @@ struct http_stream {
     void (*destroy)(struct http_stream *stream);
     struct lane
         lane; // to the engine; the server opens it before begin(); destroy() closes it
-    size_t bytes;          // the memory that the front holds for it
+    size_t bytes;  // the memory that the front holds for it
+    uint64_t user; // the server copies it from the plan
+    // Each stream of HTTP/1.1 has a connection of its own. For their shares, those of a user count
+    // as connection 0, and large ones as connection 1.
+    bool is_large;
     const char *heartbeat; // sent after 20 s of silence; NULL: nothing
     /* The next begin() or read() must end the reply with this error, which is valid until then. */
     void (*refuse)(struct http_stream *stream, const struct refusal *refusal);

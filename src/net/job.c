@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "base/plural.h"
 #include "base/socket.h"
+#include "net/crowding.h"
 #include "net/render.h"
 #include "net/streams.h"
 
@@ -21,6 +22,8 @@ enum {
     TURN_BYTES = 256 * 1024,      // sent before the other jobs get their turn
     RESET_MS = 100,               // a round trip to the client
 };
+
+#define BUSY_ADVICE ": try again, use another node, or raise server/http/threads"
 
 typedef enum job_outcome job_step(struct job *job);
 
@@ -120,6 +123,7 @@ static enum job_outcome begin_reply(struct job *job)
     job->is_keep_alive = job->body.framing.is_keep_alive && job->body.is_whole &&
                          !job->refusal.must_close && !reply->must_close &&
                          !reply->is_stranger &&
+                         !crowding_must_close(&job->connection->share) &&
                          !atomic_load(&job->host->http->is_stopping);
     const struct render_options options = {.now_s = clock_wall_s(),
                                            .is_head = !has_body || is_apart,
@@ -199,6 +203,7 @@ static enum job_outcome begin_stream(struct job *job)
 {
     struct http_stream *stream = job->reply->stream;
     job->body.framing.is_keep_alive = false;
+    stream->user = job->plan.user;
     if (streams_add(job->host->http->streams, job->connection, stream,
                     !job->body.framing.is_http_1_0, &job->refusal)) {
         return JOB_STREAMS;
@@ -292,6 +297,31 @@ static enum job_outcome await_admission(struct job *job)
     return go_to(job, begin_exchange);
 }
 
+// A write that gets no place is tried once, if regular places are ample: its lock may be free.
+static bool enter_long_poll(struct job *job, uint64_t now_ms)
+{
+    struct line *line = &job->host->lines[SERVER_LONG_POLLS];
+    job->share =
+        share_of(SHARE_HTTP_POLLS, view_of_text(job->request.address), job->plan.user, 0);
+    if (job->place.line != NULL || admission_enter(line, &job->place, now_ms) ||
+        admission_enter_reserve(line, &job->place, &job->share)) {
+        share_set(&job->share, 1);
+        return true;
+    }
+    if (!job->is_overdue) {
+        return false;
+    }
+    (void)refuse(&job->refusal, CS_OVERLOADED,
+                 "this node is already serving %s" BUSY_ADVICE ". %s",
+                 plural_of(line->admission->size, "long poll").text,
+                 share_explain(&job->share).text);
+    job->request.no_wait = &job->refusal;
+    line = &job->host->lines[SERVER_REGULAR];
+    return job->plan.is_write &&
+           atomic_load(&line->admission->count) < line->admission->size / 2 &&
+           admission_enter(line, &job->place, now_ms);
+}
+
 // Precedes the body, so that a refused request occupies no memory while its body trickles in.
 static enum job_outcome admit(struct job *job)
 {
@@ -299,8 +329,9 @@ static enum job_outcome admit(struct job *job)
     struct line *line =
         &job->host->lines[is_long_poll ? SERVER_LONG_POLLS : SERVER_REGULAR];
     uint64_t now_ms = clock_now_ms();
-    if (job->plan.pool == HTTP_POOL_NONE || job->place.line != NULL ||
-        admission_enter(line, &job->place, now_ms)) {
+    if (is_long_poll ? enter_long_poll(job, now_ms)
+                     : job->plan.pool == HTTP_POOL_NONE || job->place.line != NULL ||
+                           admission_enter(line, &job->place, now_ms)) {
         return begin_body(job);
     }
     if (!job->is_overdue) {
@@ -315,11 +346,11 @@ static enum job_outcome admit(struct job *job)
         (void)refuse_stopping(job);
         return respond_with_refusal(job);
     }
-    (void)refuse(
-        &job->refusal, CS_OVERLOADED,
-        "this node is already serving %s: try again, use "
-        "another node, or raise server/http/threads",
-        plural_of(line->admission->size, is_long_poll ? "long poll" : "request").text);
+    if (!is_long_poll) {
+        (void)refuse(&job->refusal, CS_OVERLOADED,
+                     "this node is already serving %s" BUSY_ADVICE,
+                     plural_of(line->admission->size, "request").text);
+    }
     job->refusal.must_close = !job->request.has_whole_body;
     return respond_with_refusal(job);
 }
@@ -462,8 +493,9 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
         copy_request(&head->request, connection->tls != NULL
                                          ? tls_copy_client_name(connection->tls, name)
                                          : view_of(NULL, 0));
-    job->client =
-        (struct http_client){.check = check_client, .descriptor = connection->descriptor};
+    job->client = (struct http_client){.check = check_client,
+                                       .descriptor = connection->descriptor,
+                                       .memo = &connection->memo};
     job->host = host;
     job->connection = connection;
     job->step = begin_exchange;
@@ -503,6 +535,14 @@ enum job_outcome job_advance(struct job *job)
     }
     if (outcome < JOB_KEEPS) {
         count_memory(job);
+        job->host->login_count -= job->is_login;
+        bool is_login = job->client.login.amount > 0;
+        // A request that is planned again after its wait for admission keeps its new place.
+        if (is_login && job->step == respond) {
+            admission_leave(&job->place);
+        }
+        job->is_login = is_login && job->place.line == NULL;
+        job->host->login_count += job->is_login;
     }
     return outcome;
 }
@@ -513,6 +553,8 @@ void job_destroy(struct job *job)
         job->handler->finish(job->exchange);
     }
     admission_leave(&job->place);
+    share_set(&job->share, 0);
+    job->host->login_count -= job->is_login;
     body_fini(&job->body);
     buffer_fini(&job->out);
     if (job->counted_bytes > 0) {

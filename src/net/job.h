@@ -28,6 +28,7 @@ struct job_host { // the state that the jobs of one worker share
     struct http *http;
     void *sessions[2]; // of the handlers, by port_role.is_etcd
     struct line lines[SERVER_POOLS];
+    uint32_t login_count; // of jobs that wait for the check of a password
     struct cs_buffer out; // scratch space for a reply
 };
 
@@ -42,7 +43,9 @@ struct job {
     struct job_host *host;
     struct connection *connection;
     struct place place;
-    bool is_watched; // the handler wants to know when the client goes
+    struct share share; // of a long poll
+    bool is_login;      // it counts in login_count
+    bool is_watched;    // the handler wants to know when the client goes
     // For the worker:
     TAILQ_ENTRY(job) links;
     TAILQ_ENTRY(job) run_links;

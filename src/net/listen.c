@@ -218,23 +218,3 @@ uint32_t listen_port(int socket)
     CHECK(getsockname(socket, &endpoint.any, &bytes) == 0);
     return endpoint.any.sa_family == AF_UNIX ? 0 : port_of(&endpoint);
 }
-
-void listen_format_host(const struct sockaddr_storage *address,
-                        char out[INET6_ADDRSTRLEN])
-{
-    enum { MAPPED_IPV4_AT = 12 };
-    struct sockaddr_in ipv4;
-    struct sockaddr_in6 ipv6;
-    memcpy(&ipv4, address, sizeof ipv4);
-    memcpy(&ipv6, address, sizeof ipv6);
-    if (address->ss_family == AF_UNIX) {
-        (void)snprintf(out, INET6_ADDRSTRLEN, "unix");
-    } else if (address->ss_family == AF_INET) {
-        (void)inet_ntop(AF_INET, &ipv4.sin_addr, out, INET6_ADDRSTRLEN);
-    } else if (IN6_IS_ADDR_V4MAPPED(&ipv6.sin6_addr)) {
-        (void)inet_ntop(AF_INET, &ipv6.sin6_addr.s6_addr[MAPPED_IPV4_AT], out,
-                        INET6_ADDRSTRLEN);
-    } else {
-        (void)inet_ntop(AF_INET6, &ipv6.sin6_addr, out, INET6_ADDRSTRLEN);
-    }
-}

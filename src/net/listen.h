@@ -28,8 +28,4 @@ void listen_close(int socket);
 /* The port of a socket; 0 for a Unix socket. */
 uint32_t listen_port(int socket);
 
-/* The IP address of an accepted client, or "unix". A mapped IPv4 address is written as IPv4. */
-void listen_format_host(const struct sockaddr_storage *address,
-                        char out[INET6_ADDRSTRLEN]);
-
 #endif

@@ -8,7 +8,9 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
+#include "base/extremes.h"
 #include "base/memory.h"
+#include "base/socket.h"
 #include "base/socket_memory.h"
 #include "net/channel.h"
 #include "net/crowding.h"
@@ -28,6 +30,7 @@ enum {
     BUSY_TURNS_MAX = 16, // in a row without a step of a handshake
     TICK_MS = 100,       // the precision of the deadlines
     RETRY_MS = 10,       // while no connection can be accepted
+    QUEUED_TIMES = 3,    // handshake_ms, with the wait for a place
     DISCARD_BYTES = 64 * 1024,
 };
 
@@ -165,8 +168,10 @@ static void await_handshake(struct listener *listener, struct connection *connec
 {
     unlist(listener, connection);
     hold(listener, connection, HANDSHAKE);
-    handshakes_add(&listener->handshakes, connection,
-                   strangers_is_excess(&listener->strangers, &connection->stranger));
+    handshakes_add(
+        &listener->handshakes, connection,
+        strangers_count_alike(&connection->stranger) >
+            smaller(listener->strangers.share, handshakes_share(&listener->handshakes)));
 }
 
 static void receive(struct listener *listener, struct connection *connection)
@@ -301,11 +306,17 @@ static void enforce_limits(struct listener *listener)
     expire(listener, IDLE, limits->idle_ms);
     expire(listener, FIRST_HEAD, limits->first_head_ms);
     expire(listener, LATER_HEAD, limits->later_head_ms);
-    expire(listener, HANDSHAKE, limits->handshake_ms);
+    expire(listener, HANDSHAKE, QUEUED_TIMES * limits->handshake_ms);
+    struct connection *late = NULL;
+    while ((late = handshakes_find_older(&listener->handshakes, limits->handshake_ms)) !=
+           NULL) {
+        evict(listener, late);
+    }
     expire(listener, SENDING, limits->idle_ms);
     expire(listener, CLOSING, limits->closing_ms);
     struct connection *stalled = handshakes_find_stalled(&listener->handshakes);
     if (stalled != NULL) {
+        handshakes_note_stalled(&listener->handshakes);
         evict(listener, stalled);
     }
     const size_t *bytes = listener->bytes;
@@ -335,6 +346,9 @@ static struct connection *find_victim(const struct listener *listener)
     if (!is_replaceable(listener, victim)) {
         enum state first = strangers->count > strangers->share ? ESTABLISHED : IDLE;
         victim = find_oldest(listener, first, CLOSING);
+        victim = victim != NULL && victim->state == IDLE
+                     ? crowding_find_idle(victim, listener->limits.grace_ms)
+                     : victim;
     }
     return is_replaceable(listener, victim) ? victim : NULL;
 }
@@ -372,7 +386,10 @@ static void adopt(struct listener *listener,
     connection->role = port->role;
     connection->is_stranger = true;
     connection->is_new = port->role.allows_tls;
-    listen_format_host(address, connection->address);
+    socket_format_host(address, connection->address);
+    connection->share =
+        share_of(SHARE_CONNECTIONS, view_of_text(connection->address), 0, 0);
+    share_set(&connection->share, 1);
     (void)atomic_fetch_add(&listener->count, 1);
     descriptors_count(DESCRIPTORS_HTTP, 1);
     socket_memory_add(descriptor);

@@ -7,6 +7,7 @@
  * 1. the oldest stranger of an address above its share (strangers.h);
  * 2. the oldest stranger or closing connection, if all strangers together exceed one share;
  * 3. otherwise the one that has waited longest, so that idle clients cannot lock out new ones.
+ *    Among idle ones, those of the address with the most connections go first.
  * Below the limit the share does not apply, so that a proxy can open many connections at once.
  *
  * Thread: any; one thread starts, stops and destroys.
@@ -23,7 +24,7 @@ struct listener_limits {
     uint32_t grace_ms;      // a connection that has waited less is not replaced
     uint32_t handshakes;    // that have begun; further ones wait
     uint32_t stalled_ms;    // after which a handshake yields its place to a waiting one
-    uint32_t handshake_ms;  // from its first byte to its end
+    uint32_t handshake_ms;  // from when it gets a place to its end
     uint32_t idle_ms;       // until the first byte of a request; to take reserved output
     uint32_t first_head_ms; // from there to the end of the head
     uint32_t later_head_ms; // the same on a reused connection

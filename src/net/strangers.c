@@ -88,9 +88,9 @@ void strangers_remove(struct strangers *all, struct stranger *stranger)
     }
 }
 
-bool strangers_is_excess(const struct strangers *all, const struct stranger *stranger)
+uint32_t strangers_count_alike(const struct stranger *stranger)
 {
-    return stranger->origin != NULL && stranger->origin->count > all->share;
+    return stranger->origin != NULL ? stranger->origin->count : 0;
 }
 
 struct stranger *strangers_find_excess(const struct strangers *all)

@@ -33,8 +33,8 @@ void strangers_add(struct strangers *all,
                    const struct sockaddr_storage *address);
 /* Does nothing if it is not a stranger. */
 void strangers_remove(struct strangers *all, struct stranger *stranger);
-/* Whether it is a stranger of an address that is above its share. */
-bool strangers_is_excess(const struct strangers *all, const struct stranger *stranger);
+/* The strangers of its address; 0 if it is none. */
+uint32_t strangers_count_alike(const struct stranger *stranger);
 /* The oldest stranger of an address that is above its share, or NULL. */
 struct stranger *strangers_find_excess(const struct strangers *all);
 

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/socket_memory.h"
@@ -71,7 +72,9 @@ struct stream {
     size_t sent_bytes;    // of `unsent`
     size_t counted_bytes; // in all->unsent_bytes
     uint64_t held_bytes;  // in MEMORY_CONNECTIONS
-    uint64_t active_ms;   // time of the last send; initially of the start
+    struct share memory;
+    struct share file;
+    uint64_t active_ms; // time of the last send; initially of the start
 };
 
 /* ---- filling the buffer ------------------------------------------------------------ */
@@ -347,24 +350,32 @@ static void tick(struct streams *all, uint64_t now_ms)
     }
 }
 
-static bool refuse_for_memory(struct refusal *refusal)
+static bool refuse_for_memory(const struct share *share, struct refusal *refusal)
 {
     return refuse(refusal, CS_OVERLOADED,
                   "this node has no memory for more streams (%u are open): use another "
-                  "node, or give this one more memory",
-                  descriptors_used(DESCRIPTORS_STREAMS));
+                  "node, or give this one more memory. %s",
+                  descriptors_used(DESCRIPTORS_STREAMS), share_explain(share).text);
 }
 
-// The newest streams go first. Their clients may resume on another node.
+// The newest streams of the largest holder go first. Their clients may resume on another node.
 static void maybe_shed(struct streams *all)
 {
     struct refusal refusal;
     if (!memory_must_shed(all->held_bytes)) {
         return;
     }
-    (void)refuse_for_memory(&refusal);
     for (int i = 0; i < SHED_STREAMS && !LIST_EMPTY(&all->running); i++) {
-        end_with(LIST_FIRST(&all->running), &refusal);
+        struct stream *victim = LIST_FIRST(&all->running);
+        struct stream *other = victim;
+        for (int k = 0; k < SHARE_CANDIDATES && other != NULL; k++) {
+            victim = share_weight(&other->memory) > share_weight(&victim->memory)
+                         ? other
+                         : victim;
+            other = LIST_NEXT(other, links);
+        }
+        (void)refuse_for_memory(&victim->memory, &refusal);
+        end_with(victim, &refusal);
     }
 }
 
@@ -377,6 +388,8 @@ static void destroy_ended(struct streams *all)
                      all->unsent_bytes - stream->counted_bytes);
         all->held_bytes -= stream->held_bytes;
         memory_count(MEMORY_CONNECTIONS, &stream->held_bytes, 0);
+        share_set(&stream->memory, 0);
+        share_set(&stream->file, 0);
         // close() is not enough: the worker may still have the connection's first descriptor.
         (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
         stream->source->destroy(stream->source);
@@ -488,9 +501,11 @@ void streams_stop(struct streams **streams)
 }
 
 // -1: open files are used up.
-static int duplicate(int descriptor)
+static int duplicate(int descriptor, const struct share *share)
 {
-    if (!descriptors_take(DESCRIPTORS_STREAMS)) {
+    uint64_t room = minus(descriptors_max(DESCRIPTORS_STREAMS),
+                          descriptors_used(DESCRIPTORS_STREAMS));
+    if (!share_fits_files(share, room) || !descriptors_take(DESCRIPTORS_STREAMS)) {
         return -1;
     }
     int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
@@ -504,21 +519,27 @@ bool streams_add(struct streams *streams,
                  bool is_chunked,
                  struct refusal *refusal)
 {
-    if (memory_room_for_watches() == 0) {
-        return refuse_for_memory(refusal);
+    const struct cs_view address = view_of_text(connection->address);
+    const struct share memory =
+        share_of(SHARE_WATCHES, address, source->user, source->is_large);
+    const struct share file = share_of(SHARE_HTTP_STREAMS, address, source->user, 0);
+    if (!share_fits_memory(&memory, 1)) {
+        return refuse_for_memory(&memory, refusal);
     }
-    int descriptor = duplicate(connection->descriptor);
+    int descriptor = duplicate(connection->descriptor, &file);
     if (descriptor < 0) {
         return refuse(refusal, CS_OVERLOADED,
                       "this node cannot open another stream (%u are open): use another "
-                      "node, or raise its limit of open files",
-                      descriptors_used(DESCRIPTORS_STREAMS));
+                      "node, or raise its limit of open files. %s",
+                      descriptors_used(DESCRIPTORS_STREAMS), share_explain(&file).text);
     }
     socket_memory_remove(connection->descriptor);
     socket_memory_add(descriptor);
     struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.all = streams,
                               .source = source,
+                              .memory = memory,
+                              .file = file,
                               .connection = descriptor,
                               .tls = connection->tls,
                               .is_chunked = is_chunked};
@@ -526,6 +547,8 @@ bool streams_add(struct streams *streams,
     memory_count(MEMORY_CONNECTIONS, &stream->held_bytes,
                  STREAM_BYTES + SOCKET_MEMORY_IDLE_BYTES + source->bytes +
                      (stream->tls != NULL ? TLS_STATE_BYTES : 0));
+    share_set(&stream->memory, stream->held_bytes);
+    share_set(&stream->file, 1);
     if (stream->tls != NULL) {
         tls_move(stream->tls, descriptor);
     }

@@ -2,13 +2,14 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/socket.h"
 #include "base/text.h"
-#include "net/listen.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
+#include <sys/socket.h>
 
 enum { HOST_BYTES = 256 };
 
@@ -147,7 +148,7 @@ static bool find_wrong_host(const SSL *ssl, int descriptor, char out_host[HOST_B
     if (name != NULL) {
         (void)snprintf(out_host, HOST_BYTES, "%s", name);
     } else if (getsockname(descriptor, (void *)&own, &bytes) == 0) {
-        listen_format_host(&own, out_host);
+        socket_format_host(&own, out_host);
     } else {
         return false;
     }

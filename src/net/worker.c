@@ -23,7 +23,7 @@ enum {
     LINGER_MS = 100,
     KEPT_INPUT_BYTES_MAX = 8 * 1024,
     // Jobs in no pool, beyond the two times server/http/threads that may wait for the cluster.
-    // Further heads wait unparsed.
+    // Further heads wait unparsed. Logins have their own limit.
     UNPOOLED_RESERVE = 256,
     FRONTS = 2,
 };
@@ -316,8 +316,9 @@ static void tick(struct worker *worker)
 static bool can_parse(const struct worker *worker)
 {
     const struct line *lines = worker->host.lines;
-    uint32_t unpooled_count =
-        worker->job_count - lines[SERVER_REGULAR].count - lines[SERVER_LONG_POLLS].count;
+    uint32_t unpooled_count = worker->job_count - worker->host.login_count -
+                              lines[SERVER_REGULAR].count -
+                              lines[SERVER_LONG_POLLS].count;
     return !TAILQ_EMPTY(&worker->ready) &&
            unpooled_count <
                2 * worker->host.http->settings->http_threads + UNPOOLED_RESERVE;

@@ -58,6 +58,7 @@ static void forget(struct logins *logins, struct login *login)
     struct login_room *room = logins->room;
     login_queue_leave(&room->queue, login);
     logins->count--;
+    share_set(&login->share, 0);
     room->change = room->change == login ? NULL : room->change;
     OPENSSL_cleanse(login->password, sizeof login->password);
     free(login);
@@ -99,6 +100,9 @@ static struct login *add(struct logins *logins,
     store_view(login->address, view_of(address.data, login->address_bytes));
     login_queue_enter(&logins->room->queue, login, stage);
     logins->count++;
+    login->share = caller_share_of(SHARE_ENGINE_LOGINS, &request->caller,
+                                   share_user_of(given->user));
+    share_set(&login->share, 1);
     return login;
 }
 

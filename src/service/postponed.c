@@ -2,6 +2,8 @@
 
 #include "base/alloc.h"
 #include "base/memory.h"
+#include "service/access/callers.h"
+#include "wire/password.h"
 
 #include <stdlib.h>
 
@@ -11,7 +13,7 @@ static const struct limits {
     uint64_t wait_ms;
 } LIMITS[POSTPONED_REASONS] = {
     [POSTPONED_FOR_ETCD] = {POSTPONED_ETCD_MAX, POSTPONED_ETCD_BYTES_MAX, UINT64_MAX},
-    [POSTPONED_FOR_PASSWORD] = {POSTPONED_ACCOUNTS_MAX, POSTPONED_CREDENTIAL_BYTES_MAX,
+    [POSTPONED_FOR_PASSWORD] = {POSTPONED_PASSWORDS_MAX, POSTPONED_CREDENTIAL_BYTES_MAX,
                                 UINT64_MAX},
     [POSTPONED_FOR_CREDENTIAL] = {POSTPONED_CREDENTIAL_MAX,
                                   POSTPONED_CREDENTIAL_BYTES_MAX, SERVICE_UNDECIDED_MS},
@@ -75,11 +77,20 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     const struct limits *limits = &LIMITS[reason];
     struct postponed_list *list = &postponed->lists[reason];
     uint64_t *counted_bytes = &postponed->counted_bytes;
-    if (list->count == limits->count) {
+    const struct caller *caller = &request->caller;
+    struct cs_view password = {0};
+    const struct cs_view user = reason == POSTPONED_FOR_PASSWORD
+                                    ? password_unpack(caller->credential, &password)
+                                    : caller->credential;
+    const struct share share =
+        caller_share_of(SHARE_POSTPONED, caller, share_user_of(user));
+    const size_t place_bytes = limits->bytes / limits->count + 1;
+    if (!share_fits_limit(&share, list->count, limits->count)) {
         return NULL;
     }
     struct postponed_request *copy = copy_request(request);
-    if (list->bytes + copy->bytes > limits->bytes ||
+    if (!share_fits_limit(&share, (list->bytes + copy->bytes) / place_bytes,
+                          limits->count) ||
         !memory_allows_request(counted_bytes, *counted_bytes, copy->bytes)) {
         free(copy);
         return NULL;
@@ -87,6 +98,8 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     uint64_t wait_ms = request->timeout_ms;
     wait_ms = wait_ms < limits->wait_ms ? wait_ms : limits->wait_ms;
     copy->reason = reason;
+    copy->share = share;
+    share_set(&copy->share, 1 + copy->bytes / place_bytes);
     copy->client = client;
     copy->arrival_ms = now_ms;
     copy->deadline_ms = now_ms + wait_ms;
@@ -102,6 +115,7 @@ void postponed_remove(struct postponed *postponed, struct postponed_request *cop
 {
     struct postponed_list *list = &postponed->lists[copy->reason];
     TAILQ_REMOVE(&list->requests, copy, links);
+    share_set(&copy->share, 0);
     list->count--;
     list->bytes -= copy->bytes;
     memory_count(MEMORY_TRANSFERS, &postponed->counted_bytes,

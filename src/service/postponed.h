@@ -8,6 +8,7 @@
 #define CONSENS_SERVICE_POSTPONED_H
 
 #include "api/login.h"
+#include "base/shares.h"
 #include "service/service.h"
 
 #include <bsd/sys/queue.h>
@@ -27,13 +28,15 @@ enum {
     POSTPONED_ETCD_MAX = 4096, // each turn looks at all of them
     POSTPONED_ETCD_BYTES_MAX = 16 * 1024 * 1024 + LIMIT_COMMAND_BYTES,
     POSTPONED_CREDENTIAL_MAX = 32,
-    POSTPONED_ACCOUNTS_MAX = 1024, // for each of those two reasons, and for passwords
+    POSTPONED_ACCOUNTS_MAX = 1024, // for each of those two reasons
+    POSTPONED_PASSWORDS_MAX = 4096,
     POSTPONED_CREDENTIAL_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES,
 };
 
 struct postponed_request {
     TAILQ_ENTRY(postponed_request) links;
     enum postponed_reason reason;
+    struct share share;
     uint64_t client;
     uint64_t barrier_id; // of all but POSTPONED_FOR_ETCD
     struct {             // of POSTPONED_FOR_PASSWORD

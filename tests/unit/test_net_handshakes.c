@@ -235,6 +235,32 @@ static void the_newest_begins_next_once_the_oldest_has_waited_long(void **state)
     handshakes_fini(&all);
 }
 
+static void a_crowd_is_patient_with_itself_until_many_stall(void **state)
+{
+    (void)state;
+    enum { GRACE_MS = 100000 };
+    struct handshakes all = {.count_max = 2, .count = 2, .grace_ms = GRACE_MS};
+    struct connection begun[2] = {0};
+    struct connection waiting[2] = {0};
+    assert_true(handshakes_init(&all));
+    for (int i = 0; i < 2; i++) {
+        begun[i].handshake.since_ms = clock_now_ms() - GRACE_MS;
+        begun[i].handshake.is_excess = i == 1;
+        TAILQ_INSERT_TAIL(&all.lists[PHASE_BEGUN], &begun[i], handshake.links);
+    }
+    handshakes_add(&all, &waiting[0], true);
+    assert_null(handshakes_find_stalled(&all));
+    handshakes_add(&all, &waiting[1], false);
+    assert_ptr_equal(handshakes_find_stalled(&all), &begun[1]);
+    handshakes_remove(&all, &waiting[1]);
+    for (uint32_t i = 0; i < handshakes_share(&all); i++) {
+        assert_null(handshakes_find_stalled(&all));
+        handshakes_note_stalled(&all);
+    }
+    assert_ptr_equal(handshakes_find_stalled(&all), &begun[1]);
+    handshakes_fini(&all);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -242,6 +268,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_handshake_has_a_deadline),
         TEST(further_handshakes_wait_while_requests_go_on),
+        cmocka_unit_test(a_crowd_is_patient_with_itself_until_many_stall),
         TEST(a_stalled_handshake_yields_its_place),
         TEST(a_crowded_address_leaves_places_to_others),
         TEST(no_request_stays_inside_openssl),

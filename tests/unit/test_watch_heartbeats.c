@@ -168,7 +168,11 @@ static void the_number_of_watches_with_heartbeats_is_limited(void **state)
     (void)state;
     const struct request cancel = {.ticket = watch(leader, 500),
                                    .command = {.op.number = OP_CANCEL}};
-    for (int i = 1; i < LIMIT_HEARTBEAT_WATCHES; i++) {
+    enum {
+        RESERVE =
+            LIMIT_HEARTBEAT_WATCHES / SHARE_RESERVE_PART / SHARE_LEVELS * SHARE_LEVELS
+    };
+    for (int i = 1; i < LIMIT_HEARTBEAT_WATCHES - RESERVE; i++) {
         (void)watch(leader, 500);
     }
     assert_int_equal(nodes_status_of(nodes, watch(leader, 500)), CS_OVERLOADED);
@@ -178,7 +182,7 @@ static void the_number_of_watches_with_heartbeats_is_limited(void **state)
     nodes_run(nodes, 300);
     memset(events, 0, sizeof events);
     nodes_run(nodes, 2000);
-    assert_in_range(events[WATCH_EVENT_SYNC], 3 * LIMIT_HEARTBEAT_WATCHES,
+    assert_in_range(events[WATCH_EVENT_SYNC], 3 * (LIMIT_HEARTBEAT_WATCHES - RESERVE),
                     4 * LIMIT_HEARTBEAT_WATCHES);
 }
 

@@ -527,19 +527,24 @@ static void what_cannot_be_watched_is_refused(void **state)
     assert_int_equal(nodes_status_of(nodes, none->ticket), CS_MALFORMED);
     struct request request = {.command = {.op.number = OP_WATCH}};
     memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
+    // A connection gets a seventh of the reserve that others have left.
     memory_set(MEMORY_CONNECTIONS,
-               memory_room_for_watches() - (uint64_t)100 * LIMIT_WATCH_BYTES);
+               memory_room_for_watches() - (uint64_t)700 * LIMIT_WATCH_BYTES);
     for (int i = 0; i <= 100; i++) {
         request.ticket = ++nodes->last_ticket;
         nodes_request(nodes, 1, &request);
     }
     assert_int_equal(nodes->answer_count, 2);
     assert_int_equal(nodes_status_of(nodes, request.ticket), CS_OVERLOADED);
+    request.ticket = ++nodes->last_ticket;
+    request.caller.source = 7;
+    nodes_request(nodes, 1, &request);
+    assert_null(nodes_answer_to(nodes, request.ticket));
     memory_set(MEMORY_CONNECTIONS, 0);
     memory_set_budget(0);
 }
 
-static void the_newest_watches_yield_their_memory_to_the_data(void **state)
+static void the_largest_holder_yields_its_memory_to_the_data(void **state)
 {
     (void)state;
     enum { KEPT = MEMORY_CLIENTS_MIN_BYTES / 8 * 7 / LIMIT_WATCH_BYTES };
@@ -551,10 +556,15 @@ static void the_newest_watches_yield_their_memory_to_the_data(void **state)
         request.ticket = ++nodes->last_ticket;
         nodes_request(nodes, 1, &request);
     }
-    assert_int_equal(watches->count, WATCHES + 1);
+    struct request small = request;
+    small.ticket = ++nodes->last_ticket;
+    small.caller.source = 7;
+    nodes_request(nodes, 1, &small);
+    assert_int_equal(watches->count, WATCHES + 2);
     memory_set_budget(MEMORY_FIXED_BYTES); // as if the data took all
     admission_flush(&nodes->node[1].service->admission);
     assert_int_equal(watches->count, KEPT);
+    assert_null(nodes_answer_to(nodes, small.ticket));
     assert_int_equal(nodes_status_of(nodes, request.ticket), CS_OVERLOADED);
     assert_int_equal(TAILQ_FIRST(&watches->all)->ticket, oldest->ticket);
     memory_set_budget(0);
@@ -581,7 +591,7 @@ int main(void)
         ON_NODES(a_cancelled_watch_has_a_last_answer),
         ON_NODES(a_node_that_stops_lets_its_watchers_go),
         ON_NODES(what_cannot_be_watched_is_refused),
-        ON_NODES(the_newest_watches_yield_their_memory_to_the_data),
+        ON_NODES(the_largest_holder_yields_its_memory_to_the_data),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

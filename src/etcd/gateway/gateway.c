@@ -166,6 +166,7 @@ static bool enter_unpooled(struct exchange *exchange)
 
 static void leave_unpooled(struct exchange *exchange)
 {
+    http_end_login(exchange->request);
     if (exchange->is_unpooled) {
         (void)atomic_fetch_sub(&exchange->session->gateway->unpooled_count, 1);
         exchange->is_unpooled = false;
@@ -344,6 +345,9 @@ static enum http_step plan(void *state, struct http_plan *out)
         return HTTP_STEP_DONE;
     }
     out->pool = HTTP_POOL_REGULAR;
+    out->user =
+        share_user_of(exchange->caller.token.bytes > 0 ? exchange->caller.token
+                                                       : exchange->caller.client_name);
     out->body_bytes_max = method->takes_stream ? STREAM_BODY_BYTES_MAX : BODY_BYTES_MAX;
     return exchange->is_trusted || is_ordinary(exchange) ? HTTP_STEP_DONE
                                                          : verify(exchange);
@@ -361,8 +365,26 @@ static void put_output(struct exchange *exchange)
     }
 }
 
+static bool begin_login(struct exchange *exchange)
+{
+    struct relay *relay = &exchange->relay;
+    if (!open_call(exchange, &exchange->session->unpooled, 0)) {
+        return false;
+    }
+    relay_read_body(relay, exchange->request->body);
+    const Pb__AuthenticateRequest *login = (const void *)relay->request;
+    if (login != NULL &&
+        !http_begin_login(exchange->request, view_of_text(login->name))) {
+        relay_fail(relay, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
+    }
+    return true;
+}
+
 static bool begin_call(struct exchange *exchange)
 {
+    if (exchange->target.method->request == &pb__authenticate_request__descriptor) {
+        return begin_login(exchange);
+    }
     bool is_unpooled = !exchange->is_trusted && exchange->target.method->is_public;
     if (!(is_unpooled ? open_unpooled_call(exchange)
                       : open_call(exchange, &exchange->session->pooled, 0))) {

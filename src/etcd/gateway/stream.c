@@ -130,7 +130,13 @@ struct http_stream *stream_open(struct etcd *etcd,
                               .needs_leader = caller->needs_leader,
                               .is_stopping = request->is_stopping};
     stream->link = etcd_link_open_lane(etcd, &stream->http.lane);
-    relay_open(&stream->relay, etcd, stream->link, method, caller);
+    stream->http.is_large = request->body.bytes > LIMIT_SHORT_KEY_BYTES;
+    struct etcd_caller holder = *caller;
+    if (request->client->descriptor >=
+        0) { // the server closes that descriptor, and reuses it
+        holder.descriptor = stream->http.is_large;
+    }
+    relay_open(&stream->relay, etcd, stream->link, method, &holder);
     relay_read_body(&stream->relay, request->body);
     return &stream->http;
 }

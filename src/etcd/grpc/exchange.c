@@ -357,12 +357,9 @@ static bool open_source(struct exchange *exchange, struct http_stream *source)
 {
     struct stream *stream = exchange->stream;
     stream->is_lasting = true;
-    if (!grants_open_end(stream, sizeof *exchange + sizeof *stream + source->bytes)) {
+    if (!grants_open_end(stream, sizeof *exchange + sizeof *stream + source->bytes,
+                         &exchange->refusal)) {
         source->destroy(source);
-        (void)refuse(
-            &exchange->refusal, CS_OVERLOADED,
-            "this node has no memory for more streams: use another node, or give "
-            "this one more memory");
         exchange->request.refusal = &exchange->refusal;
         return true;
     }
@@ -378,6 +375,9 @@ static bool respond(struct exchange *exchange)
     const struct http_reply *reply =
         stream->session->hub->handler->respond(exchange->state);
     if (reply == NULL) {
+        if (exchange->client.login.amount > 0) {
+            end_turn(exchange);
+        }
         return false;
     }
     if (!reply->is_stranger) {

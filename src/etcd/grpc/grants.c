@@ -1,6 +1,8 @@
 #include "etcd/grpc/grants.h"
 
 #include "base/check.h"
+#include "base/descriptors.h"
+#include "base/extremes.h"
 
 enum {
     REQUEST_COPIES = 3
@@ -81,14 +83,33 @@ void grants_announce(struct session *session)
     state_mark_dirty(session);
 }
 
-bool grants_open_end(struct stream *stream, size_t bytes)
+bool grants_open_end(struct stream *stream, size_t bytes, struct refusal *out_refusal)
 {
     struct session *session = stream->session;
+    const struct cs_view address = view_of_text(session->address);
+    const struct cs_view token = view_of_buffer(&stream->fields.token);
+    uint64_t user = share_user_of(token.bytes > 0 ? token : session->client_name);
     // Refused renewals would cost a client its leases, so they may use the room of connections.
-    if ((stream->is_lasting ? memory_room_for_watches()
-                            : memory_room(MEMORY_CONNECTIONS)) == 0) {
-        return false;
+    stream->share = share_of(stream->is_lasting ? SHARE_WATCHES : SHARE_RENEWALS, address,
+                             user, (uint32_t)session->descriptor);
+    if (!share_fits_memory(&stream->share, 1)) {
+        return refuse(out_refusal, CS_OVERLOADED,
+                      "this node has no memory for more streams or waiting locks. "
+                      "%s. Use another node, or give this one more memory",
+                      share_explain(&stream->share).text);
     }
+    if (session->open_ended_count == 0) {
+        session->pin = share_of(SHARE_PINNED, address, user, 0);
+        if (!share_fits_files(&session->pin, minus(descriptors_max(DESCRIPTORS_GRPC),
+                                                   share_total(SHARE_PINNED)))) {
+            return refuse(out_refusal, CS_OVERLOADED,
+                          "this node has no open files for more connections with "
+                          "streams. %s. Use another node",
+                          share_explain(&session->pin).text);
+        }
+    }
+    share_set(&session->pin, 1);
+    share_set(&stream->share, bytes);
     stream->standing_bytes = bytes;
     session->open_ended_bytes += bytes;
     session->open_ended_count++;
@@ -107,6 +128,8 @@ void grants_close_end(struct stream *stream)
     if (state_is_open_ended(stream)) {
         session->open_ended_bytes -= stream->standing_bytes;
         session->open_ended_count--;
+        share_set(&session->pin, session->open_ended_count > 0);
+        share_set(&stream->share, 0);
         stream->standing_bytes = 0;
         state_count_standing(session);
     }

@@ -8,6 +8,7 @@
 #define CONSENS_ETCD_GRPC_GRANTS_H
 
 #include "etcd/grpc/state.h"
+#include "net/refusal.h"
 
 enum granting { GRANT_GIVEN, GRANT_LATER, GRANT_REFUSED };
 
@@ -24,8 +25,8 @@ void grants_window(struct stream *stream, size_t buffered_bytes, size_t bytes);
 /* Sends the limits of streams and of header fields. */
 void grants_announce(struct session *session);
 
-/* Admits a stream that may stay open for hours, and holds `bytes`. False: there is no memory. */
-bool grants_open_end(struct stream *stream, size_t bytes);
+/* Admits a stream that may stay open for hours, and holds `bytes`. False: it is refused (B5). */
+bool grants_open_end(struct stream *stream, size_t bytes, struct refusal *out_refusal);
 /* Accepts any stream. */
 void grants_close_end(struct stream *stream);
 

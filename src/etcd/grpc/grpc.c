@@ -15,6 +15,7 @@
 #include "base/starvation.h"
 #include "etcd/grpc/hub.h"
 #include "etcd/grpc/session.h"
+#include "etcd/grpc/victims.h"
 #include "net/channel.h"
 
 #include <pthread.h>
@@ -26,11 +27,10 @@
 enum {
     EVENTS_MAX = 256,
     WRITE_BYTES = 256 * 1024, // to one connection in one turn
-    ARRIVALS_MAX = 64,     // beyond the limit of connections, until others have made room
-    REPLACEABLE_MS = 1000, // a connection that has been idle for less is not replaced
-    CLOSING_MS = 1000,     // for the client to close after the last frame
-    TURN_CLOSES = 16,      // for lack of memory
-    STRANGERS_SHARE = 4,   // of the open files
+    ARRIVALS_MAX = 64,   // beyond the limit of connections, until others have made room
+    CLOSING_MS = 1000,   // for the client to close after the last frame
+    TURN_CLOSES = 16,    // for lack of memory
+    STRANGERS_SHARE = 4, // of the open files
     STRANGERS_MIN = 16,
     STOP_MS = 500,
     HOLDING_MS = 10, // how often withheld connections are reconsidered
@@ -39,17 +39,6 @@ enum {
 
 enum phase { SERVING, DRAINING, STOPPING };
 
-struct client {
-    struct session session; // must come first
-    TAILQ_ENTRY(client) links;
-    struct channel *channel;
-    struct polled polled;
-    uint32_t events;         // that are polled
-    struct cs_buffer unsent; // frames that the socket has not taken
-    uint64_t closing_ms;     // since when its output has ended; 0: it has not
-};
-
-TAILQ_HEAD(client_list, client);
 STAILQ_HEAD(channel_list, channel);
 
 struct grpc {
@@ -208,28 +197,9 @@ static void log_closing(struct grpc *grpc, const char *address, const char *mean
     }
 }
 
-static size_t count_memory(const struct session *session)
+static void close_largest(struct grpc *grpc, victim_weight *weigh, const char *meaning)
 {
-    return session->memory_bytes;
-}
-
-static size_t count_strangers_memory(const struct session *session)
-{
-    return session->is_trusted ? 0 : session->memory_bytes;
-}
-
-// Of equal ones, it closes the oldest.
-static void close_largest(struct grpc *grpc,
-                          size_t (*count)(const struct session *session),
-                          const char *meaning)
-{
-    struct client *largest = TAILQ_FIRST(&grpc->clients);
-    struct client *client = NULL;
-    CHECK(largest != NULL);
-    TAILQ_FOREACH(client, &grpc->clients, links)
-    {
-        largest = count(&client->session) > count(&largest->session) ? client : largest;
-    }
+    struct client *largest = victims_find_largest(&grpc->clients, weigh);
     log_closing(grpc, largest->channel->address, meaning);
     close_client(grpc, largest);
 }
@@ -254,51 +224,33 @@ static void limit_memory(struct grpc *grpc)
 {
     const struct hub *hub = &grpc->hub;
     while (hub->strangers_bytes > memory_scale(LIMIT_GRPC_STRANGERS_BYTES)) {
-        close_largest(grpc, count_strangers_memory,
+        close_largest(grpc, victims_weigh_stranger,
                       "connections without a credential use too much memory");
     }
     for (int i = 0; i < TURN_CLOSES && memory_must_shed(hub->standing_bytes); i++) {
-        dismiss(grpc, TAILQ_LAST(&grpc->clients, client_list),
-                "the data needs the memory of connections, and this one is the newest");
+        dismiss(grpc, victims_find_largest(&grpc->clients, victims_weigh_standing),
+                "the data needs the memory of connections, and this client holds most");
     }
     // Watches and connections are shed first, which takes a few turns.
     while (has_excess(grpc) && !memory_must_shed(hub->standing_bytes)) {
-        close_largest(grpc, count_memory,
+        close_largest(grpc, victims_weigh_transfers,
                       "gRPC clients use too much memory, and this one uses the most");
     }
-}
-
-// The oldest stranger, or else the connection that has had no call for the longest time; or NULL.
-static struct client *find_replaceable(const struct grpc *grpc)
-{
-    struct client *idlest = NULL;
-    struct client *client = NULL;
-    TAILQ_FOREACH(client, &grpc->clients, links)
-    {
-        const struct session *session = &client->session;
-        if (!session->is_trusted) {
-            return client;
-        }
-        if (TAILQ_EMPTY(&session->streams) && client->unsent.bytes == 0 &&
-            grpc->hub.now_ms - session->active_ms >= REPLACEABLE_MS &&
-            (idlest == NULL || session->active_ms < idlest->session.active_ms)) {
-            idlest = client;
-        }
-    }
-    return idlest;
 }
 
 // Why a new connection must replace another; NULL: it need not.
 static const char *find_shortage(const struct grpc *grpc, const struct channel *channel)
 {
     size_t strangers_bytes = grpc->hub.strangers_bytes;
-    if (grpc->client_count >= descriptors_max(DESCRIPTORS_GRPC) ||
+    if (!share_fits_files(&channel->share,
+                          minus(descriptors_max(DESCRIPTORS_GRPC), grpc->client_count)) ||
         strangers_bytes / SESSION_BYTES >=
             STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
         return "gRPC connections are at their limit, which depends on open files";
     }
-    if (memory_room(MEMORY_CONNECTIONS) <
-        strangers_bytes + state_session_bytes(channel->tls != NULL)) {
+    size_t bytes = state_session_bytes(channel->tls != NULL);
+    if (memory_room(MEMORY_CONNECTIONS) < strangers_bytes + bytes ||
+        !share_fits_memory(&channel->share, bytes)) {
         return "the node has no memory for more connections";
     }
     return NULL;
@@ -312,8 +264,12 @@ static bool make_room(struct grpc *grpc, const struct channel *channel)
     }
     // A search visits all connections, and refused clients come again and again.
     bool may_find = grpc->hub.strangers_bytes > 0 || grpc->hub.now_ms >= grpc->search_ms;
-    struct client *victim = may_find ? find_replaceable(grpc) : NULL;
-    if (victim != NULL) {
+    struct client *victim =
+        may_find ? victims_find_replaceable(&grpc->clients, grpc->hub.now_ms) : NULL;
+    // An address does not displace one that holds far less.
+    if (victim != NULL &&
+        (!victim->session.is_trusted ||
+         2 * share_weight(&victim->channel->share) >= share_weight(&channel->share))) {
         dismiss(grpc, victim, shortage);
         return true;
     }

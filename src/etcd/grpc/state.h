@@ -130,6 +130,7 @@ struct session {
     int32_t credit;
     uint32_t open_ended_count; // of its streams
     uint64_t open_ended_bytes;
+    struct share pin;     // while it has any
     uint32_t streams_max; // as last announced
     // Once it is trusted: its own memory and that of those streams, in MEMORY_CONNECTIONS.
     uint64_t standing_bytes;
@@ -171,6 +172,7 @@ struct stream {
     struct lane lane;       // likewise
     bool is_lasting;        // it has a lane
     size_t standing_bytes;  // if it is open-ended
+    struct share share;     // likewise
     bool awaits_output;     // its link is read again once its output has been sent
     uint32_t unread_ticks;  // for which its client has taken none of that output
     // The response:

@@ -102,12 +102,12 @@ static bool start_call(struct stream *stream)
         stream->is_probe = false;
         etcd_call_close(&stream->call);
     }
+    struct refusal refusal;
     if ((method->is_lasting || method->takes_stream) && !state_is_open_ended(stream) &&
-        is_trusted(stream) && !grants_open_end(stream, LIMIT_GRPC_STREAM_BYTES)) {
-        return response_fail(
-            stream, ETCD_RESOURCE_EXHAUSTED,
-            "consens: this node has no memory for another stream or "
-            "waiting lock. Use another node, or give this one more memory");
+        is_trusted(stream) &&
+        !grants_open_end(stream, LIMIT_GRPC_STREAM_BYTES, &refusal)) {
+        return response_fail(stream, ETCD_RESOURCE_EXHAUSTED, "consens: %s",
+                             refusal.detail);
     }
     if (stream->call == NULL && method->is_lasting) {
         open_link(stream);

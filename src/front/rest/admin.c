@@ -248,6 +248,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"http_threads", settings->http_threads},
         {"http_requests_with_wait", settings->http_threads},
         {"http_queue_ms", LIMIT_HTTP_QUEUE_MS},
+        {"http_logins", LIMIT_HTTP_LOGINS},
         {"http_connections", descriptors_max(DESCRIPTORS_HTTP)},
         {"http_strangers", LIMIT_HTTP_STRANGERS},
         {"http_all_strangers", memory_scale(LIMIT_HTTP_ALL_STRANGERS)},

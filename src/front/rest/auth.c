@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "wire/client_request.h"
+#include "wire/password.h"
 
 #define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""
 #define HOW_TO_LOG_IN                                                                    \
@@ -28,16 +29,31 @@ static bool needs_credential(const struct exchange *exchange)
     return security_of(exchange) == SETTINGS_SECURE || has_accounts(exchange);
 }
 
+uint64_t auth_user_of(const struct exchange *exchange)
+{
+    return share_user_of(view_of(exchange->credential.data, exchange->credential.bytes));
+}
+
+static bool may_wait(struct exchange *exchange)
+{
+    struct rest *rest = exchange->shared;
+    const struct caller caller = credential_caller(&exchange->credential);
+    struct cs_view password = {0};
+    exchange->is_login = caller.kind == CREDENTIAL_PASSWORD;
+    return exchange->is_login
+               ? http_begin_login(exchange->request,
+                                  password_unpack(caller.credential, &password))
+               : atomic_fetch_add(&rest->whoami_count, 1) < rest->settings->http_threads;
+}
+
 // The service may hold an unknown credential until it is sure that no such user was just added.
 // These calls are in no pool, so they stop waiting for that once there are many.
 static bool call_whoami(struct exchange *exchange, struct response *out_response)
 {
-    struct rest *rest = exchange->shared;
     struct request request = {.command = {.op.number = OP_WHOAMI}};
     uint64_t *timeout_ms = &exchange->options.request.timeout_ms;
     uint64_t own_timeout_ms = *timeout_ms;
-    if (!exchange->is_in_whoami &&
-        atomic_fetch_add(&rest->whoami_count, 1) >= rest->settings->http_threads) {
+    if (!exchange->is_in_whoami && !may_wait(exchange)) {
         *timeout_ms = 1;
     } else if (own_timeout_ms == 0 || own_timeout_ms > CLIENT_TIMEOUT_DEFAULT_MS) {
         *timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
@@ -53,10 +69,12 @@ static bool call_whoami(struct exchange *exchange, struct response *out_response
 
 void auth_finish(struct exchange *exchange)
 {
-    if (exchange->is_in_whoami) {
-        exchange->is_in_whoami = false;
+    if (exchange->is_in_whoami && exchange->is_login) {
+        http_end_login(exchange->request);
+    } else if (exchange->is_in_whoami) {
         (void)atomic_fetch_sub(&exchange->shared->whoami_count, 1);
     }
+    exchange->is_in_whoami = false;
 }
 
 // If the caller is known, the exchange keeps its refusal.
@@ -81,6 +99,9 @@ static bool verify(struct exchange *exchange)
     exchange->trust = TRUST_KNOWN;
     exchange->refusal = earlier;
     exchange->has_response = had_response;
+    if (exchange->request->client->memo != NULL) {
+        *exchange->request->client->memo = auth_user_of(exchange);
+    }
     return true;
 }
 
@@ -88,6 +109,11 @@ static bool verify(struct exchange *exchange)
 static bool is_ordinary(const struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
+    const uint64_t *accepted = request->client->memo;
+    if (exchange->credential.kind == CREDENTIAL_PASSWORD &&
+        (accepted == NULL || *accepted != auth_user_of(exchange))) {
+        return false;
+    }
     return !request->is_stranger && request->has_whole_body && !exchange->is_refused &&
            route_is_data(&exchange->route) && exchange->route.operation != OP_WATCH &&
            exchange->options.request.wait_ms == 0;

@@ -3,9 +3,9 @@
  *
  * The service checks every request that reaches it. This file asks it separately (`whoami`) where
  * that check would come too late or not at all: for a connection's first request, before a slow
- * body, a long poll or a watch, and before a page or an error of the front itself. Nothing is
- * remembered from one request to the next. While `whoami` is pending, a function here sets
- * exchange->is_waiting, and must be called again.
+ * body, a long poll or a watch, and before a page or an error of the front itself. It also
+ * asks before a password that is new to the connection, whose check may have to wait. While
+ * `whoami` is pending, a function here sets exchange->is_waiting, and must be called again.
  *
  * Thread: a worker.
  */
@@ -19,6 +19,9 @@
  * refused, which replaces any earlier refusal.
  */
 bool auth_check_head(struct exchange *exchange);
+
+/* A digest of the credential; 0: there is none. */
+uint64_t auth_user_of(const struct exchange *exchange);
 
 /* Whether the server must neither wait for the caller nor keep the connection. */
 bool auth_is_stranger(const struct exchange *exchange);

@@ -136,6 +136,9 @@ static void begin_call(struct exchange *exchange, struct request *request)
     }
     request->timeout_ms = exchange->options.request.timeout_ms;
     request->wants_leader = true;
+    if (exchange->request->no_wait != NULL && request->wait_ms > 0) {
+        request->wait_ms = 1; // it still may not pass those that wait for its key
+    }
     request->caller = credential_caller(&exchange->credential);
     if (check_client(exchange, request)) {
         exchange->is_waiting = rest_session_send(exchange, request);
@@ -175,6 +178,10 @@ bool serve_call(struct exchange *exchange,
         exchange->trust = TRUST_STRANGER;
     } else if (exchange->trust == TRUST_UNCHECKED && response_proves_credential(status)) {
         exchange->trust = TRUST_KNOWN;
+    }
+    if (exchange->request->no_wait != NULL && status == CS_PRECONDITION) {
+        exchange->refusal = *exchange->request->no_wait;
+        return false;
     }
     return true;
 }

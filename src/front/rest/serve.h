@@ -66,7 +66,8 @@ struct exchange { // one request and its reply
     bool is_refused;       // by its endpoint, or before it
     bool has_response;     // from the engine
     bool is_waiting;       // the current step must run again later
-    bool is_in_whoami;     // and counts in rest.whoami_count
+    bool is_in_whoami;
+    bool is_login; // then it does not count in rest.whoami_count
     bool has_added_prefix;
     bool has_arguments;   // json_form.c has read the body into `notes`
     uint64_t deadline_ms; // see serve_deadline(); or 0

@@ -2,8 +2,10 @@
 
 #include "base/clock.h"
 #include "base/descriptors.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/shares.h"
 #include "base/socket.h"
 
 #include <arpa/inet.h>
@@ -35,19 +37,44 @@ static void add_connections(struct conn_monitor *monitor, int32_t change)
                  (uint64_t)monitor->count * CONN_MONITOR_CONNECTION_BYTES);
 }
 
-static bool is_open(const struct conn_monitor *monitor, uint32_t descriptor)
+static struct share *share_at(const struct conn_monitor *monitor, uint32_t descriptor)
 {
-    return descriptor < monitor->is_open.bytes && monitor->is_open.data[descriptor] != 0;
+    return (struct share *)(void *)monitor->shares.data + descriptor;
 }
 
-static void set_open(struct conn_monitor *monitor, uint32_t descriptor, bool is_now_open)
+static bool is_open(const struct conn_monitor *monitor, uint32_t descriptor)
 {
-    while (monitor->is_open.bytes <= descriptor) {
-        *buffer_extend(&monitor->is_open, 1) = 0;
+    return descriptor < monitor->shares.bytes / sizeof(struct share) &&
+           share_at(monitor, descriptor)->amount != 0;
+}
+
+static void set_closed(struct conn_monitor *monitor, uint32_t descriptor)
+{
+    if (is_open(monitor, descriptor)) {
+        add_connections(monitor, -1);
+        share_set(share_at(monitor, descriptor), 0);
     }
-    add_connections(monitor,
-                    (int32_t)is_now_open - (int32_t)is_open(monitor, descriptor));
-    monitor->is_open.data[descriptor] = is_now_open;
+}
+
+/* False: the connection is beyond the share of its address. */
+static bool set_open(struct conn_monitor *monitor, uint32_t descriptor)
+{
+    struct sockaddr_storage peer = {0};
+    socklen_t peer_bytes = sizeof peer;
+    char address[INET6_ADDRSTRLEN];
+    while (monitor->shares.bytes <= descriptor * sizeof(struct share)) {
+        buffer_append(&monitor->shares, &(struct share){0}, sizeof(struct share));
+    }
+    (void)getpeername((int)descriptor, (void *)&peer, &peer_bytes);
+    socket_format_host(&peer, address);
+    struct share *share = share_at(monitor, descriptor);
+    *share = share_of(SHARE_CONNECTIONS, view_of_text(address), 0, 0);
+    bool fits = share_fits_memory(share, CONN_MONITOR_CONNECTION_BYTES) &&
+                share_fits_files(share, minus(descriptors_max(DESCRIPTORS_ZMQ),
+                                              descriptors_used(DESCRIPTORS_ZMQ)));
+    add_connections(monitor, 1);
+    share_set(share, 1);
+    return fits;
 }
 
 /* The monitor's messages have two frames: event and descriptor, then the endpoint. */
@@ -142,8 +169,10 @@ void conn_monitor_close(struct conn_monitor *monitor)
     if (monitor->events != NULL) {
         (void)zmq_close(monitor->events);
     }
-    add_connections(monitor, -(int32_t)monitor->count);
-    buffer_fini(&monitor->is_open);
+    for (uint32_t descriptor = 0; descriptor <= monitor->highest; descriptor++) {
+        set_closed(monitor, descriptor);
+    }
+    buffer_fini(&monitor->shares);
     *monitor = (struct conn_monitor){0};
 }
 
@@ -151,22 +180,14 @@ static void log_closed(struct conn_monitor *monitor)
 {
     uint64_t now_ms = clock_now_ms();
     if (now_ms >= monitor->logged_ms + LOG_INTERVAL_MS) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=clients_closed count=%llu reason=%s connections=%u",
-                 (unsigned long long)monitor->closed_count,
-                 memory_room(MEMORY_CONNECTIONS) < CONN_MONITOR_CONNECTION_BYTES
-                     ? "memory"
-                     : "open_files",
-                 monitor->count);
+        log_line(
+            LOG_LEVEL_WARN, "event=clients_closed count=%llu reason=%s connections=%u",
+            (unsigned long long)monitor->closed_count,
+            memory_room_for_watches() <= share_memory_reserve() ? "memory" : "open_files",
+            monitor->count);
         monitor->closed_count = 0;
         monitor->logged_ms = now_ms;
     }
-}
-
-static bool is_excess(void)
-{
-    return descriptors_used(DESCRIPTORS_ZMQ) > descriptors_max(DESCRIPTORS_ZMQ) ||
-           memory_room(MEMORY_CONNECTIONS) == 0;
 }
 
 bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_event)
@@ -179,8 +200,8 @@ bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_even
     }
     uint32_t descriptor = out_event->descriptor;
     monitor->highest = descriptor > monitor->highest ? descriptor : monitor->highest;
-    set_open(monitor, descriptor, !out_event->has_ended);
-    if (!out_event->has_ended && is_excess()) {
+    set_closed(monitor, descriptor);
+    if (!out_event->has_ended && !set_open(monitor, descriptor)) {
         shut_down(monitor, descriptor);
     }
     return true;
@@ -200,10 +221,15 @@ void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms)
         return;
     }
     monitor->shed_at_ms = now_ms + SHED_INTERVAL_MS;
+    uint64_t most = 0;
+    for (uint32_t i = 0; i <= monitor->highest; i++) {
+        most = larger(most, is_open(monitor, i) ? share_weight(share_at(monitor, i)) : 0);
+    }
     uint32_t count = 0;
     for (uint32_t above = monitor->highest + 1; above > 0 && count < SHED_CONNECTIONS;
          above--) {
-        if (is_open(monitor, above - 1)) {
+        if (is_open(monitor, above - 1) &&
+            share_weight(share_at(monitor, above - 1)) >= most / 2) {
             shut_down(monitor, above - 1);
             count++;
         }
@@ -224,8 +250,8 @@ void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms)
             continue;
         }
         if (!is_own_connection(monitor, (int)descriptor)) {
-            set_open(monitor, descriptor,
-                     false); // libzmq reports no end that it causes itself
+            set_closed(monitor,
+                       descriptor); // libzmq reports no end that it causes itself
         } else if (is_dead(monitor, (int)descriptor)) {
             conn_monitor_shut_down(monitor, (int)descriptor);
         }

@@ -2,8 +2,8 @@
  * conn_monitor.h - reports connections that open and close, and closes two kinds that libzmq would
  * keep.
  *
- * Excess connections: libzmq accepts every connection. One beyond the pool of open files
- * (base/descriptors.h) or the memory budget is shut down as soon as libzmq reports it, and its
+ * Excess connections: libzmq accepts every connection. One beyond its address's share of the open
+ * files or of the memory budget (B5) is shut down as soon as libzmq reports it, and its
  * client reconnects later.
  *
  * Dead connections: a host that loses power or its network never closes them. TCP keepalive detects
@@ -25,15 +25,15 @@ enum { CONN_MONITOR_CONNECTION_BYTES = 40 * 1024 + SOCKET_MEMORY_IDLE_BYTES };
 
 struct conn_monitor {
     void *socket;
-    void *events;             // receives libzmq's events
-    struct cs_buffer is_open; // a byte for each descriptor
-    uint32_t count;           // of open connections
-    uint64_t counted_bytes;   // in MEMORY_CONNECTIONS
-    uint64_t closed_count;    // since the last log line
-    uint64_t logged_ms;       // time of that log line
-    uint32_t silent_ms;       // a client that acknowledges nothing for so long is dead
-    uint32_t highest;         // the highest descriptor of any connection so far
-    uint32_t next;            // the next descriptor to scan
+    void *events;            // receives libzmq's events
+    struct cs_buffer shares; // a struct share for each descriptor; empty: it is closed
+    uint32_t count;          // of open connections
+    uint64_t counted_bytes;  // in MEMORY_CONNECTIONS
+    uint64_t closed_count;   // since the last log line
+    uint64_t logged_ms;      // time of that log line
+    uint32_t silent_ms;      // a client that acknowledges nothing for so long is dead
+    uint32_t highest;        // the highest descriptor of any connection so far
+    uint32_t next;           // the next descriptor to scan
     uint64_t scan_at_ms;
     uint64_t shed_at_ms;
 };
@@ -54,7 +54,7 @@ bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_even
 void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor);
 /* Scans the next few connections and closes those of dead clients. */
 void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms);
-/* Closes a few connections while memory_must_shed(). */
+/* Closes a few connections of the largest addresses while memory_must_shed(). */
 void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms);
 
 #endif

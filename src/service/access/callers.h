@@ -7,6 +7,7 @@
 #define CONSENS_SERVICE_CALLERS_H
 
 #include "api/txn.h"
+#include "base/shares.h"
 #include "service/access/login_tokens.h"
 
 enum sight {          // the details of the cluster that a caller may see
@@ -31,6 +32,12 @@ struct identity {        // stays with a request or a watch until it ends
 static inline bool identity_is_anonymous(const struct identity *identity)
 {
     return identity->user == 0 && identity->root == 0 && !identity->is_node;
+}
+
+static inline struct share
+caller_share_of(enum share_kind kind, const struct caller *caller, uint64_t user)
+{
+    return share_of(kind, caller->address, user, caller->source);
 }
 
 enum denial_kind { // for /-/metrics

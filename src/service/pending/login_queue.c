@@ -56,6 +56,11 @@ struct login *login_queue_choose(struct login_queue *queue, enum login_stage sta
     return best;
 }
 
+static uint64_t weigh(const struct login_queue *queue, const struct login *login)
+{
+    return guesses_count(&queue->guesses, login->guesser) + share_weight(&login->share);
+}
+
 struct login *login_queue_choose_worst(struct login_queue *queue)
 {
     uint32_t fullest = LOGIN_BARRIER;
@@ -67,8 +72,7 @@ struct login *login_queue_choose_worst(struct login_queue *queue)
     for (uint32_t i = 1; i < EVICTION_DRAWS; i++) {
         struct login *login =
             queue->stages[fullest][draw_below(queue, queue->counts[fullest])];
-        if (guesses_count(&queue->guesses, login->guesser) >
-            guesses_count(&queue->guesses, worst->guesser)) {
+        if (weigh(queue, login) > weigh(queue, worst)) {
             worst = login;
         }
     }

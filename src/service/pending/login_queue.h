@@ -10,7 +10,7 @@
 #include "service/pending/responder.h"
 
 enum {
-    LOGINS_MAX = 4096,        // beyond it, one that has guessed much is refused
+    LOGINS_MAX = 4096,        // beyond it, login_queue_choose_worst() is refused
     LOGINS_HASHING_MAX = 256, // changes with a password
 };
 
@@ -27,6 +27,7 @@ struct login {
     enum login_stage stage;
     uint32_t index; // in that stage
     struct guesser guesser;
+    struct share share;
     uint64_t number; // rises with each arrival
     uint64_t deadline_ms;
     uint64_t barrier_id;
@@ -63,7 +64,7 @@ void login_queue_move(struct login_queue *queue,
  * least. Now and then it is a random one, which lets every login through in the end.
  */
 struct login *login_queue_choose(struct login_queue *queue, enum login_stage stage);
-/* A login that has guessed much. There must be one; changes do not count. */
+/* A login whose caller holds or has guessed much. There must be one; changes do not count. */
 struct login *login_queue_choose_worst(struct login_queue *queue);
 
 #endif

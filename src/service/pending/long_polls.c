@@ -1,6 +1,7 @@
 #include "service/pending/long_polls.h"
 
 #include "base/digest.h"
+#include "base/extremes.h"
 #include "service/members/seats.h"
 
 enum { YIELD_MS = 5 }; // enough for a follower to learn a decision (A6) and forward
@@ -185,6 +186,19 @@ void long_polls_begin(struct long_polls *polls, struct waiter *waiter)
     subscriptions_add(&polls->names, &waiter->name, view_of(&name, sizeof name), false);
 }
 
+bool long_polls_take_share(const struct long_polls *polls,
+                           struct waiter *waiter,
+                           const struct caller *caller)
+{
+    const struct waiters *all = polls->waiters;
+    uint64_t place_bytes = 1 + all->held_bytes_max / all->capacity;
+    waiter->share = caller_share_of(SHARE_ENGINE_POLLS, caller, waiter->identity.user);
+    share_set(&waiter->share, 1 + waiter->held_bytes / place_bytes);
+    return share_fits_limit(&waiter->share,
+                            larger(all->count - 1, all->held_bytes / place_bytes),
+                            all->capacity);
+}
+
 struct waiter *
 long_polls_find(const struct long_polls *polls, uint64_t client, uint64_t ticket)
 {
@@ -196,5 +210,6 @@ void long_polls_end(struct long_polls *polls, struct waiter *waiter)
 {
     leave(polls, waiter);
     subscriptions_remove(&polls->names, &waiter->name);
+    share_set(&waiter->share, 0);
     pass_turn(polls, waiter);
 }

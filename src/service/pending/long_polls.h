@@ -34,6 +34,10 @@ void long_polls_fini(struct long_polls *polls);
 
 /* Registers the request for long_polls_find(), so that it can be cancelled. */
 void long_polls_begin(struct long_polls *polls, struct waiter *waiter);
+/* Counts a request with a wait. False: its caller must leave the rest to others (B5). */
+bool long_polls_take_share(const struct long_polls *polls,
+                           struct waiter *waiter,
+                           const struct caller *caller);
 /* Returns NULL if the request has ended. */
 struct waiter *
 long_polls_find(const struct long_polls *polls, uint64_t client, uint64_t ticket);

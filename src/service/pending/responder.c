@@ -251,6 +251,14 @@ struct waiter *responder_await(struct responder *responder,
     if (waiter->is_cancellable) {
         long_polls_begin(responder->polls, waiter);
     }
+    if (request->wait_ms > 1 &&
+        !long_polls_take_share(responder->polls, waiter, &request->caller)) {
+        struct error why;
+        (void)error_set(&why, "too many long polls are waiting. %s",
+                        share_explain(&waiter->share).text);
+        responder_finish_text(responder, waiter, CS_OVERLOADED, why.text);
+        return NULL;
+    }
     return waiter;
 }
 

@@ -121,6 +121,7 @@ struct waiter {
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;
+    struct share share; // of a long poll
 };
 
 /* True if a handover or a change of members may already take effect. */

@@ -6,6 +6,7 @@
  */
 #include "service/watch/admission.h"
 
+#include "base/extremes.h"
 #include "base/memory.h"
 #include "kv/pace.h"
 #include "service/members/obstacles.h"
@@ -100,23 +101,41 @@ static bool must_shed(const struct admission *admission)
            memory_must_shed(admission->watches->counted_bytes);
 }
 
-static void explain_memory(const struct admission *admission, struct error *out_why)
+static void explain_memory(const struct admission *admission,
+                           const struct share *share,
+                           struct error *out_why)
 {
-    error_add(out_why,
-              "%s has no memory for more than its %u watches. Use another node, or give "
-              "this one more memory (server/limits/memory)",
-              replica_own_name(admission->replica), admission->watches->count);
+    error_add(
+        out_why,
+        "%s has no memory for more than its %u watches. %s. Use another node, or give "
+        "this one more memory (server/limits/memory)",
+        replica_own_name(admission->replica), admission->watches->count,
+        share_explain(share).text);
 }
 
-/* The newest watches go first. The status is retryable, so their clients resume elsewhere. */
+/* The newest watch of the largest holder. */
+static struct watcher *find_victim(const struct watches *watches)
+{
+    struct watcher *victim = NULL;
+    struct watcher *watcher = TAILQ_LAST(&watches->all, watcher_list);
+    uint64_t most = 0;
+    for (int i = 0; i < SHARE_CANDIDATES && watcher != NULL; i++) {
+        uint64_t weight = share_weight(&watcher->memory);
+        victim = weight > most ? watcher : victim;
+        most = larger(most, weight);
+        watcher = TAILQ_PREV(watcher, watcher_list, all_links);
+    }
+    return victim;
+}
+
+/* The status is retryable, so their clients resume elsewhere. */
 static void maybe_shed(struct admission *admission)
 {
     for (int i = 0; i < TURN_ENDS && must_shed(admission); i++) {
         struct error why = {0};
-        explain_memory(admission, &why);
-        watches_end(admission->watches,
-                    TAILQ_LAST(&admission->watches->all, watcher_list), CS_OVERLOADED,
-                    why.text);
+        struct watcher *victim = find_victim(admission->watches);
+        explain_memory(admission, &victim->memory, &why);
+        watches_end(admission->watches, victim, CS_OVERLOADED, why.text);
     }
 }
 
@@ -133,6 +152,7 @@ void admission_stop(struct admission *admission)
 /* ---- new watches ---- */
 
 static enum cs_status find_refusal(const struct admission *admission,
+                                   uint64_t user,
                                    const struct request *request,
                                    struct error *out_why)
 {
@@ -148,21 +168,25 @@ static enum cs_status find_refusal(const struct admission *admission,
         error_add(out_why, "exact watches one key, so it cannot be combined with end");
         return CS_MALFORMED;
     }
+    struct share share = caller_share_of(SHARE_HEARTBEATS, &request->caller, user);
     // Later heartbeats would make all clients take this node for hung.
     if (request->watching.heartbeat_ms > 0 &&
-        admission->watches->heartbeat_count >= LIMIT_HEARTBEAT_WATCHES) {
+        !share_fits_limit(&share, admission->watches->heartbeat_count,
+                          LIMIT_HEARTBEAT_WATCHES)) {
         error_add(out_why,
-                  "%s has %d watches with heartbeats, the limit. Use another node, or "
-                  "watch without heartbeats",
-                  replica_own_name(admission->replica), LIMIT_HEARTBEAT_WATCHES);
+                  "%s is near its limit of %d watches with heartbeats. %s. "
+                  "Use another node, or watch without heartbeats",
+                  replica_own_name(admission->replica), LIMIT_HEARTBEAT_WATCHES,
+                  share_explain(&share).text);
         return CS_OVERLOADED;
     }
     // A stream waits for its `progress`, so these are few, and its watches depend on them.
     bool is_own_progress = request->command.op.number == OP_PROGRESS &&
                            request->is_etcd &&
                            admission->watches->asking.count < LIMIT_WATCHES_PENDING;
-    if (memory_room_for_watches() == 0 && !is_own_progress) {
-        explain_memory(admission, out_why);
+    share.kind = SHARE_WATCHES;
+    if (!share_fits_memory(&share, 1) && !is_own_progress) {
+        explain_memory(admission, &share, out_why);
         return CS_OVERLOADED;
     }
     return CS_OK;
@@ -173,7 +197,7 @@ void admission_add(struct admission *admission,
                    const struct request *request)
 {
     struct error why = {0};
-    enum cs_status refusal = find_refusal(admission, request, &why);
+    enum cs_status refusal = find_refusal(admission, from->identity.user, request, &why);
     struct watcher *watcher = watches_add(admission->watches, from, request);
     if (refusal != CS_OK) {
         admission->responder->refused_count++;

@@ -134,6 +134,8 @@ static void forget(struct watches *watches, struct watcher *watcher)
     struct usage_row *row = usage_row_of(&watches->responder->usage, &watcher->identity);
     row->watches--;
     row->watch_bytes -= count_bytes(watcher);
+    share_set(&watcher->memory, 0);
+    share_set(&watcher->heartbeat, 0);
     free(watcher);
     watches->count--;
     if (watches->count == 0 && watches->chains.capacity > CHAIN_LINKS) {
@@ -221,6 +223,12 @@ struct watcher *watches_add(struct watches *watches,
     row->watch_bytes += count_bytes(watcher);
     watches->anonymous_count += identity_is_anonymous(&watcher->identity);
     watches->heartbeat_count += watcher->watching.heartbeat_ms > 0;
+    watcher->memory =
+        caller_share_of(SHARE_WATCHES, &request->caller, from->identity.user);
+    watcher->heartbeat =
+        caller_share_of(SHARE_HEARTBEATS, &request->caller, from->identity.user);
+    share_set(&watcher->memory, count_bytes(watcher));
+    share_set(&watcher->heartbeat, watcher->watching.heartbeat_ms > 0);
     return watcher;
 }
 

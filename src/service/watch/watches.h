@@ -29,6 +29,8 @@ struct watcher {
     TAILQ_ENTRY(watcher) links;
     TAILQ_ENTRY(watcher) all_links;
     struct identity identity;
+    struct share memory;
+    struct share heartbeat;
     struct watcher_queue *queue;
     uint64_t at_ms; // when it entered that queue
     uint64_t client;

@@ -87,7 +87,9 @@ static enum http_step json_plan(void *state, struct http_plan *out)
         *out = (struct http_plan){.body_name = "request", .is_stranger = true};
         return HTTP_STEP_DONE;
     }
-    *out = (struct http_plan){HTTP_POOL_REGULAR, "request", JSON_BODY_BYTES_MAX, false};
+    *out = (struct http_plan){.pool = HTTP_POOL_REGULAR,
+                              .body_name = "request",
+                              .body_bytes_max = JSON_BODY_BYTES_MAX};
     return json_waits(exchange, exchange->request->is_stranger && fake_json.is_held)
                ? HTTP_STEP_LATER
            : exchange->is_known ? HTTP_STEP_DONE

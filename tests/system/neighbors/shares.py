@@ -1,0 +1,402 @@
+"""shares.py PROGRAM PORT ETCD_PORT [CASE...]: one client takes all it can of a node, and others must still be served.
+
+The culprit is the user `leak` at 127.0.0.1. Prints WHAT|EXPECTED|GOT for each check.
+"""
+import base64
+import contextlib
+import json
+import os
+import re
+import select
+import socket
+import ssl
+import struct
+import subprocess
+import sys
+import time
+
+import msgpack
+
+PROGRAM = sys.argv[1]
+PORT, ETCD_PORT = map(int, sys.argv[2:4])
+CLIENT_PORT = PORT + 20000
+HERE, ELSEWHERE = "127.0.0.1", "127.0.0.2"
+USERS = ["root", "leak", "app"] + [f"user{i}" for i in range(5)]
+LONG_KEY = b"k" * 8000  # fills the memory sooner
+PATIENCE_S = 60
+FEW_FILES = 2048
+tokens = {}
+sockets = []
+
+
+def check(what, expected, got):
+    print(what, expected, got, sep="|", flush=True)
+
+
+def until(condition):
+    deadline = time.monotonic() + PATIENCE_S
+    while time.monotonic() < deadline:
+        with contextlib.suppress(ConnectionError):
+            if condition():
+                return
+        time.sleep(0.02)
+    raise TimeoutError
+
+
+def connect(port, source=HERE):
+    one = socket.create_connection((HERE, port), PATIENCE_S, None if source == HERE else (source, 0))
+    one.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # no TIME_WAIT
+    one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    sockets.append(one)
+    return one
+
+
+def receive(one, count):
+    data = b""
+    while len(data) < count:
+        part = one.recv(count - len(data))
+        if not part:
+            raise ConnectionError
+        data += part
+    return data
+
+
+def first_answered(many):
+    poll = select.poll()
+    for one in many:
+        poll.register(one, select.POLLIN)
+    descriptor = poll.poll(PATIENCE_S * 1000)[0][0]
+    return next(one for one in many if one.fileno() == descriptor)
+
+
+# ---- clients, on bare sockets
+
+
+def basic(user, password="pw"):
+    return "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()
+
+
+def send(one, line, credential=None, body=""):
+    field = f"Authorization: {credential}\r\n" if credential else ""
+    field += "If-None-Match: *\r\n" if line.startswith("PUT") else ""
+    one.sendall(f"{line} HTTP/1.1\r\nHost: localhost\r\n{field}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+    return one
+
+
+def reply(one):
+    return one.recv(1 << 16).decode()
+
+
+def status(one):
+    return reply(one)[9:12]
+
+
+def http(line, user, source=HERE):
+    return send(connect(PORT, source), line, "Bearer " + tokens[user])
+
+
+def gateway(path, caller=None, **body):
+    return send(connect(ETCD_PORT), "POST /v3/" + path, tokens.get(caller), json.dumps(body))
+
+
+def json_watch(user, key=b"k"):
+    return gateway("watch", user, create_request={"key": base64.b64encode(key).decode()})
+
+
+def field(number, data):
+    size = len(data)
+    return bytes([number * 8 + 2] + ([size] if size < 128 else [size & 127 | 128, size >> 7])) + data
+
+
+def framed(message):
+    return struct.pack(">BI", 0, len(message)) + message
+
+
+class Http2:
+    def __init__(self, user=None, source=HERE, one=None):
+        self.socket, self.token, self.stream = one or connect(ETCD_PORT, source), tokens.get(user), -1
+        window = struct.pack(">I", 1 << 30)
+        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + self.frame(4, 0, 0, b"\0\4" + window) +
+                            self.frame(8, 0, 0, window))
+
+    @staticmethod
+    def frame(kind, flags, stream, body):
+        return struct.pack(">IBI", len(body) << 8 | kind, flags, stream) + body
+
+    def post(self, path, data, kind="json", ends=True):
+        self.stream += 2
+        fields = {":method": "POST", ":scheme": "http", ":authority": "localhost", ":path": path,
+                  "content-type": "application/" + kind} | ({"authorization": self.token} if self.token else {})
+        head = "".join(f"\0{len(k):c}{k}{len(v):c}{v}" for k, v in fields.items()).encode()
+        self.socket.sendall(self.frame(1, 4, self.stream, head) + self.frame(0, ends, self.stream, data))
+        return self
+
+    def call(self, method, message, ends=True):
+        return self.post("/etcdserverpb." + method, framed(message), "grpc", ends)
+
+    def answer(self):
+        """The next data of the last stream; empty if it ends without."""
+        while True:
+            size, flags, stream = struct.unpack(">IBI", receive(self.socket, 9))
+            data, kind = receive(self.socket, size >> 8), size & 255
+            if stream == self.stream and (kind in (0, 3) or kind == 1 and flags & 1):
+                return data if kind == 0 else b""
+
+    def watch(self, key=b"k", is_new=True):
+        request = field(1, field(1, key))
+        if is_new:
+            self.call("Watch/Watch", request, False)
+        else:
+            self.socket.sendall(self.frame(0, 0, self.stream, framed(request)))
+        answer = self.answer()
+        return answer != b"" and b"consens top" not in answer
+
+    def locks(self):
+        lease = bytes([1 + self.socket.fileno() % 127])
+        self.call("Lease/LeaseGrant", b"\x08\x7f\x10" + lease).answer()
+        return bool(self.call("Lease/LeaseKeepAlive", b"\x08" + lease, False).answer() and
+                    self.post("/v3lockpb.Lock/Lock", framed(field(1, os.urandom(8)) + b"\x10" + lease), "grpc").answer())
+
+    def log_in(self, user, password="pw"):
+        return self.call("Auth/Authenticate", field(1, user.encode()) + field(2, password.encode()))
+
+
+class ZeroMq:
+    def __init__(self, user, source=HERE):
+        self.socket, self.user, self.id = connect(CLIENT_PORT, source), user, 0
+        ready = b"\5READY\x0bSocket-Type\0\0\0\6DEALER"
+        self.socket.sendall((b"\xff" + bytes(8) + b"\x7f\3\0NULL").ljust(64, b"\0") + b"\4%c" % len(ready) + ready)
+        receive(self.socket, 64)
+        self.frame()
+
+    def frame(self):
+        is_long = receive(self.socket, 1)[0] & 2
+        return receive(self.socket, int.from_bytes(receive(self.socket, 8 if is_long else 1), "big"))
+
+    def ask(self, *request, password="pw"):
+        self.id += 1
+        data = b"\xc1U" + f"{self.user}\0{password}\0".encode() + msgpack.packb([self.id, *request])
+        self.socket.sendall(struct.pack(">BQ", 2, len(data)) + data)
+        return self
+
+    def answer(self):
+        while (response := msgpack.unpackb(self.frame()))[0] != self.id:
+            pass
+        return response[1]
+
+    def watch(self, key=b"k"):
+        return self.ask("watch", key, {"long_keys": True}).answer() == "ok"
+
+
+# ---- the node
+
+
+@contextlib.contextmanager
+def node(files=None, scheme="http"):
+    url = f"{scheme}://{HERE}:{ETCD_PORT}"
+    command = ["prlimit", f"--nofile={files}"] if files else []
+    command += [PROGRAM, "etcd", "--data-dir", "data", "--bcrypt-cost", "8", "--listen-client-urls", url,
+                "--advertise-client-urls", url, "--listen-peer-urls", f"http://{HERE}:{ETCD_PORT + 10000}"]
+    command += ["--cert-file", "node.pem", "--key-file", "node.key"] if scheme == "https" else []
+    settings = {"CONSENS_HTTP": f"{HERE}:{PORT}", "CONSENS_CLIENT": f"tcp://{HERE}:{CLIENT_PORT}",
+                "CONSENS_LIMITS_MEMORY": "300M"}
+    with open("node-0.log", "ab") as log, subprocess.Popen(command, env=os.environ | settings, stderr=log) as process:
+        try:
+            until(lambda: subprocess.call(["curl", "-sf", "--noproxy", "*", "--cacert", "node.pem", "-o", "health",
+                                           url + "/health"]) == 0)
+            yield
+        finally:
+            process.kill()
+            while sockets:
+                sockets.pop().close()
+
+
+def add_users():
+    with node():
+        for user in USERS:
+            reply(gateway("auth/user/add", name=user, password="pw"))
+            reply(gateway("auth/user/grant", user=user, role="root"))
+        reply(gateway("auth/enable"))
+        for user in USERS:
+            tokens[user] = re.search(r'"token":"(.*?)"', reply(gateway("auth/authenticate", name=user, password="pw")))[1]
+
+
+def number(path, name):
+    return int(re.search(rf'"{name}": ?(\d+)', reply(http("GET /-/" + path, "root")))[1])
+
+
+def take_all(take):
+    for count in range(40000):
+        try:
+            if not take():
+                return count
+        except ConnectionError:
+            return count
+    raise OverflowError
+
+
+def is_created(one):
+    text = reply(one)
+    text += reply(one) if text.endswith("\r\n\r\n") and "{" not in text else ""
+    return '"created":true' in text and "canceled" not in text
+
+
+def check_watches(what, user, source=HERE):
+    check(f"{what}: {user} at {source} watches on each front, renews and locks", [True] * 5,
+          [Http2(user, source).watch(), Http2(user, source).locks(), ZeroMq(user, source).watch(),
+           status(http("GET /k?watch", user, source)) == "200", source != HERE or is_created(json_watch(user))])
+
+
+# ---- the cases
+
+
+def watches():
+    def one_stream():
+        client = Http2("leak")
+        return lambda key: client.watch(key, client.stream < 0)
+
+    leaks = {"one gRPC stream": one_stream, "many gRPC streams": lambda: Http2("leak").watch,
+             "ZeroMQ": lambda: ZeroMq("leak").watch,
+             "JSON": lambda: lambda key: key != LONG_KEY or is_created(json_watch("leak", key))}
+    for what, begin in leaks.items():
+        with node():
+            room = number("status", "room_bytes")
+            leak = begin()
+            take_all(lambda: leak(LONG_KEY))
+            for _ in range(50):
+                leak(b"k")
+            check(f"{what} gets nine tenths of the memory", True, number("status", "room_bytes") < room / 10)
+            check_watches(what, "leak")
+            check_watches(what, "app")
+
+
+def connections():
+    leaks = {"HTTP watches": lambda: status(http("GET /k?watch", "leak")) == "200",
+             "JSON watches": lambda: is_created(json_watch("leak")),
+             "gRPC connections": lambda: Http2("leak").watch(),
+             "ZeroMQ connections": lambda: ZeroMq("leak").ask("ready").answer()}
+    for what, leak in leaks.items():
+        with node(FEW_FILES):
+            limit = number("limits", "http_streams")
+            check(f"{what} get nine tenths of the files", True, take_all(leak) > limit * 0.9)
+            check_watches(what, "leak", ELSEWHERE)
+            if "ZeroMQ" not in what:
+                check_watches(what, "app")
+
+
+def idle_connections():
+    with node(FEW_FILES):
+        kept = http("GET /-/version", "app", ELSEWHERE)
+        reply(kept)
+        for _ in range(FEW_FILES):
+            reply(http("GET /-/version", "leak"))
+        check("idle HTTP connections displace their own", "200", status(send(kept, "GET /-/live")))
+        check_watches("idle HTTP connections", "app")
+    with node(FEW_FILES):
+        kept = Http2("app", ELSEWHERE)
+        take_all(lambda: len(sockets) < FEW_FILES and Http2().log_in("leak").answer())
+        until(lambda: Http2("app").watch())
+        check("idle gRPC connections displace their own", True, kept.watch())
+
+
+def long_polls():
+    with node():
+        polls = [http("GET /absent?wait=60s", "leak") for _ in range(300)]
+        text = reply(first_answered(polls))
+        check("the refusal of a long poll names its cause", True, bool(re.search("429.*holds 100%.*consens top", text, re.S)))
+        for user in ("leak", "app"):
+            check(f"{user} gets a free lock", "201", status(http(f"PUT /{user}?ttl=60s&wait=5s", user)))
+        check("but leak cannot wait for one", "429", status(http("PUT /app?ttl=60s&wait=5s", "leak")))
+        check("while app can wait", "404", status(http("GET /absent?wait=50ms", "app")))
+        for _ in range(24):
+            client = ZeroMq("leak")
+            client.ask("get", b"absent").answer()
+            for _ in range(2000):
+                client.ask("get", b"absent", {"wait_ms": 60000})
+            client.ask("ready").answer()
+        check("ZeroMQ's long polls get nine tenths", True, number("status", "requests_waiting") > 32768 * 0.9)
+        check("another user can still wait, and the culprit can write", ["overloaded", "not_found", "created"],
+              [one.ask("get", b"absent", {"wait_ms": 50}).answer() for one in (client, ZeroMq("app"))] +
+              [ZeroMq("leak").ask("put", b"written", b"v").answer()])
+
+
+def logins():
+    def reused(guesses):
+        many = [http("GET /-/version", "leak") for _ in range(600)]
+        for one in many:
+            reply(one)
+        for one, guess in zip(many, guesses):
+            send(one, "GET /k", basic("leak", guess))
+
+    def spread(clients, guesses, log_in):
+        for i, guess in enumerate(guesses):
+            log_in(clients[i % len(clients)], guess)
+
+    def json_login(client, password, user="leak"):
+        return client.post("/v3/auth/authenticate", json.dumps({"name": user, "password": password}).encode())
+
+    floods = {
+        "HTTP": lambda guesses: [send(connect(PORT), "GET /k", basic("leak", guess)) for guess in guesses[:2500]],
+        "reused HTTP connections": reused,
+        "JSON": lambda guesses: [gateway("auth/authenticate", name="leak", password=guess) for guess in guesses[:2500]],
+        "JSON over HTTP/2": lambda guesses: spread([Http2() for _ in range(3)], guesses, json_login),
+        "gRPC": lambda guesses: spread([Http2() for _ in range(3)], guesses, lambda one, guess: one.log_in("leak", guess)),
+        "ZeroMQ": lambda guesses: spread([ZeroMq("leak")], guesses, lambda one, guess: one.ask("get", b"k", password=guess)),
+    }
+    for what, flood in floods.items():
+        with node():
+            flood([f"wrong{i}" for i in range(4500)])
+            check(f"wrong passwords by {what} take no place from requests", ["404", "200", True],
+                  [status(http("GET /absent", "leak")), status(gateway("kv/range", "leak", key="aw==")),
+                   b"header" in Http2("leak").post("/v3/kv/range", b'{"key":"aw=="}').answer()])
+            check("and other users at that address log in on each front", ["404", "200", True, True, "not_found"],
+                  [status(send(connect(PORT), "GET /absent", basic("user0"))),
+                   status(gateway("auth/authenticate", name="user1", password="pw")),
+                   b"token" in json_login(Http2(), "pw", "user2").answer(), bool(Http2().log_in("user3").answer()),
+                   ZeroMq("user4").ask("get", b"absent").answer()])
+
+
+def crowd():
+    """All connect at once, and none tries twice. One process computes their handshakes, so these begin in waves."""
+    context = ssl.create_default_context(cafile="node.pem")
+
+    def over_grpc(one, user):
+        client = Http2(one=one).log_in(user)
+        return lambda: tokens[user][:4].encode() in client.answer()
+
+    def over_json(one, user):
+        send(one, "POST /v3/auth/authenticate", None, json.dumps({"name": user, "password": "pw"}))
+        return lambda: status(one) == "200"
+
+    def over_http(one, user):
+        send(one, "GET /absent", basic(user))
+        return lambda: status(one) == "404"
+
+    with node(scheme="https"):
+        poll, shaking, results = select.epoll(), {}, []
+        for i in range(2000):
+            port, ask = [(ETCD_PORT, over_grpc), (ETCD_PORT, over_json), (PORT, over_http)][i % 3]
+            one = context.wrap_socket(connect(port), server_hostname=HERE, do_handshake_on_connect=False)
+            one.setblocking(False)
+            shaking[one.fileno()] = one, ask, USERS[i % len(USERS)]
+            poll.register(one, select.EPOLLIN)
+        silent = list(shaking)
+        while len(results) < len(shaking):
+            if len(results) + len(silent) == len(shaking):
+                due, silent = silent[:250], silent[250:]
+            else:
+                due = [descriptor for descriptor, _ in poll.poll(PATIENCE_S)]
+            for descriptor in due:
+                one, ask, user = shaking[descriptor]
+                with contextlib.suppress(ssl.SSLWantReadError):
+                    one.do_handshake()
+                    poll.unregister(one)
+                    one.settimeout(PATIENCE_S)
+                    results.append(ask(one, user))
+        check("after a restart, all clients behind one address are served", 2000, sum(result() for result in results))
+
+
+add_users()
+for case in (watches, connections, idle_connections, long_polls, logins, crowd):
+    if case.__name__ in sys.argv[4:] or not sys.argv[4:]:
+        case()

@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# needs: tools
+# When watches, long polls, connections or logins run out, the caller that holds most is refused first (B5).
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+
+ulimit -n "$(ulimit -Hn)"
+free_ports 2
+cd "$work" || exit 1
+openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc -subj /CN=node -addext subjectAltName=IP:127.0.0.1 \
+    -keyout node.key -out node.pem 2>/dev/null
+while IFS='|' read -r what expected got; do
+    is "$what" "$expected" "$got"
+done < <(timeout 280 /usr/bin/python3 "$here/neighbors/shares.py" "$consens" "${ports[@]}" || echo "shares.py ends|0|$?")
