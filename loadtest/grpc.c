@@ -223,9 +223,8 @@ static void start_session(struct lane *lane)
 }
 
 /* It does not wait: poll() tells when the socket can be written. */
-static bool open_lane(struct lane *lane)
+static bool open_lane(struct lane *lane, const struct plan *plan)
 {
-    const struct plan *plan = lane->grpc->setup.plan;
     const int one = 1;
     struct address address = {0};
     struct sockaddr_storage to;
@@ -332,7 +331,7 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
     const struct plan *plan = grpc->setup.plan;
     struct lane *lane = &grpc->lanes[index % grpc->lane_count];
     struct stream *stream = &grpc->streams[index];
-    if (lane->session == NULL && !open_lane(lane)) {
+    if (lane->session == NULL && !open_lane(lane, plan)) {
         return false;
     }
     stream->is_watch = index >= grpc->setup.client_count;

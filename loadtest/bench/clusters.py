@@ -74,7 +74,8 @@ class Cluster:
     """Runs inside a `with` block. Nodes are named by their index."""
     snapshot_metric = ""
 
-    def __init__(self, size: int = 3) -> None:
+    def __init__(self, size: int = 3, **settings: str) -> None:
+        self.settings = settings  # environment variables of the nodes
         ports = free_ports()
         self.ports = [next(ports) for _ in range(size)]
         self.etcd_ports = [next(ports) for _ in range(size)]
@@ -115,7 +116,8 @@ class Cluster:
         (self.directory / str(node)).mkdir(exist_ok=True)
         with open(OUT / "servers.log", "ab") as log:
             self.processes[node] = subprocess.Popen(list(map(str, command)), cwd=self.directory / str(node), stdout=log,
-                                                    stderr=log, stdin=subprocess.DEVNULL, env=ENVIRONMENT | environment)
+                                                    stderr=log, stdin=subprocess.DEVNULL,
+                                                    env=ENVIRONMENT | self.settings | environment)
 
     def kill(self, node: int) -> None:
         process = self.processes.pop(node)
@@ -163,6 +165,12 @@ class Cluster:
                 threads[name] = int((task / "schedstat").read_text().split()[0]) / 1e3
         return threads
 
+    def is_disk_thread(self, name: str) -> bool:
+        """Takes a name from leader_threads_us(). A thread that has ended counts as one."""
+        with contextlib.suppress(OSError):
+            return "\nwrite_bytes: 0\n" not in (self.proc(self.leader) / "task" / name.split()[-1] / "io").read_text()
+        return True
+
     def written_bytes(self, node: int) -> int:
         return int((self.proc(node) / "io").read_text().split("\nwrite_bytes:")[1].split()[0])
 
@@ -179,8 +187,8 @@ C = TypeVar("C", bound=Cluster)
 class Consens(Cluster):
     snapshot_metric = "consens_snapshots_total"
 
-    def __init__(self, build: Path, size: int = 3, has_etcd_api: bool = False) -> None:
-        super().__init__(size)
+    def __init__(self, build: Path, size: int = 3, has_etcd_api: bool = False, **settings: str) -> None:
+        super().__init__(size, **settings)
         self.program = build / "consens"
         self.has_etcd_api = has_etcd_api
 
@@ -228,13 +236,17 @@ class SecureConsens(Consens):
 class Etcd(Cluster):
     snapshot_metric = "etcd_debugging_snap_save_total_duration_seconds_count"
 
-    def __init__(self, size: int = 3, retention: str = "1m") -> None:
-        super().__init__(size)
+    def __init__(self, size: int = 3, retention: str = "1m", **settings: str) -> None:
+        super().__init__(size, **settings)
         self.retention = retention
+        self.command: list[object] = [ETCD]
+
+    def client_urls(self, node: int) -> str:
+        return url(self.etcd_ports[node])
 
     def start(self, node: int) -> None:
-        client, peer = url(self.etcd_ports[node]), url(self.ports[node])
-        self.spawn(node, ETCD, "--name", f"e{node}", "--listen-client-urls", client,
+        client, peer = self.client_urls(node), url(self.ports[node])
+        self.spawn(node, *self.command, "--name", f"e{node}", "--listen-client-urls", client,
                    "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                    "--initial-cluster", ",".join(f"e{n}={url(self.ports[n])}" for n in self.nodes),
                    "--auto-compaction-mode", "periodic", "--auto-compaction-retention", self.retention)
@@ -253,6 +265,38 @@ class Etcd(Cluster):
 
     def metrics(self) -> str:
         return fetch(self.etcd_ports[self.leader], "/metrics")
+
+
+class TlsEtcd(Etcd):
+    """etcd, or a build of consens with the same flags. The load needs a client certificate; the status does not."""
+
+    def __init__(self, build: Optional[Path], **settings: str) -> None:
+        super().__init__(**settings)
+        if build:
+            self.command = [build / "consens", "etcd"]
+
+    def prepare(self) -> None:
+        def issue(name: str, *options: object) -> tuple[Path, Path]:
+            certificate, key = self.directory / f"{name}.pem", self.directory / f"{name}.key"
+            run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj", f"/CN={name}",
+                "-out", certificate, "-keyout", key, *options)
+            return certificate, key
+
+        ca, ca_key = issue("ca")
+        server, client = (issue(name, "-CA", ca, "-CAkey", ca_key, "-addext", "basicConstraints=CA:FALSE",
+                                "-addext", "subjectAltName=IP:127.0.0.1") for name in ("server", "client"))
+        self.command += ["--client-cert-auth", "--trusted-ca-file", ca, "--cert-file", server[0],
+                         "--key-file", server[1]]
+        self.access = ["--ca", ca, "--cert", client[0], "--key", client[1]]
+
+    def tls_url(self, node: int) -> str:
+        return f"https://127.0.0.1:{self.etcd_ports[node] + CLIENT_STEP}"
+
+    def client_urls(self, node: int) -> str:
+        return f"{super().client_urls(node)},{self.tls_url(node)}"
+
+    def endpoint(self, protocol: str) -> str:
+        return self.tls_url(self.leader)
 
 
 class Redis(Cluster):

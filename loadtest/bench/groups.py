@@ -5,6 +5,7 @@ import itertools
 import json
 import math
 import mmap
+import os
 import re
 import sys
 import threading
@@ -14,8 +15,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Callable, Iterator
 
-from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, fetch, run, wait_for
-from load import BUILD, Outcome, Workload, find_engine, generate, preload
+from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
+from load import BUILD, WARMUP_S, Outcome, Workload, find_engine, generate, preload, write_keys, split_threads
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
@@ -31,6 +32,14 @@ LARGE_PUT = Workload("zeromq", "put", 16, value_bytes=65536)
 HTTP_PUT = Workload("http", "put", 64)
 HTTP_GET = Workload("http", "get", 64)
 GRPC_PUT = Workload("grpc", "put", 1024)
+GRPC_GET = Workload("grpc", "get", 1024)
+SPREAD_GET = Workload("grpc", "get", 64, connections=64)
+FAN_OUT = Workload("grpc", "put", 1, connections=50, watchers=500)
+LIST = Workload("grpc", "list", 8, keys=500, value_bytes=2000, connections=8, prefix="list-")
+HANDSHAKE = Workload("grpc", "connect", 32, connections=32)
+HANDSHAKE_S = 0.02  # of warm-up for each TLS connection
+FRONT_THREADS = 4  # in the group `threads`
+CORES_PER_HTTP_WORKER = 4
 WARM_BYTES = 256 << 20  # more than a node takes in one turn
 
 
@@ -61,8 +70,9 @@ class Bench:
             yield from reversed(systems) if number % 2 else systems
 
     @contextlib.contextmanager
-    def both_releases(self, size: int = 3) -> Iterator[dict[str, Cluster]]:
-        with Consens(self.builds[OURS], size) as ours, Consens(self.builds[BASE], size) as base:
+    def both_releases(self, size: int = 3, has_etcd_api: bool = False) -> Iterator[dict[str, Cluster]]:
+        with Consens(self.builds[OURS], size, has_etcd_api) as ours, \
+                Consens(self.builds[BASE], size, has_etcd_api) as base:
             yield {OURS: ours, BASE: base}
 
     def add(self, row: str, system: str, **figures: float) -> None:
@@ -73,17 +83,14 @@ class Bench:
         if not condition:
             self.problems.append(problem)
 
-    def record(self, row: str, system: str, outcome: Outcome, engine: str = "") -> None:
+    def record(self, row: str, system: str, outcome: Outcome, **figures: float) -> None:
         report = outcome.report
         self.require(report["failed"] == 0, f"{row}, {system}: requests failed: {report['results']}")
         # In a stall run, an election is a result. Elsewhere, the load would no longer meet the leader.
         self.require(row == "stall" or not outcome.has_election, f"{row}, {system}: there was an election")
-        self.add(row, system, rate=report["throughput"], p99_ms=report["latency"]["all"]["p99_us"] / 1e3,
-                 cpu_us=outcome.cpu_us, threads=len(outcome.threads_us))
-        if engine:
-            self.add(row, system, engine_us=outcome.threads_us[engine], leader_us=outcome.leader_us,
-                     other_us=max(us for name, us in outcome.threads_us.items() if name != engine),
-                     written_bytes=outcome.written_bytes)
+        self.add(row, system, rate=outcome.rate, p99_ms=report["latency"]["all"]["p99_us"] / 1e3,
+                 cpu_us=outcome.cpu_us, threads=len(outcome.threads_us), leader_us=outcome.leader_us,
+                 written_bytes=outcome.written_bytes, **figures)
 
     def measure(self, row: str, system: str, cluster: Cluster, workload: Workload) -> None:
         self.record(row, system, generate(cluster, workload, self.seconds))
@@ -113,7 +120,8 @@ def puts(bench: Bench) -> None:
                     bench.add(f"put_{size}", system, rate=set_redis_keys(redis, count))
                 else:
                     outcome = generate(clusters[system], BATCHED_PUT, bench.slice_seconds)
-                    bench.record(f"put_{size}", system, outcome, engines[system])
+                    bench.record(f"put_{size}", system, outcome,
+                                 **split_threads(clusters[system], outcome, engines[system], 0))
 
 
 def requests(bench: Bench) -> None:
@@ -123,8 +131,10 @@ def requests(bench: Bench) -> None:
     with bench.both_releases() as clusters:
         engines = {system: find_engine(cluster) for system, cluster in clusters.items()}
         for row, workload in workloads.items():
+            workers = max(1, len(os.sched_getaffinity(0)) // CORES_PER_HTTP_WORKER) * (workload.protocol == "http")
             for system in bench.interleave(OURS, BASE):
-                bench.record(row, system, generate(clusters[system], workload, bench.slice_seconds), engines[system])
+                outcome = generate(clusters[system], workload, bench.slice_seconds)
+                bench.record(row, system, outcome, **split_threads(clusters[system], outcome, engines[system], workers))
 
 
 def library(bench: Bench) -> None:
@@ -156,7 +166,7 @@ def large(bench: Bench) -> None:
             bench.require(first.report["failed"] == 0, f"large, {system}: requests failed in the warm-up")
             before = cluster.count_snapshots()
             outcome = generate(cluster, LARGE_PUT, 3 * bench.seconds, warmup_s=0)
-            bench.record("large", system, outcome, engine)
+            bench.record("large", system, outcome, **split_threads(cluster, outcome, engine, 0))
             bench.add("large", system, amplification=outcome.written_bytes / LARGE_PUT.value_bytes,
                       snapshots=cluster.count_snapshots() - before)
     bench.require(all(map(any, bench.samples["large.snapshots"].values())), "large: a system made no snapshot")
@@ -221,19 +231,74 @@ def secure(bench: Bench) -> None:
                 bench.measure(f"secure_{row}", system, cluster, workload)
 
 
-def with_etcd_api(bench: Bench, system: str) -> Cluster:
-    return Etcd() if system == "etcd" else Consens(bench.builds[system], has_etcd_api=True)
+def with_etcd_api(bench: Bench, system: str, **settings: str) -> Cluster:
+    return Etcd() if system == "etcd" else Consens(bench.builds[system], has_etcd_api=True, **settings)
+
+
+def with_tls(bench: Bench, system: str, **settings: str) -> Cluster:
+    return TlsEtcd(None if system == "etcd" else bench.builds[system], **settings)
 
 
 def etcd(bench: Bench) -> None:
     workloads = {"grpc_put_1": replace(GRPC_PUT, clients=1), "grpc_put_64": replace(GRPC_PUT, clients=64),
-                 "grpc_put": GRPC_PUT, "grpc_get": replace(GRPC_PUT, mix="get"),
+                 "grpc_put": GRPC_PUT, "grpc_get": GRPC_GET, "grpc_watch": FAN_OUT,
                  "json_put": Workload("etcd", "put", 64)}
     for system in bench.alternate(OURS, "etcd"):
         with with_etcd_api(bench, system) as cluster:
             preload(cluster, replace(GRPC_PUT, clients=64))
             for row, workload in workloads.items():
                 bench.measure(row, system, cluster, workload)
+
+
+def tls(bench: Bench) -> None:
+    workloads = {"get_64": SPREAD_GET, "get": GRPC_GET, "list": LIST, "handshake": HANDSHAKE, "watch": FAN_OUT,
+                 "put_1": replace(GRPC_PUT, clients=1), "put": GRPC_PUT}
+    with with_tls(bench, OURS) as ours, with_tls(bench, "etcd") as theirs:
+        for cluster, workload in itertools.product((ours, theirs), (GRPC_GET, LIST)):
+            write_keys(cluster, workload)
+        for row, workload in workloads.items():
+            for system in bench.alternate(OURS, "etcd"):
+                outcome = generate(ours if system == OURS else theirs, workload, bench.seconds,
+                                   warmup_s=WARMUP_S + HANDSHAKE_S * workload.connections)
+                bench.record(f"tls_{row}", system, outcome)
+
+
+def threads(bench: Bench) -> None:
+    """The loads with 1,024 in flight only serve the calculation for larger machines."""
+    plain = {"get_64": SPREAD_GET, "list": LIST, "watch": FAN_OUT,
+             "get": replace(GRPC_GET, connections=8), "put": replace(GRPC_PUT, connections=8)}
+    settings = {OURS: {"CONSENS_THREADS": str(FRONT_THREADS)}, "etcd": {}, BASE: {}}
+    for start, workloads in ((with_etcd_api, plain), (with_tls, {"handshake": HANDSHAKE})):
+        with contextlib.ExitStack() as stack:
+            clusters = {system: stack.enter_context(start(bench, system, **own)) for system, own in settings.items()}
+            engines = {system: find_engine(each) for system, each in clusters.items() if isinstance(each, Consens)}
+            for cluster, workload in itertools.product(clusters.values(), (GRPC_GET, LIST)):
+                write_keys(cluster, workload)
+            for row, workload in workloads.items():
+                for system in bench.alternate(*([OURS] if row in ("get", "put") else clusters)):
+                    outcome = generate(clusters[system], workload, bench.seconds)
+                    figures = {} if system == "etcd" else split_threads(
+                        clusters[system], outcome, engines.get(system, ""), FRONT_THREADS if system == OURS else 1)
+                    bench.record(f"threads_{row}", system, outcome, **figures)
+                count_cores(bench, f"threads_{row}")
+
+
+def count_cores(bench: Bench, row: str) -> None:
+    """With so many cores, and perfect scaling, etcd would serve as much as the busiest thread of consens allows."""
+    for system, busiest in bench.samples[f"{row}.busiest_us"].items():
+        for etcd_us, busiest_us in zip(bench.samples[f"{row}.leader_us"].get("etcd", []), busiest):
+            bench.add(row, system, cores=etcd_us / busiest_us)
+
+
+def grpc(bench: Bench) -> None:
+    workloads = {"get_1": replace(GRPC_GET, clients=1), "get": GRPC_GET,
+                 "put_64": replace(GRPC_PUT, clients=64, connections=1)}
+    with bench.both_releases(has_etcd_api=True) as clusters:
+        for cluster in clusters.values():
+            write_keys(cluster, GRPC_GET)
+        for row, workload in workloads.items():
+            for system in bench.interleave(OURS, BASE):
+                bench.record(f"release_{row}", system, generate(clusters[system], workload, bench.slice_seconds))
 
 
 def scale(bench: Bench) -> None:
@@ -361,5 +426,5 @@ def stalls(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    puts, requests, library, watches, large, million, failover, members, secure, etcd, scale, cost, overload,
-    neighbors, stalls)}
+    puts, requests, library, watches, large, million, failover, members, secure, etcd, tls, threads, grpc, scale,
+    cost, overload, neighbors, stalls)}

@@ -1,6 +1,6 @@
 """One run of the load generator on a cluster's leader, and its cost in the servers."""
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from clusters import ROOT, Cluster, run
@@ -17,12 +17,16 @@ class Workload:
     batch: int = 1
     keys: int = 1000
     value_bytes: int = 100
+    connections: int = 4  # of gRPC, at most
+    watchers: int = 0
+    prefix: str = "bench-"
 
 
 @dataclass
 class Outcome:
-    """The costs are per operation."""
+    """The costs are per operation, or per event if there are watchers."""
     report: dict[str, Any]  # the load generator's
+    rate: float
     has_election: bool
     cpu_us: float  # of all nodes
     leader_us: float
@@ -36,17 +40,19 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
         return (cluster.ballot(), [cluster.cpu_us(node) for node in cluster.nodes], cluster.leader_threads_us(),
                 sum(map(cluster.written_bytes, cluster.nodes)))
 
-    connections = min(4, workload.clients) if workload.protocol == "grpc" else 1
+    connections = min(workload.connections, workload.clients + workload.watchers) if workload.protocol == "grpc" else 1
     old_ballot, old_cpu, old_threads, old_written = read_counters()
     report = json.loads(run(
         BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", seed, "--protocol", workload.protocol,
         "--endpoints", cluster.endpoint(workload.protocol), "--connections", connections, "--mix", workload.mix,
         "--clients", workload.clients, "--batch", workload.batch, "--keys", workload.keys,
+        "--watchers", workload.watchers, "--prefix", workload.prefix,
         "--value-size", workload.value_bytes, "--warmup", f"{warmup_s * 1000:.0f}ms",
         "--duration", f"{seconds * 1000:.0f}ms", *cluster.access, *options))
     ballot, cpu, threads, written = read_counters()
-    count = report["completed_with_warmup"]
-    return Outcome(report, ballot != old_ballot, (sum(cpu) - sum(old_cpu)) / count,
+    fan_out = workload.watchers or 1
+    count = report["completed_with_warmup"] * fan_out
+    return Outcome(report, report["throughput"] * fan_out, ballot != old_ballot, (sum(cpu) - sum(old_cpu)) / count,
                    (cpu[cluster.leader] - old_cpu[cluster.leader]) / count,
                    {name: (us - old_threads.get(name, 0)) / count for name, us in threads.items()},
                    (written - old_written) / len(cluster.nodes) / count)
@@ -55,6 +61,21 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
 def preload(cluster: Cluster, workload: Workload) -> Outcome:
     """Writes every key once, and then runs the workload for a moment."""
     return generate(cluster, workload, 0.1, "--preload", warmup_s=0)
+
+
+def write_keys(cluster: Cluster, workload: Workload) -> None:
+    """The same with only puts, for a workload that may finish nothing in a moment."""
+    generate(cluster, replace(workload, mix="put", clients=16, connections=1, watchers=0), 0.3, "--preload", warmup_s=0)
+
+
+def split_threads(cluster: Cluster, outcome: Outcome, engine: str, front_count: int) -> dict[str, float]:
+    """The front's threads have no names. They are the busiest beside the engine and those of ZeroMQ and the disk."""
+    rest = dict(outcome.threads_us)
+    figures = {"busiest_us": max(rest.values())} | ({"engine_us": rest.pop(engine)} if engine else {})
+    names = [name for name in rest if not name.startswith("ZMQ") and not cluster.is_disk_thread(name)]
+    if front := [rest.pop(name) for name in sorted(names, key=rest.__getitem__, reverse=True)[:front_count]]:
+        figures.update(front_us=sum(front), busiest_front_us=front[0])
+    return figures | {"other_us": max(rest.values())}
 
 
 def find_engine(cluster: Cluster) -> str:

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 import plot
+import projection
 import tables
 from clusters import ETCD, OUT, ROOT, Failure, run
 from groups import GROUPS, OURS, Bench
@@ -28,7 +29,8 @@ from load import BUILD
 
 LAST_RELEASE = "bb73c27"  # 0.6.0
 PROJECTION = "Calculated limits"
-PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(("etcd", "scale", "neighbors", "stalls"), ("etcd", ETCD))
+PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
+    ("etcd", "tls", "threads", "scale", "neighbors", "stalls"), ("etcd", ETCD))
 
 Record = dict[str, Any]  # of one group: machine, method, samples, problems
 
@@ -118,9 +120,10 @@ def report() -> tuple[dict[str, str], list[str]]:
         results.append(f"### {table.title}\n\n{tables.format_table(samples, table)}{ending}")
         if table.is_published and len(used) == len(table.groups.split()):
             sections[table.title] = tables.format_table(samples, tables.for_users(table)) + ending
-    if {"puts", "requests", "large"} <= set(records):
-        sections[PROJECTION] = tables.format_projection(samples) + "\n"
-        results.append(f"### {PROJECTION}\n\n{sections[PROJECTION]}")
+    if limits := projection.format_limits(samples):
+        results.append(f"### {PROJECTION}\n\n{limits}\n")
+        if projection.GROUPS <= set(records):
+            sections[PROJECTION] = limits + "\n"
     (OUT / "results.md").write_text("".join(results))
     return sections, problems
 

@@ -3,14 +3,10 @@ from dataclasses import dataclass, replace
 from statistics import median
 from typing import Optional
 
-from groups import BASE, LARGE_PUT, OURS
+from groups import BASE, OURS
 from neighbors import LOADS
 
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
-
-CORES = 16  # of a larger machine
-NETWORK_BYTES = 1.25e9  # per second
-OVERHEAD_BYTES = 50  # a generous estimate of a put's key and framing
 
 
 @dataclass(frozen=True)
@@ -39,6 +35,11 @@ def at_both_sizes(label: str, figure: str) -> tuple[Row, ...]:
             Row("growth", f"full.{figure}", at_most=12, is_absolute=True, over=f"tenth.{figure}"))
 
 
+def by_thread(label: str, row: str) -> tuple[Row, ...]:
+    return (Row(f"**{label}**, all threads, µs", f"{row}.leader_us"), Row("the busiest thread", f"{row}.busiest_us"),
+            Row("the engine", f"{row}.engine_us"), Row("the busiest front thread", f"{row}.busiest_front_us"))
+
+
 TABLES = (
     Table("etcd's API", "etcd", (OURS, "etcd"), plot="etcd.svg", rows=(
         Row("put over gRPC, 1 in flight, /s", "grpc_put_1.rate"),
@@ -46,7 +47,34 @@ TABLES = (
         Row("put over gRPC, 1,024 in flight, /s", "grpc_put.rate", at_least=10),
         Row("its p99, ms", "grpc_put.p99_ms"),
         Row("range over gRPC, 1,024 in flight, /s", "grpc_get.rate", at_least=5),
+        Row("watch events over gRPC, 500 streams on one prefix, /s", "grpc_watch.rate"),
         Row("put over JSON, 64 connections, /s", "json_put.rate"))),
+    Table("gRPC with TLS and client certificates", "tls", (OURS, "etcd"), (
+        Row("put, 1 in flight, /s", "tls_put_1.rate"),
+        Row("put, 1,024 in flight, /s", "tls_put.rate"),
+        Row("get, 64 connections with 1 in flight each, /s", "tls_get_64.rate"),
+        Row("get, 1,024 in flight, /s", "tls_get.rate"),
+        Row("list of 1 MB, 8 connections, /s", "tls_list.rate"),
+        Row("watch events, 500 streams on one prefix, /s", "tls_watch.rate"),
+        Row("from a put to the last of its 500 events, p99, ms", "tls_watch.p99_ms"),
+        Row("new connections with a full handshake, 32 at once, /s", "tls_handshake.rate"))),
+    Table("The leader's CPU time with four front threads", "threads", (OURS, "etcd", BASE), has_ratios=False, rows=(
+        *by_thread("a watch event, 500 streams", "threads_watch"),
+        *by_thread("a list of 1 MB", "threads_list"),
+        *by_thread("a get, 64 connections", "threads_get_64"),
+        *by_thread("a TLS handshake", "threads_handshake"))),
+    Table("Calculated cores that etcd needs to keep up", "threads", (OURS, BASE), (
+        Row("watch events, 500 streams", "threads_watch.cores", at_least=6, is_absolute=True),
+        Row("lists of 1 MB", "threads_list.cores", at_least=5, is_absolute=True),
+        Row("gets, 64 connections", "threads_get_64.cores", at_least=10, is_absolute=True),
+        Row("TLS handshakes", "threads_handshake.cores"))),
+    Table("gRPC beside the last release", "grpc", (OURS, BASE), is_published=False, rows=(
+        Row("get, 1 in flight, /s", "release_get_1.rate", at_least=1.25),
+        Row("its CPU time on all nodes, µs", "release_get_1.cpu_us"),
+        Row("get, 1,024 in flight, /s", "release_get.rate", at_least=1.25),
+        Row("its CPU time on all nodes, µs", "release_get.cpu_us"),
+        Row("put, 64 in flight on one connection, /s", "release_put_64.rate"),
+        Row("its CPU time on all nodes, µs", "release_put_64.cpu_us"))),
     Table("Batched puts beside Redis", "puts", (OURS, "Redis", BASE), (
         Row("put, 16 x 64, three nodes, /s", "put_3.rate", at_least=1),
         Row("put, 16 x 64, one node, /s", "put_1.rate"),
@@ -199,24 +227,3 @@ def for_users(table: Table) -> Table:
     """Without the earlier release and the targets."""
     return replace(table, systems=tuple(system for system in table.systems if system != BASE),
                    rows=tuple(replace(row, at_least=None, at_most=None) for row in table.rows))
-
-
-def format_projection(samples: Samples) -> str:
-    """The section "Larger machines" of results.md explains it."""
-    lines = []
-    for label, row, value_bytes in (("put, batched", "put_3", 100), ("put, single", "single_put", 100),
-                                    ("get, single", "single_get", 100), ("HTTP PUT", "http_put", 100),
-                                    ("HTTP GET", "http_get", 100), ("put of 64 kB", "large", LARGE_PUT.value_bytes)):
-        if f"{row}.engine_us" not in samples:
-            continue
-        engine, other, leader, written = (median(samples[f"{row}.{figure}"][OURS])
-                                          for figure in ("engine_us", "other_us", "leader_us", "written_bytes"))
-        copies = 1 if "get" in row else 2  # to the client, or to both followers
-        (rate, limit), (next_rate, next_limit), *_ = sorted([
-            (1e6 / engine, "engine"), (1e6 / other, "other thread"), (CORES * 1e6 / leader, "cores"),
-            (NETWORK_BYTES / copies / (value_bytes + OVERHEAD_BYTES), "network")])
-        lines.append([label, short(engine), short(other), short(leader), f"**{short(rate)}** ({limit})",
-                      f"{short(next_rate)} ({next_limit})", short(rate * written / 1e6) if copies == 2 else ""])
-    head = ["", "engine, µs", "busiest other thread, µs", "all threads, µs", "limit, /s", "next limit, /s",
-            "disk, MB/s"]
-    return markdown(head, lines) if lines else ""

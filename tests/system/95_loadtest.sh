@@ -124,4 +124,6 @@ is '... fail if a key is missing' garbled "$(results --mix list --keys 51)"
 is 'gRPC: gets on 64 connections' ok "$(results --mix get --clients 64 --connections 64)"
 is 'gRPC: handshakes' ok "$(results --mix connect --clients 4 --connections 4)"
 is 'gRPC: puts reach all watchers' updated \
-    "$(results --watchers 20 --connections 2 --clients 2 --value-size 16..40000 --duration 1s)"
+    "$(results --watchers 20 --connections 2 --clients 2 --value-size 16..40000 --duration 2s)"
+load '... and do not count if one is cut off' 3 "${grpc[@]}" --cert "$work/pem" --key "$work/key" \
+    --endpoints "https://127.0.0.1:$liar_port" --watchers 2 --timeout 200ms --duration 500ms
