@@ -10,7 +10,11 @@ enum { RESERVED_PART = 4 }; // of the places, for addresses within their share
 // An overload begins when the oldest has waited this many times `grace_ms`. A shorter backlog is
 // served in order, since a handshake that is overtaken may wait until the overload ends.
 enum { OVERLOAD_GRACES = 12 };
-enum { PATIENT_GRACES = 12, CALM_GRACES = 40, SHARE_MIN = 16 };
+enum {
+    PATIENT_GRACES = 12, // for a crowd that finishes no handshake
+    CALM_GRACES = 40,    // without a stalled one, which restores that patience
+    SHARE_MIN = 16,
+};
 
 bool handshakes_init(struct handshakes *all)
 {
@@ -108,7 +112,8 @@ struct connection *handshakes_find_stalled(const struct handshakes *all)
     }
     uint64_t now_ms = clock_now_ms();
     uint64_t patient_ms = (uint64_t)PATIENT_GRACES * all->grace_ms;
-    if (victim == NULL || now_ms - victim->handshake.since_ms >= patient_ms) {
+    if (victim == NULL || smaller(now_ms - victim->handshake.since_ms,
+                                  now_ms - all->finished_ms) >= patient_ms) {
         return victim;
     }
     victim = excess != NULL ? excess : victim;
@@ -145,6 +150,9 @@ enum tls_step handshakes_step(struct handshakes *all, struct connection *connect
         operation = EPOLL_CTL_ADD;
     }
     enum tls_step step = tls_shake_hands(connection->tls);
+    if (step == TLS_ESTABLISHED && connection->handshake.is_excess) {
+        all->finished_ms = clock_now_ms();
+    }
     if (step == TLS_ESTABLISHED || step == TLS_FAILED) {
         return step;
     }

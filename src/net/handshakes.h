@@ -26,6 +26,7 @@ struct handshakes { // starts zeroed, except the first three
     uint32_t count;
     uint32_t stalled_count;               // closed in a row, without a long pause
     uint64_t stalled_ms;                  // when the last was closed
+    uint64_t finished_ms;                 // when a crowd last finished one
     struct connection_list lists[PHASES]; // oldest first
 };
 

@@ -129,6 +129,7 @@ tier_check_release() {
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes
     step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
+    step shares counts env SHARES= "${make[@]}" ONLY=neighbors/shares system-full
 
     step dist-archives counts "${with_dist[@]}" tests/deploy/dist_archives.sh
     step dist-again-amd64 counts "${with_dist[@]}" tests/deploy/dist_again.sh amd64

@@ -3,11 +3,13 @@
 The culprit is the user `leak` at 127.0.0.1. Prints WHAT|EXPECTED|GOT for each check.
 """
 import base64
+import collections
 import contextlib
 import json
 import os
 import re
 import select
+import signal
 import socket
 import ssl
 import struct
@@ -204,7 +206,7 @@ def node(files=None, scheme="http"):
         try:
             until(lambda: subprocess.call(["curl", "-sf", "--noproxy", "*", "--cacert", "node.pem", "-o", "health",
                                            url + "/health"]) == 0)
-            yield
+            yield process
         finally:
             process.kill()
             while sockets:
@@ -356,9 +358,18 @@ def logins():
                    ZeroMq("user4").ask("get", b"absent").answer()])
 
 
+def logins_at_once():
+    with node() as process:
+        process.send_signal(signal.SIGSTOP)
+        many = [send(connect(PORT), "GET /-/whoami", basic(USERS[i % len(USERS)])) for i in range(2000)]
+        process.send_signal(signal.SIGCONT)
+        check("2,000 right passwords at once are accepted", {"200": 2000}, dict(collections.Counter(map(status, many))))
+
+
 def crowd():
-    """All connect at once, and none tries twice. One process computes their handshakes, so these begin in waves."""
-    context = ssl.create_default_context(cafile="node.pem")
+    """None tries twice. One process computes their handshakes, so they come in waves of twice the node's places."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE  # that would take most of the time
 
     def over_grpc(one, user):
         client = Http2(one=one).log_in(user)
@@ -366,24 +377,26 @@ def crowd():
 
     def over_json(one, user):
         send(one, "POST /v3/auth/authenticate", None, json.dumps({"name": user, "password": "pw"}))
-        return lambda: status(one) == "200"
+        return lambda: " 200 " in (text := reply(one)) or text
 
     def over_http(one, user):
         send(one, "GET /absent", basic(user))
-        return lambda: status(one) == "404"
+        return lambda: " 404 " in (text := reply(one)) or text
 
     with node(scheme="https"):
         poll, shaking, results = select.epoll(), {}, []
-        for i in range(2000):
+
+        def begin(i):
             port, ask = [(ETCD_PORT, over_grpc), (ETCD_PORT, over_json), (PORT, over_http)][i % 3]
             one = context.wrap_socket(connect(port), server_hostname=HERE, do_handshake_on_connect=False)
             one.setblocking(False)
             shaking[one.fileno()] = one, ask, USERS[i % len(USERS)]
             poll.register(one, select.EPOLLIN)
-        silent = list(shaking)
-        while len(results) < len(shaking):
-            if len(results) + len(silent) == len(shaking):
-                due, silent = silent[:250], silent[250:]
+            return one.fileno()
+
+        while len(results) < 2000:
+            if len(results) == len(shaking):
+                due = [begin(i) for i in range(250)]
             else:
                 due = [descriptor for descriptor, _ in poll.poll(PATIENCE_S)]
             for descriptor in due:
@@ -393,10 +406,11 @@ def crowd():
                     poll.unregister(one)
                     one.settimeout(PATIENCE_S)
                     results.append(ask(one, user))
-        check("after a restart, all clients behind one address are served", 2000, sum(result() for result in results))
+        check("after a restart, all clients behind one address are served", {True: 2000},
+              dict(collections.Counter(result() for result in results)))
 
 
 add_users()
-for case in (watches, connections, idle_connections, long_polls, logins, crowd):
+for case in (watches, connections, idle_connections, long_polls, logins, logins_at_once, crowd):
     if case.__name__ in sys.argv[4:] or not sys.argv[4:]:
         case()
