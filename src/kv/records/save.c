@@ -39,7 +39,7 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     save->revision = kv->revision;
     save->item_sum = kv->items.sum;
     save->lease_sum = kv->items.leases.sum;
-    save->kept_sum = kv->sessions.sum;
+    save->kept_sum = sessions_sum(&kv->sessions);
     digest_add(&save->kept_sum, kv->idempotency.sum);
     digest_add(&save->kept_sum, kv->users.sum);
     digest_add(&save->kept_sum, kv->accounts.sum);

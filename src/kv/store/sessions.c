@@ -106,9 +106,29 @@ static struct cs_digest digest_session(const struct session *session)
     return digest_words(words, session->user != 0 ? WORDS_MAX : WORDS_MAX - 1);
 }
 
+struct cs_digest sessions_sum(const struct sessions *sessions)
+{
+    struct cs_digest sum = sessions->sum;
+    if (sessions->changing != NULL) {
+        digest_add(&sum, digest_session(sessions->changing));
+    }
+    return sum;
+}
+
+/* Hashing a session's 800 bytes is costly, so a run of its writes shares two digests. */
+static void begin_change(struct sessions *sessions, struct session *session)
+{
+    if (sessions->changing != session) {
+        sessions->sum = sessions_sum(sessions);
+        sessions->changing = session;
+        digest_subtract(&sessions->sum, digest_session(session));
+    }
+}
+
 static void remove_session(struct sessions *sessions, struct session *session)
 {
-    digest_subtract(&sessions->sum, digest_session(session));
+    begin_change(sessions, session);
+    sessions->changing = NULL;
     (void)RB_REMOVE(session_tree, &sessions->tree, session);
     TAILQ_REMOVE(&sessions->used, session, by_use);
     leave_holder(sessions, session);
@@ -272,11 +292,9 @@ enum session_verdict sessions_begin_write(struct sessions *sessions,
     }
     move_to_newest(sessions, session);
     enum session_verdict verdict = classify(session, command, out_response);
-    if (verdict !=
-        SESSION_NEW_WRITE) { // a new write changes the digest once, when it finishes
-        digest_subtract(&sessions->sum, digest_session(session));
+    if (verdict != SESSION_NEW_WRITE) {
+        begin_change(sessions, session);
         note_use(session, command, time_ms);
-        digest_add(&sessions->sum, digest_session(session));
     }
     return verdict;
 }
@@ -290,7 +308,7 @@ void sessions_finish_write(struct sessions *sessions,
     if (session == NULL) {
         return; // an admin has removed its own token
     }
-    digest_subtract(&sessions->sum, digest_session(session));
+    begin_change(sessions, session);
     note_use(session, command, time_ms);
     *place_of(session, command->sequence) = (struct kept){
         .sequence = command->sequence,
@@ -303,7 +321,6 @@ void sessions_finish_write(struct sessions *sessions,
     if (command->sequence > session->highest) {
         session->highest = command->sequence;
     }
-    digest_add(&sessions->sum, digest_session(session));
 }
 
 uint64_t sessions_bytes(const struct sessions *sessions)
@@ -313,7 +330,7 @@ uint64_t sessions_bytes(const struct sessions *sessions)
 
 struct cs_digest sessions_digest(const struct sessions *sessions)
 {
-    struct cs_digest digest = sessions->sum;
+    struct cs_digest digest = sessions_sum(sessions);
     digest.high ^= sessions->last_id; // covers sessions that were opened and have ended
     return digest;
 }

@@ -36,7 +36,8 @@ struct sessions {
     uint64_t last_id; // the highest id ever assigned
     uint64_t count_max;
     uint64_t idle_ms;
-    struct cs_digest sum; // of the sessions' digests
+    struct cs_digest sum;     // of the sessions' digests, without that of ...
+    struct session *changing; // ... the session that is in a run of writes; or NULL
 };
 
 enum session_verdict {
@@ -73,7 +74,8 @@ void sessions_finish_write(struct sessions *sessions,
                            uint64_t time_ms,
                            const struct response *response);
 
-uint64_t sessions_bytes(const struct sessions *sessions); // their memory
+uint64_t sessions_bytes(const struct sessions *sessions);       // their memory
+struct cs_digest sessions_sum(const struct sessions *sessions); // of their digests
 struct cs_digest sessions_digest(const struct sessions *sessions);
 
 /* ---- as records (record.h) --------------------------------------------------------- */
