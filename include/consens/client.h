@@ -139,7 +139,9 @@ enum {
     CONSENS_TIMEOUT_MAX_MS = 60 * 1000,
     CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests per client; a node allows more
     CONSENS_IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024, // of their keys and values
-    CONSENS_SESSION_WRITES_MAX = 16, // in flight per session; a client opens up to 16
+    CONSENS_SESSION_WRITES_MAX = 16,                // in flight per session
+    CONSENS_SESSIONS = 16,           // that a client opens at most, by default
+    CONSENS_SESSIONS_MAX = 64,       // with consens_client_set_sessions()
     CONSENS_WAIT_MAX_MS = 60 * 1000, // of a blocking request
     CONSENS_ONCE_BYTES_MAX = 128,    // of an idempotency key
     CONSENS_LIST_MAX = 10 * 1000,    // keys per response; the default is 1000
@@ -597,6 +599,11 @@ CONSENS_API consens_client_t *consens_client_new_user(const char *endpoints,
 
 /* Overrides CONSENS_DISCOVERY. Without discovery, new attempts go only to the given endpoints. */
 CONSENS_API void consens_client_set_discovery(consens_client_t *client, bool is_on);
+
+/* Lets the client open up to `count` sessions, 1 to CONSENS_SESSIONS_MAX; another number counts as
+ * the nearest of these. Open sessions stay. More sessions speed up a client that has over 256 puts
+ * and deletes in flight, but a cluster keeps only 16,384 and then evicts the least recently used. */
+CONSENS_API void consens_client_set_sessions(consens_client_t *client, uint32_t count);
 
 /* Destroys the client and sets the pointer to NULL. Completes unfinished requests with
  * CONSENS_CLOSED, then blocks until the callbacks have run and the I/O thread has exited. Must not

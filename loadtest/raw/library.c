@@ -10,6 +10,8 @@
 
 #include <consens/client.h>
 
+#pragma weak consens_client_set_sessions // release 0.6.0 lacks it
+
 enum {
     KEY_COUNT = 1000,
     VALUE_BYTES = 100,
@@ -84,12 +86,14 @@ int main(int argc, char **argv)
     int calls = CONSENS_IN_FLIGHT_MAX;
     int seconds = 5;
     int at_most_once = 0;
+    int sessions = 0;
     const struct program_flag flags[] = {
         {"endpoints", "client ports", NULL, &endpoints},
         {"mix", "put or get", NULL, &mix},
         {"calls", "in flight, 1 to 1024", &calls, NULL},
         {"seconds", "how long", &seconds, NULL},
         {"at-most-once", "1: puts without a session", &at_most_once, NULL},
+        {"sessions", "at most; 0: the default", &sessions, NULL},
         {NULL, NULL, NULL, NULL},
     };
     program_read_flags(argc, argv, flags);
@@ -102,6 +106,9 @@ int main(int argc, char **argv)
     run.client = consens_client_new(endpoints, error, sizeof error);
     if (run.client == NULL) {
         program_fail("cannot create a client", error);
+    }
+    if (sessions > 0) {
+        consens_client_set_sessions(run.client, (uint32_t)sessions);
     }
     run.call_count = (size_t)calls;
     run.is_at_most_once = at_most_once != 0;

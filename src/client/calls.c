@@ -154,7 +154,8 @@ want_session(struct calls *calls, const struct consens_future *future, uint64_t 
 {
     uint32_t count = calls->tries.session_count;
     uint64_t failover_ms = failover_ms_of(calls, future);
-    if (count == TRIES_SESSIONS_MAX || (count > 0 && now_ms < calls->growth_ms)) {
+    if (count >= atomic_load(&calls->client->sessions_max) ||
+        (count > 0 && now_ms < calls->growth_ms)) {
         return;
     }
     if (calls->opener_failover_ms == 0 || failover_ms < calls->opener_failover_ms) {

@@ -379,6 +379,12 @@ void consens_client_set_discovery(consens_client_t *client, bool is_on)
     client_unlock(client);
 }
 
+void consens_client_set_sessions(consens_client_t *client, uint32_t count)
+{
+    count = count < CONSENS_SESSIONS_MAX ? count : CONSENS_SESSIONS_MAX;
+    atomic_store(&client->sessions_max, count > 0 ? count : 1);
+}
+
 void consens_client_destroy(consens_client_t **client_slot)
 {
     struct consens_client *client = client_slot != NULL ? *client_slot : NULL;

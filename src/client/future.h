@@ -27,6 +27,7 @@ struct consens_client {
     int wake_descriptor;              // eventfd that wakes the I/O thread
     _Atomic uint64_t reference_count; // one for the caller's handle, one for each future
     atomic_bool discovers;            // consens_client_set_discovery()
+    _Atomic uint32_t sessions_max;    // consens_client_set_sessions()
     pthread_mutex_t lock;
     // Guarded by lock:
     struct future_list submitted;

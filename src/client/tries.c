@@ -73,7 +73,7 @@ static uint32_t find_session(const struct tries *tries, uint64_t id)
 
 void tries_add_session(struct tries *tries, uint64_t id)
 {
-    CHECK(tries->session_count < TRIES_SESSIONS_MAX);
+    CHECK(tries->session_count < CONSENS_SESSIONS_MAX);
     if (find_session(tries, id) == tries->session_count) { // a new cluster repeats ids
         session_start(&tries->sessions[tries->session_count++], id);
     }

@@ -32,7 +32,6 @@ uint64_t session_acknowledged(const struct session *session);
 
 enum {
     TRIES_SLOTS = CONSENS_IN_FLIGHT_MAX + 1, // one is for opening a session
-    TRIES_SESSIONS_MAX = 16,                 // a thousandth of those that a cluster keeps
 };
 
 struct tries {
@@ -43,7 +42,7 @@ struct tries {
     uint64_t client_id[2]; // random: identifies the client in its idempotency keys
     uint64_t call_count;
     struct session
-        sessions[TRIES_SESSIONS_MAX]; // a write takes the first with a free number
+        sessions[CONSENS_SESSIONS_MAX]; // a write takes the first with a free number
     uint32_t session_count;
 };
 
@@ -57,7 +56,7 @@ uint64_t tries_id(const struct call *call);
 /* Returns NULL if the call is complete or the id is unknown. */
 struct consens_future *tries_find(const struct tries *tries, uint64_t id);
 
-/* There must be fewer than TRIES_SESSIONS_MAX. */
+/* There must be fewer than CONSENS_SESSIONS_MAX. */
 void tries_add_session(struct tries *tries, uint64_t id);
 /* The session has expired. The later ones are used less, so they are forgotten with it. */
 void tries_forget_session(struct tries *tries, uint64_t id);

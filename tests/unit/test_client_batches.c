@@ -198,7 +198,7 @@ static void a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together(void
         queue(hand, consens_request_put("k", 1, "v", 1));
     }
     client_hand_pass(hand, 0);
-    for (uint64_t id = 1; id <= TRIES_SESSIONS_MAX; id++) {
+    for (uint64_t id = 1; id <= CONSENS_SESSIONS; id++) {
         open_session(hand, 0, id);
         struct request first = expect(hand, 0, OP_PUT, CONSENS_SESSION_WRITES_MAX);
         assert_int_equal(first.command.session, id);
@@ -214,6 +214,31 @@ static void a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together(void
     destroy_futures();
 }
 
+static void expect_sessions(struct client_hand *hand, uint32_t wanted, uint64_t count)
+{
+    consens_client_set_sessions(hand->client, wanted);
+    for (int i = 0; i < CONSENS_IN_FLIGHT_MAX; i++) {
+        queue(hand, consens_request_put("k", 1, "v", 1));
+    }
+    client_hand_pass(hand, 0);
+    for (uint64_t id = 1; id <= count; id++) {
+        open_session(hand, 0, id);
+        (void)expect(hand, 0, OP_PUT, CONSENS_SESSION_WRITES_MAX);
+    }
+    assert_true(client_hand_is_quiet(hand, 0));
+    destroy_futures();
+}
+
+static void a_client_may_be_given_a_session_for_all_its_calls(void **state)
+{
+    expect_sessions(*state, UINT32_MAX, CONSENS_SESSIONS_MAX);
+}
+
+static void a_client_has_at_least_one_session(void **state)
+{
+    expect_sessions(*state, 0, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -223,6 +248,8 @@ int main(void)
         CLIENT_HAND_TEST(the_rejection_of_a_batch_is_not_taken_for_that_of_another_call),
         CLIENT_HAND_TEST(a_rejected_batch_is_retried_once_it_is_known_which),
         CLIENT_HAND_TEST(a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together),
+        CLIENT_HAND_TEST(a_client_may_be_given_a_session_for_all_its_calls),
+        CLIENT_HAND_TEST(a_client_has_at_least_one_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
