@@ -31,6 +31,7 @@ enum {
     READ_RETRY_BEATS = 3,
     // Delay before a decision is sent alone. Under load, the next entries carry it sooner.
     DECIDE_DELAY_MS = 2,
+    READ_WIDEN_MS = 2,
     // The boot number rises by a random step of this many bits, so that peers can detect runs that
     // a disk has lost (G2).
     BOOT_STEP_BITS = 24,
@@ -234,6 +235,7 @@ static void fill_core_settings(const struct engine *engine,
         .now_ms = clock_now_ms(),
         .heartbeat_ms = settings->heartbeat_ms,
         .tell_ms = DECIDE_DELAY_MS,
+        .read_widen_ms = READ_WIDEN_MS,
         .idle_heartbeat_ms = IDLE_BEATS * settings->heartbeat_ms,
         .patience_min_ms = PATIENCE_BEATS * settings->heartbeat_ms,
         .resend_ms = RESEND_BEATS * settings->heartbeat_ms,

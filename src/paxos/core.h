@@ -386,6 +386,7 @@ uint64_t leader_report_ms(const struct paxos_core *core, uint32_t seat);
 void leader_tick(struct paxos_core *core);
 /* Sends an empty Accept, which carries the leader's decided slot and read round. */
 void leader_send_decide(struct paxos_core *core, uint32_t seat);
+void leader_send_decide_to(struct paxos_core *core, uint32_t mask);
 /*
  * Resends the last sequence number without entries: a follower that has it acks again, one that
  * lacks it detects the gap (A3).
@@ -452,6 +453,8 @@ void reads_receive_round_ack(struct paxos_core *core,
                              const struct paxos_message *message);
 /* Starts, repeats and completes read rounds. Runs at the end of each step. */
 void reads_pump(struct paxos_core *core);
+/* When the round in flight goes to the remaining members (R6); UINT64_MAX: never. */
+uint64_t reads_widen_ms(const struct paxos_core *core);
 /* On a role change, pending reads start over under the next leader. */
 void reads_forget_role(struct paxos_core *core);
 

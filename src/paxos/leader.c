@@ -316,7 +316,7 @@ waiting_seats_between(const struct paxos_core *core, cs_slot from, cs_slot to)
     return mask;
 }
 
-static void send_decide_to(struct paxos_core *core, uint32_t mask)
+void leader_send_decide_to(struct paxos_core *core, uint32_t mask)
 {
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if ((mask >> seat & 1u) != 0) {
@@ -347,7 +347,7 @@ void leader_decide(struct paxos_core *core)
     uint32_t mask = waiting_seats_between(core, core->log.decided, decided);
     core->log.decided = decided;
     core->proposer.commit_progress_ms = core->now_ms;
-    send_decide_to(core, mask);
+    leader_send_decide_to(core, mask);
 }
 
 static void continue_handover(struct paxos_core *core);

@@ -6,6 +6,8 @@
  * nodes ask the leader, one request at a time (R3).
  */
 
+enum { FULL_ROUND_PERIOD = 64 }; // so that the fastest quorum is found again (R6)
+
 static bool has_remote(const struct read_group *group)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -36,6 +38,7 @@ void reads_forget_role(struct paxos_core *core)
     reads->flying = (struct read_group){0};
     reads->open = (struct read_group){0};
     reads->round = 0;
+    reads->spare_seats = 0;
     reads->is_asking = false;
 }
 
@@ -54,12 +57,11 @@ void reads_receive(struct paxos_core *core, const struct paxos_message *message)
     remote->counter = message->read.counter;
 }
 
-static void send_round(struct paxos_core *core)
+uint64_t reads_widen_ms(const struct paxos_core *core)
 {
-    core->reads.flying.sent_ms = core->now_ms;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        leader_send_decide(core, seat); // an empty Accept that carries the round
-    }
+    const struct reads *reads = &core->reads;
+    return reads->flying.is_active && reads->spare_seats != 0 ? reads->widen_ms
+                                                              : UINT64_MAX;
 }
 
 /* Resends the round to peers that have not acked it. The ack may have been lost. */
@@ -84,10 +86,12 @@ static void launch(struct paxos_core *core)
     reads->flying.round = reads->round;
     reads->flying.slot = core->log.decided;
     reads->open = (struct read_group){0};
-    send_round(core);
+    reads->flying.sent_ms = core->now_ms;
+    reads->widen_ms = core->now_ms + core->settings.read_widen_ms;
+    leader_send_decide_to(core, ~reads->spare_seats); // empty Accepts carry the round
 }
 
-static bool is_confirmed(const struct paxos_core *core)
+static uint32_t find_confirming(const struct paxos_core *core)
 {
     uint32_t confirmed = 1u << core->settings.seat;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
@@ -96,12 +100,22 @@ static bool is_confirmed(const struct paxos_core *core)
             peer->has_promised && peer->read_round_acked >= core->reads.flying.round;
         confirmed |= (uint32_t)has_acked << seat;
     }
+    return confirmed;
+}
+
+static bool is_confirmed(const struct paxos_core *core)
+{
+    uint32_t confirmed = find_confirming(core);
     return quorum_accepts(paxos_config_voters(&core->config), confirmed);
 }
 
 static void confirm(struct paxos_core *core)
 {
     struct read_group *group = &core->reads.flying;
+    bool narrows =
+        core->now_ms < core->reads.widen_ms && group->round % FULL_ROUND_PERIOD != 0;
+    core->reads.spare_seats =
+        narrows ? contacts_members(core) & ~find_confirming(core) : 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (!group->remote[seat].is_waiting) {
             continue;
@@ -133,6 +147,9 @@ static void pump_leader(struct paxos_core *core)
         if (is_confirmed(core)) {
             confirm(core); // a single-node cluster
         }
+    } else if (core->now_ms >= reads_widen_ms(core)) {
+        leader_send_decide_to(core, reads->spare_seats);
+        reads->spare_seats = 0;
     } else if (reads->flying.is_active &&
                core->now_ms >= reads->flying.sent_ms + core->settings.resend_ms) {
         repeat_round(core);

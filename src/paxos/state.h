@@ -218,6 +218,8 @@ struct reads {
     uint64_t last_id;         // id of the newest read
     uint64_t done_id;         // reads up to here are confirmed
     uint64_t round;           // leader: rounds sent under this ballot
+    uint32_t spare_seats;     // members that the last round did not need (R6) ...
+    uint64_t widen_ms;        // ... get the round in flight at this time
     struct read_group flying; // their round is in flight
     struct read_group open;   // they wait for the next round
     // on other nodes: one request to the leader at a time

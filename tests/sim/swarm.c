@@ -148,6 +148,7 @@ static void draw_core(struct swarm *swarm, struct random *random)
     core->heartbeat_ms = 50;
     core->idle_heartbeat_ms = (uint32_t)random_between(random, 0, 4) * 50;
     core->tell_ms = core->idle_heartbeat_ms / 50;
+    core->read_widen_ms = core->tell_ms * core->tell_ms * 2; // up to 32, for slow links
     core->patience_min_ms = core->idle_heartbeat_ms == 200 ? 150 : 0;
     core->resend_ms = 100;
     core->stall_ms = 1000;

@@ -1,5 +1,5 @@
 /*
- * Linearizable reads (R1-R3): rounds of the leader, questions of the others.
+ * Linearizable reads (R1-R3, R6): rounds of the leader, questions of the others.
  */
 #include "unit/support/paxos_rig.h"
 
@@ -254,6 +254,70 @@ static void one_node_alone_answers_at_once(void **state)
     paxos_rig_fini(&rig);
 }
 
+enum { WIDEN_MS = 2, SEAT_1 = 1 << 1, SEAT_2 = 1 << 2 };
+
+static uint32_t asked_seats(const struct paxos_rig *rig)
+{
+    return (paxos_rig_sent_now(rig, PAXOS_ACCEPT, 1) != NULL ? SEAT_1 : 0) |
+           (paxos_rig_sent_now(rig, PAXOS_ACCEPT, 2) != NULL ? SEAT_2 : 0);
+}
+
+/* Each read has its own round here, so they have the same number. */
+static void confirm_by(struct paxos_rig *rig, uint32_t seat, uint64_t read_id)
+{
+    assert_int_equal(rig->effects.read_ready_id, 0);
+    struct paxos_message message = round_ack(rig, seat, read_id);
+    paxos_rig_receive(rig, &message);
+    assert_int_equal(rig->effects.read_ready_id, read_id);
+}
+
+static void lead_with_narrow_rounds(struct paxos_rig *rig)
+{
+    paxos_rig_init(rig, 0, 3);
+    rig->settings.read_widen_ms = WIDEN_MS;
+    paxos_rig_start(rig);
+    paxos_rig_open_gate(rig);
+    paxos_rig_lead(rig);
+    struct paxos_message message = paxos_rig_promise_from(rig, 2);
+    paxos_rig_receive(rig, &message);
+    for (uint32_t seat = 1; seat <= 2; seat++) {
+        message = paxos_rig_accepted_from(rig, seat, 0);
+        paxos_rig_receive(rig, &message);
+    }
+}
+
+static void rounds_go_to_the_last_quorum_and_every_64th_to_all(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead_with_narrow_rounds(&rig);
+    for (int i = 0; i < 128; i++) {
+        uint32_t fastest = i < 64 ? 2 : 1;
+        uint64_t id = read_here(&rig);
+        assert_int_equal(asked_seats(&rig),
+                         i % 64 == 0 ? SEAT_1 | SEAT_2 : 1u << fastest);
+        confirm_by(&rig, fastest, id);
+    }
+    paxos_rig_fini(&rig);
+}
+
+static void a_late_round_goes_to_the_others_and_the_next_to_all(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead_with_narrow_rounds(&rig);
+    confirm_by(&rig, 1, read_here(&rig));
+    uint64_t id = read_here(&rig);
+    assert_int_equal(rig.view.next_tick_ms, rig.now_ms + WIDEN_MS);
+    paxos_rig_tick(&rig);
+    assert_int_equal(asked_seats(&rig), SEAT_2);
+    assert_true(rig.view.next_tick_ms > rig.now_ms + WIDEN_MS);
+    confirm_by(&rig, 2, id);
+    (void)read_here(&rig);
+    assert_int_equal(asked_seats(&rig), SEAT_1 | SEAT_2);
+    paxos_rig_fini(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +332,8 @@ int main(void)
         cmocka_unit_test(a_late_reply_counts_for_the_reads_before_the_first_request),
         cmocka_unit_test(leader_answers_a_followers_question_once_confirmed),
         cmocka_unit_test(one_node_alone_answers_at_once),
+        cmocka_unit_test(rounds_go_to_the_last_quorum_and_every_64th_to_all),
+        cmocka_unit_test(a_late_round_goes_to_the_others_and_the_next_to_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
