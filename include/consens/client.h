@@ -602,7 +602,7 @@ CONSENS_API void consens_client_set_discovery(consens_client_t *client, bool is_
 
 /* Lets the client open up to `count` sessions, 1 to CONSENS_SESSIONS_MAX; another number counts as
  * the nearest of these. Open sessions stay. More sessions speed up a client that has over 256 puts
- * and deletes in flight, but a cluster keeps only 16,384 and then evicts the least recently used. */
+ * and deletes in flight, but a cluster keeps only 16,384 and then evicts old ones. */
 CONSENS_API void consens_client_set_sessions(consens_client_t *client, uint32_t count);
 
 /* Destroys the client and sets the pointer to NULL. Completes unfinished requests with
