@@ -26,7 +26,7 @@ helpers+=($!)
 is_redrawn() { [ "$(grep -ac CALLER screen)" -ge 2 ]; } 2>out
 until_true 60 is_redrawn
 is 'a terminal gets it repeatedly' 0 $?
-kill $!
+kill "${helpers[-1]}"
 other 'lock?ttl=1m' -XPUT -d 1 >out
 like 'a brake that misses a node says so' 'braked to 0/s.*not reached.*exit 5' "$(run brake 127.0.0.9 0 --for 5m)"
 is 'the caller can only renew' '429 429 200' "$(other lock) $(other k -XPUT -d 1) $(other 'lock?touch' -XPOST)"
