@@ -4,6 +4,8 @@
  */
 #include "etcd/proto/message.h"
 
+#include "etcd/proto/direct.h"
+
 enum wire_type { WIRE_VARINT = 0, WIRE_64_BITS = 1, WIRE_BYTES = 2, WIRE_32_BITS = 5 };
 enum { VARINT_32_BYTES = 5, VARINT_64_BYTES = 10 };
 
@@ -140,6 +142,9 @@ ProtobufCMessage *message_unpack(const ProtobufCMessageDescriptor *type,
 
 void message_pack(struct cs_buffer *out, const ProtobufCMessage *message)
 {
+    if (direct_pack(out, message)) {
+        return;
+    }
     size_t bytes = protobuf_c_message_get_packed_size(message);
     if (bytes > 0) {
         (void)protobuf_c_message_pack(message, buffer_extend(out, bytes));
