@@ -65,6 +65,8 @@ enum watch_event {
 
 #define RESPONSE_LAG_UNKNOWN UINT64_MAX // the node has not caught up since it started
 
+enum { RESPONSE_HEAD_BYTES = 96 }; // of a packed response, before its value
+
 struct response {
     uint64_t id;              // the request's ticket; 0: the message could not be parsed
     struct key_result result; // of a transaction, only the status is sent
@@ -82,6 +84,8 @@ struct response {
     bool has_more; // more items follow the last one
     uint32_t list_count;
     enum watch_event event;
+    // Holds RESPONSE_HEAD_BYTES of room and the items. The front may take it. Or NULL.
+    struct cs_buffer *page;
 
     // Transactions
     struct txn_trace trace; // not sent

@@ -2,7 +2,9 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/recycler.h"
 #include "base/socket.h"
+#include "base/tsan.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -18,7 +20,11 @@ struct lane_slot { // index 0 is not used
 };
 
 struct lane_message {
-    zmq_msg_t content;
+    bool is_event;
+    union {
+        struct lane_event event;
+        zmq_msg_t content;
+    };
     STAILQ_ENTRY(lane_message) links;
 };
 
@@ -32,6 +38,40 @@ void trunk_fini(struct trunk *trunk)
     socket_dealer_close(trunk->socket, trunk->poll);
     free(trunk->slots);
     *trunk = (struct trunk){.poll = -1};
+}
+
+/* ---- events ---- */
+
+static void end_event(struct lane_event *event)
+{
+    if (event->bytes != NULL) {
+        shared_release(&event->bytes);
+        event->on_read(event->account, event->weight);
+    }
+}
+
+/* Ends the events of closed lanes, or all if the trunk has closed. */
+static void free_events(void *first, void *end)
+{
+    TSAN_TAKE_OVER(first);
+    for (struct lane_event *event = first; event != end; event++) {
+        end_event(event);
+    }
+    free(first);
+}
+
+void lanes_send_events(void *socket, struct cs_view routing_id, struct cs_buffer *events)
+{
+    zmq_msg_t message;
+    TSAN_HAND_OVER(events->data);
+    CHECK(zmq_msg_init_data(&message, events->data, events->bytes, free_events,
+                            events->data + events->bytes) == 0);
+    *events = (struct cs_buffer){0};
+    if (zmq_send(socket, routing_id.data, routing_id.bytes, ZMQ_SNDMORE | ZMQ_DONTWAIT) <
+            0 ||
+        zmq_msg_send(&message, socket, ZMQ_DONTWAIT) < 0) {
+        (void)zmq_msg_close(&message);
+    }
 }
 
 /* ---- messages ---- */
@@ -56,11 +96,8 @@ static struct lane *find_lane(const struct trunk *trunk, struct cs_view tag)
     return slot->generation == load_u32(tag.data + GENERATION_AT) ? slot->lane : NULL;
 }
 
-static void deliver(struct lane *lane, zmq_msg_t *content)
+static void deliver(struct lane *lane, struct lane_message *message)
 {
-    struct lane_message *message = alloc_bytes(sizeof *message);
-    (void)zmq_msg_init(&message->content);
-    (void)zmq_msg_move(&message->content, content);
     bool was_empty = STAILQ_EMPTY(&lane->messages);
     STAILQ_INSERT_TAIL(&lane->messages, message, links);
     if (was_empty) {
@@ -68,20 +105,46 @@ static void deliver(struct lane *lane, zmq_msg_t *content)
     }
 }
 
-static bool receive_message(const struct trunk *trunk, zmq_msg_t *frame)
+static size_t deliver_events(const struct trunk *trunk, zmq_msg_t *frame)
+{
+    struct lane_event *events = zmq_msg_data(frame);
+    const size_t count = zmq_msg_size(frame) / sizeof *events;
+    TSAN_TAKE_OVER(events);
+    for (size_t i = 0; i < count; i++) {
+        struct lane *lane = find_lane(trunk, view_of(events[i].tag, LANE_TAG_BYTES));
+        if (lane != NULL) {
+            struct lane_message *message = recycler_alloc(sizeof *message);
+            message->is_event = true;
+            message->event = events[i];
+            events[i].bytes = NULL;
+            deliver(lane, message);
+        }
+    }
+    return count;
+}
+
+/* Returns the number of messages for lanes; 0: the trunk is empty. */
+static size_t receive_message(const struct trunk *trunk, zmq_msg_t *frame)
 {
     if (!receive_frame(trunk, frame)) {
-        return false;
+        return 0;
+    }
+    if (!zmq_msg_more(frame)) {
+        return deliver_events(trunk, frame);
     }
     struct lane *lane =
         find_lane(trunk, view_of(zmq_msg_data(frame), zmq_msg_size(frame)));
     if (!receive_frame(trunk, frame)) {
-        return false;
+        return 0;
     }
     if (lane != NULL) {
-        deliver(lane, frame);
+        struct lane_message *message = recycler_alloc(sizeof *message);
+        message->is_event = false;
+        (void)zmq_msg_init(&message->content);
+        (void)zmq_msg_move(&message->content, frame);
+        deliver(lane, message);
     }
-    return true;
+    return 1;
 }
 
 static void receive_signals(const struct trunk *trunk)
@@ -104,8 +167,10 @@ void trunk_receive(struct trunk *trunk)
         receive_signals(trunk);
     }
     (void)zmq_msg_init(&frame);
-    for (uint32_t i = 0; i < TURN_MESSAGES && trunk->may_have_input; i++) {
-        trunk->may_have_input = receive_message(trunk, &frame);
+    for (size_t total = 0; total < TURN_MESSAGES && trunk->may_have_input;) {
+        size_t count = receive_message(trunk, &frame);
+        trunk->may_have_input = count > 0;
+        total += count;
     }
     (void)zmq_msg_close(&frame);
 }
@@ -146,18 +211,29 @@ bool lane_send(struct lane *lane,
     return send_message(lane, bytes);
 }
 
-bool lane_take(struct lane *lane, void *message)
+struct cs_view lane_take(struct lane *lane, uint64_t *out_id)
 {
-    struct lane_message *first = STAILQ_FIRST(&lane->messages);
-    if (first == NULL) { // otherwise the last event would count as unread
-        (void)zmq_msg_close(message);
-        (void)zmq_msg_init(message);
-        return false;
+    struct lane_message *message = lane->taken;
+    if (message != NULL) {
+        if (message->is_event) {
+            end_event(&message->event);
+        } else {
+            (void)zmq_msg_close(&message->content);
+        }
+        recycler_free(message);
+    }
+    message = lane->taken = STAILQ_FIRST(&lane->messages);
+    *out_id = 0;
+    if (message == NULL) {
+        return view_of(NULL, 0);
     }
     STAILQ_REMOVE_HEAD(&lane->messages, links);
-    (void)zmq_msg_move(message, &first->content);
-    free(first);
-    return true;
+    if (message->is_event) {
+        *out_id = message->event.id;
+        return shared_view(message->event.bytes);
+    }
+    TSAN_TAKE_OVER(zmq_msg_data(&message->content));
+    return view_of(zmq_msg_data(&message->content), zmq_msg_size(&message->content));
 }
 
 /* ---- lanes ---- */
@@ -225,9 +301,8 @@ void lane_close(struct lane *lane)
     if (trunk == NULL) {
         return;
     }
-    zmq_msg_t dropped;
-    (void)zmq_msg_init(&dropped);
-    while (lane_take(lane, &dropped)) {
+    uint64_t ignored = 0;
+    while (lane_take(lane, &ignored).data != NULL) {
     }
     if (lane->has_sent) {
         (void)send_message(lane, view_of_text("")); // a stopped engine needs no message

@@ -10,12 +10,14 @@
  * count as unread until their messages are closed (front/zmq/clients.h). So the trunk is always
  * drained, and the messages of a slow stream wait in its lane.
  *
+ * Watch events come together instead: a message of one frame is an array of struct lane_event.
+ *
  * Thread: a trunk and its lanes belong to one.
  */
 #ifndef CONSENS_BASE_LANES_H
 #define CONSENS_BASE_LANES_H
 
-#include "base/bytes.h"
+#include "base/shared.h"
 
 #include <bsd/sys/queue.h>
 
@@ -25,6 +27,19 @@ static inline bool lane_is_tag(struct cs_view frame)
 {
     return frame.bytes == LANE_TAG_BYTES && frame.data[0] == LANE_TAG_MARK;
 }
+
+struct lane_event {
+    struct shared *bytes; // a response, perhaps for many lanes; NULL: a lane has taken it
+    uint64_t id;          // replaces that of the response
+    // Called once, on any thread, when the event has been read or dropped.
+    void (*on_read)(void *account, uint64_t weight);
+    void *account;
+    uint64_t weight;
+    uint8_t tag[LANE_TAG_BYTES];
+};
+
+/* For the engine's ROUTER. Takes the buffer, which holds the events of one trunk. */
+void lanes_send_events(void *socket, struct cs_view routing_id, struct cs_buffer *events);
 
 struct trunk {
     int poll;
@@ -44,6 +59,7 @@ struct lane { // zeroed while it is closed
     void (*wake)(void *owner);
     void *owner;
     STAILQ_HEAD(lane_messages, lane_message) messages;
+    struct lane_message *taken; // or NULL
     bool has_signal;
     int signal;
     LIST_ENTRY(lane) signaled_links;
@@ -76,7 +92,7 @@ bool lane_send(struct lane *lane,
                void *zmq_context,
                const char *endpoint,
                struct cs_view bytes);
-/* Replaces the content of `message`, a zmq_msg_t. False: the lane is empty, and so is `message`. */
-bool lane_take(struct lane *lane, void *message);
+/* The next message, valid until the next call; or nothing. *out_id is that of an event, or 0. */
+struct cs_view lane_take(struct lane *lane, uint64_t *out_id);
 
 #endif

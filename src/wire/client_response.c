@@ -440,23 +440,42 @@ void response_pack_batch(struct cs_buffer *out, uint32_t response_count)
     writer_put_array(&packer, response_count);
 }
 
-void response_pack(struct cs_buffer *out, const struct response *response)
+_Static_assert(RESPONSE_HEAD_BYTES >= 1 + 5 * WRITER_U64_BYTES_MAX +
+                                          WRITER_WORD_BYTES_MAX + WRITER_HEAD_BYTES_MAX +
+                                          1,
+               "all before the value");
+
+/* Up to the value. */
+static inline uint8_t *store_head(uint8_t *to, const struct response *response)
 {
-    enum {
-        FIXED_BYTES_MAX = 1 + 5 * WRITER_U64_BYTES_MAX + WRITER_WORD_BYTES_MAX +
-                          WRITER_HEAD_BYTES_MAX + 1
-    };
     const struct key_result *result = &response->result;
     const struct status_row *code = status_row_of(result->status);
-    size_t value_bytes = result->has_value ? result->value.bytes : 0;
-    uint8_t *to = buffer_reserve(out, FIXED_BYTES_MAX + value_bytes);
     to = writer_store_array(to, RESPONSE_FIELDS);
     to = writer_store_u64(to, response->id);
     to = writer_store_word(to, view_of(code->word, code->word_bytes));
     to = writer_store_u64(to, response->revision);
     to = writer_store_u64(to, result->item_revision);
     to = writer_store_u64(to, result->created_revision);
-    to = writer_store_u64(to, result->version);
+    return writer_store_u64(to, result->version);
+}
+
+size_t response_pack_around(struct cs_buffer *items, const struct response *response)
+{
+    uint8_t *to = store_head(items->data, response);
+    to = response->is_list ? writer_store_array(to, response->list_count)
+                           : writer_store_nil(to);
+    size_t bytes = (size_t)(to - items->data);
+    memmove(items->data + RESPONSE_HEAD_BYTES - bytes, items->data, bytes);
+    put_info(items, response);
+    return RESPONSE_HEAD_BYTES - bytes;
+}
+
+void response_pack(struct cs_buffer *out, const struct response *response)
+{
+    const struct key_result *result = &response->result;
+    size_t value_bytes = result->has_value ? result->value.bytes : 0;
+    uint8_t *to =
+        store_head(buffer_reserve(out, RESPONSE_HEAD_BYTES + value_bytes), response);
     if (!result->has_value) {
         to = writer_store_nil(to);
     } else if (response->is_list) {

@@ -12,6 +12,11 @@
 /* Appends the header of a batch. Its responses follow. */
 void response_pack_batch(struct cs_buffer *out, uint32_t response_count);
 void response_pack(struct cs_buffer *out, const struct response *response);
+/*
+ * The same without a copy, for a list or an event. The buffer has RESPONSE_HEAD_BYTES of room, and
+ * then the items, if any. Returns the offset at which the response begins.
+ */
+size_t response_pack_around(struct cs_buffer *items, const struct response *response);
 /* Views point into `bytes`. False: the bytes are malformed. */
 bool response_unpack(struct cs_view bytes, struct response *out_response);
 /* Takes the first response off `rest`. False: none is left, or it is malformed. */

@@ -9,6 +9,14 @@
 
 #include <stdlib.h>
 
+static struct outgoing outgoing_of(const void *data, size_t bytes)
+{
+    static struct cs_buffer buffer;
+    buffer.bytes = 0;
+    buffer_append(&buffer, data, bytes);
+    return (struct outgoing){&buffer, 0};
+}
+
 static void small_answers_are_counted_together(void **state)
 {
     (void)state;
@@ -18,7 +26,7 @@ static void small_answers_are_counted_together(void **state)
     clients_init(&clients, true);
     struct client *client = clients_get(&clients, view_of("a", 1));
     for (int i = 0; i < ANSWERS; i++) {
-        client_make_response(&clients, client, view_of("answer", 6), 0, &messages[i]);
+        client_make_response(&clients, client, outgoing_of("answer", 6), 0, &messages[i]);
         assert_int_equal(zmq_msg_size(&messages[i]), 6);
         assert_memory_equal(zmq_msg_data(&messages[i]), "answer", 6);
     }
@@ -50,8 +58,8 @@ static void who_reads_is_told_beside_any_number_of_sleepers(void **state)
     for (uint8_t i = 0; i < SLEEPERS; i++) {
         while (clients_may_send_event(&clients, meet(&clients, i), LINE_BYTES)) {
             assert_true(count < LINES_MAX);
-            client_make_event(&clients, meet(&clients, i), view_of(line, LINE_BYTES), 0,
-                              &messages[count++]);
+            client_make_event(&clients, meet(&clients, i), outgoing_of(line, LINE_BYTES),
+                              0, &messages[count++]);
         }
     }
     assert_true(count > SLEEPERS);
@@ -81,7 +89,7 @@ static int send_until_refused(struct clients *clients, zmq_msg_t *messages)
         struct client *client = meet(clients, i % 16);
         if (clients_may_send_value(clients, client, VALUE_BYTES) &&
             clients_may_pass_read(clients, client, VALUE_BYTES)) {
-            client_make_response(clients, client, view_of(value, VALUE_BYTES), 0,
+            client_make_response(clients, client, outgoing_of(value, VALUE_BYTES), 0,
                                  &messages[count++]);
         }
     }
@@ -129,8 +137,8 @@ static void stalled_watchers_make_room_for_one_that_waits(void **state)
     clients_init(&clients, true);
     for (; clients_may_send_event(&clients, meet(&clients, count), VALUE_BYTES);
          count++) {
-        client_make_event(&clients, meet(&clients, count), view_of(value, VALUE_BYTES), 0,
-                          &messages[count]);
+        client_make_event(&clients, meet(&clients, count),
+                          outgoing_of(value, VALUE_BYTES), 0, &messages[count]);
     }
     assert_in_range(count, 2, VALUES_MAX);
     // The fronts can still copy them all into base64.

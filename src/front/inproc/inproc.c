@@ -15,9 +15,7 @@
 
 enum {
     ENTRIES_MIN = 4,
-    // The engine serves a bundle without a pause. An HTTP request takes longer to read than a call
-    // of etcd's API, so each small bundle would get a round of consensus to itself.
-    QUEUED_ETCD_MAX = 32,
+    // The engine serves a bundle without a pause. Smaller ones would each get a slot of the log.
     QUEUED_MAX = 128,
     QUEUED_BYTES_MAX = 64 * 1024, // more are sent at once, and their buffer is not kept
 };
@@ -198,8 +196,7 @@ void inproc_tell(struct inproc *inproc, const struct request *request)
     caller_pack(queued, &request->caller);
     client_request_pack(queued, request);
     bundle_end_message(queued, start);
-    uint32_t count_max = request->is_etcd ? QUEUED_ETCD_MAX : QUEUED_MAX;
-    if (++inproc->queued_count >= count_max || queued->bytes > QUEUED_BYTES_MAX) {
+    if (++inproc->queued_count >= QUEUED_MAX || queued->bytes > QUEUED_BYTES_MAX) {
         send_queued(inproc);
     }
 }
@@ -234,22 +231,21 @@ bool inproc_flush(struct inproc *inproc)
 
 /* ---- responses --------------------------------------------------------------------- */
 
-static bool receive(struct inproc *inproc)
+/* The next message of the socket. Empty: there is none. */
+static struct cs_view receive(struct inproc *inproc)
 {
     if (inproc->received == NULL) {
         inproc->received = alloc_bytes(sizeof *inproc->received);
         (void)zmq_msg_init(&inproc->received->content);
     }
     zmq_msg_t *content = &inproc->received->content;
-    if (inproc->lane != NULL) {
-        return lane_take(inproc->lane, content);
-    }
     while (zmq_msg_recv(content, inproc->socket, ZMQ_DONTWAIT) < 0) {
         if (errno != EINTR) {
-            return false;
+            return view_of(NULL, 0);
         }
     }
-    return true;
+    TSAN_TAKE_OVER(zmq_msg_data(content));
+    return view_of(zmq_msg_data(content), zmq_msg_size(content));
 }
 
 bool inproc_take(struct inproc *inproc,
@@ -257,13 +253,12 @@ bool inproc_take(struct inproc *inproc,
                  struct inproc_pending *out_pending)
 {
     struct cs_view bytes = {0};
+    uint64_t id = 0;
     if (inproc->bundled.bytes == 0) {
-        if (!receive(inproc)) {
+        bytes = inproc->lane != NULL ? lane_take(inproc->lane, &id) : receive(inproc);
+        if (bytes.bytes == 0) {
             return false;
         }
-        zmq_msg_t *content = &inproc->received->content;
-        TSAN_TAKE_OVER(zmq_msg_data(content));
-        bytes = view_of(zmq_msg_data(content), zmq_msg_size(content));
         inproc->bundled = bundle_open(bytes);
     }
     if (inproc->bundled.bytes > 0) {
@@ -271,6 +266,7 @@ bool inproc_take(struct inproc *inproc,
     }
     bool is_unpacked = response_unpack(bytes, out_response);
     CHECK(is_unpacked);
+    out_response->id = id != 0 ? id : out_response->id;
     uint32_t ticket = (uint32_t)out_response->id;
     CHECK(ticket >= 1); // 0: the engine could not parse the request
     CHECK(ticket < inproc->entry_count);
@@ -285,7 +281,7 @@ bool inproc_take(struct inproc *inproc,
 
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
-    CHECK(inproc->bundled.bytes == 0);
+    CHECK(inproc->bundled.bytes == 0 && inproc->lane == NULL);
     struct inproc_message *kept = inproc->received;
     inproc->received = NULL;
     return kept;

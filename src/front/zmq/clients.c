@@ -226,19 +226,37 @@ bool clients_may_send(const struct clients *clients,
 struct block { // a response that libzmq holds
     struct unread *unread;
     uint64_t weight; // in bytes, of this response and the uncounted ones before it
+    uint8_t *taken;  // the memory of a large one; NULL: it is in `data`
     uint8_t data[];
 };
+
+static void add_unread(struct unread *unread, uint64_t weight)
+{
+    memory_count(MEMORY_TRANSFERS, &(uint64_t){0}, weight);
+    atomic_fetch_add(&unread->bytes, weight);
+    if (unread->all != NULL) {
+        atomic_fetch_add(&unread->all->bytes, weight);
+    }
+    atomic_fetch_add(&unread->holders, 1);
+}
+
+static void subtract_unread(void *account, uint64_t weight)
+{
+    struct unread *unread = account;
+    atomic_fetch_sub(&unread->bytes, weight);
+    if (unread->all != NULL) {
+        atomic_fetch_sub(&unread->all->bytes, weight);
+    }
+    memory_count(MEMORY_TRANSFERS, &weight, 0);
+    unread_release(unread);
+}
 
 static void free_block(void *data, void *hint)
 {
     struct block *block = hint;
-    TSAN_TAKE_OVER(data); // block->data
-    atomic_fetch_sub(&block->unread->bytes, block->weight);
-    if (block->unread->all != NULL) {
-        atomic_fetch_sub(&block->unread->all->bytes, block->weight);
-    }
-    memory_count(MEMORY_TRANSFERS, &block->weight, 0);
-    unread_release(block->unread);
+    TSAN_TAKE_OVER(data);
+    subtract_unread(block->unread, block->weight);
+    free(block->taken);
     free(block);
 }
 
@@ -252,43 +270,48 @@ static bool is_uncounted(struct client *client, uint64_t bytes)
     return client->small_count != 0;
 }
 
-/* Copies the bytes into a message. `weight` counts as unread until libzmq frees it. */
+/* Makes a message of the bytes. `weight` counts as unread until libzmq frees it. */
 static void
-wrap(struct unread *unread, size_t weight, struct cs_view bytes, void *out_message)
+wrap(struct unread *unread, size_t weight, struct outgoing outgoing, void *out_message)
 {
-    struct block *block = alloc_bytes(sizeof *block + bytes.bytes);
+    const struct cs_view bytes = outgoing_view(outgoing);
+    const bool is_taken = bytes.bytes > CLIENT_COPIED_BYTES_MAX;
+    struct block *block = alloc_bytes(sizeof *block + (is_taken ? 0 : bytes.bytes));
+    uint8_t *data = block->data;
     block->unread = unread;
-    block->weight = 0;
-    memory_count(MEMORY_TRANSFERS, &block->weight, weight);
-    memcpy(block->data, bytes.data, bytes.bytes);
-    TSAN_HAND_OVER(block->data);
-    atomic_fetch_add(&unread->bytes, weight);
-    if (unread->all != NULL) {
-        atomic_fetch_add(&unread->all->bytes, weight);
+    block->weight = weight;
+    block->taken = NULL;
+    if (is_taken) {
+        block->taken = alloc_resize(outgoing.buffer->data, outgoing.buffer->bytes);
+        *outgoing.buffer = (struct cs_buffer){0};
+        data = block->taken + outgoing.start;
+    } else {
+        memcpy(data, bytes.data, bytes.bytes);
     }
-    atomic_fetch_add(&unread->holders, 1);
-    CHECK(zmq_msg_init_data(out_message, block->data, bytes.bytes, free_block, block) ==
-          0);
+    TSAN_HAND_OVER(data);
+    add_unread(unread, weight);
+    CHECK(zmq_msg_init_data(out_message, data, bytes.bytes, free_block, block) == 0);
 }
 
 void client_make_response(struct clients *clients,
                           struct client *client,
-                          struct cs_view bytes,
+                          struct outgoing outgoing,
                           uint64_t envelope_bytes,
                           void *out_message)
 {
+    const struct cs_view bytes = outgoing_view(outgoing);
     uint64_t all_bytes = bytes.bytes + envelope_bytes;
     bool is_last = client->call_count <= 1 || client->is_lane; // which keeps no chunk
     if (client->unread != NULL && !is_uncounted(client, all_bytes)) {
         size_t weight = all_bytes > CLIENT_SMALL_RESPONSE_BYTES
                             ? all_bytes
                             : (size_t)CLIENT_SMALL_RESPONSES * SMALL_RESPONSE_WEIGHT;
-        wrap(client->unread, weight, bytes, out_message);
+        wrap(client->unread, weight, outgoing, out_message);
     } else if (client->unread != NULL && !is_last &&
                bytes.bytes >= CHUNK_MESSAGE_BYTES_MIN) {
         chunk_make_message(&client->chunk, bytes, out_message);
     } else if (client->unread == NULL && bytes.bytes > EXEMPT_BYTES) {
-        wrap(clients->replies, reply_weight(bytes.bytes) + weigh_escapes(bytes), bytes,
+        wrap(clients->replies, reply_weight(bytes.bytes) + weigh_escapes(bytes), outgoing,
              out_message);
     } else {
         CHECK(zmq_msg_init_size(out_message, bytes.bytes) == 0);
@@ -397,16 +420,25 @@ void clients_find_stalled(struct clients *clients,
 
 void client_make_event(struct clients *clients,
                        struct client *client,
-                       struct cs_view bytes,
+                       struct outgoing outgoing,
                        uint64_t envelope_bytes,
                        void *out_message)
 {
     if (client->events == NULL) {
         client->events = unread_new(clients->events);
     }
-    const size_t weight = bytes.bytes + envelope_bytes + EVENT_WEIGHT;
+    const size_t weight = outgoing_view(outgoing).bytes + envelope_bytes + EVENT_WEIGHT;
     client->event_bytes += weight;
-    wrap(client->events, weight, bytes, out_message);
+    wrap(client->events, weight, outgoing, out_message);
+}
+
+void client_count_event(struct client *client, struct lane_event *event)
+{
+    event->on_read = subtract_unread;
+    event->account = client->events;
+    event->weight = shared_view(event->bytes).bytes + EVENT_WEIGHT;
+    client->event_bytes += event->weight;
+    add_unread(client->events, event->weight);
 }
 
 /* ---- connections ------------------------------------------------------------------- */

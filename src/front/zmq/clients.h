@@ -20,6 +20,7 @@
 
 #include "base/bytes.h"
 #include "base/curve.h"
+#include "base/lanes.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -32,8 +33,20 @@ enum {
     CLIENT_NAME_BYTES_MAX = 255, // of a routing id, as libzmq limits it for its users
     CLIENT_SMALL_RESPONSE_BYTES = 256, // at most
     CLIENT_SMALL_RESPONSES = 16,
-    CLIENT_ADDRESS_BYTES = 46, // of an IPv6 address as text
+    CLIENT_COPIED_BYTES_MAX = 32 * 1024, // a larger message takes its buffer
+    CLIENT_ADDRESS_BYTES = 46,           // of an IPv6 address as text
 };
+
+struct outgoing { // a packed message: the end of a buffer
+    struct cs_buffer *buffer;
+    size_t start;
+};
+
+static inline struct cs_view outgoing_view(struct outgoing outgoing)
+{
+    return view_of(outgoing.buffer->data + outgoing.start,
+                   outgoing.buffer->bytes - outgoing.start);
+}
 
 struct unread { // bytes of responses that libzmq still holds
     _Atomic uint64_t bytes;
@@ -137,13 +150,13 @@ bool clients_may_send(const struct clients *clients,
                       const struct client *client,
                       uint64_t bytes);
 /*
- * Copies `bytes` into `out_message`, a zmq_msg_t. They and `envelope_bytes` count as unread until
+ * Puts the bytes into `out_message`, a zmq_msg_t. They and `envelope_bytes` count as unread until
  * libzmq frees the message. Responses leave in order, so one of every CLIENT_SMALL_RESPONSES small
  * ones is counted for all of them.
  */
 void client_make_response(struct clients *clients,
                           struct client *client,
-                          struct cs_view bytes,
+                          struct outgoing outgoing,
                           uint64_t envelope_bytes,
                           void *out_message);
 
@@ -161,9 +174,11 @@ void clients_find_stalled(struct clients *clients,
 /* Like client_make_response(), for a watch event. */
 void client_make_event(struct clients *clients,
                        struct client *client,
-                       struct cs_view bytes,
+                       struct outgoing outgoing,
                        uint64_t envelope_bytes,
                        void *out_message);
+/* Instead, for a lane. clients_may_send_event() has admitted the event. */
+void client_count_event(struct client *client, struct lane_event *event);
 
 /*
  * ---- connections ----

@@ -11,6 +11,7 @@
 #include "base/work.h"
 #include "front/zmq/calls.h"
 #include "front/zmq/conn_monitor.h"
+#include "front/zmq/fanout.h"
 #include "front/zmq/router.h"
 #include "handshake/guard.h"
 #include "handshake/inbox.h"
@@ -53,6 +54,7 @@ struct router {
     struct remainder_queue remainders; // the oldest first
     struct cs_buffer bundle;           // small responses that are not sent yet
     struct client *bundle_client;      // theirs; NULL: there are none
+    struct fanout fanout;              // events that are not sent yet
     struct cs_buffer scratch;          // scratch: the message that is being sent
     struct cs_buffer branches;         // scratch: a txn as the log has it
     struct cs_buffer results;          // scratch: of a txn, without its reads

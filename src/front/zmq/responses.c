@@ -30,6 +30,9 @@ send_head(struct router *router, const struct client *client, struct cs_view env
     if (router_is_curve(router) && !senders_owns_routing_id(router, client)) {
         return false;
     }
+    if (client->is_lane) {
+        fanout_flush(&router->fanout, router->socket);
+    }
     return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
            (!client->is_lane ||
             zmq_send(router->socket, id.data + id.bytes, LANE_TAG_BYTES, more) >= 0) &&
@@ -59,8 +62,8 @@ void responses_flush(struct router *router)
         return;
     }
     if (send_head(router, client, envelope)) {
-        client_make_response(&router->clients, client, view_of_buffer(&router->bundle), 0,
-                             &message);
+        client_make_response(&router->clients, client,
+                             (struct outgoing){&router->bundle, 0}, 0, &message);
         send_message(router, client, envelope, &message);
     }
     client->call_count--;
@@ -94,8 +97,9 @@ maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
 static void send_response(struct router *router,
                           struct client *client,
                           struct cs_view envelope,
-                          struct cs_view bytes)
+                          struct outgoing outgoing)
 {
+    const struct cs_view bytes = outgoing_view(outgoing);
     uint64_t envelope_bytes = envelope_cost(envelope);
     zmq_msg_t message;
     if (envelope.bytes == 0 && maybe_bundle(router, client, bytes)) {
@@ -103,7 +107,8 @@ static void send_response(struct router *router,
     }
     if (clients_may_send(&router->clients, client, bytes.bytes + envelope_bytes) &&
         send_head(router, client, envelope)) {
-        client_make_response(&router->clients, client, bytes, envelope_bytes, &message);
+        client_make_response(&router->clients, client, outgoing, envelope_bytes,
+                             &message);
         send_message(router, client, envelope, &message);
     }
 }
@@ -116,7 +121,7 @@ static void trim_scratch(struct router *router)
 }
 
 /* Packs the responses of a batch in the order of its requests. */
-static struct cs_view sort_batch(struct router *router, const struct call *call)
+static struct cs_buffer *sort_batch(struct router *router, const struct call *call)
 {
     struct cs_buffer *out = &router->scratch;
     out->bytes = 0;
@@ -125,7 +130,7 @@ static struct cs_view sort_batch(struct router *router, const struct call *call)
         const struct part *part = &call->parts[i];
         buffer_append(out, call->bytes.data + part->at, part->bytes);
     }
-    return view_of_buffer(out);
+    return out;
 }
 
 static void count_responses(struct traffic *traffic, const struct call *call)
@@ -144,23 +149,21 @@ static void count_responses(struct traffic *traffic, const struct call *call)
     }
 }
 
-static void finish(struct router *router, struct call *call, struct cs_view bytes)
+static void finish(struct router *router, struct call *call, struct outgoing outgoing)
 {
     if (router->settings.traffic != NULL) {
         count_responses(router->settings.traffic, call);
     }
     if (!call_is_orphan(call)) {
-        send_response(router, call->client, view_of_buffer(&call->envelope), bytes);
+        send_response(router, call->client, view_of_buffer(&call->envelope), outgoing);
     }
     trim_scratch(router);
     calls_end(&router->calls, call);
 }
 
 /* Only an error names the leader without being asked to. */
-static void pack(const struct router *router,
-                 const struct part *part,
-                 struct response *response,
-                 struct cs_buffer *out)
+static void
+address(const struct router *router, const struct part *part, struct response *response)
 {
     response->id = part->id;
     if (response->result.status != CS_UNAUTHORIZED) {
@@ -169,6 +172,14 @@ static void pack(const struct router *router,
     if (!part->wants_leader && !response_is_error(response->result.status)) {
         response->leader = view_of(NULL, 0);
     }
+}
+
+static void pack(const struct router *router,
+                 const struct part *part,
+                 struct response *response,
+                 struct cs_buffer *out)
+{
+    address(router, part, response);
     response_pack(out, response);
 }
 
@@ -213,7 +224,20 @@ static void finish_batch(struct router *router, struct call *call)
     call->client->load.response_bytes -= call->bytes.bytes;
     router->clients.load.response_bytes -= call->bytes.bytes;
     finish(router, call,
-           call->is_in_order ? view_of_buffer(&call->bytes) : sort_batch(router, call));
+           (struct outgoing){call->is_in_order ? &call->bytes : sort_batch(router, call),
+                             0});
+}
+
+/* The page becomes the message. Its successor is reserved at once, because growing would copy. */
+static void
+finish_page(struct router *router, struct call *call, struct response *response)
+{
+    struct cs_buffer *page = response->page;
+    const size_t bytes = page->bytes;
+    address(router, &call->parts[0], response);
+    finish(router, call, (struct outgoing){page, response_pack_around(page, response)});
+    page->bytes = 0;
+    (void)buffer_reserve(page, bytes);
 }
 
 /* Packs the part's response. The last part ends the call. */
@@ -226,10 +250,15 @@ static void finish_part(struct router *router,
     CHECK(call->open_count > 0);
     part->status = (uint8_t)response->result.status;
     responses_release_share(router, call, part);
+    if (!call->is_batch && response->page != NULL && response->result.has_value &&
+        response->result.value.bytes + RESPONSE_HEAD_BYTES == response->page->bytes) {
+        finish_page(router, call, response);
+        return;
+    }
     if (!call->is_batch) {
         router->scratch.bytes = 0;
         pack(router, part, response, &router->scratch);
-        finish(router, call, view_of_buffer(&router->scratch));
+        finish(router, call, (struct outgoing){&router->scratch, 0});
         return;
     }
     add_to_batch(router, call, index, response);
@@ -413,13 +442,19 @@ bool router_send_event(struct router *router,
     }
     struct response sent = *response;
     sent.result.has_value = response->is_list;
+    if (call->client->is_lane) {
+        address(router, &call->one, &sent);
+        fanout_add(&router->fanout, router->socket, call->client, &sent);
+        return true;
+    }
     router->scratch.bytes = 0;
     pack(router, &call->one, &sent, &router->scratch);
     responses_flush(router);
     if (send_head(router, call->client, envelope)) {
         zmq_msg_t message;
         client_make_event(&router->clients, call->client,
-                          view_of_buffer(&router->scratch), envelope_bytes, &message);
+                          (struct outgoing){&router->scratch, 0}, envelope_bytes,
+                          &message);
         send_message(router, call->client, envelope, &message);
     }
     trim_scratch(router);
@@ -464,7 +499,7 @@ void responses_refuse_message(struct router *router,
     router->scratch.bytes = 0;
     pack(router, &(struct part){.id = id}, &response, &router->scratch);
     send_response(router, client, view_of_buffer(&router->envelope),
-                  view_of_buffer(&router->scratch));
+                  (struct outgoing){&router->scratch, 0});
 }
 
 void responses_refuse(struct router *router,

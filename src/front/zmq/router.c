@@ -115,6 +115,7 @@ void router_close(struct router **router_slot)
         return;
     }
     responses_flush(router);
+    fanout_flush(&router->fanout, router->socket);
     conn_monitor_close(&router->monitor);
     if (router->socket != NULL) {
         socket_set(router->socket, ZMQ_LINGER, CLOSE_LINGER_MS);
@@ -164,9 +165,10 @@ static void disconnect(void *monitor, const struct client *client)
 bool router_tick(struct router *router, uint64_t now_ms)
 {
     if (router->settings.is_inner) { // the other fronts end their own streams
-        bool has_bundle = router->bundle_client != NULL;
+        bool has_output = router->bundle_client != NULL || router->fanout.trunk_count > 0;
         responses_flush(router);
-        return has_bundle;
+        fanout_flush(&router->fanout, router->socket);
+        return has_output;
     }
     clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);
     conn_monitor_close_dead(&router->monitor, now_ms);

@@ -188,6 +188,7 @@ static void begin_read(struct read_path *reads, struct waiter *waiter, bool has_
     const struct page_query query = read_query(&waiter->read);
     waiter->page = reads->memory.page;
     reads->memory.page = (struct cs_buffer){0};
+    (void)buffer_extend(&waiter->page, RESPONSE_HEAD_BYTES);
     waiter->scan_revision = response.revision;
     waiter->scan = page_scan_new(replica_state(reads->replica), &query, response.revision,
                                  &waiter->page);

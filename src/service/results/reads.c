@@ -140,10 +140,11 @@ struct response read_conclude(const struct replica *replica,
                               const struct read *read,
                               uint64_t revision,
                               const struct page *page,
-                              const struct read_memory *memory)
+                              struct read_memory *memory)
 {
     struct response response = {.revision = revision};
-    struct cs_view items = view_of_buffer(&memory->page);
+    struct cs_view items = view_of(memory->page.data + RESPONSE_HEAD_BYTES,
+                                   memory->page.bytes - RESPONSE_HEAD_BYTES);
     struct response_item item;
     if (read->past.revision != 0 || read->past.preferred != 0) {
         response.current_revision = kv_revision(replica_state(replica));
@@ -153,6 +154,7 @@ struct response read_conclude(const struct replica *replica,
         response.list_count = page->item_count;
         response.has_more = page->has_more;
         response.result.value = items;
+        response.page = &memory->page;
         response.result.lease = page->lease;
         response.result.has_count = read->op.listing.counts;
         response.result.count = read->op.listing.counts ? page->count : 0;
@@ -179,6 +181,7 @@ static bool try_page(const struct replica *replica,
     if (response->revision != kv_revision(kv) || query.listing.owner.bytes > 0) {
         return false;
     }
+    (void)buffer_extend(&memory->page, RESPONSE_HEAD_BYTES);
     (void)page_read(kv, &query, UINT64_MAX, &memory->page, &page);
     *work += page.work;
     *response = read_conclude(replica, read, response->revision, &page, memory);

@@ -46,6 +46,6 @@ struct response read_conclude(const struct replica *replica,
                               const struct read *read,
                               uint64_t revision,
                               const struct page *page,
-                              const struct read_memory *memory);
+                              struct read_memory *memory);
 
 #endif

@@ -1,0 +1,81 @@
+#include "front/zmq/fanout.h"
+
+#include "wire/client_response.h"
+
+/* The leader and the node's ids do not change within a turn, but not every client gets them. */
+static bool is_same(const struct response *one, const struct response *other)
+{
+    return one->revision == other->revision && one->event == other->event &&
+           one->has_more == other->has_more && one->term == other->term &&
+           one->current_revision == other->current_revision &&
+           one->cluster_id == other->cluster_id &&
+           one->leader.bytes == other->leader.bytes &&
+           view_compare(one->result.value, other->result.value) == 0;
+}
+
+static struct shared *find_packed(struct fanout *fanout, const struct response *event)
+{
+    enum { INFO_BYTES = 256 }; // usually enough
+    struct fanout_event *kept = &fanout->events[event->revision % FANOUT_EVENTS];
+    if (kept->packed != NULL && is_same(&kept->response, event)) {
+        return kept->packed;
+    }
+    const struct cs_view value = event->result.value;
+    struct cs_buffer buffer = {0};
+    (void)buffer_reserve(&buffer, RESPONSE_HEAD_BYTES + value.bytes + INFO_BYTES);
+    store_view(buffer_extend(&buffer, RESPONSE_HEAD_BYTES + value.bytes) +
+                   RESPONSE_HEAD_BYTES,
+               value);
+    size_t start = response_pack_around(&buffer, event);
+    shared_release(&kept->packed);
+    kept->packed = shared_take_tail(&buffer, start);
+    kept->response = *event;
+    kept->response.result.value.data =
+        shared_view(kept->packed).data + (RESPONSE_HEAD_BYTES - start);
+    return kept->packed;
+}
+
+static struct fanout_trunk *
+find_trunk(struct fanout *fanout, void *socket, struct cs_view id)
+{
+    for (uint32_t i = 0; i < fanout->trunk_count; i++) {
+        if (view_compare(view_of_buffer(&fanout->trunks[i].routing_id), id) == 0) {
+            return &fanout->trunks[i];
+        }
+    }
+    if (fanout->trunk_count == FANOUT_TRUNKS) {
+        fanout_flush(fanout, socket);
+    }
+    struct fanout_trunk *trunk = &fanout->trunks[fanout->trunk_count++];
+    buffer_append(&trunk->routing_id, id.data, id.bytes);
+    return trunk;
+}
+
+void fanout_add(struct fanout *fanout,
+                void *socket,
+                struct client *client,
+                const struct response *event)
+{
+    const struct cs_view id = view_of(client->name, client->name_bytes - LANE_TAG_BYTES);
+    struct fanout_trunk *trunk = find_trunk(fanout, socket, id);
+    struct lane_event queued = {.id = event->id,
+                                .bytes = shared_retain(find_packed(fanout, event))};
+    memcpy(queued.tag, id.data + id.bytes, LANE_TAG_BYTES);
+    client_count_event(client, &queued);
+    buffer_append(&trunk->events, &queued, sizeof queued);
+}
+
+void fanout_flush(struct fanout *fanout, void *socket)
+{
+    if (fanout->trunk_count == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < FANOUT_EVENTS; i++) {
+        shared_release(&fanout->events[i].packed);
+    }
+    for (; fanout->trunk_count > 0; fanout->trunk_count--) {
+        struct fanout_trunk *trunk = &fanout->trunks[fanout->trunk_count - 1];
+        lanes_send_events(socket, view_of_buffer(&trunk->routing_id), &trunk->events);
+        buffer_fini(&trunk->routing_id);
+    }
+}

@@ -1,0 +1,45 @@
+/*
+ * fanout.h - sends the watch events of a turn to the other fronts, in one message for each thread.
+ *
+ * Watchers with the same event share its bytes (base/lanes.h). Each still counts them as unread,
+ * because its front will copy them.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_FRONT_ZMQ_FANOUT_H
+#define CONSENS_FRONT_ZMQ_FANOUT_H
+
+#include "api/response.h"
+#include "base/lanes.h"
+#include "front/zmq/clients.h"
+
+enum {
+    FANOUT_TRUNKS = 32, // with more, a turn sends several messages to each
+    FANOUT_EVENTS = 64, // a watcher that is behind gets several revisions in a row
+};
+
+struct fanout_trunk {
+    struct cs_buffer routing_id;
+    struct cs_buffer events; // struct lane_event
+};
+
+struct fanout_event {
+    struct shared *packed;    // NULL: none
+    struct response response; // its value lies in `packed`
+};
+
+struct fanout {
+    uint32_t trunk_count;
+    struct fanout_trunk trunks[FANOUT_TRUNKS];
+    struct fanout_event events[FANOUT_EVENTS]; // by revision
+};
+
+/* Queues the event for a client that is a lane. */
+void fanout_add(struct fanout *fanout,
+                void *socket,
+                struct client *client,
+                const struct response *event);
+/* Sends all, and frees its memory. It must precede any other message to a lane. */
+void fanout_flush(struct fanout *fanout, void *socket);
+
+#endif

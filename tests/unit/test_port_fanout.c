@@ -1,0 +1,143 @@
+/* Watch events reach their lanes in one message for each trunk, and equal ones share their bytes. */
+#include "base/memory.h"
+#include "front/zmq/fanout.h"
+#include "wire/client_response.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <zmq.h>
+
+#include <cmocka.h>
+
+#define ENDPOINT "inproc://fanout"
+
+enum { LANES = 4 }; // they alternate between two trunks
+
+static struct {
+    void *context;
+    void *router;
+    struct trunk trunks[2];
+    struct lane lanes[LANES];
+    struct client *senders[LANES];
+    struct clients clients;
+    struct fanout fanout;
+} rig;
+
+static void wake(void *owner)
+{
+    (void)owner;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    rig.context = zmq_ctx_new();
+    rig.router = zmq_socket(rig.context, ZMQ_ROUTER);
+    assert_int_equal(zmq_bind(rig.router, ENDPOINT), 0);
+    clients_init(&rig.clients, false);
+    trunk_init(&rig.trunks[0], -1, NULL);
+    trunk_init(&rig.trunks[1], -1, NULL);
+    for (int i = 0; i < LANES; i++) {
+        uint8_t name[32];
+        lane_open(&rig.lanes[i], &rig.trunks[i % 2], wake, NULL);
+        assert_true(lane_send(&rig.lanes[i], rig.context, ENDPOINT, view_of_text("?")));
+        size_t bytes = (size_t)zmq_recv(rig.router, name, 16, 0);
+        bytes += (size_t)zmq_recv(rig.router, name + bytes, 16, 0);
+        rig.senders[i] = clients_get(&rig.clients, view_of(name, bytes));
+        assert_int_equal(zmq_recv(rig.router, name, 1, 0), 1);
+    }
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    for (int i = 0; i < LANES; i++) {
+        lane_close(&rig.lanes[i]);
+    }
+    trunk_fini(&rig.trunks[0]);
+    trunk_fini(&rig.trunks[1]);
+    clients_fini(&rig.clients);
+    assert_int_equal(zmq_close(rig.router), 0);
+    assert_int_equal(zmq_ctx_term(rig.context), 0);
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
+    return 0;
+}
+
+/* `item` is one digit, which is also a number in msgpack. */
+static void add(int lane, uint64_t revision, const char *item)
+{
+    const struct response event = {.id = 100 + (uint64_t)lane,
+                                   .revision = revision,
+                                   .event = WATCH_EVENT_CHANGES,
+                                   .is_list = true,
+                                   .list_count = 1,
+                                   .result.value = view_of_text(item)};
+    assert_true(clients_may_send_event(&rig.clients, rig.senders[lane], 1));
+    fanout_add(&rig.fanout, rig.router, rig.senders[lane], &event);
+}
+
+static const void *expect(int lane, uint64_t revision, const char *item)
+{
+    uint64_t id = 0;
+    struct response event;
+    trunk_receive(&rig.trunks[lane % 2]);
+    struct cs_view bytes = lane_take(&rig.lanes[lane], &id);
+    assert_true(response_unpack(bytes, &event));
+    assert_int_equal(id, 100 + lane);
+    assert_int_equal(event.revision, revision);
+    assert_true(view_is_text(event.result.value, item));
+    return bytes.data;
+}
+
+static void only_equal_events_share_their_bytes(void **state)
+{
+    (void)state;
+    add(0, 7, "1");
+    add(0, 8, "1");
+    add(1, 7, "1");
+    add(2, 7, "2");
+    add(3, 7 + FANOUT_EVENTS, "2");
+    fanout_flush(&rig.fanout, rig.router);
+    assert_ptr_equal(expect(0, 7, "1"), expect(1, 7, "1"));
+    (void)expect(0, 8, "1");
+    (void)expect(2, 7, "2");
+    (void)expect(3, 7 + FANOUT_EVENTS, "2");
+}
+
+static void a_trunk_gets_one_message(void **state)
+{
+    (void)state;
+    char byte = 0;
+    for (int i = 0; i < LANES; i++) {
+        add(i, 7, "1");
+    }
+    fanout_flush(&rig.fanout, rig.router);
+    assert_int_equal(zmq_recv(rig.trunks[0].socket, &byte, 1, 0),
+                     2 * sizeof(struct lane_event));
+    assert_int_equal(zmq_recv(rig.trunks[0].socket, &byte, 1, ZMQ_DONTWAIT), -1);
+}
+
+static void an_event_is_unread_until_its_own_lane_drops_it(void **state)
+{
+    (void)state;
+    add(0, 7, "1");
+    add(2, 7, "1");
+    lane_close(&rig.lanes[0]);
+    fanout_flush(&rig.fanout, rig.router);
+    trunk_receive(&rig.trunks[0]);
+    assert_int_equal(rig.senders[0]->events->bytes, 0);
+    assert_int_not_equal(rig.senders[2]->events->bytes, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(only_equal_events_share_their_bytes, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_trunk_gets_one_message, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_event_is_unread_until_its_own_lane_drops_it,
+                                        set_up, tear_down),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
