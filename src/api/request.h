@@ -17,6 +17,8 @@
 
 #include <stdbool.h>
 
+enum { ETCD_TIMEOUT_MS = 7000 }; // etcd's timeout of a request
+
 enum {
     CLIENT_TIMEOUT_DEFAULT_MS = 5 * 1000,
     CLIENT_TIMEOUT_MAX_MS = 60 * 1000,

@@ -233,3 +233,9 @@ bool disks_is_outrun(const struct paxos_core *core, uint32_t heir)
     return slow == SLOW_SYNCS &&
            reply->durable > sample_of(disk, SLOW_SYNCS - 1)->durable_before;
 }
+
+uint64_t paxos_usual_sync_ms(const struct paxos_core *core)
+{
+    uint64_t peak_ms = quorum_peak_us(core, UINT32_MAX) / 1000;
+    return larger(median_us(&core->disk) / 1000, minus(peak_ms, WARNING_USUAL_US / 1000));
+}

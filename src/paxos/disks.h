@@ -14,5 +14,7 @@ uint64_t paxos_stall_ms(const struct paxos_core *core);
 uint64_t paxos_member_stall_ms(const struct paxos_core *core, uint32_t seat);
 /* How long this node's syncs take, if they have lately been slow enough for a warning; else 0. */
 uint64_t paxos_slow_sync_ms(const struct paxos_core *core);
+/* The median of this node's syncs, or most of the recent peak if the disks are very slow. */
+uint64_t paxos_usual_sync_ms(const struct paxos_core *core);
 
 #endif

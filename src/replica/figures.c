@@ -1,4 +1,6 @@
 /* figures.c - counts the traffic with each peer, and the changes of leader, for metrics. */
+#include "base/extremes.h"
+#include "paxos/disks.h"
 #include "replica/internal.h"
 
 static uint64_t read_clock_us(const struct replica *replica)
@@ -21,7 +23,9 @@ void figures_note_sent(struct replica *replica, const struct paxos_message *mess
 static void note_reply(struct replica *replica, struct peer_stats *peer, uint64_t round)
 {
     if (round != 0 && round == peer->timed_round) {
-        timings_add(&peer->round_trips, read_clock_us(replica) - peer->timed_us);
+        const uint64_t took_us = read_clock_us(replica) - peer->timed_us;
+        timings_add(&peer->round_trips, took_us);
+        peer->least_us = peer->least_us == 0 ? took_us : smaller(peer->least_us, took_us);
     }
     if (round >= peer->timed_round) {
         peer->timed_round = 0;
@@ -81,4 +85,15 @@ void figures_note_leader(struct replica *replica)
 uint32_t replica_count_pending(const struct replica *replica)
 {
     return replica->writes.own_count + replica->settling.count;
+}
+
+uint64_t replica_commit_ms(const struct replica *replica)
+{
+    uint64_t trip_us = 0;
+    for (uint32_t seat = 0; replica->view.voters >> seat != 0; seat++) {
+        if (mask_has(replica->view.voters, seat)) {
+            trip_us = larger(trip_us, replica->stats.peers[seat].least_us);
+        }
+    }
+    return trip_us / 1000 + paxos_usual_sync_ms(replica->core);
 }

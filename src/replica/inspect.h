@@ -150,6 +150,7 @@ struct state_limit replica_state_limit(const struct replica *replica);
 struct peer_stats {
     uint64_t received_bytes;
     struct timings round_trips; // of heartbeats
+    uint64_t least_us;          // of them; 0: none
     uint64_t timed_round;       // its reply gives the next one; 0: none
     uint64_t timed_us;          // when it was sent
 };
@@ -171,6 +172,8 @@ struct replica_stats {
 };
 
 const struct replica_stats *replica_stats_of(const struct replica *replica);
+/* A sync plus a round trip to the farthest voter, as far as possible without waits for a CPU. */
+uint64_t replica_commit_ms(const struct replica *replica);
 /* This node's own writes that are submitted, and have no outcome yet. */
 uint32_t replica_count_pending(const struct replica *replica);
 

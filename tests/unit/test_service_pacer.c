@@ -54,7 +54,8 @@ static uint64_t compare(uint32_t seat, uint32_t source, uint64_t version, uint32
     for (uint32_t i = 0; i < count; i++) {
         nodes_request(nodes, seat,
                       &(struct request){.ticket = ++nodes->last_ticket,
-                                        .timeout_ms = 5000,
+                                        .timeout_ms = ETCD_TIMEOUT_MS,
+                                        .is_etcd = true,
                                         .caller.source = source,
                                         .command = {.op.number = OP_TXN,
                                                     .branches = view_of_buffer(&bytes)}});
@@ -86,16 +87,25 @@ static void other_writes_pass_on_the_leader_and_on_a_follower(void **state)
     }
 }
 
-static void slow_disks_get_larger_batches(void **state)
+static void a_distant_quorum_gets_larger_batches(void **state)
 {
     (void)state;
-    for (uint32_t seat = 0; seat < NODES; seat++) {
-        nodes->node[seat].is_disk_held = true;
-    }
+    struct replica *replica = nodes->node[leader].replica;
+    (void)await_revision(compare(leader, HEAVY, 1, 1));
+    replica->stats.peers[(leader + 1) % NODES].least_us = 150000;
     (void)compare(leader, HEAVY, 1, TXNS);
-    nodes_run(nodes, 150);
-    assert_in_range(replica_count_pending(nodes->node[leader].replica), TXNS / 3,
-                    TXNS - 1);
+    nodes_flush(nodes, leader);
+    assert_in_range(replica_count_pending(replica), TXNS / 3, TXNS - 1);
+}
+
+static void txns_without_an_outcome_do_not_block_later_ones(void **state)
+{
+    (void)state;
+    (void)await_revision(compare(leader, HEAVY, 1, 1));
+    (void)compare(leader, HEAVY, 1, TXNS);
+    nodes_flush(nodes, leader);
+    responder_finish_all(&nodes->node[leader].service->responder);
+    (void)await_revision(compare(leader, OTHER, 1, 1));
 }
 
 static void txns_that_prove_cheap_need_few_slots(void **state)
@@ -118,17 +128,19 @@ static void only_small_requests_pass_a_congested_front(void **state)
     (void)state;
     struct service_callbacks *callbacks =
         &nodes->node[leader].service->responder.callbacks;
+    (void)await_revision(compare(leader, HEAVY, 1, 1));
     callbacks->is_congested = is_congested;
-    const uint64_t txn = compare(leader, HEAVY, 1, 1);
+    const uint64_t txn = compare(leader, HEAVY, 1, 2);
     const uint64_t list = ++nodes->last_ticket;
     nodes_request(
         nodes, leader,
         &(struct request){.ticket = list,
-                          .timeout_ms = 5000,
+                          .timeout_ms = ETCD_TIMEOUT_MS,
+                          .is_etcd = true,
                           .command.op = {.number = OP_LIST, .listing.limit = 1}});
     (void)await_revision(nodes_put(nodes, leader, "b", ""));
     (void)nodes_await(nodes, nodes_get(nodes, leader, "b", REQUEST_LINEARIZABLE, 0), 100);
-    nodes_run(nodes, 100);
+    nodes_run(nodes, ETCD_TIMEOUT_MS + 1000);
     assert_null(nodes_answer_to(nodes, txn));
     assert_null(nodes_answer_to(nodes, list));
     callbacks->is_congested = NULL;
@@ -142,7 +154,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(other_writes_pass_on_the_leader_and_on_a_follower),
-        TEST(slow_disks_get_larger_batches),
+        TEST(a_distant_quorum_gets_larger_batches),
+        TEST(txns_without_an_outcome_do_not_block_later_ones),
         TEST(txns_that_prove_cheap_need_few_slots),
         TEST(only_small_requests_pass_a_congested_front),
     };

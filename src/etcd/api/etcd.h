@@ -12,6 +12,7 @@
 #ifndef CONSENS_ETCD_API_ETCD_H
 #define CONSENS_ETCD_API_ETCD_H
 
+#include "api/request.h"
 #include "base/lanes.h"
 #include "base/progress.h"
 #include "config/settings.h"
@@ -25,8 +26,6 @@
  */
 #define ETCD_VERSION         AS_ETCD_VERSION
 #define ETCD_CLUSTER_VERSION "3.6.0" // also the storage version
-
-enum { ETCD_TIMEOUT_MS = 7000 }; // etcd's timeout of a request
 
 enum etcd_code { // gRPC's status codes
     ETCD_OK = 0,

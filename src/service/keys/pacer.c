@@ -4,7 +4,7 @@
 #include "base/work.h"
 #include "kv/pace.h"
 
-enum { DEBT_TURNS = 3, HALVINGS_MAX = 16 };
+enum { DEBT_TURNS = 3, HALVINGS_MAX = 16, LOST_MS = 1000 };
 
 void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command *command)
 {
@@ -17,6 +17,9 @@ void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command 
     if (pacer->lanes.lists[waiter->lane].first == NULL) {
         pacer->halvings[waiter->lane] = 0;
     }
+    if (pacer->debt > 0 || pacer->lanes.has_waiters) {
+        responder_extend(pacer->responder, waiter);
+    }
     waiter_lanes_push(&pacer->lanes, waiter);
 }
 
@@ -27,13 +30,15 @@ void pacer_flush(struct pacer *pacer)
     }
     struct replica *replica = pacer->responder->replica;
     const uint64_t now_ms = replica_now_ms(replica);
-    const bool is_idle = replica_applied(replica) >= replica_view(replica)->decided;
+    const uint64_t commit_ms = replica_commit_ms(replica);
+    const uint64_t debt_max =
+        DEBT_TURNS * (uint64_t)replica_turn_work(replica) + commit_ms * WORK_OF_MS;
     struct waiter *waiter = NULL;
-    if (pacer->idle_ms != 0) {
-        pacer->debt = minus(pacer->debt, (now_ms - pacer->idle_ms) * WORK_OF_MS);
+    if (replica_applied(replica) >= replica_view(replica)->decided &&
+        now_ms >= pacer->active_ms + LOST_MS + 2 * commit_ms) {
+        pacer->debt = 0;
     }
-    pacer->idle_ms = is_idle ? now_ms : 0;
-    while (is_idle && pacer->debt < DEBT_TURNS * (uint64_t)replica_turn_work(replica) &&
+    while (pacer->debt < debt_max &&
            (waiter = responder_take_next(pacer->responder, &pacer->lanes)) != NULL) {
         if (responder_maybe_end_revoked(pacer->responder, waiter)) {
             continue;
@@ -42,6 +47,7 @@ void pacer_flush(struct pacer *pacer)
         uint64_t work = kv_estimate_reads(replica_state(replica), &command);
         waiter->charge = larger(work >> pacer->halvings[waiter->lane], WORK_OF_RANGE);
         pacer->debt += waiter->charge;
+        pacer->active_ms = now_ms;
         replica_submit(replica, waiter->item);
     }
 }

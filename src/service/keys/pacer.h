@@ -2,9 +2,9 @@
  * pacer.h - submits the transactions that read or compare much a few at a time, so that other
  * writes pass them (Q5). Their connections take turns.
  *
- * A submitted transaction adds its estimated work to a debt, until it is applied. The time in which
- * the node has nothing to apply also pays the debt: a slow disk or a distant quorum then gets
- * larger batches, and a write that is never applied needs no refund.
+ * A submitted transaction adds its estimated work to a debt, until it is applied. A slow disk or a
+ * distant quorum raises the bound of that debt. The debt of writes that were refused or have timed
+ * out ends a second after the last submission.
  *
  * Thread: engine only.
  */
@@ -19,7 +19,7 @@ struct pacer {
     // A lane's estimates are halved so often, because its last transactions were cheaper.
     uint8_t halvings[WAITER_LANES];
     uint64_t debt;
-    uint64_t idle_ms; // the end of the last turn, if that left nothing to apply; else 0
+    uint64_t active_ms; // of the last submission
 };
 
 /* Submits a light write at once, and queues a heavy one. */

@@ -93,6 +93,7 @@ static void defer_to_lane(struct read_path *reads, struct waiter *waiter)
 {
     defer(reads, waiter, &reads->ready.lists[waiter->lane]);
     reads->ready.has_waiters = true;
+    responder_extend(reads->responder, waiter);
 }
 
 /* True if the read waits for another result than this one. */

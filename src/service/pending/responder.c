@@ -342,6 +342,16 @@ bool responder_must_wait(const struct responder *responder,
            callbacks->is_congested(callbacks->context, client);
 }
 
+void responder_extend(struct responder *responder, struct waiter *waiter)
+{
+    if (waiter->identity.is_etcd && waiter->timeout_ms == ETCD_TIMEOUT_MS &&
+        replica_hears_quorum(responder->replica)) {
+        waiter->timeout_ms += ETCD_TIMEOUT_MS;
+        waiters_set_deadline(&responder->waiters, waiter,
+                             waiter->deadline_ms + ETCD_TIMEOUT_MS);
+    }
+}
+
 struct waiter *responder_take_next(const struct responder *responder,
                                    struct waiter_lanes *lanes)
 {

@@ -116,6 +116,8 @@ bool responder_awaits_leader(const struct responder *responder,
 bool responder_must_wait(const struct responder *responder,
                          uint64_t client,
                          uint32_t operation);
+/* A call of etcd's API that yields to others gets more time, unless its client has set less. */
+void responder_extend(struct responder *responder, struct waiter *waiter);
 /* Removes the first waiter of the next lane that need not wait. NULL: there is none. */
 struct waiter *responder_take_next(const struct responder *responder,
                                    struct waiter_lanes *lanes);
