@@ -159,6 +159,7 @@ enum {
     LIMIT_GRPC_STRANGER_MS = 30 * 1000, // to present a credential
 
     /* ---- others ---- */
+    LIMIT_THREADS = 16, // server/threads
     LIMIT_HTTP_THREADS = 4096,
     // Connections without a request; at most three quarters of the open files.
     LIMIT_HTTP_ALL_STRANGERS = 16384,

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/masking.h"
+#include "base/spare.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -280,6 +281,7 @@ static void clear(struct lines *lines)
 
 static void *run_writer(void *context)
 {
+    thread_set_name("log");
     (void)context;
     (void)pthread_mutex_lock(&lock);
     while (true) {

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/socket.h"
+#include "base/spare.h"
 #include "base/starvation.h"
 
 #include <fcntl.h>
@@ -348,6 +349,7 @@ static int64_t read_machine_bytes(int sockstat)
 
 __attribute__((noreturn)) static void *run(void *unused)
 {
+    thread_set_name("socket-memory");
     (void)unused;
     struct review review = {0};
     int sockstat = open("/proc/self/net/sockstat", O_RDONLY | O_CLOEXEC);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
@@ -107,4 +108,9 @@ void thread_error_format(const char *what, int error, char *out_text, size_t tex
         is_memory_limited()
             ? ". It may also be out of memory: raise ulimit -v or ulimit -d"
             : "");
+}
+
+void thread_set_name(const char *name)
+{
+    (void)prctl(PR_SET_NAME, name);
 }

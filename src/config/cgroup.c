@@ -7,9 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATH_BYTES = 4096, LINE_BYTES = 4096 };
+enum { PATH_BYTES = 4096, LINE_BYTES = 4096, LABEL_BYTES = 24 };
 
 #define GROUPS "/sys/fs/cgroup"
+
+struct controller {
+    const char *name;
+    const char *top;                               // its usual mount in version 1
+    uint64_t (*read_limit)(const char *directory); // UINT64_MAX: none
+};
 
 struct limit {
     const char *file;
@@ -55,25 +61,49 @@ static uint64_t read_number(const char *directory, const struct limit *limit)
     return number > 0 ? number : UINT64_MAX;
 }
 
+static uint64_t read_memory(const char *directory)
+{
+    uint64_t bytes = UINT64_MAX;
+    for (size_t i = 0; i < sizeof LIMITS / sizeof LIMITS[0]; i++) {
+        bytes = smaller(bytes, read_number(directory, &LIMITS[i]));
+    }
+    return bytes;
+}
+
+/* Version 2 has "QUOTA PERIOD" in one file. Version 1 writes -1 for no quota. */
+static uint64_t read_cores(const char *directory)
+{
+    char label[LABEL_BYTES];
+    uint64_t quota =
+        smaller(read_number(directory, &(struct limit){"cpu.max", ""}),
+                read_number(directory, &(struct limit){"cpu.cfs_quota_us", ""}));
+    (void)snprintf(label, sizeof label, "%llu ", (unsigned long long)quota);
+    uint64_t period =
+        smaller(read_number(directory, &(struct limit){"cpu.max", label}),
+                read_number(directory, &(struct limit){"cpu.cfs_period_us", ""}));
+    return larger(quota, period) == UINT64_MAX ? UINT64_MAX : (quota - 1) / period + 1;
+}
+
 /*
  * A limit also applies to all descendant groups. In a container the path may be the host's: then
  * only the top directory exists, and it is the container's own.
  */
-static uint64_t climb(const char *root, const char *top, const char *group)
+static uint64_t climb(const struct controller *controller,
+                      const char *root,
+                      const char *top,
+                      const char *group)
 {
     char path[PATH_BYTES];
-    uint64_t bytes = UINT64_MAX;
+    uint64_t least = UINT64_MAX;
     if (snprintf(path, sizeof path, "%s%s%s/", root, top, group) >= (int)sizeof path) {
-        return bytes;
+        return least;
     }
     char *below = path + strlen(root) + strlen(top);
     for (char *slash = NULL; (slash = strrchr(below, '/')) != NULL;) {
         *slash = '\0';
-        for (size_t i = 0; i < sizeof LIMITS / sizeof LIMITS[0]; i++) {
-            bytes = smaller(bytes, read_number(path, &LIMITS[i]));
-        }
+        least = smaller(least, controller->read_limit(path));
     }
-    return bytes;
+    return least;
 }
 
 /* True if the list, as in "cpu,memory", has the controller. */
@@ -90,15 +120,18 @@ static bool has_controller(const char *controllers, const char *name)
 }
 
 /* A hierarchy may be mounted anywhere, and a mount may show only the subtree of one group. */
-static uint64_t climb_mounts(const char *root, const char *wanted_type, const char *group)
+static uint64_t climb_mounts(const struct controller *controller,
+                             const char *root,
+                             const char *wanted_type,
+                             const char *group)
 {
     char line[LINE_BYTES];
     char subtree[LINE_BYTES];
     char top[LINE_BYTES];
-    uint64_t bytes = UINT64_MAX;
+    uint64_t least = UINT64_MAX;
     FILE *file = open_in(root, "proc/self/mountinfo");
     if (file == NULL) {
-        return bytes;
+        return least;
     }
     while (fgets(line, sizeof line, file) != NULL) {
         if (strstr(line, wanted_type) == NULL ||
@@ -108,15 +141,16 @@ static uint64_t climb_mounts(const char *root, const char *wanted_type, const ch
         size_t skipped = strcmp(subtree, "/") == 0 ? 0 : strlen(subtree);
         if (strncmp(group, subtree, skipped) == 0 &&
             (group[skipped] == '/' || group[skipped] == '\0')) {
-            bytes = smaller(bytes, climb(root, top, group + skipped));
+            least = smaller(least, climb(controller, root, top, group + skipped));
         }
     }
     (void)fclose(file);
-    return bytes;
+    return least;
 }
 
 /* A line is NUMBER:CONTROLLERS:PATH. In cgroup v2 CONTROLLERS is empty. */
-static uint64_t find_limit(const char *root, char *line)
+static uint64_t
+find_limit(const struct controller *controller, const char *root, char *line)
 {
     char *controllers = strchr(line, ':');
     char *group = controllers != NULL ? strchr(controllers + 1, ':') : NULL;
@@ -127,27 +161,40 @@ static uint64_t find_limit(const char *root, char *line)
     controllers++;
     group[strcspn(group, "\n")] = '\0';
     if (controllers[0] == '\0') {
-        return smaller(climb(root, GROUPS, group),
-                       climb_mounts(root, " - cgroup2 ", group));
+        return smaller(climb(controller, root, GROUPS, group),
+                       climb_mounts(controller, root, " - cgroup2 ", group));
     }
-    if (has_controller(controllers, "memory")) {
-        return smaller(climb(root, GROUPS "/memory", group),
-                       climb_mounts(root, " - cgroup ", group));
+    if (has_controller(controllers, controller->name)) {
+        return smaller(climb(controller, root, controller->top, group),
+                       climb_mounts(controller, root, " - cgroup ", group));
     }
     return UINT64_MAX;
 }
 
-uint64_t cgroup_memory_bytes(const char *root)
+static uint64_t find_smallest(const struct controller *controller, const char *root)
 {
     char line[LINE_BYTES];
-    uint64_t kibibytes = read_number(root, &(struct limit){"proc/meminfo", "MemTotal:"});
-    uint64_t bytes = kibibytes != UINT64_MAX ? kibibytes * 1024 : UINT64_MAX;
+    uint64_t least = UINT64_MAX;
     FILE *file = open_in(root, "proc/self/cgroup");
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
-        bytes = smaller(bytes, find_limit(root, line));
+        least = smaller(least, find_limit(controller, root, line));
     }
     if (file != NULL) {
         (void)fclose(file);
     }
+    return least;
+}
+
+uint64_t cgroup_memory_bytes(const char *root)
+{
+    const struct controller memory = {"memory", GROUPS "/memory", read_memory};
+    uint64_t kibibytes = read_number(root, &(struct limit){"proc/meminfo", "MemTotal:"});
+    uint64_t bytes = kibibytes != UINT64_MAX ? kibibytes * 1024 : UINT64_MAX;
+    bytes = smaller(bytes, find_smallest(&memory, root));
     return bytes != UINT64_MAX ? bytes : 0;
+}
+
+uint64_t cgroup_count_cores(const char *root)
+{
+    return find_smallest(&(struct controller){"cpu", GROUPS "/cpu", read_cores}, root);
 }

@@ -1,5 +1,5 @@
 /*
- * cgroup.h - the memory limits that control groups (v1 or v2) impose on this process.
+ * cgroup.h - the limits that control groups (v1 or v2) impose on this process.
  *
  * Thread: any.
  */
@@ -14,5 +14,7 @@
  * own `proc` and `sys`.
  */
 uint64_t cgroup_memory_bytes(const char *root);
+/* Likewise the smallest CPU limit, rounded up to whole cores; UINT64_MAX if there is none. */
+uint64_t cgroup_count_cores(const char *root);
 
 #endif

@@ -1,8 +1,12 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): sched_getaffinity
 #include "config/machine.h"
 
+#include "base/extremes.h"
 #include "base/text.h"
 #include "config/advertised.h"
+#include "config/cgroup.h"
 
+#include <sched.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -11,6 +15,15 @@ void machine_read_name(char out_name[SETTINGS_TEXT_BYTES])
 {
     memset(out_name, 0, SETTINGS_TEXT_BYTES);
     (void)gethostname(out_name, SETTINGS_TEXT_BYTES - 1);
+}
+
+uint64_t machine_count_cores(void)
+{
+    cpu_set_t cores;
+    long count = sched_getaffinity(0, sizeof cores, &cores) == 0
+                     ? CPU_COUNT(&cores)
+                     : sysconf(_SC_NPROCESSORS_ONLN);
+    return smaller(count > 0 ? (uint64_t)count : 1, cgroup_count_cores(""));
 }
 
 static struct address peer_of(const struct settings_node *node)

@@ -12,6 +12,9 @@
 /* The host name, or "" if the system has none. */
 void machine_read_name(char out_name[SETTINGS_TEXT_BYTES]);
 
+/* The cores that this process may use, by its affinity and its CPU limit. */
+uint64_t machine_count_cores(void);
+
 /* "a" fits "a.example", but "a.east" does not fit "a.west". */
 bool machine_is_same_host(const char *left, const char *right);
 

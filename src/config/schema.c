@@ -73,6 +73,7 @@ static const struct schema_key KEYS[] = {
      AT(progress_interval_ms),
      {VALUE_DURATION, 100, 3600000, 0},
      ""},
+    {"server/threads", AT(threads), {VALUE_COUNT, 1, LIMIT_THREADS, 0}, ""},
     {"server/http/threads",
      AT(http_threads),
      {VALUE_COUNT, 4, LIMIT_HTTP_THREADS, 0},

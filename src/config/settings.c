@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/error.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -27,6 +28,7 @@ enum {
     // memory budget.
     ETCD_HISTORY_BYTES = 64 * 1024 * 1024,
     ETCD_HISTORY_PART = 8,
+    DEFAULT_THREADS_MAX = 8, // more would wait for the engine
 };
 
 void settings_source_from_environment(struct settings_environment *environment,
@@ -382,6 +384,15 @@ static void choose_memory(struct settings *settings)
         memory_budget_for(settings->limit_memory_bytes, machine_bytes);
 }
 
+static void choose_threads(struct settings *settings)
+{
+    uint64_t wanted =
+        settings->threads > 0 ? settings->threads : larger(machine_count_cores() / 2, 1);
+    settings->thread_count =
+        (uint32_t)larger(smaller(wanted, DEFAULT_THREADS_MAX), settings->threads);
+    settings->http_worker_count = (uint32_t)larger(smaller(wanted, LIMIT_THREADS) / 2, 1);
+}
+
 // Any node's etcd port counts, so that all nodes of one file accept the same writes.
 static void choose_limits(const struct settings_source *source,
                           uint64_t value_bytes,
@@ -470,6 +481,7 @@ static bool load(const struct settings_source *source,
     settings->is_adopt = settings->is_adopt || source->is_adopt;
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
     choose_memory(settings);
+    choose_threads(settings);
     choose_limits(source, value_bytes, history_bytes, settings);
     CHECK(settings->node_index < settings->node_count);
     return true;

@@ -83,6 +83,9 @@ struct settings {
     bool is_join_only;         // an empty directory founds no cluster
     char data[1024];           // server/data, or its default
     char data_directory[4096]; // this node's own
+    uint32_t threads;          // server/threads; 0: not set
+    uint32_t thread_count;     // each for gRPC, TLS handshakes and password checks
+    uint32_t http_worker_count;
     uint32_t http_threads;
     char http_names[SETTINGS_HOSTS_BYTES]; // hosts for browsers, separated by spaces
     // The hosts by which clients may know this node, likewise: those of its addresses as they were

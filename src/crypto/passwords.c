@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/spare.h"
 
 #include <crypt.h>
 #include <openssl/crypto.h>
@@ -76,6 +77,7 @@ static void set_state(struct passwords *passwords, enum job_state state, bool is
 
 static void *run_thread(void *context)
 {
+    thread_set_name("passwords");
     struct passwords *passwords = context;
     while (await_job(passwords)) {
         passwords_run(&passwords->job);

@@ -1,14 +1,13 @@
 // http.c - starts and stops the server's threads.
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): sched_getaffinity
 #include "net/http.h"
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/spare.h"
-#include "base/text.h"
 #include "config/transport.h"
 #include "net/group.h"
 #include "net/listen.h"
@@ -17,13 +16,11 @@
 #include "net/worker.h"
 
 #include <errno.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
 enum {
-    CORES_PER_WORKER = 4,
     PAUSE_MS = 5,
     STOP_MS = 1000, // for running requests to reply
 };
@@ -66,22 +63,6 @@ static bool open_certificates(const struct settings *settings,
     }
     *out = certificates_open(settings, clock_wall_s(), out_error);
     return *out != NULL;
-}
-
-uint32_t http_count_workers(void)
-{
-    cpu_set_t cores;
-    bool has_cores = sched_getaffinity(0, sizeof cores, &cores) == 0;
-    uint64_t count = has_cores ? (uint64_t)CPU_COUNT(&cores) / CORES_PER_WORKER : 1;
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): a node does not change its environment
-    const char *forced = getenv("CONSENS_TEST_HTTP_WORKERS");
-    if (forced != NULL && !text_parse_u64(view_of_text(forced), &count)) {
-        count = 1;
-    }
-    if (count == 0) {
-        return 1;
-    }
-    return count < ADMISSION_LINES_MAX ? (uint32_t)count : ADMISSION_LINES_MAX;
 }
 
 static void give_connection(void *context, struct connection *connection)
@@ -203,12 +184,13 @@ struct http *http_start(const struct settings *settings,
         return NULL;
     }
     struct http *http = alloc_bytes(sizeof(*http));
-    *http = (struct http){.settings = settings,
-                          .fronts = *fronts,
-                          .certificates = certificates,
-                          .body_deadline_ms = BODY_DEADLINE_MS,
-                          .worker_count = http_count_workers(),
-                          .port = listen_port(ports.items[0].socket)};
+    *http =
+        (struct http){.settings = settings,
+                      .fronts = *fronts,
+                      .certificates = certificates,
+                      .body_deadline_ms = BODY_DEADLINE_MS,
+                      .worker_count = (uint32_t)larger(settings->http_worker_count, 1),
+                      .port = listen_port(ports.items[0].socket)};
     (void)mg_init_library(0);
     if (!start_threads(http, &ports, out_error)) {
         *out_exit_code = HTTP_EXIT_OS_ERROR;

@@ -218,9 +218,6 @@ uint32_t http_port(const struct http *http);
 /* Changes the time allowed for a request body, initially 30 s. Any thread. */
 void http_set_body_deadline(struct http *http, uint64_t deadline_ms);
 
-/* One for every four cores, unless a test sets CONSENS_TEST_HTTP_WORKERS. */
-uint32_t http_count_workers(void);
-
 /* The reason phrase of a status code. */
 const char *http_reason(int status);
 

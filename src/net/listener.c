@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "base/socket.h"
 #include "base/socket_memory.h"
+#include "base/spare.h"
 #include "net/channel.h"
 #include "net/crowding.h"
 #include "net/handshakes.h"
@@ -449,6 +450,7 @@ static void take_event(struct listener *listener, void *source)
 
 static void *run(void *context)
 {
+    thread_set_name("listener");
     struct listener *listener = context;
     struct epoll_event events[EVENTS_MAX];
     bool must_accept = false;

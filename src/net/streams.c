@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/socket_memory.h"
+#include "base/spare.h"
 #include "base/starvation.h"
 #include "base/text.h"
 #include "net/refusal.h"
@@ -431,6 +432,7 @@ static void take_event(struct stream *stream, uint32_t events)
 
 static void *run(void *context)
 {
+    thread_set_name("http-streams");
     struct streams *all = context;
     struct epoll_event events[EVENTS_MAX];
     uint64_t ticked_ms = 0;

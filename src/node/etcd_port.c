@@ -25,6 +25,7 @@ bool etcd_port_start(struct etcd_port *port,
         .handler = &gateway_handler,
         .handler_context = port->gateway,
         .requests_max = settings->http_threads,
+        .thread_count = settings->thread_count,
         .has_strangers = settings_security(settings) == SETTINGS_SECURE});
     fronts->etcd_handler = &gateway_handler;
     fronts->etcd_context = port->gateway;

@@ -10,7 +10,6 @@
 #include "config/cgroup.h"
 #include "config/transport.h"
 #include "handshake/inbox.h"
-#include "net/http.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -41,12 +40,15 @@ struct resource_needs resources_count_needs(const struct settings *settings)
 {
     // CURVE runs on the I/O thread. With their own, the peers do not wait for clients' traffic.
     uint32_t peer_threads = transport_encrypts_peers(settings) ? 1 : 0;
-    uint32_t grpc_threads = settings->nodes[settings->node_index].etcd[0] != '\0' ? 1 : 0;
+    uint32_t grpc_threads = settings->nodes[settings->node_index].etcd[0] != '\0'
+                                ? settings->thread_count
+                                : 0;
     return (struct resource_needs){
         .io_threads = 1 + peer_threads,
         .open_files = (uint64_t)REQUEST_FILES * settings->http_threads + LIMIT_OWN_FILES +
                       CLIENT_FILES_MIN,
-        .threads = OTHER_THREADS + peer_threads + grpc_threads + http_count_workers(),
+        .threads =
+            OTHER_THREADS + peer_threads + grpc_threads + settings->http_worker_count,
     };
 }
 

@@ -117,6 +117,7 @@ static void block_signals(sigset_t *out_signals)
 
 static void *run_engine(void *context)
 {
+    thread_set_name("engine");
     struct run *run = context;
     struct error error = {0};
     if (engine_load(run->engine, run->zmq_context, run->version, &run->exit_code,

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/socket.h"
+#include "base/spare.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -45,6 +46,7 @@ static void receive_order(const struct snapshot_thread *thread,
 
 static void *run_worker(void *context)
 {
+    thread_set_name("snapshot");
     struct snapshot_thread *thread = context;
     struct snapshot_order order = {0};
     struct snapshot_notice notice;

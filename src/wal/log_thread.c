@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/spare.h"
 #include "fs/syncs.h"
 
 #include <stdio.h>
@@ -420,6 +421,7 @@ static void finish(struct log_thread *log)
 
 void *log_thread_run(void *context)
 {
+    thread_set_name("wal");
     struct log_thread *log = context;
     log->engine_member = poll_set_add_socket(&log->input, log->engine);
     log->helper_member = poll_set_add_socket(&log->input, log->helper);

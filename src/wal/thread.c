@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/socket.h"
+#include "base/spare.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -103,6 +104,7 @@ static bool serve_requests(struct helper *helper, zmq_msg_t *message)
 
 static void *run_helper(void *context)
 {
+    thread_set_name("wal-helper");
     struct helper *helper = context;
     zmq_msg_t message;
     CHECK(zmq_msg_init(&message) == 0);

@@ -35,7 +35,7 @@ static void check_bounds(const struct session *session)
               stream->input.bytes <= stream->reserved_bytes);
         reserved_bytes += stream->reserved_bytes;
     }
-    CHECK(reserved_bytes == hub->reserved_bytes &&
+    CHECK(reserved_bytes == hub->taken[QUOTA_RESERVED] &&
           reserved_bytes <= LIMIT_GRPC_CONNECTION_INPUT_BYTES);
     CHECK(fake.link_count <= 1 + session->open_ended_count);
     CHECK(session->is_trusted || (fake.link_count == 1 && reserved_bytes == 0));
@@ -78,7 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct hub hub;
     log_set_level(LOG_LEVEL_ERROR);
     fake.is_secure = fake_json.is_secure = (input_take_byte(&input) & 1) != 0;
-    CHECK(hub_init(&hub, &rig_setup));
+    CHECK(rig_init(&hub));
     hub.now_ms = 1;
     struct session session = {.hub = &hub,
                               .address = "::1",

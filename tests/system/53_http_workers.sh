@@ -4,7 +4,7 @@
 
 for workers in 1 4; do
     free_ports 1 && with_etcd
-    start 0 CONSENS_TEST_HTTP_WORKERS=$workers
+    start 0 CONSENS_THREADS=$((2 * workers))
     until_true 30 all_ready
     read -r wrong threads < <(timeout 120 /usr/bin/python3 -S "$here/http_crowd.py" \
         "${ports[0]}" "${etcd_ports[0]}" "${pids[0]}")

@@ -25,9 +25,9 @@ static void a_call_has_header_message_and_trailers(void **state)
     put_data(1, END, view_of(message_of(3, 0).data + 2, 8));
     put_frame(NGHTTP2_PING, 0, 0, view_of("\0\0\0\0\0\0\0\7", 8));
     assert_string_equal(talk(), "0 ping 7;1 fields 200;1 data 10;1 fields 0;");
-    assert_true(fake.caller.needs_leader);
-    assert_int_equal(fake.caller.timeout_ms, 1501);
-    assert_int_equal(fake.caller.token.bytes, 3);
+    assert_true(fake_caller.needs_leader);
+    assert_int_equal(fake_caller.timeout_ms, 1501);
+    assert_int_equal(fake_caller.token.bytes, 3);
     assert_int_equal(hub.stream_count, 0);
 }
 
@@ -88,7 +88,7 @@ static void large_requests_take_turns_with_their_memory(void **state)
     assert_string_equal(talk(), "1 fields 200;31 window 983052;1 data 8;1 fields 0;");
     pass_time(LIMIT_GRPC_REQUEST_MS);
     assert_non_null(strstr(talk(), "3 fields 200 4 the request has not arrived"));
-    assert_int_equal(hub.reserved_bytes, 0);
+    assert_int_equal(hub.taken[QUOTA_RESERVED], 0);
 }
 
 static void a_stream_of_requests_pauses_while_its_call_is_busy(void **state)

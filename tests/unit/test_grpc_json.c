@@ -53,10 +53,10 @@ static void a_large_body_gets_its_window_with_its_memory(void **state)
     put_header(1, "/echo", "content-type=a");
     put_data(1, 0, view_of(body, STREAM_WINDOW_BYTES));
     assert_string_equal(talk(), "1 window 34466;");
-    assert_int_equal(hub.reserved_bytes, sizeof body);
+    assert_int_equal(hub.taken[QUOTA_RESERVED], sizeof body);
     put_data(1, 0, view_of(body, sizeof body - STREAM_WINDOW_BYTES));
     assert_string_equal(talk(), "1 fields 413;1 window 1073741824;");
-    assert_int_equal(hub.reserved_bytes, 0);
+    assert_int_equal(hub.taken[QUOTA_RESERVED], 0);
 }
 
 static void a_wanted_body_is_asked_for_once(void **state)

@@ -30,7 +30,7 @@ static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
     struct hub hub;
     struct cs_buffer frames = {0};
     struct cs_buffer data = {0};
-    assert_true(hub_init(&hub, &rig_setup));
+    assert_true(rig_init(&hub));
     struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, view_of(PREFACE CALL, sizeof(PREFACE CALL) - 1));
@@ -81,7 +81,7 @@ static void a_turn_takes_few_parts_however_fast_the_engine_is(void **state)
     (void)state;
     enum { PARTS = 100 };
     struct hub hub;
-    assert_true(hub_init(&hub, &rig_setup));
+    assert_true(rig_init(&hub));
     struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
@@ -113,7 +113,7 @@ static void without_memory_a_large_request_waits_for_others_or_is_refused(void *
     buffer_append(&message, "\0\0\x10\0\x08", PREFIX_BYTES);
     message_pack(&message, &request.base);
     assert_int_equal(message.bytes, PREFIX_BYTES + MIB + 8);
-    assert_true(hub_init(&hub, &rig_setup));
+    assert_true(rig_init(&hub));
     struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
@@ -163,7 +163,7 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
     static const uint8_t events[RIG_VALUE_BYTES];
     struct hub hub;
     struct stream *stream = NULL;
-    assert_true(hub_init(&hub, &rig_setup));
+    assert_true(rig_init(&hub));
     struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     talk(&session, FRAMES(PREFACE WIDEN("\0") WATCH("\1") WATCH("\3") WATCH("\5")), 0);

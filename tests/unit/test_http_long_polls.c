@@ -193,7 +193,6 @@ int main(void)
         TEST(stopping_ends_long_polls),
         TEST(a_further_request_waits_its_turn),
     };
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet
-    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "3", 1);
+    rig_worker_count = 3;
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

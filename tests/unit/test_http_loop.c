@@ -127,7 +127,5 @@ int main(void)
     (void)getrlimit(RLIMIT_NOFILE, &files);
     files.rlim_cur = files.rlim_max;
     (void)setrlimit(RLIMIT_NOFILE, &files);
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet
-    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "1", 1);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,7 +35,7 @@ start_with(struct rest *rest, int threads, int *out_code, struct error *error)
 {
     settings.node_count = 1;
     settings.http_threads = 4096;
-    assert_int_equal(setenv("CONSENS_TEST_HTTP_WORKERS", "3", 1), 0);
+    settings.http_worker_count = 3;
     (void)snprintf(settings.nodes[0].http, sizeof(settings.nodes[0].http), "127.0.0.1:%u",
                    port);
     atomic_store(&threads_left, threads + 2); // for the listener and streams

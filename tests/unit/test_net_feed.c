@@ -125,8 +125,6 @@ int main(void)
         cmocka_unit_test(requests_that_wait_for_admission_keep_their_order_and_bodies),
     };
     const struct response updated = {.result.status = CS_UPDATED};
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet
-    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "1", 1);
     rig_start_with(&rig, 1);
     rig_set_reply(&rig, &updated);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

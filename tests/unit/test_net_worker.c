@@ -166,8 +166,6 @@ static int start(void **state)
 static int start_one_worker(void **state)
 {
     (void)state;
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
-    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "1", 1);
     return start_with(respond_later, 2 * HEAVY_JOBS);
 }
 

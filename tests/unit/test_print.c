@@ -96,6 +96,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "    rejoin = 0\n"
               "    heartbeat = 50ms\n"
               "    watch-progress-notify-interval = \"\"\n"
+              "    threads = \"\"\n"
               "    http\n"
               "        threads = 256\n"
               "        names = \"localhost\"\n"

@@ -74,6 +74,7 @@ static void every_key_reaches_its_field(void **state)
                               "    join = 1\n"
                               "    heartbeat = 1s\n"
                               "    watch-progress-notify-interval = 10m\n"
+                              "    threads = 12\n"
                               "    http\n"
                               "        threads = 17\n"
                               "        names = \"kv.example.org kv\"\n"
@@ -103,6 +104,7 @@ static void every_key_reaches_its_field(void **state)
     assert_int_equal(settings.heartbeat_ms, 1000);
     assert_int_equal(settings.progress_interval_ms, 600000);
     assert_int_equal(settings.http_threads, 17);
+    assert_int_equal(settings.threads, 12);
     assert_string_equal(settings.http_names, "kv.example.org kv");
     assert_int_equal(settings.log_durability, SETTINGS_INTERVAL);
     assert_int_equal(settings.log_interval_ms, 20);
@@ -143,7 +145,8 @@ static void an_unknown_key_near_to_nothing_gets_the_list(void **state)
     assert_refused(
         "server\n    frobnicate\n",
         "three.cfg:2: unknown key \"frobnicate\" in server; valid keys: data, join, "
-        "restore, recover, rejoin, heartbeat, watch-progress-notify-interval, http, tls, "
+        "restore, recover, rejoin, heartbeat, watch-progress-notify-interval, threads, "
+        "http, tls, "
         "log, limits");
 }
 

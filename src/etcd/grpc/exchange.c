@@ -5,6 +5,7 @@
 #include "etcd/api/failure.h"
 #include "etcd/grpc/grants.h"
 #include "etcd/grpc/response.h"
+#include "etcd/grpc/totals.h"
 #include "net/connection.h"
 #include "net/refusal.h"
 #include "net/render.h"
@@ -33,8 +34,8 @@ struct exchange {
     struct http_plan plan;
     struct refusal refusal;
     void *state;                // the handler's; NULL once it has finished
-    bool is_pooled;             // it counts in hub.pooled_count
-    bool is_asking;             // it counts in hub.asking_count
+    bool is_pooled;             // it counts in QUOTA_POOLED
+    bool is_asking;             // it counts in QUOTA_ASKING
     uint64_t more_bytes;        // of the reply
     struct http_stream *source; // in STREAMING
     bool has_head;
@@ -148,11 +149,11 @@ static bool begin_asking(struct exchange *exchange)
     if (session->is_trusted || exchange->is_asking) {
         return true;
     }
-    if (session->is_asking || hub->asking_count > hub->pooled_max / 2) {
+    bool fits = hub->totals->taken[QUOTA_ASKING] <= hub->pooled_max / 2;
+    if (session->is_asking || !totals_take(hub, QUOTA_ASKING, 1, fits)) {
         return grants_wait(exchange->stream);
     }
     exchange->is_asking = session->is_asking = true;
-    hub->asking_count++;
     return true;
 }
 
@@ -160,9 +161,8 @@ static void end_turn(struct exchange *exchange)
 {
     struct session *session = exchange->stream->session;
     struct hub *hub = session->hub;
-    hub->has_released = hub->has_released || exchange->is_asking || exchange->is_pooled;
-    hub->asking_count -= exchange->is_asking ? 1 : 0;
-    hub->pooled_count -= exchange->is_pooled ? 1 : 0;
+    totals_release(hub, QUOTA_ASKING, exchange->is_asking ? 1 : 0);
+    totals_release(hub, QUOTA_POOLED, exchange->is_pooled ? 1 : 0);
     session->is_asking = session->is_asking && !exchange->is_asking;
     exchange->is_asking = exchange->is_pooled = false;
 }
@@ -284,8 +284,8 @@ static bool admit(struct exchange *exchange)
     if (exchange->plan.pool == HTTP_POOL_NONE) {
         return begin_asking(exchange) && enter(exchange, RESPONDING);
     }
-    if (hub->pooled_count < hub->pooled_max) {
-        hub->pooled_count++;
+    if (totals_take(hub, QUOTA_POOLED, 1,
+                    hub->totals->taken[QUOTA_POOLED] < hub->pooled_max)) {
         exchange->is_pooled = true;
         return enter(exchange, RESPONDING);
     }

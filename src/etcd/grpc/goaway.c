@@ -75,18 +75,17 @@ void goaway_complete(struct session *session, struct cs_buffer *out, size_t star
 
 void goaway_log(struct session *session, uint32_t code, const char *reason)
 {
-    struct hub *hub = session->hub;
-    if (hub->now_ms >= hub->log_period_end_ms) {
-        hub->log_period_end_ms = hub->now_ms + LOG_PERIOD_MS;
-        hub->logged_count = 0;
+    struct totals *totals = session->hub->totals;
+    if (session->hub->now_ms >= totals->log_period_end_ms) {
+        totals->log_period_end_ms = session->hub->now_ms + LOG_PERIOD_MS;
+        totals->goaway_count = 0;
     }
-    if (hub->logged_count == LOG_PERIOD_LINES) {
-        hub->unlogged_count++;
+    if (totals->goaway_count++ >= LOG_PERIOD_LINES) {
+        totals->unlogged_count++;
         return;
     }
     log_line(LOG_LEVEL_WARN,
              "event=grpc_goaway address=%s code=%s reason=\"%s\" skipped=%u",
-             session->address, nghttp2_http2_strerror(code), reason, hub->unlogged_count);
-    hub->logged_count++;
-    hub->unlogged_count = 0;
+             session->address, nghttp2_http2_strerror(code), reason,
+             atomic_exchange(&totals->unlogged_count, 0));
 }

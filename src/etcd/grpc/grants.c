@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/extremes.h"
+#include "etcd/grpc/totals.h"
 
 enum {
     REQUEST_COPIES = 3
@@ -28,24 +29,24 @@ bool grants_wait(struct stream *stream)
 enum granting grants_reserve(struct stream *stream, size_t bytes)
 {
     struct session *session = stream->session;
-    size_t running_bytes = session->hub->reserved_bytes;
-    bool has_share =
-        session->reserved_bytes + bytes <= LIMIT_GRPC_CONNECTION_INPUT_BYTES &&
-        running_bytes + bytes <= state_share_bytes();
+    struct hub *hub = session->hub;
+    uint64_t running_bytes = hub->totals->taken[QUOTA_RESERVED];
+    uint64_t held_bytes = hub->memory_bytes + totals_of_others(hub, SUM_MEMORY);
     // An excess would cost clients their connections. Running calls will free their memory.
     bool has_room =
-        session->hub->memory_bytes + running_bytes <= MEMORY_OWN_BYTES ||
+        held_bytes + running_bytes <= MEMORY_OWN_BYTES ||
         REQUEST_COPIES * (running_bytes + bytes) <= memory_room(MEMORY_TRANSFERS);
-    if (!has_share || (!has_room && running_bytes > 0)) {
+    if (!has_room && running_bytes == 0) {
+        return GRANT_REFUSED;
+    }
+    bool fits = has_room && running_bytes + bytes <= state_share_bytes();
+    if (session->reserved_bytes + bytes > LIMIT_GRPC_CONNECTION_INPUT_BYTES ||
+        !totals_take(hub, QUOTA_RESERVED, bytes, fits)) {
         (void)grants_wait(stream);
         return GRANT_LATER;
     }
-    if (!has_room) {
-        return GRANT_REFUSED;
-    }
     stream->reserved_bytes = bytes;
     session->reserved_bytes += bytes;
-    session->hub->reserved_bytes += bytes;
     return GRANT_GIVEN;
 }
 
@@ -54,8 +55,7 @@ void grants_release(struct stream *stream)
     struct session *session = stream->session;
     if (stream->reserved_bytes > 0) {
         session->reserved_bytes -= stream->reserved_bytes;
-        session->hub->reserved_bytes -= stream->reserved_bytes;
-        session->hub->has_released = true;
+        totals_release(session->hub, QUOTA_RESERVED, stream->reserved_bytes);
         stream->reserved_bytes = 0;
     }
 }

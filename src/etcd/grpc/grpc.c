@@ -1,6 +1,8 @@
 /*
- * grpc.c - the thread: moves bytes between sockets and sessions, and enforces the limits of all
- * connections together. In one turn a connection is read once and written once.
+ * grpc.c - starts the threads, and enforces the limits of all connections together.
+ *
+ * In a shortage, every thread pauses at the end of its turn. The last one to arrive then chooses
+ * among all connections and closes them, so the result does not depend on the number of threads.
  */
 #include "etcd/grpc/grpc.h"
 
@@ -9,189 +11,33 @@
 #include "base/clock.h"
 #include "base/descriptors.h"
 #include "base/extremes.h"
-#include "base/limits.h"
 #include "base/log.h"
-#include "base/recycler.h"
-#include "base/starvation.h"
+#include "base/spare.h"
 #include "etcd/grpc/hub.h"
+#include "etcd/grpc/loop.h"
 #include "etcd/grpc/session.h"
-#include "etcd/grpc/victims.h"
-#include "net/channel.h"
+#include "etcd/grpc/totals.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 enum {
-    EVENTS_MAX = 256,
-    WRITE_BYTES = 256 * 1024, // to one connection in one turn
     ARRIVALS_MAX = 64,   // beyond the limit of connections, until others have made room
-    CLOSING_MS = 1000,   // for the client to close after the last frame
     TURN_CLOSES = 16,    // for lack of memory
     STRANGERS_SHARE = 4, // of the open files
     STRANGERS_MIN = 16,
-    STOP_MS = 500,
-    HOLDING_MS = 10, // how often withheld connections are reconsidered
     LOG_EVERY_MS = 10 * 1000,
 };
-
-enum phase { SERVING, DRAINING, STOPPING };
-
-STAILQ_HEAD(channel_list, channel);
-
-struct grpc {
-    struct grpc_setup setup;
-    pthread_t thread;
-    int waker; // eventfd
-    pthread_mutex_t lock;
-    // Under the lock:
-    struct channel_list arrived;
-    enum phase wanted_phase;
-    // Private to the thread:
-    struct hub hub;
-    struct polled polled;
-    enum phase phase;
-    struct channel_list taken;  // arrivals of this turn
-    bool may_withhold;          // some sessions
-    struct client_list clients; // oldest first
-    uint32_t client_count;
-    struct cs_buffer scratch; // one read, or one write
-    struct recycler recycler;
-    uint64_t ticked_ms;
-    uint64_t starvation;    // a cursor
-    uint64_t counted_bytes; // in MEMORY_TRANSFERS
-    uint64_t search_ms;     // until then, no idle connection is found to replace
-    uint64_t stop_ms;
-    uint64_t next_log_ms;
-};
-
-/* ---- one connection ---- */
-
-static void drop(struct channel *channel)
-{
-    channel_destroy(&channel);
-    descriptors_count(DESCRIPTORS_GRPC, -1);
-}
-
-static void close_client(struct grpc *grpc, struct client *client)
-{
-    session_fini(&client->session);
-    TAILQ_REMOVE(&grpc->clients, client, links);
-    // The analyzer cannot follow the lists' back links.
-    CHECK(TAILQ_FIRST(&grpc->clients) != client &&
-          TAILQ_LAST(&grpc->clients, client_list) != client &&
-          TAILQ_FIRST(&grpc->hub.dirty) != &client->session);
-    grpc->client_count--;
-    (void)epoll_ctl(grpc->hub.poll, EPOLL_CTL_DEL, client->channel->descriptor, NULL);
-    drop(client->channel);
-    buffer_fini(&client->unsent);
-    free(client);
-}
-
-static void check_certificate(struct client *client)
-{
-    struct refusal refusal = {0};
-    if (!tls_check_client(client->channel->tls, &refusal)) {
-        session_distrust(&client->session, refusal_detail(&refusal));
-    }
-}
-
-static void take_event(struct grpc *grpc, struct client *client, uint32_t events)
-{
-    state_mark_dirty(&client->session);
-    if (events == EPOLLOUT) {
-        return;
-    }
-    grpc->scratch.bytes = 0;
-    if (!channel_receive(client->channel, &grpc->scratch)) {
-        close_client(grpc, client);
-    } else if (client->closing_ms == 0) {
-        check_certificate(client);
-        session_receive(&client->session, view_of_buffer(&grpc->scratch));
-    }
-}
-
-static bool update_poll(const struct grpc *grpc, struct client *client)
-{
-    bool wants_input = client->closing_ms != 0 || session_wants_input(&client->session);
-    struct epoll_event event = {.events = (wants_input ? EPOLLIN : 0) |
-                                          (client->unsent.bytes > 0 ? EPOLLOUT : 0),
-                                .data.ptr = &client->polled};
-    bool is_same = event.events == client->events;
-    client->events = event.events;
-    return is_same || epoll_ctl(grpc->hub.poll, EPOLL_CTL_MOD,
-                                client->channel->descriptor, &event) == 0;
-}
-
-// Sends the rest of the last write, or else new frames. False: the client has disconnected.
-static bool send_frames(struct grpc *grpc, struct client *client)
-{
-    struct cs_buffer *frames = &client->unsent;
-    if (frames->bytes == 0) {
-        frames = &grpc->scratch;
-        frames->bytes = 0;
-        session_send(&client->session, frames, WRITE_BYTES);
-    }
-    bool has_more = frames == &client->unsent || frames->bytes >= WRITE_BYTES;
-    struct cs_view rest = view_of_buffer(frames);
-    bool is_connected = channel_send(client->channel, &rest);
-    if (rest.bytes < client->unsent.bytes) {
-        client->session.has_drained = true;
-    }
-    if (rest.bytes == 0) {
-        buffer_fini(&client->unsent);
-    } else if (frames == &client->unsent) {
-        memmove(frames->data, rest.data, rest.bytes);
-        frames->bytes = rest.bytes;
-    } else {
-        buffer_append(&client->unsent, rest.data, rest.bytes);
-    }
-    if (has_more && rest.bytes == 0) {
-        state_mark_dirty(&client->session);
-    }
-    return is_connected;
-}
-
-static void flush(struct grpc *grpc, struct client *client)
-{
-    struct session *session = &client->session;
-    bool is_open =
-        (client->closing_ms != 0 || send_frames(grpc, client)) && !session->is_broken;
-    // The socket stays open for a while, because a reset could destroy the last responses.
-    if (is_open && client->closing_ms == 0 && client->unsent.bytes == 0 &&
-        session_is_over(session)) {
-        client->closing_ms = grpc->hub.now_ms;
-        channel_end(client->channel);
-    }
-    if (is_open && update_poll(grpc, client)) {
-        session_count(session, smaller(client->unsent.capacity_bytes, WRITE_BYTES));
-    } else {
-        close_client(grpc, client);
-    }
-}
-
-// A session that becomes dirty again gets the next turn.
-static void flush_all(struct grpc *grpc)
-{
-    struct session_queue *dirty = &grpc->hub.dirty;
-    const struct session *last = TAILQ_LAST(dirty, session_queue);
-    bool is_done = last == NULL;
-    while (!is_done) {
-        struct session *session = TAILQ_FIRST(dirty);
-        is_done = session == last;
-        state_mark_clean(session);
-        flush(grpc, (struct client *)session);
-    }
-}
 
 /* ---- limits ---- */
 
 static void log_closing(struct grpc *grpc, const char *address, const char *meaning)
 {
-    if (grpc->hub.now_ms >= grpc->next_log_ms) {
-        grpc->next_log_ms = grpc->hub.now_ms + LOG_EVERY_MS;
+    uint64_t now_ms = clock_now_ms();
+    if (now_ms >= grpc->next_log_ms &&
+        now_ms >= atomic_exchange(&grpc->next_log_ms, now_ms + LOG_EVERY_MS)) {
         log_line(LOG_LEVEL_WARN, "event=grpc_connection_closed address=%s meaning=\"%s\"",
                  address, meaning);
     }
@@ -201,38 +47,43 @@ static void close_largest(struct grpc *grpc, victim_weight *weigh, const char *m
 {
     struct client *largest = victims_find_largest(&grpc->clients, weigh);
     log_closing(grpc, largest->channel->address, meaning);
-    close_client(grpc, largest);
+    loop_close(largest);
 }
 
-// GOAWAY leads the client to another node.
 static void dismiss(struct grpc *grpc, struct client *client, const char *reason)
 {
     log_closing(grpc, client->channel->address, reason);
-    session_drain(&client->session, reason);
-    (void)send_frames(grpc, client);
-    close_client(grpc, client);
+    loop_dismiss(client, reason);
+}
+
+static bool has_large_strangers(const struct grpc *grpc)
+{
+    return grpc->totals.sums[SUM_STRANGERS] > memory_scale(LIMIT_GRPC_STRANGERS_BYTES);
+}
+
+static bool must_shed(const struct grpc *grpc)
+{
+    return memory_must_shed(grpc->totals.sums[SUM_STANDING]);
 }
 
 // Others may have caused the excess, and must then shed it.
-static bool has_excess(struct grpc *grpc)
+static bool has_excess(const struct grpc *grpc)
 {
-    memory_count(MEMORY_TRANSFERS, &grpc->counted_bytes, grpc->hub.memory_bytes);
-    return grpc->hub.memory_bytes > state_share_bytes() && memory_excess() > 0;
+    return grpc->totals.sums[SUM_MEMORY] > state_share_bytes() && memory_excess() > 0;
 }
 
 static void limit_memory(struct grpc *grpc)
 {
-    const struct hub *hub = &grpc->hub;
-    while (hub->strangers_bytes > memory_scale(LIMIT_GRPC_STRANGERS_BYTES)) {
+    while (has_large_strangers(grpc)) {
         close_largest(grpc, victims_weigh_stranger,
                       "connections without a credential use too much memory");
     }
-    for (int i = 0; i < TURN_CLOSES && memory_must_shed(hub->standing_bytes); i++) {
+    for (int i = 0; i < TURN_CLOSES && must_shed(grpc); i++) {
         dismiss(grpc, victims_find_largest(&grpc->clients, victims_weigh_standing),
                 "the data needs the memory of connections, and this client holds most");
     }
     // Watches and connections are shed first, which takes a few turns.
-    while (has_excess(grpc) && !memory_must_shed(hub->standing_bytes)) {
+    while (has_excess(grpc) && !must_shed(grpc)) {
         close_largest(grpc, victims_weigh_transfers,
                       "gRPC clients use too much memory, and this one uses the most");
     }
@@ -241,9 +92,10 @@ static void limit_memory(struct grpc *grpc)
 // Why a new connection must replace another; NULL: it need not.
 static const char *find_shortage(const struct grpc *grpc, const struct channel *channel)
 {
-    size_t strangers_bytes = grpc->hub.strangers_bytes;
+    uint64_t strangers_bytes = grpc->totals.sums[SUM_STRANGERS];
     if (!share_fits_files(&channel->share,
-                          minus(descriptors_max(DESCRIPTORS_GRPC), grpc->client_count)) ||
+                          minus(descriptors_max(DESCRIPTORS_GRPC),
+                                grpc->setup.progress->grpc_connections)) ||
         strangers_bytes / SESSION_BYTES >=
             STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
         return "gRPC connections are at their limit, which depends on open files";
@@ -256,16 +108,11 @@ static const char *find_shortage(const struct grpc *grpc, const struct channel *
     return NULL;
 }
 
-static bool make_room(struct grpc *grpc, const struct channel *channel)
+static bool
+make_room(struct grpc *grpc, const struct channel *channel, const char *shortage)
 {
-    const char *shortage = find_shortage(grpc, channel);
-    if (shortage == NULL) {
-        return true;
-    }
-    // A search visits all connections, and refused clients come again and again.
-    bool may_find = grpc->hub.strangers_bytes > 0 || grpc->hub.now_ms >= grpc->search_ms;
-    struct client *victim =
-        may_find ? victims_find_replaceable(&grpc->clients, grpc->hub.now_ms) : NULL;
+    uint64_t now_ms = clock_now_ms();
+    struct client *victim = victims_find_replaceable(&grpc->clients, now_ms);
     // An address does not displace one that holds far less.
     if (victim != NULL &&
         (!victim->session.is_trusted ||
@@ -273,218 +120,167 @@ static bool make_room(struct grpc *grpc, const struct channel *channel)
         dismiss(grpc, victim, shortage);
         return true;
     }
-    log_closing(grpc, channel->address, shortage);
-    if (may_find) {
-        grpc->search_ms = grpc->hub.now_ms + SESSION_TICK_MS;
-    }
+    grpc->search_ms = now_ms + SESSION_TICK_MS;
     return false;
 }
 
-/* ---- the thread ---- */
-
-static bool is_catching_up(const struct grpc *grpc)
+// Outside a pause, it stops at an arrival that may replace another connection.
+static void adopt_taken(struct loop *loop, bool is_paused)
 {
-    return atomic_load(&grpc->setup.progress->is_catching_up);
-}
-
-static void adopt(struct grpc *grpc, struct channel *channel)
-{
-    struct client *client = alloc_bytes(sizeof *client);
-    *client = (struct client){.session = {.hub = &grpc->hub,
-                                          .address = channel->address,
-                                          .descriptor = channel->descriptor,
-                                          .client_name = channel->client_name,
-                                          .is_tls = channel->tls != NULL,
-                                          .is_trusted = !grpc->setup.has_strangers,
-                                          .is_withheld = is_catching_up(grpc)},
-                              .channel = channel,
-                              .polled = {SOURCE_SOCKET, client},
-                              .events = EPOLLIN};
-    TAILQ_INSERT_TAIL(&grpc->clients, client, links);
-    grpc->client_count++;
-    grpc->may_withhold = grpc->may_withhold || client->session.is_withheld;
-    session_init(&client->session);
-    check_certificate(client);
-    session_receive(&client->session, view_of_buffer(&channel->input));
-    buffer_fini(&channel->input);
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &client->polled};
-    if (epoll_ctl(grpc->hub.poll, EPOLL_CTL_ADD, channel->descriptor, &event) != 0) {
-        close_client(grpc, client);
-    }
-}
-
-static void enter_phase(struct grpc *grpc, enum phase phase)
-{
-    struct client *client = NULL;
-    struct client *next = NULL;
-    grpc->phase = phase;
-    grpc->stop_ms = grpc->hub.now_ms + STOP_MS;
-    // Calls that the engine has answered keep their response.
-    while (phase == STOPPING && etcd_link_receive(grpc->hub.link)) {
-    }
-    TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
-    {
-        if (client->session.is_withheld) {
-            close_client(grpc, client);
-        } else if (phase == STOPPING) {
-            session_stop(&client->session);
+    struct grpc *grpc = loop->all;
+    while (!STAILQ_EMPTY(&loop->taken)) {
+        struct channel *channel = STAILQ_FIRST(&loop->taken);
+        totals_publish(&loop->hub);
+        const char *shortage =
+            loop->phase == SERVING ? find_shortage(grpc, channel) : NULL;
+        // A search visits all connections, and refused clients come again and again.
+        bool may_find =
+            grpc->totals.sums[SUM_STRANGERS] > 0 || loop->hub.now_ms >= grpc->search_ms;
+        if (shortage != NULL && may_find && !is_paused) {
+            return;
+        }
+        STAILQ_REMOVE_HEAD(&loop->taken, links);
+        if (loop->phase != SERVING) {
+            loop_drop(loop, channel);
+        } else if (shortage == NULL || (may_find && make_room(grpc, channel, shortage))) {
+            loop_adopt(loop, channel);
         } else {
-            session_drain(&client->session, REASON_STOPPING);
+            log_closing(grpc, channel->address, shortage);
+            loop_drop(loop, channel);
         }
     }
 }
 
-static void adopt_taken(struct grpc *grpc)
+/* ---- the threads ---- */
+
+static void wake_all(const struct grpc *grpc)
 {
-    while (!STAILQ_EMPTY(&grpc->taken)) {
-        struct channel *channel = STAILQ_FIRST(&grpc->taken);
-        STAILQ_REMOVE_HEAD(&grpc->taken, links);
-        if (grpc->phase == SERVING && make_room(grpc, channel)) {
-            adopt(grpc, channel);
-        } else {
-            drop(channel);
-        }
+    for (uint32_t i = 0; i < grpc->started_count; i++) {
+        CHECK(eventfd_write(grpc->loops[i].waker, 1) == 0);
     }
 }
 
-// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
-// calls to other nodes, or wait.
-static void maybe_greet(struct grpc *grpc)
+// With the lock, when a thread pauses or ends. The last one resolves the shortage.
+static void stop_running(struct grpc *grpc)
 {
-    struct client *client = NULL;
-    if (grpc->may_withhold && !is_catching_up(grpc)) {
-        grpc->may_withhold = false;
-        TAILQ_FOREACH(client, &grpc->clients, links)
-        {
-            state_greet(&client->session);
-        }
+    if (--grpc->running_count > 0) {
+        return;
     }
-}
-
-static void take_arrivals(struct grpc *grpc)
-{
-    eventfd_t ignored = 0;
-    (void)eventfd_read(grpc->waker, &ignored);
-    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
-    STAILQ_CONCAT(&grpc->taken, &grpc->arrived);
-    enum phase phase = grpc->wanted_phase;
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
-    if (phase != grpc->phase) {
-        enter_phase(grpc, phase);
+    for (uint32_t i = 0; i < grpc->totals.thread_count; i++) {
+        adopt_taken(&grpc->loops[i], true);
+        totals_publish(&grpc->loops[i].hub);
     }
+    limit_memory(grpc);
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    grpc->wants_pause = false;
+    grpc->running_count = grpc->paused_count;
+    grpc->paused_count = 0;
+    grpc->pause_number++;
+    CHECK(pthread_cond_broadcast(&grpc->resumed) == 0);
 }
 
-static void tick(struct grpc *grpc)
+static void pause_all(struct grpc *grpc)
 {
-    struct client *client = NULL;
-    struct client *next = NULL;
-    grpc->ticked_ms = grpc->hub.now_ms;
-    grpc->hub.is_starved = starvation_poll(&grpc->starvation);
-    recycler_empty(&grpc->recycler);
-    TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
-    {
-        if (client->session.is_withheld) {
-            continue;
-        }
-        if (client->closing_ms == 0) {
-            check_certificate(client);
-            if (is_catching_up(grpc)) {
-                session_drain(&client->session, "the node is catching up");
-            }
-            session_tick(&client->session);
-            // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.
-            if (client->unsent.bytes > 0) {
-                state_mark_dirty(&client->session);
-            }
-        } else if (grpc->hub.now_ms - client->closing_ms >= CLOSING_MS) {
-            close_client(grpc, client);
-        }
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    if (!atomic_exchange(&grpc->wants_pause, true) && grpc->running_count > 1) {
+        wake_all(grpc);
     }
-}
-
-// The order keeps every event valid: input can destroy streams.
-static void take_events(struct grpc *grpc, const struct epoll_event *events, int count)
-{
-    struct polled sources[EVENTS_MAX];
-    bool is_woken = false;
-    for (int i = 0; i < count; i++) {
-        sources[i] = *(const struct polled *)events[i].data.ptr;
-        is_woken = is_woken || sources[i].source == SOURCE_WAKER;
-        hub_notice(&grpc->hub, &sources[i]);
+    const uint64_t number = grpc->pause_number;
+    grpc->paused_count++;
+    stop_running(grpc);
+    while (grpc->pause_number == number) {
+        CHECK(pthread_cond_wait(&grpc->resumed, &grpc->lock) == 0);
     }
-    for (int i = 0; i < count; i++) {
-        if (sources[i].source == SOURCE_SOCKET) {
-            take_event(grpc, sources[i].owner, events[i].events);
-        }
-    }
-    if (is_woken) {
-        take_arrivals(grpc);
-    }
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
 }
 
 static void *run(void *context)
 {
-    struct grpc *grpc = context;
-    struct hub *hub = &grpc->hub;
-    struct progress *progress = grpc->setup.progress;
-    struct epoll_event events[EVENTS_MAX];
+    struct loop *loop = context;
+    struct grpc *grpc = loop->all;
+    uint32_t stream_count = 0; // its part of the metric
+    thread_set_name("grpc");
 #ifndef __SANITIZE_ADDRESS__ // it must see every free()
-    recycler_use(&grpc->recycler);
+    recycler_use(&loop->recycler);
 #endif
-    while (grpc->phase != STOPPING ||
-           (grpc->client_count > 0 && hub->now_ms < grpc->stop_ms)) {
-        int wait_ms =
-            grpc->client_count > 0 || grpc->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
-        wait_ms = grpc->may_withhold ? HOLDING_MS : wait_ms;
-        int count = epoll_wait(
-            hub->poll, events, EVENTS_MAX,
-            hub_has_work(hub) || memory_must_shed(hub->standing_bytes) ? 0 : wait_ms);
-        hub->now_ms = clock_now_ms();
-        take_events(grpc, events, count);
-        if (hub->now_ms - grpc->ticked_ms >= SESSION_TICK_MS) {
-            tick(grpc);
-        }
-        hub_advance(hub);
+    while (loop->phase != STOPPING ||
+           (!TAILQ_EMPTY(&loop->clients) && loop->hub.now_ms < loop->stop_ms)) {
+        loop_receive(loop);
         // Only now is a client whose first response has just come no longer a stranger.
-        adopt_taken(grpc);
-        maybe_greet(grpc);
-        flush_all(grpc);
-        limit_memory(grpc);
-        atomic_store_explicit(&progress->grpc_connections, grpc->client_count,
-                              memory_order_relaxed);
-        atomic_store_explicit(&progress->grpc_streams, hub->stream_count,
-                              memory_order_relaxed);
+        adopt_taken(loop, false);
+        loop_send(loop);
+        if (grpc->wants_pause || !STAILQ_EMPTY(&loop->taken) ||
+            has_large_strangers(grpc) || must_shed(grpc) || has_excess(grpc)) {
+            pause_all(grpc);
+        }
+        if (grpc->totals.thread_count > 1 && totals_must_wake(&loop->hub)) {
+            wake_all(grpc);
+        }
+        grpc->setup.progress->grpc_streams += loop->hub.stream_count - stream_count;
+        stream_count = loop->hub.stream_count;
     }
-    struct client *client = NULL;
-    struct client *next = NULL;
-    TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
-    {
-        close_client(grpc, client);
+    while (!TAILQ_EMPTY(&loop->clients)) {
+        loop_close(TAILQ_FIRST(&loop->clients));
     }
-    memory_count(MEMORY_TRANSFERS, &grpc->counted_bytes, 0);
-    recycler_empty(&grpc->recycler);
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    stop_running(grpc);
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
+    recycler_empty(&loop->recycler);
     return NULL;
 }
 
 /* ---- other threads ---- */
 
+static bool init_loop(struct grpc *grpc, struct loop *loop)
+{
+    *loop = (struct loop){.all = grpc,
+                          .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                          .polled = {SOURCE_WAKER, loop}};
+    STAILQ_INIT(&loop->arrived);
+    STAILQ_INIT(&loop->taken);
+    TAILQ_INIT(&loop->clients);
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &loop->polled};
+    return hub_init(&loop->hub, &grpc->setup, &grpc->totals) && loop->waker >= 0 &&
+           epoll_ctl(loop->hub.poll, EPOLL_CTL_ADD, loop->waker, &event) == 0;
+}
+
 struct grpc *grpc_start(const struct grpc_setup *setup)
 {
-    struct grpc *grpc = alloc_bytes(sizeof *grpc);
-    *grpc = (struct grpc){.setup = *setup,
-                          .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
-                          .lock = PTHREAD_MUTEX_INITIALIZER,
-                          .polled = {SOURCE_WAKER, grpc}};
-    STAILQ_INIT(&grpc->arrived);
-    STAILQ_INIT(&grpc->taken);
+    struct grpc *grpc = alloc_zeroed(1, sizeof *grpc);
+    bool is_good = true;
+    grpc->setup = *setup;
+    CHECK(setup->thread_count <= LIMIT_THREADS &&
+          pthread_mutex_init(&grpc->lock, NULL) == 0 &&
+          pthread_cond_init(&grpc->resumed, NULL) == 0);
     TAILQ_INIT(&grpc->clients);
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &grpc->polled};
-    if (!hub_init(&grpc->hub, setup) || grpc->waker < 0 ||
-        epoll_ctl(grpc->hub.poll, EPOLL_CTL_ADD, grpc->waker, &event) != 0 ||
-        pthread_create(&grpc->thread, NULL, run, grpc) != 0) {
+    while (is_good && grpc->totals.thread_count < larger(setup->thread_count, 1)) {
+        is_good = init_loop(grpc, &grpc->loops[grpc->totals.thread_count++]);
+    }
+    while (is_good && grpc->started_count < grpc->totals.thread_count) {
+        struct loop *loop = &grpc->loops[grpc->started_count];
+        is_good = pthread_create(&loop->thread, NULL, run, loop) == 0;
+        grpc->started_count += is_good ? 1 : 0;
+    }
+    grpc->running_count = grpc->started_count; // no thread pauses before it has a client
+    if (!is_good) {
+        grpc_stop(grpc);
         grpc_destroy(&grpc);
     }
     return grpc;
+}
+
+// With the lock. The one with the fewest connections; equal ones take turns.
+static struct loop *choose_loop(struct grpc *grpc)
+{
+    const uint32_t count = grpc->totals.thread_count;
+    const uint32_t first = grpc->next_index++ % count;
+    struct loop *best = &grpc->loops[first];
+    for (uint32_t i = 1; i < count; i++) {
+        struct loop *loop = &grpc->loops[(first + i) % count];
+        best = loop->channel_count < best->channel_count ? loop : best;
+    }
+    return best;
 }
 
 void grpc_take(void *grpc_pointer, struct channel *channel)
@@ -494,15 +290,17 @@ void grpc_take(void *grpc_pointer, struct channel *channel)
     bool has_room = descriptors_used(DESCRIPTORS_GRPC) <=
                     descriptors_max(DESCRIPTORS_GRPC) + ARRIVALS_MAX;
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    struct loop *loop = choose_loop(grpc);
+    loop->channel_count++;
     bool is_taken = has_room && grpc->wanted_phase == SERVING;
     if (is_taken) {
-        STAILQ_INSERT_TAIL(&grpc->arrived, channel, links);
+        STAILQ_INSERT_TAIL(&loop->arrived, channel, links);
     }
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     if (is_taken) {
-        CHECK(eventfd_write(grpc->waker, 1) == 0);
+        CHECK(eventfd_write(loop->waker, 1) == 0);
     } else {
-        drop(channel);
+        loop_drop(loop, channel);
     }
 }
 
@@ -511,7 +309,7 @@ static void ask_phase(struct grpc *grpc, enum phase phase)
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     grpc->wanted_phase = phase;
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
-    CHECK(eventfd_write(grpc->waker, 1) == 0);
+    wake_all(grpc);
 }
 
 void grpc_drain(struct grpc *grpc)
@@ -522,18 +320,23 @@ void grpc_drain(struct grpc *grpc)
 void grpc_stop(struct grpc *grpc)
 {
     ask_phase(grpc, STOPPING);
-    CHECK(pthread_join(grpc->thread, NULL) == 0);
+    for (uint32_t i = 0; i < grpc->started_count; i++) {
+        CHECK(pthread_join(grpc->loops[i].thread, NULL) == 0);
+    }
 }
 
 void grpc_destroy(struct grpc **grpc)
 {
     struct grpc *ending = *grpc;
     *grpc = NULL;
-    CHECK(STAILQ_EMPTY(&ending->arrived) && STAILQ_EMPTY(&ending->taken));
-    hub_fini(&ending->hub);
-    if (ending->waker >= 0) {
-        (void)close(ending->waker);
+    for (uint32_t i = 0; i < ending->totals.thread_count; i++) {
+        struct loop *loop = &ending->loops[i];
+        CHECK(STAILQ_EMPTY(&loop->arrived) && STAILQ_EMPTY(&loop->taken));
+        hub_fini(&loop->hub);
+        if (loop->waker >= 0) {
+            (void)close(loop->waker);
+        }
+        buffer_fini(&loop->scratch);
     }
-    buffer_fini(&ending->scratch);
     free(ending);
 }

@@ -1,7 +1,7 @@
 /*
  * grpc.h - serves gRPC and JSON on the HTTP/2 connections that the listener hands over.
  *
- * Thread: main, except grpc_take(). One thread of its own serves all connections.
+ * Thread: main, except grpc_take(). Each connection stays on one of its threads.
  */
 #ifndef CONSENS_ETCD_GRPC_GRPC_H
 #define CONSENS_ETCD_GRPC_GRPC_H
@@ -19,6 +19,7 @@ struct grpc_setup {
     const struct http_handler *handler; // of all requests that are not gRPC
     void *handler_context;
     uint32_t requests_max; // of those that run at once
+    uint32_t thread_count; // up to LIMIT_THREADS; 0 counts as 1
     bool has_strangers;    // the node demands a credential
 };
 

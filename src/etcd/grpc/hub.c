@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "etcd/grpc/stream.h"
+#include "etcd/grpc/totals.h"
 
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -18,9 +19,10 @@ enum { // of the shared link, in one turn
 enum { AMPLE_BYTES = 128 * 1024 * 1024 }; // of unsent events
 enum { SLICE_MS = 3 }; // of a turn, for the shared link and for the lasting calls
 
-bool hub_init(struct hub *hub, const struct grpc_setup *setup)
+bool hub_init(struct hub *hub, const struct grpc_setup *setup, struct totals *totals)
 {
     *hub = (struct hub){.etcd = setup->etcd,
+                        .totals = totals,
                         .poll = epoll_create1(EPOLL_CLOEXEC),
                         .polled = {SOURCE_SHARED_LINK, hub},
                         .trunk_polled = {SOURCE_TRUNK, hub},
@@ -87,7 +89,8 @@ static void move_streams(struct stream_queue *from, struct stream_queue *to)
 // Half of the memory that other transfers leave, but no more than pacing needs.
 static uint64_t find_lasting_bytes_max(const struct hub *hub)
 {
-    uint64_t half = memory_room(MEMORY_TRANSFERS) / 2 + hub->lasting_bytes / 2;
+    uint64_t half = memory_room(MEMORY_TRANSFERS) / 2 +
+                    (hub->lasting_bytes + totals_of_others(hub, SUM_LASTING)) / 2;
     uint64_t ample =
         state_share_bytes() > AMPLE_BYTES ? state_share_bytes() : AMPLE_BYTES;
     half = half > RESPONSE_BYTES_MAX ? half : RESPONSE_BYTES_MAX;
@@ -107,6 +110,7 @@ void hub_advance(struct hub *hub)
     // The waiting streams are older, so they go first. One that is queued again gets the next turn.
     move_streams(&hub->waiting, &hub->due);
     move_streams(&hub->ready, &hub->due);
+    totals_withdraw(hub);
     while (!TAILQ_EMPTY(&hub->due)) {
         struct stream *stream = TAILQ_FIRST(&hub->due);
         state_queue(stream, NULL);

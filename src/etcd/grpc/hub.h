@@ -12,7 +12,7 @@
 #include "etcd/grpc/state.h"
 
 /* Opens the epoll descriptor and the shared link. False: one is not available; call hub_fini(). */
-bool hub_init(struct hub *hub, const struct grpc_setup *setup);
+bool hub_init(struct hub *hub, const struct grpc_setup *setup, struct totals *totals);
 /* All sessions must have ended. */
 void hub_fini(struct hub *hub);
 

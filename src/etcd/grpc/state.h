@@ -1,5 +1,5 @@
 /*
- * state.h - the state of the gRPC thread, which the files of this folder share. The hub has
+ * state.h - the state of a gRPC thread, which the files of this folder share. The hub has
  * sessions (HTTP/2 connections), and a session has streams (calls).
  *
  * Callbacks of nghttp2 and of etcd's calls only store their data and queue the stream. The work is
@@ -54,8 +54,38 @@ struct polled { // the data of an epoll event
 TAILQ_HEAD(stream_queue, stream);
 TAILQ_HEAD(session_queue, session);
 
+enum sum {
+    SUM_MEMORY,
+    SUM_STANDING,
+    SUM_STRANGERS,
+    SUM_LASTING,
+    SUMS
+}; // of the hubs' bytes
+
+enum quota {
+    QUOTA_RESERVED, // bytes for large requests
+    QUOTA_POOLED,   // running requests that are not gRPC
+    QUOTA_ASKING,   // likewise, of strangers
+    QUOTAS
+};
+
+struct totals { // of all threads (totals.h)
+    uint32_t thread_count;
+    _Atomic uint64_t sums[SUMS];
+    _Atomic uint64_t taken[QUOTAS];
+    const struct hub *_Atomic next[QUOTAS]; // or NULL
+    atomic_bool has_waiter;
+    _Atomic uint64_t log_period_end_ms;
+    atomic_uint goaway_count;   // in this period
+    atomic_uint unlogged_count; // since the last line
+};
+
 struct hub {
     struct etcd *etcd;
+    struct totals *totals;
+    uint64_t published[SUMS];
+    uint64_t taken[QUOTAS];
+    bool has_changed_quota; // in this turn
     int poll;
     uint64_t now_ms;        // at the start of the turn
     struct etcd_link *link; // shared by the calls that do not last
@@ -68,9 +98,7 @@ struct hub {
     void *gateway;                      // its session
     struct polled gateway_polled;
     bool has_gateway_event;
-    uint32_t pooled_count; // of its requests that run
     uint32_t pooled_max;
-    uint32_t asking_count; // likewise, of strangers
     atomic_bool is_stopping;
     uint32_t stream_count;
     struct stream_queue ready;   // these have work to do
@@ -81,7 +109,6 @@ struct hub {
     struct stream_queue due;    // in this turn
     bool has_released;          // something that a waiting stream may need
     struct session_queue dirty; // these may have output
-    size_t reserved_bytes;      // for large requests
     size_t lasting_bytes;       // unsent output of lasting calls
     // Beyond this, such a call reads its link only when it has no output left.
     uint64_t lasting_bytes_max;
@@ -89,9 +116,7 @@ struct hub {
     size_t memory_bytes; // for MEMORY_TRANSFERS
     uint64_t standing_bytes; // of the sessions
     size_t strangers_bytes;  // the part of that in sessions that are not trusted
-    uint64_t log_period_end_ms;
-    uint32_t logged_count;   // of GOAWAYs, in this period
-    uint32_t unlogged_count; // since the last line
+    uint64_t counted_bytes;  // in MEMORY_TRANSFERS
 };
 
 struct filter {
@@ -122,7 +147,7 @@ struct session {
     bool is_trusted;
     bool is_draining;   // GOAWAY has been queued
     bool is_withheld;   // it gets no frame and runs no call while the node catches up
-    bool is_asking;     // one of its requests counts in hub.asking_count
+    bool is_asking;     // one of its requests counts in QUOTA_ASKING
     bool is_broken;     // it closes after one more attempt to send
     bool is_distrusted; // its certificate is no longer valid
     bool has_sent_data; // since the last tick

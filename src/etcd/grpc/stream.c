@@ -10,6 +10,7 @@
 #include "etcd/grpc/grants.h"
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
+#include "etcd/grpc/totals.h"
 #include "net/connection.h"
 
 enum {
@@ -340,7 +341,7 @@ static void read_link(struct stream *stream)
         // The unread streams of one client leave most of the limit to the others.
         if (stream->counted_unsent_bytes > 0 &&
             (stream->session->lasting_bytes >= bytes_max / SESSION_SHARES ||
-             hub->lasting_bytes >= bytes_max)) {
+             hub->lasting_bytes + totals_of_others(hub, SUM_LASTING) >= bytes_max)) {
             stream->awaits_output = true;
             break;
         }

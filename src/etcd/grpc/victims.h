@@ -1,7 +1,7 @@
 /*
  * victims.h - the connections of grpc.c, and which of them it closes in a shortage (B5).
  *
- * Thread: gRPC.
+ * Thread: gRPC, while the others pause.
  */
 #ifndef CONSENS_ETCD_GRPC_VICTIMS_H
 #define CONSENS_ETCD_GRPC_VICTIMS_H
@@ -10,8 +10,9 @@
 #include "net/channel.h"
 
 struct client {
-    struct session session; // must come first
-    TAILQ_ENTRY(client) links;
+    struct session session;       // must come first
+    TAILQ_ENTRY(client) links;    // among all
+    TAILQ_ENTRY(client) siblings; // on its thread
     struct channel *channel;
     struct polled polled;
     uint32_t events;         // that are polled

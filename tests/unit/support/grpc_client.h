@@ -180,7 +180,7 @@ static inline void pass_time(uint64_t ms)
 static inline void start(bool is_secure)
 {
     fake.is_secure = fake_json.is_secure = is_secure;
-    assert_true(hub_init(&hub, &rig_setup));
+    assert_true(rig_init(&hub));
     hub.now_ms = 1;
     session = (struct session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
     session_init(&session);

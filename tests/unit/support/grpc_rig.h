@@ -42,6 +42,9 @@ struct etcd_link {
     TAILQ_HEAD(, etcd_call) calls;
 };
 
+static _Thread_local struct etcd_caller
+    fake_caller; // the last one; its pointers are not valid
+
 static struct {
     bool is_secure;
     atomic_bool is_held; // the engine does not respond
@@ -49,8 +52,7 @@ static struct {
     atomic_uint call_count;
     atomic_uint request_count;
     atomic_uint echo_count;
-    uint32_t part_count;       // responses that add a part, before the next echo
-    struct etcd_caller caller; // the last one; its pointers are not valid
+    uint32_t part_count; // responses that add a part, before the next echo
 } fake;
 
 const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
@@ -175,7 +177,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
                                .is_good = !fake.is_secure ||
                                           view_is_text(caller->token, "good")};
     TAILQ_INSERT_TAIL(&link->calls, call, links);
-    fake.caller = *caller;
+    fake_caller = *caller;
     fake.call_count++;
     return call;
 }
@@ -230,6 +232,13 @@ void etcd_call_close(struct etcd_call **call)
     fake.call_count--;
 }
 
+static bool rig_init(struct hub *hub)
+{
+    static struct totals totals;
+    totals = (struct totals){.thread_count = 1};
+    return hub_init(hub, &rig_setup, &totals);
+}
+
 /* Runs turns until the session has no more work. With `out` NULL, the client does not read. */
 static void rig_settle(struct session *session, struct cs_buffer *out)
 {
@@ -249,11 +258,11 @@ static void rig_fini(struct session *session)
     struct hub *hub = session->hub;
     session_fini(session);
     CHECK(hub->memory_bytes == 0 && hub->strangers_bytes == 0 &&
-          hub->reserved_bytes == 0);
+          hub->taken[QUOTA_RESERVED] == 0);
     CHECK(hub->lasting_bytes == 0 && hub->standing_bytes == 0 && hub->stream_count == 0);
     CHECK(TAILQ_EMPTY(&hub->ready) && TAILQ_EMPTY(&hub->waiting) &&
           TAILQ_EMPTY(&hub->dirty));
-    CHECK(hub->pooled_count == 0 && hub->asking_count == 0);
+    CHECK(hub->taken[QUOTA_POOLED] == 0 && hub->taken[QUOTA_ASKING] == 0);
     hub_fini(hub);
     CHECK(fake.link_count == 0 && fake.call_count == 0);
 }

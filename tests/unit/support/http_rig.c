@@ -29,6 +29,8 @@ static void note_seen(struct rig *rig, const struct request *request);
 static size_t receive_some(int connection, void *to, size_t room);
 static void receive_head(int connection, struct rig_response *response);
 
+uint32_t rig_worker_count = 1;
+
 void rig_start(struct rig *rig)
 {
     rig_start_with(rig, RIG_THREADS);
@@ -43,6 +45,7 @@ void rig_start_with(struct rig *rig, uint32_t threads)
     rig->settings.node_count = 3;
     rig->settings.node_index = 1;
     rig->settings.http_threads = threads;
+    rig->settings.http_worker_count = rig_worker_count;
     rig->settings.limit_key_bytes = LIMIT_SHORT_KEY_BYTES;
     rig->settings.limit_value_bytes = RIG_LIMIT_VALUE_BYTES;
     for (int i = 0; i < 3; i++) {

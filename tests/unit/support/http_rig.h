@@ -60,6 +60,7 @@ struct rig_response {
 };
 
 void rig_start(struct rig *rig);
+extern uint32_t rig_worker_count; // of the next start
 void rig_start_with(struct rig *rig, uint32_t threads);
 void rig_stop(struct rig *rig);
 

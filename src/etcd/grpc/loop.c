@@ -1,0 +1,313 @@
+#include "etcd/grpc/loop.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/descriptors.h"
+#include "base/extremes.h"
+#include "base/starvation.h"
+#include "etcd/grpc/hub.h"
+#include "etcd/grpc/session.h"
+#include "etcd/grpc/totals.h"
+
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+
+enum {
+    EVENTS_MAX = 256,
+    WRITE_BYTES = 256 * 1024, // to one connection in one turn
+    CLOSING_MS = 1000,        // for the client to close after the last frame
+    STOP_MS = 500,
+    HOLDING_MS = 10, // how often withheld connections are reconsidered
+};
+
+/* ---- one connection ---- */
+
+void loop_drop(struct loop *loop, struct channel *channel)
+{
+    loop->channel_count--;
+    channel_destroy(&channel);
+    descriptors_count(DESCRIPTORS_GRPC, -1);
+}
+
+void loop_close(struct client *client)
+{
+    struct loop *loop = (struct loop *)client->session.hub;
+    session_fini(&client->session);
+    totals_publish(&loop->hub);
+    totals_withdraw(&loop->hub); // without clients, the thread has no further turn
+    CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
+    TAILQ_REMOVE(&loop->all->clients, client, links);
+    CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
+    TAILQ_REMOVE(&loop->clients, client, siblings);
+    // The analyzer cannot follow the lists' back links.
+    CHECK(TAILQ_FIRST(&loop->clients) != client &&
+          TAILQ_LAST(&loop->clients, client_list) != client &&
+          TAILQ_FIRST(&loop->hub.dirty) != &client->session);
+    loop->all->setup.progress->grpc_connections--;
+    (void)epoll_ctl(loop->hub.poll, EPOLL_CTL_DEL, client->channel->descriptor, NULL);
+    loop_drop(loop, client->channel);
+    buffer_fini(&client->unsent);
+    free(client);
+}
+
+static void check_certificate(struct client *client)
+{
+    struct refusal refusal = {0};
+    if (!tls_check_client(client->channel->tls, &refusal)) {
+        session_distrust(&client->session, refusal_detail(&refusal));
+    }
+}
+
+static void take_event(struct loop *loop, struct client *client, uint32_t events)
+{
+    state_mark_dirty(&client->session);
+    if (events == EPOLLOUT) {
+        return;
+    }
+    loop->scratch.bytes = 0;
+    if (!channel_receive(client->channel, &loop->scratch)) {
+        loop_close(client);
+    } else if (client->closing_ms == 0) {
+        check_certificate(client);
+        session_receive(&client->session, view_of_buffer(&loop->scratch));
+    }
+}
+
+static bool update_poll(const struct loop *loop, struct client *client)
+{
+    bool wants_input = client->closing_ms != 0 || session_wants_input(&client->session);
+    struct epoll_event event = {.events = (wants_input ? EPOLLIN : 0) |
+                                          (client->unsent.bytes > 0 ? EPOLLOUT : 0),
+                                .data.ptr = &client->polled};
+    bool is_same = event.events == client->events;
+    client->events = event.events;
+    return is_same || epoll_ctl(loop->hub.poll, EPOLL_CTL_MOD,
+                                client->channel->descriptor, &event) == 0;
+}
+
+// Sends the rest of the last write, or else new frames. False: the client has disconnected.
+static bool send_frames(struct loop *loop, struct client *client)
+{
+    struct cs_buffer *frames = &client->unsent;
+    if (frames->bytes == 0) {
+        frames = &loop->scratch;
+        frames->bytes = 0;
+        session_send(&client->session, frames, WRITE_BYTES);
+    }
+    bool has_more = frames == &client->unsent || frames->bytes >= WRITE_BYTES;
+    struct cs_view rest = view_of_buffer(frames);
+    bool is_connected = channel_send(client->channel, &rest);
+    if (rest.bytes < client->unsent.bytes) {
+        client->session.has_drained = true;
+    }
+    if (rest.bytes == 0) {
+        buffer_fini(&client->unsent);
+    } else if (frames == &client->unsent) {
+        memmove(frames->data, rest.data, rest.bytes);
+        frames->bytes = rest.bytes;
+    } else {
+        buffer_append(&client->unsent, rest.data, rest.bytes);
+    }
+    if (has_more && rest.bytes == 0) {
+        state_mark_dirty(&client->session);
+    }
+    return is_connected;
+}
+
+static void flush(struct loop *loop, struct client *client)
+{
+    struct session *session = &client->session;
+    bool is_open =
+        (client->closing_ms != 0 || send_frames(loop, client)) && !session->is_broken;
+    // The socket stays open for a while, because a reset could destroy the last responses.
+    if (is_open && client->closing_ms == 0 && client->unsent.bytes == 0 &&
+        session_is_over(session)) {
+        client->closing_ms = loop->hub.now_ms;
+        channel_end(client->channel);
+    }
+    if (is_open && update_poll(loop, client)) {
+        session_count(session, smaller(client->unsent.capacity_bytes, WRITE_BYTES));
+    } else {
+        loop_close(client);
+    }
+}
+
+// A session that becomes dirty again gets the next turn.
+static void flush_all(struct loop *loop)
+{
+    struct session_queue *dirty = &loop->hub.dirty;
+    const struct session *last = TAILQ_LAST(dirty, session_queue);
+    bool is_done = last == NULL;
+    while (!is_done) {
+        struct session *session = TAILQ_FIRST(dirty);
+        is_done = session == last;
+        state_mark_clean(session);
+        flush(loop, (struct client *)session);
+    }
+}
+
+void loop_dismiss(struct client *client, const char *reason)
+{
+    session_drain(&client->session, reason);
+    (void)send_frames((struct loop *)client->session.hub, client);
+    loop_close(client);
+}
+
+/* ---- the thread ---- */
+
+static bool is_catching_up(const struct loop *loop)
+{
+    return atomic_load(&loop->all->setup.progress->is_catching_up);
+}
+
+void loop_adopt(struct loop *loop, struct channel *channel)
+{
+    struct client *client = alloc_bytes(sizeof *client);
+    *client = (struct client){.session = {.hub = &loop->hub,
+                                          .address = channel->address,
+                                          .descriptor = channel->descriptor,
+                                          .client_name = channel->client_name,
+                                          .is_tls = channel->tls != NULL,
+                                          .is_trusted = !loop->all->setup.has_strangers,
+                                          .is_withheld = is_catching_up(loop)},
+                              .channel = channel,
+                              .polled = {SOURCE_SOCKET, client},
+                              .events = EPOLLIN};
+    TAILQ_INSERT_TAIL(&loop->clients, client, siblings);
+    CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
+    TAILQ_INSERT_TAIL(&loop->all->clients, client, links);
+    CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
+    loop->all->setup.progress->grpc_connections++;
+    loop->may_withhold = loop->may_withhold || client->session.is_withheld;
+    session_init(&client->session);
+    check_certificate(client);
+    session_receive(&client->session, view_of_buffer(&channel->input));
+    buffer_fini(&channel->input);
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &client->polled};
+    if (epoll_ctl(loop->hub.poll, EPOLL_CTL_ADD, channel->descriptor, &event) != 0) {
+        loop_close(client);
+    }
+}
+
+static void enter_phase(struct loop *loop, enum phase phase)
+{
+    struct client *client = NULL;
+    struct client *next = NULL;
+    loop->phase = phase;
+    loop->stop_ms = loop->hub.now_ms + STOP_MS;
+    // Calls that the engine has answered keep their response.
+    while (phase == STOPPING && etcd_link_receive(loop->hub.link)) {
+    }
+    TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
+    {
+        if (client->session.is_withheld) {
+            loop_close(client);
+        } else if (phase == STOPPING) {
+            session_stop(&client->session);
+        } else {
+            session_drain(&client->session, REASON_STOPPING);
+        }
+    }
+}
+
+// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
+// calls to other nodes, or wait.
+static void maybe_greet(struct loop *loop)
+{
+    struct client *client = NULL;
+    if (loop->may_withhold && !is_catching_up(loop)) {
+        loop->may_withhold = false;
+        TAILQ_FOREACH(client, &loop->clients, siblings)
+        {
+            state_greet(&client->session);
+        }
+    }
+}
+
+static void take_arrivals(struct loop *loop)
+{
+    eventfd_t ignored = 0;
+    (void)eventfd_read(loop->waker, &ignored);
+    CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
+    STAILQ_CONCAT(&loop->taken, &loop->arrived);
+    enum phase phase = loop->all->wanted_phase;
+    CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
+    if (phase != loop->phase) {
+        enter_phase(loop, phase);
+    }
+}
+
+static void tick(struct loop *loop)
+{
+    struct client *client = NULL;
+    struct client *next = NULL;
+    loop->ticked_ms = loop->hub.now_ms;
+    loop->hub.is_starved = starvation_poll(&loop->starvation);
+    recycler_empty(&loop->recycler);
+    TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
+    {
+        if (client->session.is_withheld) {
+            continue;
+        }
+        if (client->closing_ms == 0) {
+            check_certificate(client);
+            if (is_catching_up(loop)) {
+                session_drain(&client->session, "the node is catching up");
+            }
+            session_tick(&client->session);
+            // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.
+            if (client->unsent.bytes > 0) {
+                state_mark_dirty(&client->session);
+            }
+        } else if (loop->hub.now_ms - client->closing_ms >= CLOSING_MS) {
+            loop_close(client);
+        }
+    }
+}
+
+// The order keeps every event valid: input can destroy streams.
+static void take_events(struct loop *loop, const struct epoll_event *events, int count)
+{
+    struct polled sources[EVENTS_MAX];
+    bool is_woken = false;
+    for (int i = 0; i < count; i++) {
+        sources[i] = *(const struct polled *)events[i].data.ptr;
+        is_woken = is_woken || sources[i].source == SOURCE_WAKER;
+        hub_notice(&loop->hub, &sources[i]);
+    }
+    for (int i = 0; i < count; i++) {
+        if (sources[i].source == SOURCE_SOCKET) {
+            take_event(loop, sources[i].owner, events[i].events);
+        }
+    }
+    if (is_woken) {
+        take_arrivals(loop);
+    }
+}
+
+void loop_receive(struct loop *loop)
+{
+    struct hub *hub = &loop->hub;
+    struct epoll_event events[EVENTS_MAX];
+    int wait_ms =
+        !TAILQ_EMPTY(&loop->clients) || loop->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
+    wait_ms = loop->may_withhold ? HOLDING_MS : wait_ms;
+    bool has_work =
+        hub_has_work(hub) || memory_must_shed(hub->totals->sums[SUM_STANDING]);
+    int count = epoll_wait(hub->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
+    hub->now_ms = clock_now_ms();
+    take_events(loop, events, count);
+    if (hub->now_ms - loop->ticked_ms >= SESSION_TICK_MS) {
+        tick(loop);
+    }
+    hub_advance(hub);
+}
+
+void loop_send(struct loop *loop)
+{
+    maybe_greet(loop);
+    flush_all(loop);
+    totals_publish(&loop->hub);
+}

@@ -1,0 +1,71 @@
+/*
+ * loop.h - one gRPC thread: moves bytes between its sockets and their sessions. In one turn a
+ * connection is read once and written once.
+ *
+ * Thread: the loop's own, or any gRPC thread while all others pause (grpc.c).
+ */
+#ifndef CONSENS_ETCD_GRPC_LOOP_H
+#define CONSENS_ETCD_GRPC_LOOP_H
+
+#include "base/recycler.h"
+#include "etcd/grpc/grpc.h"
+#include "etcd/grpc/victims.h"
+
+#include <pthread.h>
+
+enum phase { SERVING, DRAINING, STOPPING };
+
+STAILQ_HEAD(channel_list, channel);
+
+struct loop {
+    struct hub hub; // must come first
+    struct grpc *all;
+    pthread_t thread;
+    int waker;                   // eventfd
+    struct channel_list arrived; // under the lock
+    atomic_uint channel_count;   // of clients and arrivals
+    struct polled polled;
+    enum phase phase;
+    struct channel_list taken; // arrivals of this turn
+    bool may_withhold;         // some sessions
+    struct client_list clients;
+    struct cs_buffer scratch; // one read, or one write
+    struct recycler recycler;
+    uint64_t ticked_ms;
+    uint64_t starvation; // a cursor
+    uint64_t stop_ms;
+};
+
+struct grpc {
+    struct grpc_setup setup;
+    struct totals totals;
+    struct loop loops[LIMIT_THREADS];
+    uint32_t started_count;
+    atomic_bool wants_pause;
+    _Atomic uint64_t next_log_ms;
+    uint64_t search_ms; // until then, no idle connection is found; changes in a pause
+    pthread_mutex_t lock;
+    pthread_cond_t resumed;
+    // Under the lock:
+    enum phase wanted_phase;
+    struct client_list clients; // oldest first; a pause also allows reading it
+    uint32_t next_index;        // of the loop that is preferred among equal ones
+    uint32_t running_count;     // of threads that neither pause nor have ended
+    uint32_t paused_count;
+    uint64_t pause_number;
+};
+
+/* The first half of a turn: waits for events, reads, and advances the calls. It fills `taken`. */
+void loop_receive(struct loop *loop);
+/* The second half. */
+void loop_send(struct loop *loop);
+
+/* A channel of `taken` goes to one of these two. */
+void loop_adopt(struct loop *loop, struct channel *channel);
+void loop_drop(struct loop *loop, struct channel *channel);
+
+void loop_close(struct client *client);
+/* The same after GOAWAY, which leads the client to another node. */
+void loop_dismiss(struct client *client, const char *reason);
+
+#endif
