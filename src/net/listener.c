@@ -31,7 +31,7 @@ enum {
     BUSY_TURNS_MAX = 16, // in a row without a step of a handshake
     TICK_MS = 100,       // the precision of the deadlines
     RETRY_MS = 10,       // while no connection can be accepted
-    QUEUED_TIMES = 3,    // handshake_ms, with the wait for a place
+    QUEUED_TIMES = 6,    // handshake_ms, with the wait for a place
     DISCARD_BYTES = 64 * 1024,
 };
 

@@ -290,8 +290,9 @@ def idle_connections():
     with node(FEW_FILES):
         kept = http("GET /-/version", "app", ELSEWHERE)
         reply(kept)
-        for _ in range(FEW_FILES):
-            reply(http("GET /-/version", "leak"))
+        for _ in range(FEW_FILES // 128):
+            for one in [http("GET /-/version", "leak") for _ in range(128)]:
+                reply(one)
         check("idle HTTP connections displace their own", "200", status(send(kept, "GET /-/live")))
         check_watches("idle HTTP connections", "app")
     with node(FEW_FILES):
@@ -383,7 +384,7 @@ def crowd():
         send(one, "GET /absent", basic(user))
         return lambda: " 404 " in (text := reply(one)) or text
 
-    with node(scheme="https"):
+    with node(scheme="https") as process:
         poll, shaking, results = select.epoll(), {}, []
 
         def begin(i):
@@ -394,20 +395,26 @@ def crowd():
             poll.register(one, select.EPOLLIN)
             return one.fileno()
 
-        while len(results) < 2000:
-            if len(results) == len(shaking):
-                due = [begin(i) for i in range(250)]
-            else:
-                due = [descriptor for descriptor, _ in poll.poll(PATIENCE_S)]
-            for descriptor in due:
-                one, ask, user = shaking[descriptor]
-                with contextlib.suppress(ssl.SSLWantReadError):
-                    one.do_handshake()
-                    poll.unregister(one)
-                    one.settimeout(PATIENCE_S)
-                    results.append(ask(one, user))
-        check("after a restart, all clients behind one address are served", {True: 2000},
-              dict(collections.Counter(result() for result in results)))
+        def advance(descriptor):
+            one, ask, user = shaking[descriptor]
+            with contextlib.suppress(ssl.SSLWantReadError):
+                one.do_handshake()
+                poll.unregister(one)
+                one.settimeout(PATIENCE_S)
+                results.append(ask(one, user))
+
+        served = collections.Counter()
+        for _ in range(8):
+            process.send_signal(signal.SIGSTOP)  # so that a wave arrives at once
+            for i in range(250):
+                advance(begin(i))
+            process.send_signal(signal.SIGCONT)
+            while len(results) < 250:
+                for descriptor, _ in poll.poll(PATIENCE_S):
+                    advance(descriptor)
+            served.update(result() for result in results)
+            results.clear()
+        check("after a restart, all clients behind one address are served", {True: 2000}, dict(served))
 
 
 add_users()
