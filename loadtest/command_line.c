@@ -146,7 +146,8 @@ static bool read_mix(struct reading *reading, const char *value)
             (equals != NULL && !read_number(equals + 1, 1000000, &share))) {
             return refuse(
                 reading, item,
-                "expected shares of put, get, local, delete, cas, list, connect: put=50,get=50");
+                "expected shares of put, get, local, delete, cas, list, connect: "
+                "put=50,get=50");
         }
         plan->mix_sum += (uint32_t)share - plan->mix[kind];
         plan->mix[kind] = (uint32_t)share;

@@ -1,6 +1,5 @@
 #include "service/authorizer.h"
 
-#include "api/range.h"
 #include "base/error.h"
 #include "service/access/rights.h"
 #include "service/members/obstacles.h"
@@ -196,71 +195,6 @@ void authorizer_refuse(struct authorizer *authorizer,
 
 /* ---- users ---- */
 
-static void explain_range(const struct missing_right *missing, struct error *out)
-{
-    struct cs_buffer range = {0};
-    audit_quote(&range, missing->key);
-    if (range_is_endless((struct key_range){missing->key, missing->end})) {
-        buffer_append(&range, " onwards", strlen(" onwards"));
-    } else {
-        buffer_append(&range, " to ", strlen(" to "));
-        audit_quote(&range, missing->end);
-    }
-    error_add(out,
-              " on the range from %.*s. A range must lie within one of the prefixes "
-              "that whoami shows",
-              (int)range.bytes, (const char *)range.data);
-    buffer_fini(&range);
-}
-
-static void explain_permission(uint32_t operation,
-                               const struct missing_right *missing,
-                               struct error *out)
-{
-    if (missing->role == NULL) {
-        error_add(out, ", which %s needs. Use a user with the role root",
-                  op_row_of(operation)->word);
-        return;
-    }
-    struct cs_buffer key = {0};
-    audit_quote(&key, missing->key);
-    error_add(out,
-              " on the %s %.*s. An administrator grants it with etcdctl role "
-              "grant-permission",
-              missing->end.bytes > 0 ? "range from" : missing->role, (int)key.bytes,
-              (const char *)key.data);
-    buffer_fini(&key);
-}
-
-static void explain_missing(const struct user *user,
-                            uint32_t operation,
-                            const struct missing_right *missing,
-                            struct error *out)
-{
-    (void)error_set(out, "the user %.*s lacks the right %s", (int)user->name.bytes,
-                    (const char *)user->name.data, missing->right);
-    if (user->account != NULL) {
-        explain_permission(operation, missing, out);
-        return;
-    }
-    if (missing->role == NULL) {
-        error_add(out, ", which %s needs. Use a token that was created with --%s",
-                  op_row_of(operation)->word, missing->right);
-        return;
-    }
-    if (missing->end.bytes > 0) {
-        explain_range(missing, out);
-        return;
-    }
-    struct cs_buffer key = {0};
-    audit_quote(&key, missing->key);
-    error_add(out,
-              " on the %s %.*s. Stay within one of the prefixes that whoami shows, or "
-              "use a token that was created with --%s for a prefix of it",
-              missing->role, (int)key.bytes, (const char *)key.data, missing->right);
-    buffer_fini(&key);
-}
-
 static void forbid(struct authorizer *authorizer,
                    const struct requester *from,
                    const struct audit_subject *asked,
@@ -273,7 +207,7 @@ static void forbid(struct authorizer *authorizer,
         .key = missing->role != NULL ? missing->key : asked->key,
     };
     struct error why;
-    explain_missing(asked->user, request->command.op.number, missing, &why);
+    rights_explain(asked->user, request->command.op.number, missing, &why);
     authorizer->callers->denials[DENIAL_FORBIDDEN]++;
     usage_add_denial(&authorizer->responder->usage, &from->identity, request);
     audit_refusal(authorizer->audit, &subject, CS_FORBIDDEN,

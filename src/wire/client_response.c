@@ -315,35 +315,6 @@ bool response_item_take(struct cs_view *rest, struct response_item *out_item)
     return advance(rest, &reader);
 }
 
-size_t response_items_find_long_key(struct cs_view items)
-{
-    struct response_item item;
-    while (items.bytes > LIMIT_SHORT_KEY_BYTES && response_item_take(&items, &item)) {
-        size_t bytes =
-            item.key.bytes > item.owner.bytes ? item.key.bytes : item.owner.bytes;
-        struct cs_view previous = item.previous;
-        if (previous.bytes > LIMIT_SHORT_KEY_BYTES &&
-            response_item_take(&previous, &item) && item.owner.bytes > bytes) {
-            bytes = item.owner.bytes;
-        }
-        if (bytes > LIMIT_SHORT_KEY_BYTES) {
-            return bytes;
-        }
-    }
-    return 0;
-}
-
-void response_refuse_long_key(struct response *response, size_t key_bytes)
-{
-    response->result.status = CS_KEY_TOO_LONG;
-    response->limit = LIMIT_SHORT_KEY_BYTES;
-    response->actual = key_bytes;
-    response->detail = view_of_text(
-        "the result has a key of more than 1024 bytes, which this request has not asked "
-        "for: use the option long_keys, or consens_request_set_long_keys() of libconsens "
-        "0.6.0");
-}
-
 /* ---- packing a response ---------------------------------------------------------------- */
 
 /* Omits an empty text. */
@@ -446,7 +417,8 @@ _Static_assert(RESPONSE_HEAD_BYTES >= 1 + 5 * WRITER_U64_BYTES_MAX +
                "all before the value");
 
 /* Up to the value. */
-static inline uint8_t *store_head(uint8_t *to, const struct response *response)
+__attribute__((always_inline)) static inline uint8_t *
+store_head(uint8_t *to, const struct response *response)
 {
     const struct key_result *result = &response->result;
     const struct status_row *code = status_row_of(result->status);

@@ -1,4 +1,4 @@
-/* Watch events reach their lanes in one message for each trunk, and equal ones share their bytes. */
+/* Watch events reach their lanes in one message for each trunk, and equal ones share bytes. */
 #include "base/memory.h"
 #include "front/zmq/fanout.h"
 #include "wire/client_response.h"

@@ -1,17 +1,14 @@
 /*
- * call.c - the life of a call: its credential, its requests to the engine, and its end. The engine
+ * call.c - the life of a call: its requests to the engine, and its end. The engine
  * responds to each request exactly once and within its timeout, so a link needs no timers.
  */
 #include "etcd/api/call.h"
 
-#include "api/login.h"
-#include "api/token.h"
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/memory.h"
 #include "base/recycler.h"
-#include "base/text.h"
 #include "front/inproc/inproc.h"
 
 #include <stdalign.h>
@@ -175,28 +172,9 @@ void call_refuse(struct etcd_call *call, const struct response *response)
     call_end(call, call_failure_of(call, response, &storage));
 }
 
-/*
- * After a swap, clients still have etcd's login tokens. etcd ignores the token of a renewal, so
- * Patroni does not log in for one, but demotes its primary. It does repeat a renewal after
- * UNAVAILABLE, while its other thread logs in, and sends no token meanwhile.
- */
-static bool awaits_new_login(struct etcd_call *call)
-{
-    enum { PATIENCE_MS = 10 * 1000 };
-    struct etcd *etcd = call->etcd;
-    if (etcd->foreign_token_ms == 0 && etcd->settings->as_etcd.is_on &&
-        call->credential.kind == CREDENTIAL_LOGIN && call->credential.bytes == 0) {
-        etcd->foreign_token_ms = clock_now_ms();
-    }
-    bool is_renewal = call->method->takes_stream && !call->method->is_lasting;
-    return is_renewal && call->sink->format == PARTS_JSON &&
-           etcd->foreign_token_ms != 0 &&
-           clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
-}
-
 bool call_check(struct etcd_call *call, const struct response *response)
 {
-    if (response->result.status == CS_UNAUTHORIZED && awaits_new_login(call)) {
+    if (response->result.status == CS_UNAUTHORIZED && call_awaits_new_login(call)) {
         call_end(call,
                  OWN_FAILURE(UNAVAILABLE, "the lease was not renewed: etcd's tokens "
                                           "are not valid here. Log in, and retry"));
@@ -418,55 +396,6 @@ bool etcd_link_receive(struct etcd_link *link)
 
 /* ---- the transport's side ---- */
 
-static struct cs_view without_scheme(struct cs_view field)
-{
-    struct cs_view scheme = {0};
-    struct cs_view rest = field;
-    (void)text_take_part(&rest, ' ', &scheme);
-    return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
-}
-
-static struct failure
-read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
-{
-    struct error ignored = {0};
-    if (!is_tls) {
-        return FAILURE_PLAIN_TOKEN;
-    }
-    return credential_set_token(token, &call->credential, &ignored) ? FAILURE_NONE
-                                                                    : FAILURE_BAD_TOKEN;
-}
-
-/*
- * Only the service knows whether auth is enabled, so it also gets a token that is none of ours. A
- * mixed node ignores such a token in favor of a certificate.
- */
-static struct failure read_credential(struct etcd_call *call,
-                                      const struct etcd_caller *caller)
-{
-    const enum settings_security security = call->etcd->security;
-    const struct cs_view token = without_scheme(caller->token);
-    bool has_name = caller->client_name.data != NULL;
-    bool is_login = view_begins_with(token, view_of_text(LOGIN_PREFIX));
-    struct error ignored = {0};
-    if (security == SETTINGS_SECURE
-            ? token.bytes > 0 && !is_login
-            : security == SETTINGS_MIXED && token_has_prefix(token)) {
-        return read_token(call, token, caller->is_tls);
-    }
-    if (is_login || (token.bytes > 0 && !(security == SETTINGS_MIXED && has_name))) {
-        credential_set_login(token, &call->credential);
-        return FAILURE_NONE;
-    }
-    if (has_name &&
-        credential_set_name(caller->client_name, &call->credential, &ignored)) {
-        return FAILURE_NONE;
-    }
-    return security == SETTINGS_SECURE || (security == SETTINGS_MIXED && has_name)
-               ? FAILURE_NO_USER
-               : FAILURE_NONE;
-}
-
 static void admit(struct etcd_call *call, const struct etcd_caller *caller)
 {
     const struct etcd_method *method = call->method;
@@ -476,7 +405,7 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
                   strrchr(method->grpc_path, '/') + 1, method->advice);
         return;
     }
-    struct failure failure = read_credential(call, caller);
+    struct failure failure = call_read_credential(call, caller);
     if (failure.code != ETCD_OK && !method->is_public) {
         call_end(call, failure);
     } else if (etcd_is_loading(call->etcd) && !method->serves_early) {

@@ -145,4 +145,11 @@ void call_reply_header(struct etcd_call *call,
                        void *context,
                        const struct response *response);
 
+/* ---- call_credential.c, for call.c ---- */
+
+struct failure call_read_credential(struct etcd_call *call,
+                                    const struct etcd_caller *caller);
+/* The engine has refused the call's credential. True: its client should repeat the call. */
+bool call_awaits_new_login(struct etcd_call *call);
+
 #endif

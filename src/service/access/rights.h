@@ -7,6 +7,7 @@
 #ifndef CONSENS_SERVICE_RIGHTS_H
 #define CONSENS_SERVICE_RIGHTS_H
 
+#include "base/error.h"
 #include "kv/auth/account_rights.h"
 
 /* `branches` are those of a transaction, and empty otherwise. False: a right is missing. */
@@ -14,5 +15,10 @@ bool rights_suffice(const struct user *user,
                     const struct command *command,
                     const struct branches *branches,
                     struct missing_right *out_missing);
+/* The message of the refusal. */
+void rights_explain(const struct user *user,
+                    uint32_t operation,
+                    const struct missing_right *missing,
+                    struct error *out);
 
 #endif

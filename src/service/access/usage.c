@@ -82,10 +82,10 @@ static uint16_t take_free(struct usage *usage)
     return (uint16_t)usage->end++;
 }
 
-static uint16_t find_or_add(struct usage *usage,
-                            uint64_t user,
-                            const struct identity *identity,
-                            const struct caller *caller)
+__attribute__((noinline)) static uint16_t find_or_add(struct usage *usage,
+                                                      uint64_t user,
+                                                      const struct identity *identity,
+                                                      const struct caller *caller)
 {
     struct cs_view address = usage_address_of(caller);
     address.bytes = smaller(address.bytes, USAGE_ADDRESS_BYTES);

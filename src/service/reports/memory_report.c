@@ -74,8 +74,8 @@ bool memory_report_add_warning(const struct usage *usage, struct error *out)
     } else {
         error_add(
             out,
-            "Look for a leak with `consens top`. Spread the clients over more nodes, or give the node more memory "
-            "(and raise server/limits/memory if it is set)");
+            "Look for a leak with `consens top`. Spread the clients over more nodes, "
+            "or give the node more memory (and raise server/limits/memory if it is set)");
     }
     return true;
 }

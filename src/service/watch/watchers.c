@@ -8,7 +8,10 @@
 
 #include <stdlib.h>
 
-enum { WORK_BYTES = 128 }; // message bytes per unit of work
+enum {
+    WORK_BYTES = 128, // message bytes per unit of work
+    SHARED_WORK = 4,  // of an event that shares a message with the others of its turn
+};
 
 void watches_init(struct watches *watches, struct responder *responder)
 {
@@ -412,7 +415,10 @@ bool watches_send(struct watches *watches,
         .result.value = view_of_buffer(&watches->message),
     };
     describe_node(watches, watcher, &response);
-    watches->work -= WATCH_MESSAGE_WORK;
+    // Its front still needs a system call, so the period counts the whole work.
+    const int64_t spared_work = watcher->is_etcd ? WATCH_MESSAGE_WORK - SHARED_WORK : 0;
+    watches->work -= WATCH_MESSAGE_WORK - spared_work;
+    watches->period_work += spared_work;
     watches_clear_message(watches);
     size_t long_key_bytes = watcher->needs_short_keys
                                 ? response_items_find_long_key(response.result.value)

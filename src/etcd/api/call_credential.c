@@ -1,0 +1,74 @@
+/* call_credential.c - finds the credential of a call in its token and its certificate. */
+#include "api/login.h"
+#include "api/token.h"
+#include "base/clock.h"
+#include "base/text.h"
+#include "etcd/api/call.h"
+
+static struct cs_view without_scheme(struct cs_view field)
+{
+    struct cs_view scheme = {0};
+    struct cs_view rest = field;
+    (void)text_take_part(&rest, ' ', &scheme);
+    return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
+}
+
+static struct failure
+read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
+{
+    struct error ignored = {0};
+    if (!is_tls) {
+        return FAILURE_PLAIN_TOKEN;
+    }
+    return credential_set_token(token, &call->credential, &ignored) ? FAILURE_NONE
+                                                                    : FAILURE_BAD_TOKEN;
+}
+
+/*
+ * Only the service knows whether auth is enabled, so it also gets a token that is none of ours. A
+ * mixed node ignores such a token in favor of a certificate.
+ */
+struct failure call_read_credential(struct etcd_call *call,
+                                    const struct etcd_caller *caller)
+{
+    const enum settings_security security = call->etcd->security;
+    const struct cs_view token = without_scheme(caller->token);
+    bool has_name = caller->client_name.data != NULL;
+    bool is_login = view_begins_with(token, view_of_text(LOGIN_PREFIX));
+    struct error ignored = {0};
+    if (security == SETTINGS_SECURE
+            ? token.bytes > 0 && !is_login
+            : security == SETTINGS_MIXED && token_has_prefix(token)) {
+        return read_token(call, token, caller->is_tls);
+    }
+    if (is_login || (token.bytes > 0 && !(security == SETTINGS_MIXED && has_name))) {
+        credential_set_login(token, &call->credential);
+        return FAILURE_NONE;
+    }
+    if (has_name &&
+        credential_set_name(caller->client_name, &call->credential, &ignored)) {
+        return FAILURE_NONE;
+    }
+    return security == SETTINGS_SECURE || (security == SETTINGS_MIXED && has_name)
+               ? FAILURE_NO_USER
+               : FAILURE_NONE;
+}
+
+/*
+ * After a swap, clients still have etcd's login tokens. etcd ignores the token of a renewal, so
+ * Patroni does not log in for one, but demotes its primary. It does repeat a renewal after
+ * UNAVAILABLE, while its other thread logs in, and sends no token meanwhile.
+ */
+bool call_awaits_new_login(struct etcd_call *call)
+{
+    enum { PATIENCE_MS = 10 * 1000 };
+    struct etcd *etcd = call->etcd;
+    if (etcd->foreign_token_ms == 0 && etcd->settings->as_etcd.is_on &&
+        call->credential.kind == CREDENTIAL_LOGIN && call->credential.bytes == 0) {
+        etcd->foreign_token_ms = clock_now_ms();
+    }
+    bool is_renewal = call->method->takes_stream && !call->method->is_lasting;
+    return is_renewal && call->sink->format == PARTS_JSON &&
+           etcd->foreign_token_ms != 0 &&
+           clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
+}
