@@ -209,7 +209,7 @@ follow 3 '\Aconsens leader'
 is "leadership is handed over" "0 leader" "$? $(field 3 role)"
 like "the members are listed" 'n3 .*leader' "$(on 2 "$(block '\Aconsens member ls')")"
 like "the status sums up the cluster" '^summary' "$(on 2 "$(block '\Aconsens status .*\n\z')")"
-like "also before the log is read" '^summary' "$(on 2 "journalctl() { :; }; $(block journalctl)")"
+like "also before the log is read" '^summary' "$(on 2 "journalctl() { :; }; $(block 'journalctl.*-n 50')")"
 like "the release is shown" '^consens [0-9]' "$(on 2 'consens version')"
 like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
 scrape=$(block '\Ascrape_configs')
@@ -326,4 +326,4 @@ grep -lE 'keys_deleted|deleted\.json|--sizes' blocks/[0-9]* | sed s/blocks/used/
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
-    grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|init --secret FILE --ca FILE)')"
+    grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)')"
