@@ -99,6 +99,11 @@ uint64_t share_weight(const struct share *share)
     return held_at(share, 0) + held_at(share, 1) + held_at(share, 2);
 }
 
+uint64_t share_held_by(enum share_kind kind, struct cs_view address)
+{
+    return atomic_load(&held[kind][share_user_of(address) % COUNTERS]);
+}
+
 uint64_t share_total(enum share_kind kind)
 {
     return atomic_load(&totals[kind]);

@@ -241,10 +241,11 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "  REQ/S      requests\n"
       "  DENY/S     requests that were refused or have failed\n"
-      "  WORK%      the estimated work on keys, in percent of one core\n"
+      "  WORK%      a rough estimate of the work on keys, in percent of one core\n"
       "  KB/S       keys and values in both directions, with watch events\n"
       "  WATCHES    open watches\n"
       "  WAITS      requests in progress, with long polls\n"
+      "  CONNS, MB  the connections of that address, and their memory with streams\n"
       "  COSTLIEST  the operation and the key of the costliest request\n",
      .operation = OP_CALLERS,
      .options = cli_top_options,

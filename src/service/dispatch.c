@@ -36,7 +36,7 @@ void service_blame(const struct service *service,
     const struct usage_row *row = usage_find_most(
         &service->responder.usage, is_held ? usage_by_watches : usage_by_work);
     if ((is_held || is_written) && row->is_used) {
-        text_append(out, is_held ? " most_watches=" : " busiest=");
+        text_append(out, is_held ? " holds_most=" : " busiest=");
         audit_quote(out, view_of_text(usage_caller_of(row).text));
     }
 }

@@ -132,6 +132,11 @@ static void refuse_stranger(struct logins *logins,
     if (from->identity.is_node) {
         logins->on_own(logins->own_context, &response);
     } else {
+        struct usage_row *row = usage_row_of(&responder->usage, &from->identity);
+        const struct response denial = {.result.status = CS_UNAUTHORIZED};
+        usage_add_response(row, &denial);
+        usage_offer(&responder->usage, &from->identity,
+                    &(struct command){.op.number = OP_LOGIN}, &denial);
         responder->callbacks.respond(responder->callbacks.context, from->client,
                                      &response);
     }

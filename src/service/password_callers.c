@@ -189,5 +189,7 @@ void password_callers_refuse(const struct password_callers *passwords,
                              const struct postponed_request *copy,
                              enum cs_status status)
 {
+    usage_add_denial(&passwords->logins->responder->usage, &(struct identity){0},
+                     &copy->request);
     refuse(passwords, copy->client, &copy->request, status);
 }

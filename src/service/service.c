@@ -20,6 +20,9 @@ static void key_changed(void *context, const struct kv_change *change)
     if (long_polls_has_held(&service->polls)) {
         long_polls_note_change(&service->polls, change->item.key);
     }
+    if (change->reason >= REASON_EXPIRED) {
+        expiry_log_add(&service->expiries, change);
+    }
     if (service->watches.count > 0) {
         watches_note_change(&service->watches, change);
     }
@@ -63,6 +66,7 @@ static void command_applied(void *context,
         long_polls_note_applied(&service->polls, command);
     }
     if (response->effect != NULL && response->effect->deleted_count > 0) {
+        expiry_log_skip(&service->expiries, response->revision);
         log_deletion(service, command, response, request_id);
     }
     if (request_id == 0) {
@@ -224,6 +228,8 @@ struct service *service_new(struct replica *replica,
     // the earlier run from completing requests of this one.
     service->responder.waiters.last_id = limits->core.nonce >> 2;
     usage_init(&service->responder.usage, &service->callers);
+    service->expiries.replica = replica;
+    service->expiries.callbacks = &service->responder.callbacks;
     service->brakes.replica = replica;
     service->brakes.usage = &service->responder.usage;
     service->brakes.callbacks = &service->responder.callbacks;
@@ -424,6 +430,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     barrier_flush(&service->barrier);
     backups_flush(&service->backups);
     if (is_revision_complete(replica)) {
+        expiry_log_flush(&service->expiries);
         serve_woken(service, now_ms);
     }
     undo_flush(&service->undo);

@@ -6,6 +6,7 @@
 #ifndef CONSENS_SERVICE_STATE_H
 #define CONSENS_SERVICE_STATE_H
 
+#include "service/access/expiry_log.h"
 #include "service/admin/backups.h"
 #include "service/admin/handover.h"
 #include "service/admin/inquiries.h"
@@ -26,6 +27,7 @@ struct service {
     struct service_settings settings;
     struct callers callers;
     struct audit audit;
+    struct expiry_log expiries;
     struct responder responder;
     struct long_polls polls;
     struct barrier barrier;

@@ -7,7 +7,8 @@ import { emptyState, fill, h, notice, patch } from './dom.js';
 import { formatBytes, formatCount, formatDuration } from './format.js';
 
 /**
- * @typedef {'requests' | 'refusals' | 'work_us' | 'bytes' | 'watches' | 'waiting'} Figure
+ * @typedef {'requests' | 'refusals' | 'work_us' | 'bytes' | 'watches' | 'waiting' | 'connections' | 'address_bytes'}
+ *   Figure
  * @typedef {Record<Figure, number> & {caller: string, nodes: string[], costliest: {operation: string, key: string}}}
  *   Caller
  * @typedef {{caller: string, rate: number, seconds: number, matches: number, refused: number, nodes: string[]}} Brake
@@ -25,6 +26,8 @@ const COLUMNS = [
   ['bytes', 'Data/s', formatBytes],
   ['watches', 'Watches', formatCount],
   ['waiting', 'Waiting', formatCount],
+  ['connections', 'Connections', formatCount],
+  ['address_bytes', 'Memory', formatBytes],
 ];
 
 /** @param {string[]} names */

@@ -16,16 +16,25 @@ static bool read_count(const json_t *value, uint64_t max, uint64_t *out)
     return json_is_integer(value) && *out <= max;
 }
 
-static void respell_address(char caller[BRAKE_CALLER_BYTES])
+/* False: it is a network, or has a port. */
+static bool respell_address(char caller[BRAKE_CALLER_BYTES])
 {
     char *at = strrchr(caller, '@');
     char *address = at != NULL ? at + 1 : caller;
+    char bare[BRAKE_CALLER_BYTES] = "";
     struct in6_addr parsed;
-    if (inet_pton(AF_INET6, address, &parsed) == 1) {
+    const char *start = address + (address[0] == '[');
+    const char *rest = start + strcspn(start, "]/");
+    memcpy(bare, start, (size_t)(rest - start));
+    bool is_bare = rest[rest[0] == ']'] == '\0';
+    if (inet_pton(AF_INET6, bare, &parsed) == 1) {
         bool is_ipv4 = IN6_IS_ADDR_V4MAPPED(&parsed);
         (void)inet_ntop(is_ipv4 ? AF_INET : AF_INET6, parsed.s6_addr + (is_ipv4 ? 12 : 0),
                         address, (socklen_t)(caller + BRAKE_CALLER_BYTES - address));
+        return is_bare;
     }
+    bare[strcspn(bare, ":")] = '\0';
+    return inet_pton(AF_INET, bare, &parsed) != 1 || strcmp(bare, address) == 0;
 }
 
 bool brake_order_read(struct cs_view json,
@@ -42,7 +51,7 @@ bool brake_order_read(struct cs_view json,
          read_count(json_object_get(order, "rate"), BRAKE_RATE_MAX, &out->rate));
     if (is_valid) {
         memcpy(out->caller, caller.data, caller.bytes);
-        respell_address(out->caller);
+        is_valid = respell_address(out->caller);
     }
     json_decref(order);
     return is_valid ||
@@ -81,7 +90,9 @@ static void add_row(json_t *sum, json_t *row)
 
 static uint64_t load_of(const json_t *row)
 {
-    return inquiry_load_of(number_of(row, "work_us"), number_of(row, "watch_bytes"),
+    return inquiry_load_of(number_of(row, "work_us"),
+                           number_of(row, "watch_bytes") +
+                               number_of(row, "address_bytes"),
                            number_of(row, "waiting"));
 }
 

@@ -28,11 +28,11 @@ bool brake_order_read(struct cs_view json,
                       struct brake_order *out,
                       struct error *out_error);
 
-/* Orders the callers. A leak does no work, so a kB of watches counts as a microsecond. */
+/* Orders the callers. A leak does no work, so 2 kB of memory count as a microsecond. */
 static inline uint64_t
-inquiry_load_of(uint64_t work_us, uint64_t watch_bytes, uint64_t waiting)
+inquiry_load_of(uint64_t work_us, uint64_t held_bytes, uint64_t waiting)
 {
-    return work_us + watch_bytes / 1000 + waiting;
+    return work_us + held_bytes / 2000 + waiting;
 }
 
 /* Appends the sum of the nodes' reports, which take a line each. Malformed ones add nothing. */

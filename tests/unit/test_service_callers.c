@@ -74,8 +74,9 @@ static void strangers_cannot_crowd_users_out_of_the_table(void **state)
 static void a_brake_limits_one_caller_on_all_nodes_for_its_time(void **state)
 {
     (void)state;
-    secure_expect(brake_of("root", "{\"caller\":\"web@0::1\",\"rate\":1,\"seconds\":5}"),
-                  CS_OK, "\"unreached\":[]");
+    secure_expect(
+        brake_of("root", "{\"caller\":\"web@[0::1]\",\"rate\":1,\"seconds\":5}"), CS_OK,
+        "\"unreached\":[]");
     for (int round = 0; round < 2; round++) {
         for (uint32_t seat = 0; seat < 3; seat++) {
             expect_read(seat, "web", CS_NOT_FOUND);
@@ -89,7 +90,7 @@ static void a_brake_limits_one_caller_on_all_nodes_for_its_time(void **state)
     expect_read(secure.follower, "web", CS_NOT_FOUND);
 }
 
-static void renewals_and_begun_calls_pass_a_brake(void **state)
+static void renewals_releases_and_begun_calls_pass_a_brake(void **state)
 {
     (void)state;
     struct request put = secure_request("web", OP_PUT, "web/alive");
@@ -103,6 +104,9 @@ static void renewals_and_begun_calls_pass_a_brake(void **state)
     struct request sequel = secure_request("web", OP_GET, "web/alive");
     sequel.caller.is_sequel = true;
     secure_expect(sequel, CS_OK, "");
+    secure_expect(secure_request("web", OP_DELETE, "web/alive"), CS_DELETED, "");
+    secure_expect(secure_request("root", OP_PUT, "web/alive"), CS_CREATED, "");
+    secure_expect(secure_request("web", OP_DELETE, "web/alive"), CS_OVERLOADED, "");
 }
 
 static void a_brake_never_blocks_its_removal(void **state)
@@ -134,6 +138,10 @@ static void malformed_and_surplus_brakes_are_refused(void **state)
     secure_expect(brake_of("root", "{\"caller\":\"a\",\"seconds\":1}"), CS_MALFORMED, "");
     secure_expect(brake_of("root", "{\"caller\":\"a\",\"seconds\":-1}"), CS_MALFORMED,
                   "");
+    secure_expect(brake_of("root", "{\"caller\":\"::/8\",\"seconds\":0}"), CS_MALFORMED,
+                  "");
+    secure_expect(brake_of("root", "{\"caller\":\"1.2.3.4:5\",\"seconds\":0}"),
+                  CS_MALFORMED, "");
     for (int i = 0; i <= BRAKES_MAX; i++) {
         (void)snprintf(order, sizeof order,
                        "{\"caller\":\"%d\",\"rate\":1,\"seconds\":99}", i);
@@ -175,14 +183,47 @@ static void slow_requests_share_a_line_without_values(void **state)
     assert_null(strstr(log, "hunter2"));
 }
 
+static void a_token_in_a_key_is_cut(void **state)
+{
+    (void)state;
+    secure_expect(secure_request("web", OP_GET, "web/cs1_secret"), CS_NOT_FOUND, "");
+    expect_report("\"key\":\"web/cs1_\"");
+}
+
+static void put_owner_of_ten(void)
+{
+    struct request put = secure_request("root", OP_PUT, "owner");
+    put.command.op.ttl_ms = 2000;
+    secure_expect(put, CS_CREATED, "");
+    for (char key[] = "0"; key[0] <= '9'; key[0]++) {
+        put = secure_request("root", OP_PUT, key);
+        put.command.op.owner = view_of_text("owner");
+        secure_expect(put, CS_CREATED, "");
+    }
+}
+
+static void a_large_expiry_is_logged_but_no_deletion_as_one(void **state)
+{
+    (void)state;
+    put_owner_of_ten();
+    secure_expect(secure_request("root", OP_DELETE, "owner"), CS_DELETED, "");
+    put_owner_of_ten();
+    assert_null(strstr((const char *)secure.audit.data, "keys_expired"));
+    nodes_run(secure.nodes, 4000);
+    assert_non_null(
+        strstr((const char *)secure.audit.data, "keys_expired deleted=11 revision="));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        SECURE_TEST(a_token_in_a_key_is_cut),
+        SECURE_TEST(a_large_expiry_is_logged_but_no_deletion_as_one),
         SECURE_TEST(only_administrators_see_and_brake_callers),
         SECURE_TEST(a_report_sums_the_nodes_and_forgets_idle_callers),
         SECURE_TEST(strangers_cannot_crowd_users_out_of_the_table),
         SECURE_TEST(a_brake_limits_one_caller_on_all_nodes_for_its_time),
-        SECURE_TEST(renewals_and_begun_calls_pass_a_brake),
+        SECURE_TEST(renewals_releases_and_begun_calls_pass_a_brake),
         SECURE_TEST(a_brake_never_blocks_its_removal),
         SECURE_TEST(a_brake_names_the_node_that_it_missed),
         SECURE_TEST(malformed_and_surplus_brakes_are_refused),

@@ -28,6 +28,7 @@ const struct cli_option cli_brake_options[] = {
 struct link {
     const struct remote *remote;
     consens_client_t *client; // NULL: it uses `url`
+    struct target target;
     struct etcd_url url;
 };
 
@@ -35,7 +36,12 @@ static int open_link(const struct remote *remote, struct link *out)
 {
     *out = (struct link){.remote = remote};
     int code = etcd_url_open(remote, &out->url);
-    return code == CLI_CONTINUE ? remote_connect(remote, &out->client) : code;
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    code = target_find(remote->command, &remote->target, &out->target);
+    out->client = code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : NULL;
+    return code == CLI_OK && out->client == NULL ? CLI_USAGE : code;
 }
 
 /* `order` is the JSON of a brake, or NULL. */
@@ -48,6 +54,18 @@ static int ask(struct link *link, const char *order, json_t **out_report)
     consens_request_t *request = request_of(order != NULL ? OP_BRAKE : OP_CALLERS, NULL,
                                             0, order, view_of_text(order).bytes);
     consens_future_t *future = consens_send(link->client, request);
+    // During an upgrade, another endpoint may know the request.
+    for (uint32_t i = 0; i < link->target.endpoints.count &&
+                         consens_future_get(future)->code == CONSENS_MALFORMED;
+         i++) {
+        consens_client_t *other = target_connect(&link->target, 1u << i);
+        if (other != NULL) {
+            consens_future_destroy(&future);
+            consens_client_destroy(&link->client);
+            link->client = other;
+            future = consens_send(other, request);
+        }
+    }
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_check(link->remote, answer);
     if (answer->code == CONSENS_MALFORMED) {
@@ -160,7 +178,8 @@ write_order(const struct remote *remote, struct cs_buffer *out, struct error *wh
     struct brake_order order;
     bool is_valid = brake_order_read(view_of_buffer(out), &order, why);
     buffer_append(out, "", 1);
-    return is_valid || error_set(why, "the caller must be USER, ADDRESS or USER@ADDRESS");
+    return is_valid || error_set(why, "the caller must be USER, ADDRESS or USER@ADDRESS, "
+                                      "without a port or a netmask");
 }
 
 static int show_brakes(const struct remote *remote, const json_t *report)

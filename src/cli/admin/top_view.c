@@ -44,19 +44,21 @@ void top_view_add_callers(const json_t *report, struct cs_buffer *out)
         width = larger(width, strlen(text_of(json_array_get(rows, i), "caller")));
     }
     struct error line;
-    (void)error_set(&line, "%-*s  REQ/S DENY/S WORK%%   KB/S WATCHES WAITS  COSTLIEST",
-                    (int)width, "CALLER");
+    (void)error_set(
+        &line, "%-*s  REQ/S DENY/S WORK%%   KB/S WATCHES WAITS CONNS   MB  COSTLIEST",
+        (int)width, "CALLER");
     add_line(&line, out);
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         const json_t *costliest = json_object_get(row, "costliest");
-        (void)error_set(&line, "%-*s %6lld %6lld %5.1f %6lld %7lld %5lld  %s %s",
-                        (int)width, text_of(row, "caller"), number_of(row, "requests"),
-                        number_of(row, "refusals"),
-                        (double)number_of(row, "work_us") / 1e4,
-                        number_of(row, "bytes") / 1000, number_of(row, "watches"),
-                        number_of(row, "waiting"), text_of(costliest, "operation"),
-                        text_of(costliest, "key"));
+        (void)error_set(
+            &line, "%-*s %6lld %6lld %5.1f %6lld %7lld %5lld %5lld %4lld  %s %s",
+            (int)width, text_of(row, "caller"), number_of(row, "requests"),
+            number_of(row, "refusals"), (double)number_of(row, "work_us") / 1e4,
+            number_of(row, "bytes") / 1000, number_of(row, "watches"),
+            number_of(row, "waiting"), number_of(row, "connections"),
+            number_of(row, "address_bytes") / 1000000, text_of(costliest, "operation"),
+            text_of(costliest, "key"));
         add_line(&line, out);
     }
 }

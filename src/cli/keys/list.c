@@ -60,7 +60,7 @@ static void put_name(struct list_output *listing, struct cs_view name)
 {
     size_t from = listing->out.bytes;
     buffer_append(&listing->out, name.data, name.bytes);
-    if (listing->is_terminal) {
+    if (listing->is_terminal || listing->remote->shows_sizes) {
         escape_mask(listing->out.data + from, name.bytes);
     }
     buffer_append(&listing->out, "\n", 1);

@@ -199,6 +199,13 @@ int etcd_url_call(struct etcd_url *url,
 {
     struct fetch_response response;
     int code = exchange(url, path, body, &response);
+    // During an upgrade, another node may know the path.
+    for (uint32_t i = 1;
+         i < url->endpoints.count && code == CLI_OK && response.status == 404; i++) {
+        json_decref(response.body);
+        url->index = (url->index + 1) % url->endpoints.count;
+        code = exchange(url, path, body, &response);
+    }
     if (code == CLI_OK && response.status == 401 && url->account.name[0] != '\0') {
         json_decref(response.body);
         code = log_in(url);

@@ -58,3 +58,21 @@ bool kv_only_renews(const struct kv *kv, const struct command *command)
     }
     return branches.total.operation_count > 0;
 }
+
+bool kv_only_releases(const struct kv *kv, const struct command *command)
+{
+    struct branches branches;
+    struct kv_item item;
+    if ((command->op.number != OP_DELETE && command->op.number != OP_TXN) ||
+        !state_decode(kv, command, &branches)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < branches.total.operation_count; i++) {
+        if (branches.operations[i].number != OP_DELETE ||
+            kv_get(kv, branches.operations[i].key, &item) != CS_OK ||
+            (item.ttl_ms == 0 && item.lease == 0 && item.owner.bytes == 0)) {
+            return false;
+        }
+    }
+    return branches.total.operation_count > 0;
+}

@@ -91,7 +91,8 @@ static bool is_exempt(const struct replica *replica, const struct request *reque
                       right == NEEDS_BRANCHES || number == OP_LEASE_GRANT ||
                       number == OP_LEASE || number == OP_LEASES;
     return !is_on_data || request->caller.is_sequel ||
-           is_renewal(replica, &request->command);
+           is_renewal(replica, &request->command) ||
+           kv_only_releases(replica_state(replica), &request->command);
 }
 
 bool brakes_admit(struct brakes *brakes,
@@ -101,11 +102,14 @@ bool brakes_admit(struct brakes *brakes,
 {
     const uint64_t now_ms = replica_now_ms(brakes->replica);
     const struct cs_view name = usage_name_of(brakes->usage, identity, &request->caller);
-    struct brake *brake = NULL; // the strictest
+    const struct cs_view address = usage_address_of(&request->caller);
+    const struct usage_row *row = usage_row_of(brakes->usage, identity);
+    const struct cs_view shown = view_of(row->name, row->name_bytes); // cut and masked
+    struct brake *brake = NULL;                                       // the strictest
     for (struct brake *at = brakes->items; at < brakes->items + brakes->count; at++) {
         if (now_ms < at->until_ms &&
             (brake == NULL || at->order.rate < brake->order.rate) &&
-            brake_matches(at, name, usage_address_of(&request->caller))) {
+            (brake_matches(at, name, address) || brake_matches(at, shown, address))) {
             brake = at;
         }
     }

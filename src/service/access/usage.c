@@ -1,7 +1,9 @@
 #include "service/access/usage.h"
 
+#include "api/token.h"
 #include "base/alloc.h"
 #include "base/digest.h"
+#include "base/escape.h"
 #include "base/extremes.h"
 #include "replica/inspect.h"
 #include "wire/branches.h"
@@ -10,6 +12,11 @@
 #include <stdlib.h>
 
 #define MAPPED_PREFIX "::ffff:"
+
+enum {
+    CONNECTION_BYTES = 32 * 1024, // roughly
+    NOTABLE_BYTES = 1024 * 1024,  // an address that holds this much keeps its idle rows
+};
 
 static uint8_t keep(uint8_t *to, size_t capacity_bytes, struct cs_view from)
 {
@@ -108,6 +115,7 @@ __attribute__((noinline)) static uint16_t find_or_add(struct usage *usage,
     row->address_bytes = keep(row->address, sizeof row->address, address);
     row->name_bytes =
         keep(row->name, sizeof row->name, usage_name_of(usage, identity, caller));
+    escape_mask(row->name, row->name_bytes);
     row->next = *chain;
     *chain = index;
     return index;
@@ -139,7 +147,8 @@ void usage_flush(struct usage *usage, uint64_t now_ms)
         row->now = (struct usage_period){0};
         row->since_ms = larger(row->since_ms, usage->period_ms);
         if (row->is_used && row->before.requests + row->before.work == 0 &&
-            row->watches + row->waiting == 0) {
+            row->watches + row->waiting == 0 &&
+            usage_holding_of(row).bytes < NOTABLE_BYTES) {
             release(usage, (uint16_t)i);
         }
     }
@@ -212,6 +221,12 @@ usage_sample_of(const struct usage *usage, const struct command *command, uint64
                                &reason)) {
         sample.key_bytes = keep(sample.key, sizeof sample.key, key_of_txn(&branches));
     }
+    const struct cs_view token = view_of_text(TOKEN_PREFIX);
+    for (size_t at = 0; at + token.bytes < sample.key_bytes; at++) {
+        if (memcmp(sample.key + at, token.data, token.bytes) == 0) {
+            sample.key_bytes = (uint8_t)(at + token.bytes);
+        }
+    }
     return sample;
 }
 
@@ -247,6 +262,18 @@ struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
             (now->costliest.work >= before->costliest.work ? now : before)->costliest};
 }
 
+struct usage_holding usage_holding_of(const struct usage_row *row)
+{
+    const struct cs_view address = view_of(row->address, row->address_bytes);
+    if (!row->is_used) {
+        return (struct usage_holding){0};
+    }
+    const uint64_t count = share_held_by(SHARE_CONNECTIONS, address);
+    return (struct usage_holding){count, count * CONNECTION_BYTES +
+                                             share_held_by(SHARE_WATCHES, address) +
+                                             share_held_by(SHARE_RENEWALS, address)};
+}
+
 uint64_t usage_by_work(const struct usage_row *row)
 {
     return row->now.work + row->before.work;
@@ -254,7 +281,7 @@ uint64_t usage_by_work(const struct usage_row *row)
 
 uint64_t usage_by_watches(const struct usage_row *row)
 {
-    return row->watch_bytes;
+    return row->watch_bytes + usage_holding_of(row).bytes;
 }
 
 const struct usage_row *usage_find_most(const struct usage *usage,

@@ -131,6 +131,14 @@ static inline uint64_t usage_work_us(uint64_t work)
     return (work + 9) / 10;
 }
 
+struct
+    usage_holding { // of all users of an address; rarely also of another (base/shares.h)
+    uint64_t connections;
+    uint64_t bytes; // of those, and of their streams and watches
+};
+
+struct usage_holding usage_holding_of(const struct usage_row *row);
+
 uint64_t usage_by_work(const struct usage_row *row);
 uint64_t usage_by_watches(const struct usage_row *row);
 /* The row with the highest of such a measure. */

@@ -53,6 +53,8 @@ put_caller(const struct replica *replica, const struct usage_row *row, struct js
     json_put_u64(json, "waiting", row->waiting);
     json_put_u64(json, "watches", row->watches);
     json_put_u64(json, "watch_bytes", row->watch_bytes);
+    json_put_u64(json, "connections", usage_holding_of(row).connections);
+    json_put_u64(json, "address_bytes", usage_holding_of(row).bytes);
     put_costliest(&rates.costliest, json);
     put_node(replica, json);
     json_close_object(json);
@@ -67,7 +69,7 @@ static void put_callers(const struct brakes *brakes, struct json *json)
         uint64_t work = usage_rates_of(row, replica_now_ms(brakes->replica)).work;
         ranked[i].row = row;
         ranked[i].load =
-            inquiry_load_of(usage_work_us(work), row->watch_bytes, row->waiting);
+            inquiry_load_of(usage_work_us(work), usage_by_watches(row), row->waiting);
         ranked[i].load = larger(ranked[i].load, row->watches > 0);
     }
     qsort(ranked, usage->end, sizeof *ranked, compare_loads);

@@ -20,6 +20,7 @@ other() { code --interface 127.0.0.9 "$(url 1)/$1" "${@:2}"; }
 other $'big%1B' -XPUT --data-binary "$(printf %099999d 0)" >out
 like "top names a caller of another node" '\|127\.0\.0\.9 .* put big\\x1b' "$(run top)"
 like 'and the node that does not report' "not reached: $(field 2 node) " "$(run top)"
+like 'an old endpoint is passed over' 'CALLER.*exit 0' "$(run top --endpoints "tcp://127.0.0.1:$((ports[2] + 20000)),$(url 1)")"
 is 'which takes no offence' 0 "$(field 2 frames_dropped)"
 script -qfc "'$consens' top" screen </dev/null &>out &
 helpers+=($!)
@@ -65,7 +66,8 @@ is "a certificate's name is the user" app "$("$consens" top --json | jq -r '.cal
 like 'an unverified server gets no request' 'certificate is refused.*exit 6' "$(run top --cacert root.pem)"
 like 'nor does another host' 'hostname mismatch.*exit 6' "$(run top --endpoints "${at/127.0.0.1/localhost}")"
 is 'a metrics URL has neither page' '404 404' "$(code "$metrics/-/callers") $(code "$metrics/-/brake" -d '{}')"
-like 'a client URL sets a brake' 'app is braked.*exit 0' "$(run brake app 0 --for 5m)"
+like 'a client URL sets a brake, and a lock is still released' 'app is braked.* 0$' \
+    "$(etcdctl lock l -- "$consens" brake app 0 --for 5m 2>&1) $?"
 like 'its caller is refused' 'too many requests' "$(etcdctl put a b 2>&1)"
 like 'but keeps its lease' 'keepalived with TTL' "$(etcdctl lease keep-alive --once "$lease" 2>&1)"
 ask() { code --cacert ca.pem --cert app.pem --key app.key "$at$1" "${@:2}"; }
@@ -76,3 +78,5 @@ like 'and removes no brake' 'exit 6' "$(run brake app off)"
 like "root's certificate does" 'no brake is set.*exit 0' "$(run brake app off --cert root.pem --key root.key)"
 like "and so does root's password" 'CALLER.*exit 0' "$(ETCDCTL_USER=root:secret run top)"
 like 'but no wrong one' 'authentication failed.*exit 6' "$(run top --user root:wrong)"
+is 'top counts the failed login, and the connection' true "$("$consens" top --json --user root:secret |
+    jq 'any(.callers[]; .user == "" and .refusals > 0 and .connections > 0)')"

@@ -1,0 +1,48 @@
+#include "service/access/expiry_log.h"
+
+#include "base/extremes.h"
+#include "base/text.h"
+#include "replica/inspect.h"
+
+enum { KEYS_MIN = 10, QUIET_MS = 10 * 1000 };
+
+void expiry_log_flush(struct expiry_log *log)
+{
+    const uint64_t count = log->count;
+    log->count = 0;
+    if (count < KEYS_MIN || log->revision == log->commanded_revision ||
+        replica_lag_ms(log->replica) == RESPONSE_LAG_UNKNOWN ||
+        (replica_now_ms(log->replica) < log->quiet_until_ms &&
+         count < 2 * log->logged_count)) {
+        return;
+    }
+    log->logged_count = count;
+    log->quiet_until_ms = replica_now_ms(log->replica) + QUIET_MS;
+    struct cs_buffer line = {0};
+    text_append(&line, "event=keys_expired deleted=");
+    text_append_u64(&line, count);
+    text_append(&line, " revision=");
+    text_append_u64(&line, log->revision);
+    text_append(&line, " key=");
+    audit_quote(&line, view_of(log->key, log->key_bytes));
+    audit_log_event(log->callbacks, &line);
+}
+
+void expiry_log_add(struct expiry_log *log, const struct kv_change *change)
+{
+    if (change->revision != log->revision) {
+        expiry_log_flush(log);
+        log->revision = change->revision;
+        log->key_bytes = smaller(change->item.key.bytes, sizeof log->key);
+        store_view(log->key, view_of(change->item.key.data, log->key_bytes));
+    }
+    log->count++;
+}
+
+void expiry_log_skip(struct expiry_log *log, uint64_t revision)
+{
+    if (revision != log->revision) {
+        expiry_log_flush(log);
+    }
+    log->commanded_revision = revision;
+}
