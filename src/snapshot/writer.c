@@ -140,11 +140,11 @@ enum wal_status snapshot_writer_append(struct snapshot_writer *writer,
     }
     size_t disk_bytes = snapshot_disk_bytes(chunk->bytes);
     memset(chunk->data + chunk->bytes, 0, disk_bytes - chunk->bytes);
+    add_to_parity(writer, chunk->data, disk_bytes); // after the write, the cache is cold
     enum wal_status status = write_piece(writer, chunk->data, chunk->bytes);
     if (status != WAL_OK) {
         return status;
     }
-    add_to_parity(writer, chunk->data, disk_bytes);
     chunk->bytes = 0;
     writer->chunk_count++;
     return writer->chunk_count % SNAPSHOT_GROUP_CHUNKS == 0 ? end_group(writer) : WAL_OK;
