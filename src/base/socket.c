@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -59,6 +60,29 @@ void socket_dealer_close(void *socket, int poll)
  * libzmq closes sockets asynchronously, so the name is unbound immediately: after a restart within
  * the process another owner may have the same address.
  */
+/* Runs on any thread. */
+static void free_sent(void *data, void *hint)
+{
+    (void)hint;
+    TSAN_TAKE_OVER(data);
+    free(data);
+}
+
+bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
+{
+    zmq_msg_t message;
+    CHECK(zmq_msg_init_data(&message, buffer->data, buffer->bytes, free_sent, NULL) == 0);
+    TSAN_HAND_OVER(buffer->data);
+    *buffer = (struct cs_buffer){0};
+    while (zmq_msg_send(&message, socket, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            CHECK(zmq_msg_close(&message) == 0);
+            return false;
+        }
+    }
+    return true;
+}
+
 bool socket_pair_open(struct socket_pair *pair,
                       void *zmq_context,
                       const char *name,

@@ -48,6 +48,9 @@ socket_dealer_open(void *zmq_context, const char *endpoint, int poll, void *even
 /* Call it before closing `poll`. Accepts NULL. */
 void socket_dealer_close(void *socket, int poll);
 
+/* Sends without a copy and without blocking. Takes the buffer's memory, even if it fails. */
+bool socket_send_buffer(void *socket, struct cs_buffer *buffer);
+
 /* Two connected in-process sockets, one for each of two threads. */
 struct socket_pair {
     void *near;

@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "base/text.h"
-#include "base/tsan.h"
 #include "peers/dealer.h"
 #include "peers/dialing.h"
 #include "peers/lookup.h"
@@ -214,28 +213,12 @@ static bool peer_send(struct peer *peer, struct cs_view frame)
            zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0;
 }
 
-/* Runs on any thread. */
-static void free_frame(void *data, void *hint)
-{
-    (void)hint;
-    TSAN_TAKE_OVER(data);
-    free(data);
-}
-
 bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
 {
     if (frame->bytes < PEER_LARGE_FRAME_BYTES || !may_send(peer)) {
         return peer_send(peer, view_of_buffer(frame));
     }
-    zmq_msg_t message;
-    CHECK(zmq_msg_init_data(&message, frame->data, frame->bytes, free_frame, NULL) == 0);
-    TSAN_HAND_OVER(frame->data);
-    *frame = (struct cs_buffer){0};
-    bool is_sent = zmq_msg_send(&message, peer->dealer, ZMQ_DONTWAIT) >= 0;
-    if (!is_sent) {
-        CHECK(zmq_msg_close(&message) == 0);
-    }
-    return is_sent;
+    return socket_send_buffer(peer->dealer, frame);
 }
 
 bool peer_send_urgent(struct peer *peer, struct cs_view frame)

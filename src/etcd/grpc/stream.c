@@ -327,6 +327,11 @@ static void take_messages(struct stream *stream)
         memmove(stream->input.data, rest.data, rest.bytes);
         stream->input.bytes = rest.bytes;
     }
+    if (stream->input.bytes > 0 && stream->reserved_bytes > stream->input.bytes) {
+        // Growing step by step would copy the message again.
+        (void)buffer_reserve(&stream->input,
+                             stream->reserved_bytes - stream->input.bytes);
+    }
 }
 
 /* ---- turns ---- */

@@ -179,12 +179,14 @@ static void send_queued(struct inproc *inproc)
         struct cs_view rest = bundle_open(bytes);
         bytes = bundle_take(&rest);
     }
-    if (inproc->queued_count > 0 && !send_bytes(inproc, bytes)) {
+    if (queued->bytes > QUEUED_BYTES_MAX && inproc->lane == NULL) {
+        inproc->has_failed |= !socket_send_buffer(inproc->socket, queued);
+    } else if (inproc->queued_count > 0 && !send_bytes(inproc, bytes)) {
         inproc->has_failed = true;
     }
     inproc->queued_count = 0;
     queued->bytes = 0;
-    if (queued->capacity_bytes > (size_t)2 * QUEUED_BYTES_MAX || inproc->lane != NULL) {
+    if (inproc->lane != NULL) {
         buffer_fini(queued);
     }
 }

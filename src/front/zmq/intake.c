@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/socket.h"
+#include "base/tsan.h"
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
 #include "front/zmq/long_keys.h"
@@ -402,6 +403,7 @@ static uint32_t serve_messages(struct router *router,
 {
     struct cs_view bytes =
         view_of(zmq_msg_data(&router->message), zmq_msg_size(&router->message));
+    TSAN_TAKE_OVER(zmq_msg_data(&router->message));
     struct cs_view rest =
         router->settings.is_inner ? bundle_open(bytes) : view_of(NULL, 0);
     uint32_t work = 0;
