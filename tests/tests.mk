@@ -302,6 +302,12 @@ tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
 	    $(sort $(wildcard tests/system/tsan*.sh)) $(THREADED)
 
+TSAN_ETCD := 84_etcd_locks 85_etcd_json_h2 86_etcd_accounts 86_etcd_clients 88_etcd_ports 94_etcd_judge
+tsan-etcd: $(LOADTEST) ## system tests of etcd's API on four threads, under TSan
+	@$(MAKE) --no-print-directory VARIANT=tsan program
+	@CONSENS=build/tsan/consens CONSENS_THREADS=4 EACH_JOBS=$(JOBS) tests/tools/each.sh \
+	    tests/system/85_etcd_threads.sh $(TSAN_ETCD:%=tests/system/%.sh)
+
 sanitized: ## build all that check-full runs under ASan; ONLY as for `make unit`
 	@$(MAKE) --no-print-directory VARIANT=asan program $(REPLAYS) \
 	    $(patsubst $(B)/%,build/asan/%,$(UNIT_TESTS) $(SCENARIOS))

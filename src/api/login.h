@@ -43,6 +43,7 @@ struct password_job {
     // To compare it with; password_cost_of() is not 0. "": the job stores a new hash here.
     char hash[PASSWORD_HASH_BYTES + 1];
     uint32_t cost;      // of a new hash
+    uint32_t index;     // differs among the jobs that run at once
     bool has_succeeded; // the result: the password is right, or the hash is made
 };
 

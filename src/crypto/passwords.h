@@ -1,6 +1,6 @@
 /*
- * passwords.h - the thread that runs bcrypt, one job at a time. The service chooses the jobs and
- * bounds their rate (service/logins.h). The thread starts with the first job.
+ * passwords.h - runs bcrypt, each job on a thread of its own. The service chooses the jobs and
+ * bounds their number and rate (service/logins.h).
  *
  * Thread: one owner.
  */
@@ -15,12 +15,12 @@ struct passwords;
 void passwords_run(struct password_job *job);
 
 struct passwords *passwords_new(void);
-/* Waits for a running job. Accepts NULL. */
+/* Waits for the running jobs. Accepts NULL. */
 void passwords_destroy(struct passwords **passwords);
 /* It is readable from the end of a job until passwords_take(). */
 int passwords_descriptor(const struct passwords *passwords);
 
-/* The last job must have been taken. False: there is no thread, and no result will follow. */
+/* The last job with its index must have been taken. False: no thread, so no result will follow. */
 bool passwords_start(struct passwords *passwords, const struct password_job *job);
 /* Returns true once for each job, after its end. */
 bool passwords_take(struct passwords *passwords, struct password_job *out_job);

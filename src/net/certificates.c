@@ -346,8 +346,10 @@ const struct settings *certificates_settings(const struct certificates *certific
     return certificates->settings;
 }
 
-SSL *certificates_new_ssl(struct certificates *certificates)
+SSL *certificates_new_ssl(struct certificates *certificates, uint64_t *out_generation)
 {
+    *out_generation =
+        atomic_load(&certificates->generation); // never ahead of the context
     CHECK(pthread_mutex_lock(&certificates->lock) == 0);
     SSL *ssl = SSL_new(certificates->context);
     CHECK(pthread_mutex_unlock(&certificates->lock) == 0);

@@ -33,10 +33,10 @@ void certificates_refresh(struct certificates *certificates,
                           struct validity_report out[VALIDITY_SUBJECTS]);
 
 const struct settings *certificates_settings(const struct certificates *certificates);
-SSL *certificates_new_ssl(struct certificates *certificates);
+SSL *certificates_new_ssl(struct certificates *certificates, uint64_t *out_generation);
 void certificates_free_ssl(struct certificates *certificates, SSL *ssl);
 
-struct verdict {         // on a client's certificate; starts zeroed
+struct verdict {         // on a client's certificate
     uint64_t generation; // of the CAs
     int64_t until_s;     // when to verify again
     int result;          // X509_V_OK or the reason; a failure is final

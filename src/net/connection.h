@@ -7,6 +7,7 @@
 #ifndef CONSENS_NET_CONNECTION_H
 #define CONSENS_NET_CONNECTION_H
 
+#include "base/pool.h"
 #include "net/http.h"
 #include "net/ports.h"
 #include "net/strangers.h"
@@ -51,7 +52,11 @@ struct connection {           // starts zeroed, except `descriptor`
         TAILQ_ENTRY(connection) links;
         uint32_t phase;
         bool is_excess;
+        bool is_polled; // its first step is over
         uint64_t since_ms;
+        struct pool_job job; // has data while the pool has it
+        bool has_result;     // of that job
+        enum tls_step result;
     } handshake;
     // For its owner:
     uint32_t state;

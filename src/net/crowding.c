@@ -8,7 +8,7 @@
 #include "base/socket_memory.h"
 
 enum {
-    CONNECTION_BYTES = 320 + SOCKET_MEMORY_IDLE_BYTES,
+    CONNECTION_BYTES = 368 + SOCKET_MEMORY_IDLE_BYTES,
     SPARE_FILES = 256, // for other clients, which cannot make an idle connection close
     CONNECTIONS_MIN = 256, // even without memory
 };

@@ -16,17 +16,33 @@ enum {
     SHARE_MIN = 16,
 };
 
+enum { BEGINNING_PER_THREAD = 2 };
+
+static void compute(void *data)
+{
+    struct connection *connection = data;
+    connection->handshake.result = tls_shake_hands(connection->tls);
+    connection->handshake.has_result = true;
+}
+
 bool handshakes_init(struct handshakes *all)
 {
     for (int phase = 0; phase < PHASES; phase++) {
         TAILQ_INIT(&all->lists[phase]);
     }
     all->poll = all->certificates != NULL ? epoll_create1(EPOLL_CLOEXEC) : -1;
+    if (all->poll >= 0 && all->thread_count > 1) {
+        all->pool = pool_new("tls", all->thread_count, compute);
+        return all->pool != NULL &&
+               epoll_ctl(all->poll, EPOLL_CTL_ADD, pool_descriptor(all->pool),
+                         &(struct epoll_event){.events = EPOLLIN}) == 0;
+    }
     return all->certificates == NULL || all->poll >= 0;
 }
 
 void handshakes_fini(struct handshakes *all)
 {
+    pool_destroy(&all->pool);
     if (all->poll >= 0) {
         (void)close(all->poll);
     }
@@ -58,6 +74,10 @@ void handshakes_remove(struct handshakes *all, struct connection *connection)
     if (connection->handshake.phase == PHASE_BEGUN) {
         (void)epoll_ctl(all->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
         all->count--;
+        all->beginning_count -= connection->handshake.is_polled ? 0 : 1;
+    }
+    if (connection->handshake.job.data != NULL) {
+        pool_recall(all->pool, &connection->handshake.job);
     }
 }
 
@@ -80,6 +100,13 @@ struct connection *handshakes_find_next(const struct handshakes *all)
     }
     return all->count < all->count_max - all->count_max / RESERVED_PART
                ? find_waiting(all, PHASE_WAITING_EXCESS)
+               : NULL;
+}
+
+struct connection *handshakes_find_due(const struct handshakes *all)
+{
+    return all->beginning_count <= BEGINNING_PER_THREAD * all->thread_count
+               ? handshakes_find_next(all)
                : NULL;
 }
 
@@ -130,6 +157,11 @@ void handshakes_note_stalled(struct handshakes *all)
 
 struct connection *handshakes_take_ready(const struct handshakes *all)
 {
+    struct connection *done = all->pool != NULL ? pool_take(all->pool) : NULL;
+    if (done != NULL) {
+        done->handshake.job.data = NULL;
+        return done;
+    }
     struct epoll_event event;
     return all->count > 0 && epoll_wait(all->poll, &event, 1, 0) == 1 ? event.data.ptr
                                                                       : NULL;
@@ -137,7 +169,6 @@ struct connection *handshakes_take_ready(const struct handshakes *all)
 
 enum tls_step handshakes_step(struct handshakes *all, struct connection *connection)
 {
-    int operation = EPOLL_CTL_MOD;
     if (connection->handshake.phase != PHASE_BEGUN) {
         handshakes_remove(all, connection);
         enter(all, connection, PHASE_BEGUN);
@@ -147,16 +178,29 @@ enum tls_step handshakes_step(struct handshakes *all, struct connection *connect
         if (connection->role.is_etcd && !connection->role.is_metrics) {
             tls_offer_http2(connection->tls);
         }
-        operation = EPOLL_CTL_ADD;
+        all->beginning_count++;
     }
-    enum tls_step step = tls_shake_hands(connection->tls);
+    if (!connection->handshake.has_result) {
+        connection->handshake.job.data = connection;
+        if (all->pool != NULL && pool_give(all->pool, &connection->handshake.job)) {
+            return TLS_WANTS_INPUT;
+        }
+        connection->handshake.job.data = NULL;
+        compute(connection);
+    }
+    enum tls_step step = connection->handshake.result;
+    int operation = connection->handshake.is_polled ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
+    all->beginning_count -= connection->handshake.is_polled ? 0 : 1;
+    connection->handshake.is_polled = true;
+    connection->handshake.has_result = false;
     if (step == TLS_ESTABLISHED && connection->handshake.is_excess) {
         all->finished_ms = clock_now_ms();
     }
     if (step == TLS_ESTABLISHED || step == TLS_FAILED) {
         return step;
     }
-    struct epoll_event event = {.events = step == TLS_WANTS_INPUT ? EPOLLIN : EPOLLOUT,
+    struct epoll_event event = {.events = EPOLLONESHOT |
+                                          (step == TLS_WANTS_INPUT ? EPOLLIN : EPOLLOUT),
                                 .data.ptr = connection};
     return epoll_ctl(all->poll, operation, connection->descriptor, &event) == 0
                ? step

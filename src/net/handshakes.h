@@ -18,11 +18,14 @@
 
 enum handshake_phase { PHASE_WAITING, PHASE_WAITING_EXCESS, PHASE_BEGUN, PHASES };
 
-struct handshakes { // starts zeroed, except the first three
+struct handshakes { // starts zeroed, except the first four
     struct certificates *certificates;
-    uint32_t count_max; // of begun ones
-    uint32_t grace_ms;  // a younger one does not lose its place
-    int poll;           // readable while handshakes_take_ready() has one
+    uint32_t count_max;    // of begun ones
+    uint32_t grace_ms;     // a younger one does not lose its place
+    uint32_t thread_count; // above 1, a pool computes the steps
+    struct pool *pool;
+    uint32_t beginning_count; // of begun ones whose first step is not over
+    int poll;                 // readable while handshakes_take_ready() has one
     uint32_t count;
     uint32_t stalled_count;               // closed in a row, without a long pause
     uint64_t stalled_ms;                  // when the last was closed
@@ -50,10 +53,12 @@ struct connection *handshakes_find_stalled(const struct handshakes *all);
 void handshakes_note_stalled(struct handshakes *all);
 /* The one that can begin now, or NULL. */
 struct connection *handshakes_find_next(const struct handshakes *all);
-/* One that has begun and whose client has responded, or NULL. */
+/* The same, but NULL while the threads have enough to do, so that the order is decided late. */
+struct connection *handshakes_find_due(const struct handshakes *all);
+/* One whose client has responded, or whose step the pool has computed; or NULL. */
 struct connection *handshakes_take_ready(const struct handshakes *all);
 
-/* Begins or continues a handshake. */
+/* Begins or continues a handshake. TLS_WANTS_INPUT also means that the pool has it. */
 enum tls_step handshakes_step(struct handshakes *all, struct connection *connection);
 
 #endif

@@ -97,6 +97,7 @@ start_threads(struct http *http, const struct ports *ports, struct error *out_er
                                              .channel_context =
                                                  http->fronts.channel_context};
     struct listener_limits limits = LIMITS;
+    limits.handshake_threads = http->settings->thread_count;
     limits.handshakes = (uint32_t)memory_scale(limits.handshakes);
     limits.partial_bytes = memory_scale(limits.partial_bytes);
     if (make_workers(http)) {

@@ -240,11 +240,11 @@ static bool step_handshakes(struct listener *listener)
     if (was_ready) {
         step_handshake(listener, connection);
     }
-    connection = handshakes_find_next(&listener->handshakes);
+    connection = handshakes_find_due(&listener->handshakes);
     if (connection != NULL) {
         step_handshake(listener, connection);
     }
-    return was_ready || handshakes_find_next(&listener->handshakes) != NULL ||
+    return was_ready || handshakes_find_due(&listener->handshakes) != NULL ||
            handshakes_find_stalled(&listener->handshakes) != NULL;
 }
 
@@ -504,16 +504,18 @@ struct listener *listener_start(const struct ports *ports,
                                 const struct listener_workers *workers)
 {
     struct listener *listener = alloc_bytes(sizeof *listener);
-    *listener = (struct listener){.limits = *limits,
-                                  .workers = *workers,
-                                  .ports = *ports,
-                                  .poll = epoll_create1(EPOLL_CLOEXEC),
-                                  .handshakes = {.certificates = certificates,
-                                                 .count_max = limits->handshakes,
-                                                 .grace_ms = limits->stalled_ms},
-                                  .log.is_as_etcd = ports->is_as_etcd,
-                                  .lock = PTHREAD_MUTEX_INITIALIZER,
-                                  .strangers.share = limits->address_share};
+    *listener =
+        (struct listener){.limits = *limits,
+                          .workers = *workers,
+                          .ports = *ports,
+                          .poll = epoll_create1(EPOLL_CLOEXEC),
+                          .handshakes = {.certificates = certificates,
+                                         .count_max = limits->handshakes,
+                                         .thread_count = limits->handshake_threads,
+                                         .grace_ms = limits->stalled_ms},
+                          .log.is_as_etcd = ports->is_as_etcd,
+                          .lock = PTHREAD_MUTEX_INITIALIZER,
+                          .strangers.share = limits->address_share};
     for (int state = 0; state < STATES; state++) {
         TAILQ_INIT(&listener->held[state]);
     }

@@ -32,6 +32,7 @@ struct listener_limits {
     // The memory of strangers, except for handshakes. As much again for the incomplete heads of
     // other connections, and for reserved output. Beyond each, the oldest of that kind is closed.
     size_t partial_bytes;
+    uint32_t handshake_threads; // up to 1: the listener computes them itself
 };
 
 struct listener_workers { // any thread may call these; they must not block

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "net/pem.h"
 #include "net/tls_context.h"
 
 #include <errno.h>
@@ -89,9 +90,8 @@ struct tls *tls_new(struct certificates *certificates, int descriptor)
     struct tls *tls = alloc_bytes(sizeof *tls);
     BIO *bio = BIO_new(socket_method);
     CHECK(bio != NULL);
-    *tls = (struct tls){.certificates = certificates,
-                        .ssl = certificates_new_ssl(certificates),
-                        .descriptor = descriptor};
+    *tls = (struct tls){.certificates = certificates, .descriptor = descriptor};
+    tls->ssl = certificates_new_ssl(certificates, &tls->verdict.generation);
     BIO_set_data(bio, tls);
     BIO_set_init(bio, 1);
     SSL_set_bio(tls->ssl, bio, bio);
@@ -139,6 +139,11 @@ static void note_client(struct tls *tls)
         return;
     }
     tls->has_certificate = true;
+    const STACK_OF(X509) *chain = SSL_get0_verified_chain(tls->ssl);
+    // The first request need not repeat the handshake's verification.
+    if (chain != NULL && SSL_get_verify_result(tls->ssl) == X509_V_OK) {
+        tls->verdict.until_s = pem_find_validity(chain).until_s;
+    }
     const X509_NAME *subject = X509_get_subject_name(certificate);
     int index = -1;
     int count = 0;

@@ -442,6 +442,7 @@ static void create_service(struct engine *engine, const char *version)
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
         .password_cost = engine->settings->as_etcd.bcrypt_cost,
+        .password_jobs = engine->settings->thread_count,
         .login_ttl_s = engine->settings->as_etcd.login_ttl_s,
         .etcd_url = engine->urls.etcd,
         .inner_etcd_url = engine->urls.inner_etcd,

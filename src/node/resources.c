@@ -21,7 +21,7 @@ enum {
     CLIENT_FILES_MIN = 64, // for connections of ZeroMQ clients
     REQUEST_FILES = 3, // for each of server/http/threads: a request, a long poll, a spare
     // Engine, log (2), snapshots, logging, listener, streams, civetweb's master, ZeroMQ (2),
-    // socket memory.
+    // socket memory. Those of base/pool.h start on demand, and may fail to.
     OTHER_THREADS = 11,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
@@ -33,7 +33,8 @@ enum {
     TIGHT_BLOCK_BYTES = 256 * 1024,
     AMPLE_BYTES = 1024 * 1024 * 1024,
     // glibc would make eight for each core, and malloc_trim() shortens only the first.
-    HEAPS_MAX = 3,
+    HEAPS_MIN = 3,
+    BUDGET_BYTES_PER_HEAP = 512 * 1024 * 1024,
     LIMIT_POLL_MS = 2000,
 };
 
@@ -88,6 +89,15 @@ bool resources_try_threads(uint32_t threads, struct error *out_error)
     return true;
 }
 
+void resources_limit_heaps(const struct settings *settings)
+{
+    // Threads that share a heap wait for each other: each further one of gRPC and TLS adds a heap.
+    uint64_t count = HEAPS_MIN + 2 * minus(settings->thread_count, 1);
+    count =
+        smaller(count, larger(settings->budget_bytes / BUDGET_BYTES_PER_HEAP, HEAPS_MIN));
+    (void)mallopt(M_ARENA_MAX, (int)count); // NOLINT(concurrency-mt-unsafe): at the start
+}
+
 void resources_tune_allocator(void)
 {
     static int tuned_bytes;
@@ -99,7 +109,6 @@ void resources_tune_allocator(void)
         (void)mallopt(M_MMAP_THRESHOLD, bytes);
         (void)mallopt(M_TRIM_THRESHOLD,
                       bytes == KEPT_BLOCK_BYTES ? KEPT_END_BYTES : bytes);
-        (void)mallopt(M_ARENA_MAX, HEAPS_MAX);
         // NOLINTEND(concurrency-mt-unsafe)
     }
 }

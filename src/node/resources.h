@@ -30,6 +30,9 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error);
  */
 bool resources_try_threads(uint32_t threads, struct error *out_error);
 
+/* Limits the number of glibc's heaps by the threads and the memory budget. */
+void resources_limit_heaps(const struct settings *settings);
+
 /*
  * Makes glibc reuse the memory of large values instead of mapping new pages for each, if the memory
  * budget allows. trim.h returns that memory to the system. Call it again as the data changes.

@@ -299,6 +299,7 @@ static int serve(const struct settings *settings, const char *version)
         return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
     memory_set_budget(settings->budget_bytes);
+    resources_limit_heaps(settings);
     resources_tune_allocator();
     int sockets_error = socket_memory_start();
     if (sockets_error != 0) {

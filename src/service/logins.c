@@ -1,6 +1,7 @@
 #include "service/logins.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "kv/auth/accounts.h"
 #include "service/pending/login_queue.h"
 #include "wire/auth_change.h"
@@ -15,19 +16,26 @@ enum {
     PAUSE_MAX_MS = 1000,
 };
 
+struct job {
+    bool is_running;
+    bool is_change; // it makes a hash
+    bool is_decoy;  // it stands for the check of an account that does not exist
+    struct guess guess;
+    uint64_t started_ms;
+};
+
 struct login_room {
     struct login_queue queue;
     uint64_t last_number;
     uint64_t deadlines_ms;
     uint64_t key_retry_ms;
-    // The job
-    bool is_running;
-    bool is_change;       // it, or the last one, makes a hash for a change
+    struct job jobs[LIMIT_THREADS];
+    uint32_t job_count;
+    bool is_hashing;      // changes run one at a time, and so keep their order
+    bool was_change;      // the last job that started
     struct login *change; // NULL: that request has ended
-    bool is_decoy;        // it stands for the check of an account that does not exist
-    struct guess guess;
-    uint64_t started_ms;
     uint64_t pause_until_ms;
+    uint64_t single_until_ms; // a check starts only if no other job runs
 };
 
 static const char TOO_MANY[] =
@@ -262,10 +270,8 @@ void logins_add(struct logins *logins,
         refuse_stranger(logins, from, CS_STOPPING, "");
         return;
     }
-    if (given.secret.bytes > PASSWORD_BYTES_MAX) {
-        given.secret.bytes =
-            PASSWORD_BYTES_MAX; // as in etcd, where such a hash may come from
-    }
+    // As in etcd, where such a hash may come from.
+    given.secret.bytes = smaller(given.secret.bytes, PASSWORD_BYTES_MAX);
     if (given.user.bytes > LIMIT_ACCOUNT_NAME_BYTES || has_zero(given.secret)) {
         given.user.bytes = 0; // no account has this name
     }
@@ -366,65 +372,103 @@ finish_change(struct logins *logins, struct login *login, const struct password_
 
 /* ---- jobs ---- */
 
-/* Changes and logins take turns. */
-static void maybe_start_job(struct logins *logins)
+/* False: a running job checks the same guess, and its result also serves this login. */
+static bool
+prepare_check(struct logins *logins, struct login *login, struct password_job *job)
 {
     struct login_room *room = logins->room;
-    bool has_login =
-        room->queue.counts[LOGIN_QUEUED] > 0 && now_of(logins) >= room->pause_until_ms;
-    bool has_change = room->queue.counts[LOGIN_HASHING] > 0;
-    if (room->is_running || (!has_login && !has_change)) {
-        return;
-    }
-    room->is_change = has_change && !(has_login && room->is_change);
-    struct login *login =
-        login_queue_choose(&room->queue, room->is_change ? LOGIN_HASHING : LOGIN_QUEUED);
-    struct password_job job = {.cost = own_cost(logins)};
-    memcpy(job.password, login->password, sizeof job.password);
-    if (room->is_change) {
-        room->change = login;
-    } else {
-        const struct cs_view hash = hash_of(
-            logins, kv_account_by_name(replica_state(logins->replica), name_of(login)));
-        room->is_decoy = hash.bytes == 0;
-        room->guess = login->guess =
-            guess_of(&room->queue.guesses, name_of(login), login->password, hash);
-        if (!room->is_decoy) {
-            memcpy(job.hash, hash.data, hash.bytes);
+    const struct cs_view hash = hash_of(
+        logins, kv_account_by_name(replica_state(logins->replica), name_of(login)));
+    login->guess = guess_of(&room->queue.guesses, name_of(login), login->password, hash);
+    login_queue_gather(&room->queue, &login->guess);
+    for (uint32_t i = 0; i < LIMIT_THREADS; i++) {
+        if (room->jobs[i].is_running &&
+            guess_is_same(&room->jobs[i].guess, &login->guess)) {
+            return false;
         }
     }
-    const struct service_callbacks *callbacks = &logins->responder->callbacks;
-    room->started_ms = now_of(logins);
-    room->is_running = callbacks->start_password(callbacks->context, &job);
-    OPENSSL_cleanse(job.password, sizeof job.password);
-    if (!room->is_running) {
-        refuse(logins, login, CS_OVERLOADED);
+    store_view(job->hash, hash);
+    return true;
+}
+
+/* Responds to the logins with this guess, or queues them again if it has no result. */
+static void judge_all(struct logins *logins, const struct guess *guess)
+{
+    struct login_queue *queue = &logins->room->queue;
+    login_queue_gather(queue, guess);
+    for (uint32_t i = queue->counts[LOGIN_CHECKING]; i-- > 0;) {
+        if (guess_is_same(&queue->stages[LOGIN_CHECKING][i]->guess, guess)) {
+            judge(logins, queue->stages[LOGIN_CHECKING][i]);
+        }
     }
+}
+
+/* Changes and logins take turns. Returns whether another job may start. */
+static bool maybe_start_job(struct logins *logins)
+{
+    struct login_room *room = logins->room;
+    bool has_login = room->queue.counts[LOGIN_QUEUED] > 0 &&
+                     now_of(logins) >= room->pause_until_ms &&
+                     (room->job_count == 0 || now_of(logins) >= room->single_until_ms);
+    bool has_change = room->queue.counts[LOGIN_HASHING] > 0 && !room->is_hashing;
+    if (room->job_count >= larger(logins->settings->password_jobs, 1) ||
+        (!has_login && !has_change)) {
+        return false;
+    }
+    bool is_change = room->was_change = has_change && !(has_login && room->was_change);
+    struct login *login =
+        login_queue_choose(&room->queue, is_change ? LOGIN_HASHING : LOGIN_QUEUED);
+    struct password_job job = {.cost = own_cost(logins)};
+    if (!is_change && !prepare_check(logins, login, &job)) {
+        return true;
+    }
+    while (room->jobs[job.index].is_running) {
+        job.index++;
+    }
+    struct job *own = &room->jobs[job.index];
+    *own = (struct job){.is_change = is_change,
+                        .is_decoy = job.hash[0] == '\0',
+                        .guess = login->guess,
+                        .started_ms = now_of(logins)};
+    const struct service_callbacks *callbacks = &logins->responder->callbacks;
+    memcpy(job.password, login->password, sizeof job.password);
+    own->is_running = callbacks->start_password(callbacks->context, &job);
+    OPENSSL_cleanse(job.password, sizeof job.password);
+    if (!own->is_running) {
+        refuse(logins, login, CS_OVERLOADED);
+        judge_all(logins, &own->guess);
+        return false;
+    }
+    room->job_count++;
+    room->is_hashing = room->is_hashing || is_change;
+    room->change = is_change ? login : room->change;
+    return true;
 }
 
 void logins_take_job(struct logins *logins, const struct password_job *job)
 {
     struct login_room *room = logins->room;
-    room->is_running = false;
-    if (room->is_change) {
+    struct job *own = &room->jobs[job->index];
+    own->is_running = false;
+    room->job_count--;
+    if (own->is_change) {
+        room->is_hashing = false;
         if (room->change != NULL) {
             finish_change(logins, room->change, job);
         }
         return;
     }
-    bool is_right = job->has_succeeded && !room->is_decoy;
-    uint64_t took_ms = now_of(logins) - room->started_ms;
-    guesses_store(&room->queue.guesses, &room->guess, is_right);
+    bool is_right = job->has_succeeded && !own->is_decoy;
+    uint64_t took_ms = now_of(logins) - own->started_ms;
+    guesses_store(&room->queue.guesses, &own->guess, is_right);
     if (!is_right) {
-        room->pause_until_ms =
-            now_of(logins) + (took_ms < PAUSE_MAX_MS ? took_ms : PAUSE_MAX_MS);
+        room->pause_until_ms = now_of(logins) + smaller(took_ms, PAUSE_MAX_MS);
+        // Waiting this long costs a caller as many guesses as all threads then check at once.
+        room->single_until_ms =
+            larger(room->single_until_ms,
+                   now_of(logins) + 2 * took_ms * logins->settings->password_jobs);
     }
-    for (uint32_t i = room->queue.counts[LOGIN_QUEUED]; i-- > 0;) {
-        struct login *login = room->queue.stages[LOGIN_QUEUED][i];
-        if (memcmp(&login->guess, &room->guess, sizeof room->guess) == 0) {
-            judge(logins, login);
-        }
-    }
+    judge_all(logins, &own->guess);
 }
 
 /* ---- a turn ---- */
@@ -537,7 +581,8 @@ void logins_flush(struct logins *logins)
          i++) {
         judge(logins, login_queue_choose(&room->queue, LOGIN_READY));
     }
-    maybe_start_job(logins);
+    while (maybe_start_job(logins)) {
+    }
 }
 
 uint64_t logins_next_ms(const struct logins *logins)

@@ -1,12 +1,13 @@
 /*
  * logins.h - the requests that need bcrypt or random bytes: `login`, and `auth_change` (U11).
  *
- *   login        BARRIER --> READY: for the budget of guesses --> QUEUED: for bcrypt --> response
+ *   login        BARRIER --> READY: for the budget of guesses --> QUEUED --> CHECKING --> response
  *                              +--> the result is known: response
  *   auth_change  with a password: HASHING, and then a write like any other
  *
- * Another thread runs one job at a time, and pauses after a wrong password for as long as the job
- * took. Strangers wait here, so they occupy no place of other requests.
+ * Other threads run the jobs. After a wrong password, checks pause for as long as the job took, and
+ * then run one at a time for a while, so more threads allow no more guesses.
+ * Strangers wait here, so they occupy no place of other requests.
  *
  * Thread: engine only.
  */

@@ -77,6 +77,7 @@ struct service_settings {
     uint32_t security;               // enum service_security
     bool audits_writes;
     uint32_t password_cost; // bcrypt's, for new passwords; 0: the default
+    uint32_t password_jobs; // at once, up to LIMIT_THREADS; 0 counts as 1
     uint32_t login_ttl_s;   // 0: the default
     const char
         *etcd_url; // at which clients reach etcd's API of this node; NULL or "": off

@@ -155,6 +155,7 @@ tier_check_release() {
     step unit-asan-slow counts "${make[@]}" VARIANT=asan ONLY="$slow" unit
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
     step tsan counts "${make[@]}" tsan-system
+    step etcd-tsan counts env TEST_TIMEOUT=900 "${make[@]}" tsan-etcd
     # http_serve edits the settings of a running server between requests. The others have one thread, and take minutes.
     step unit-tsan counts env TEST_TIMEOUT=900 "${make[@]}" VARIANT=tsan unit \
         EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"

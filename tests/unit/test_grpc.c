@@ -4,6 +4,7 @@
 #include "etcd/grpc/grpc.h"
 
 #include "base/log.h"
+#include "etcd/grpc/totals.h"
 #include "net/channel.h"
 #include "unit/support/grpc_client.h"
 
@@ -263,7 +264,26 @@ static void a_stranger_can_cancel_all_calls_but_not_endlessly(void **state)
     assert_int_equal(fake.request_count, 0);
 }
 
-/* ---- the thread ---- */
+/* ---- the threads ---- */
+
+static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
+{
+    (void)state;
+    struct totals totals = {.thread_count = 2};
+    struct hub busy = {.totals = &totals};
+    struct hub other = {.totals = &totals};
+    assert_true(totals_take(&busy, QUOTA_POOLED, 4, true));
+    assert_false(totals_must_wake(&busy));
+    assert_false(totals_take(&busy, QUOTA_POOLED, 1, false));
+    assert_false(totals_take(&other, QUOTA_POOLED, 1, false));
+    totals_release(&busy, QUOTA_POOLED, 2);
+    assert_false(totals_take(&busy, QUOTA_POOLED, 1, true));
+    assert_true(totals_must_wake(&busy));
+    totals_withdraw(&other);
+    assert_true(totals_take(&other, QUOTA_POOLED, 1, true));
+    assert_true(totals_take(&busy, QUOTA_POOLED, 1, true));
+    assert_int_equal(totals.taken[QUOTA_POOLED], 4);
+}
 
 // Hands over a connection that has sent `frames`.
 static int connect_to(struct grpc *grpc)
@@ -308,7 +328,7 @@ static void await_requests(uint32_t count)
     assert_int_equal(fake.request_count, count);
 }
 
-static void the_thread_replaces_strangers_drains_and_stops(void **state)
+static void the_threads_replace_strangers_drain_and_stop(void **state)
 {
     (void)state;
     static struct progress progress;
@@ -316,6 +336,7 @@ static void the_thread_replaces_strangers_drains_and_stops(void **state)
     descriptors_set_pool(2);
     struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
                                                         .progress = &progress,
+                                                        .thread_count = 3,
                                                         .has_strangers = true});
     assert_non_null(grpc);
     // The response is larger than the socket's buffer.
@@ -355,6 +376,7 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     descriptors_set_pool(LIMIT_OPEN_FILES);
     struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
                                                         .progress = &progress,
+                                                        .thread_count = 3,
                                                         .has_strangers = true});
     assert_non_null(grpc);
     static const size_t PERCENTS[] = {30, 45, 30};
@@ -437,7 +459,8 @@ int main(void)
         TEST(a_call_behind_goaway_does_not_run),
         TEST(a_stranger_can_cancel_all_calls_but_not_endlessly),
         TEST(the_largest_stranger_is_closed_at_their_limit_of_memory),
-        TEST(the_thread_replaces_strangers_drains_and_stops),
+        TEST(the_threads_replace_strangers_drain_and_stop),
+        cmocka_unit_test(a_thread_may_fill_a_quota_but_yields_to_one_that_waits),
     };
     log_set_level(LOG_LEVEL_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -115,9 +115,24 @@ static void hierarchies_are_found_wherever_they_are_mounted(void **state)
     assert_int_equal(cgroup_memory_bytes("m"), 4000);
 }
 
+static void the_smallest_cpu_limit_is_rounded_up(void **state)
+{
+    (void)state;
+    put("c/proc/self/cgroup", "3:cpu,cpuacct:/\n0::/a\n");
+    put("c/sys/fs/cgroup/a/cpu.max", "max 100000\n");
+    put("c/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+    put("c/sys/fs/cgroup/cpu/cpu.cfs_period_us", "50000\n");
+    assert_int_equal(cgroup_count_cores("c"), UINT64_MAX);
+    put("c/sys/fs/cgroup/cpu.max", "550000 100000\n");
+    assert_int_equal(cgroup_count_cores("c"), 6);
+    put("c/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "200000\n");
+    assert_int_equal(cgroup_count_cores("c"), 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_smallest_cpu_limit_is_rounded_up),
         cmocka_unit_test(a_machine_without_limits_counts_whole),
         cmocka_unit_test(the_smallest_limit_on_the_way_up_holds),
         cmocka_unit_test(version_one_and_containers_are_understood),

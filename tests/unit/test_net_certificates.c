@@ -71,7 +71,7 @@ static void settle(void)
 // `is_right` compares the certificate of a new connection with NAME.pem.
 static bool serves(bool (*is_right)(X509 *served, X509 *named), const char *name)
 {
-    SSL *ssl = certificates_new_ssl(certificates);
+    SSL *ssl = certificates_new_ssl(certificates, &(uint64_t){0});
     X509 *named = tls_rig_read(name);
     bool result = is_right(SSL_get_certificate(ssl), named);
     X509_free(named);
@@ -280,7 +280,7 @@ static void an_unusable_file_is_explained_at_the_start(void **state)
 static SSL *accept_client(const char *name)
 {
     SSL *client = tls_rig_client("cluster", name);
-    SSL *server = certificates_new_ssl(certificates);
+    SSL *server = certificates_new_ssl(certificates, &(uint64_t){0});
     BIO *ends[2];
     assert_true(BIO_new_bio_pair(&ends[0], 0, &ends[1], 0));
     SSL_set_bio(client, ends[0], ends[0]);

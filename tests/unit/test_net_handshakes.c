@@ -261,7 +261,18 @@ static void a_crowd_is_patient_with_itself_until_many_stall(void **state)
     handshakes_fini(&all);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+static int set_up_pool(void **state)
+{
+    int result = set_up(state);
+    limits.handshake_threads = 3;
+    return result;
+}
+
+#define TEST(name)                                                                       \
+    cmocka_unit_test_setup_teardown(name, set_up, tear_down),                            \
+    {                                                                                    \
+#name "_with_a_pool", name, set_up_pool, tear_down, NULL                         \
+    }
 
 int main(void)
 {

@@ -153,15 +153,15 @@ static void an_unknown_key_near_to_nothing_gets_the_list(void **state)
 static void a_key_under_the_wrong_parent_is_sent_home(void **state)
 {
     (void)state;
-    assert_refused("server\n    threads = 5\n",
-                   "three.cfg:2: unknown key \"threads\" in server; it belongs in "
+    assert_refused("server\n    names = 5\n",
+                   "three.cfg:2: unknown key \"names\" in server; it belongs in "
                    "server/http");
     assert_refused("peer = \"tcp://127.0.0.1:1\"\n",
                    "three.cfg:1: unknown key \"peer\" at the top level; it belongs in "
                    "cluster/node/NAME");
     assert_refused(
-        "server\n    http\n        threads = 5\n            more = 1\n",
-        "three.cfg:4: server/http/threads is a single value and cannot contain keys");
+        "server\n    http\n        names = 5\n            more = 1\n",
+        "three.cfg:4: server/http/names is a single value and cannot contain keys");
 }
 
 static void sections_take_no_value_and_keys_need_one(void **state)

@@ -160,6 +160,7 @@ static void flood(uint32_t count, const char *password, uint32_t source_count)
 static void equal_logins_share_one_check(void **state)
 {
     (void)state;
+    service_at(secure.leader)->settings.password_jobs = 4;
     begin_flood();
     flood(2000, "pg", 2000);
     accounts_run(3 * (uint64_t)ACCOUNTS_JOB_MS);
@@ -189,6 +190,19 @@ static void a_flood_is_bounded_and_lets_a_right_login_through(void **state)
     assert_int_equal(service_at(secure.leader)->responder.waiters.count, 0);
 }
 
+static void more_threads_check_at_once_but_allow_no_more_guesses(void **state)
+{
+    (void)state;
+    enum { JOBS = 4, ROUNDS = 10 };
+    service_at(secure.leader)->settings.password_jobs = JOBS;
+    begin_flood();
+    flood(100, NULL, 8);
+    accounts_run(ACCOUNTS_JOB_MS);
+    assert_int_equal(fake_bcrypt_job_count, JOBS);
+    accounts_run((uint64_t)ROUNDS * 2 * ACCOUNTS_JOB_MS);
+    assert_in_range(fake_bcrypt_job_count, ROUNDS, JOBS + ROUNDS);
+}
+
 static void a_known_password_cannot_be_guessed_faster(void **state)
 {
     (void)state;
@@ -211,6 +225,7 @@ int main(void)
         ACCOUNTS_TEST(an_unknown_user_costs_the_same_check),
         ACCOUNTS_TEST(a_hash_with_an_absurd_cost_is_refused),
         ACCOUNTS_TEST(equal_logins_share_one_check),
+        ACCOUNTS_TEST(more_threads_check_at_once_but_allow_no_more_guesses),
         ACCOUNTS_TEST(a_flood_is_bounded_and_lets_a_right_login_through),
         ACCOUNTS_TEST(a_known_password_cannot_be_guessed_faster),
     };

@@ -67,11 +67,13 @@ static bool read_link(struct hub *hub)
 {
     size_t memory_bytes_max = hub->memory_bytes + RESPONSE_BYTES_MAX;
     const uint64_t end_ms = clock_now_ms() + SLICE_MS;
+    const uint32_t sharing_count = memory_is_ample() ? 1 : hub->totals->thread_count;
     uint32_t count = 0;
     hub->part_count = 0;
     hub->may_have_responses = true;
     while (hub->may_have_responses && count < RESPONSES_MAX &&
-           hub->memory_bytes < memory_bytes_max && hub->part_count < PARTS_MAX &&
+           hub->memory_bytes < memory_bytes_max &&
+           hub->part_count * sharing_count < PARTS_MAX &&
            (count % TIMED_RESPONSES != TIMED_RESPONSES - 1 || clock_now_ms() < end_ms)) {
         hub->may_have_responses = etcd_link_receive(hub->link);
         count += hub->may_have_responses ? 1 : 0;

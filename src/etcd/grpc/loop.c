@@ -309,5 +309,10 @@ void loop_send(struct loop *loop)
 {
     maybe_greet(loop);
     flush_all(loop);
+    // MEMORY_FIXED_BYTES allows for only one full recycler.
+    if (loop->recycler.bytes * loop->all->totals.thread_count > RECYCLER_BYTES_MAX &&
+        !memory_is_ample()) {
+        recycler_empty(&loop->recycler);
+    }
     totals_publish(&loop->hub);
 }

@@ -1,5 +1,5 @@
 /*
- * totals.h - the sums over all gRPC threads, to which the node's limits apply (B2).
+ * totals.h - the sums over all gRPC threads, to which the node's limits apply (B6).
  *
  * A sum changes with every call, so a thread publishes its part once a turn. A quota is counted at
  * once. One thread may take all of a quota, but yields to a waiting thread that holds little.

@@ -25,6 +25,11 @@ struct guess {
     uint8_t digest[GUESS_BYTES];
 };
 
+static inline bool guess_is_same(const struct guess *one, const struct guess *other)
+{
+    return memcmp(one, other, sizeof *one) == 0;
+}
+
 enum guess_result { GUESS_OPEN = 0, GUESS_RIGHT, GUESS_WRONG };
 
 struct guesser { // the counters of a login's address, connection and name

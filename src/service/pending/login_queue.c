@@ -37,6 +37,15 @@ void login_queue_move(struct login_queue *queue,
     login_queue_enter(queue, login, stage);
 }
 
+void login_queue_gather(struct login_queue *queue, const struct guess *guess)
+{
+    for (uint32_t i = queue->counts[LOGIN_QUEUED]; i-- > 0;) {
+        if (guess_is_same(&queue->stages[LOGIN_QUEUED][i]->guess, guess)) {
+            login_queue_move(queue, queue->stages[LOGIN_QUEUED][i], LOGIN_CHECKING);
+        }
+    }
+}
+
 struct login *login_queue_choose(struct login_queue *queue, enum login_stage stage)
 {
     if (stage != LOGIN_HASHING && ++queue->choices[stage] % RANDOM_EVERY == 0) {

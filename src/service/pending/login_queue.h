@@ -18,6 +18,7 @@ enum login_stage {
     LOGIN_BARRIER,
     LOGIN_READY,
     LOGIN_QUEUED,
+    LOGIN_CHECKING,
     LOGIN_HASHING,
     LOGIN_STAGES
 };
@@ -31,7 +32,7 @@ struct login {
     uint64_t number; // rises with each arrival
     uint64_t deadline_ms;
     uint64_t barrier_id;
-    struct guess guess; // QUEUED
+    struct guess guess; // QUEUED and CHECKING
     uint32_t action;    // HASHING; so are the next two
     uint32_t generation;
     uint64_t user;
@@ -58,6 +59,9 @@ void login_queue_leave(struct login_queue *queue, const struct login *login);
 void login_queue_move(struct login_queue *queue,
                       struct login *login,
                       enum login_stage stage);
+
+/* Moves the queued logins with this guess to LOGIN_CHECKING. */
+void login_queue_gather(struct login_queue *queue, const struct guess *guess);
 
 /*
  * The next of a stage that is not empty: that whose address, connection and name have guessed

@@ -9,8 +9,8 @@ uint32_t fake_bcrypt_job_count;
 static const struct nodes *attached;
 static uint64_t took_ms;
 static uint64_t drawn;
-static struct password_job jobs[NODES_MAX];
-static uint64_t job_ends_ms[NODES_MAX]; // 0: none is running
+static struct password_job jobs[NODES_MAX * LIMIT_THREADS];
+static uint64_t job_ends_ms[NODES_MAX * LIMIT_THREADS]; // 0: none is running
 
 static uint64_t draw(void)
 {
@@ -24,17 +24,18 @@ static uint64_t wall_us(void)
 
 static bool start_password(void *context, const struct password_job *given)
 {
-    uint32_t seat = ((const struct nodes_node *)context)->seat;
-    struct password_job *job = &jobs[seat];
+    uint32_t at =
+        ((const struct nodes_node *)context)->seat * LIMIT_THREADS + given->index;
+    struct password_job *job = &jobs[at];
     char hash[PASSWORD_HASH_BYTES + 1];
-    CHECK(job_ends_ms[seat] == 0);
+    CHECK(job_ends_ms[at] == 0);
     *job = *given;
     (void)snprintf(
         hash, sizeof hash, "$2a$10$%053llx",
         (unsigned long long)digest_64(job->password, strlen(job->password), 0));
     job->has_succeeded = job->hash[0] == '\0' || strcmp(job->hash, hash) == 0;
     memcpy(job->hash, hash, sizeof hash);
-    job_ends_ms[seat] = attached->now_ms + took_ms;
+    job_ends_ms[at] = attached->now_ms + took_ms;
     fake_bcrypt_job_count++;
     return true;
 }
@@ -43,10 +44,10 @@ void fake_bcrypt_run(struct nodes *nodes, uint64_t ms)
 {
     for (uint64_t i = 0; i < ms; i++) {
         nodes_run(nodes, 1);
-        for (uint32_t seat = 0; seat < nodes->count; seat++) {
-            if (job_ends_ms[seat] != 0 && nodes->now_ms >= job_ends_ms[seat]) {
-                job_ends_ms[seat] = 0;
-                service_on_password(nodes->node[seat].service, &jobs[seat],
+        for (uint32_t at = 0; at < nodes->count * LIMIT_THREADS; at++) {
+            if (job_ends_ms[at] != 0 && nodes->now_ms >= job_ends_ms[at]) {
+                job_ends_ms[at] = 0;
+                service_on_password(nodes->node[at / LIMIT_THREADS].service, &jobs[at],
                                     nodes->now_ms);
             }
         }
