@@ -16,20 +16,12 @@ enum {
     PAUSE_MAX_MS = 1000,
 };
 
-struct job {
-    bool is_running;
-    bool is_change; // it makes a hash
-    bool is_decoy;  // it stands for the check of an account that does not exist
-    struct guess guess;
-    uint64_t started_ms;
-};
-
 struct login_room {
     struct login_queue queue;
     uint64_t last_number;
     uint64_t deadlines_ms;
     uint64_t key_retry_ms;
-    struct job jobs[LIMIT_THREADS];
+    struct login_job jobs[LIMIT_THREADS];
     uint32_t job_count;
     bool is_hashing;      // changes run one at a time, and so keep their order
     bool was_change;      // the last job that started
@@ -76,10 +68,9 @@ static struct login_room *open_room(struct logins *logins)
 {
     if (logins->room == NULL) {
         logins->room = alloc_zeroed(1, sizeof *logins->room);
-        uint64_t *salt = logins->room->queue.guesses.salt;
-        for (size_t i = 0; i < sizeof logins->room->queue.guesses.salt / sizeof *salt;
-             i++) {
-            salt[i] = logins->responder->callbacks.draw();
+        struct guesses *guesses = &logins->room->queue.guesses;
+        for (size_t i = 0; i < sizeof guesses->salt / sizeof *guesses->salt; i++) {
+            guesses->salt[i] = logins->responder->callbacks.draw();
         }
     }
     return logins->room;
@@ -206,9 +197,8 @@ admit(struct logins *logins, struct login *login, const struct account *account)
 static uint32_t own_cost(const struct logins *logins)
 {
     uint32_t cost = logins->settings->password_cost;
-    return cost >= PASSWORD_COST_MIN && cost <= PASSWORD_COST_LAST
-               ? cost
-               : PASSWORD_COST_DEFAULT;
+    bool is_valid = cost >= PASSWORD_COST_MIN && cost <= PASSWORD_COST_LAST;
+    return is_valid ? cost : PASSWORD_COST_DEFAULT;
 }
 
 static bool is_too_costly(const struct logins *logins, struct cs_view hash)
@@ -425,11 +415,11 @@ static bool maybe_start_job(struct logins *logins)
     while (room->jobs[job.index].is_running) {
         job.index++;
     }
-    struct job *own = &room->jobs[job.index];
-    *own = (struct job){.is_change = is_change,
-                        .is_decoy = job.hash[0] == '\0',
-                        .guess = login->guess,
-                        .started_ms = now_of(logins)};
+    struct login_job *own = &room->jobs[job.index];
+    *own = (struct login_job){.is_change = is_change,
+                              .is_decoy = job.hash[0] == '\0',
+                              .guess = login->guess,
+                              .started_ms = now_of(logins)};
     const struct service_callbacks *callbacks = &logins->responder->callbacks;
     memcpy(job.password, login->password, sizeof job.password);
     own->is_running = callbacks->start_password(callbacks->context, &job);
@@ -448,7 +438,7 @@ static bool maybe_start_job(struct logins *logins)
 void logins_take_job(struct logins *logins, const struct password_job *job)
 {
     struct login_room *room = logins->room;
-    struct job *own = &room->jobs[job->index];
+    struct login_job *own = &room->jobs[job->index];
     own->is_running = false;
     room->job_count--;
     if (own->is_change) {
@@ -464,9 +454,8 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
     if (!is_right) {
         room->pause_until_ms = now_of(logins) + smaller(took_ms, PAUSE_MAX_MS);
         // Waiting this long costs a caller as many guesses as all threads then check at once.
-        room->single_until_ms =
-            larger(room->single_until_ms,
-                   now_of(logins) + 2 * took_ms * logins->settings->password_jobs);
+        uint64_t single_ms = 2 * took_ms * logins->settings->password_jobs;
+        room->single_until_ms = larger(room->single_until_ms, now_of(logins) + single_ms);
     }
     judge_all(logins, &own->guess);
 }

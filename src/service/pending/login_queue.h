@@ -43,6 +43,14 @@ struct login {
     uint8_t name[];
 };
 
+struct login_job { // of bcrypt
+    bool is_running;
+    bool is_change; // it makes a hash
+    bool is_decoy;  // it stands for the check of an account that does not exist
+    struct guess guess;
+    uint64_t started_ms;
+};
+
 struct login_queue {
     struct guesses guesses;
     struct login *stages[LOGIN_STAGES][LOGINS_MAX];
