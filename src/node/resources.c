@@ -25,11 +25,10 @@ enum {
     OTHER_THREADS = 11,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
-    // Smaller blocks come from a heap. It is above the buffer of the largest frame or slot,
-    // because each page of a new mapping costs a fault.
+    // Smaller blocks come from a heap, and so much may remain free at its end. It is above the
+    // buffer of the largest frame or slot, because each page of a new mapping costs a fault.
     KEPT_BLOCK_BYTES = 8 * 1024 * 1024,
-    KEPT_END_BYTES = 32 * 1024 * 1024, // may remain free at the end of a heap
-    // Both of these while clients have less than AMPLE_BYTES: each heap would keep its own peak.
+    // The same while clients have less than AMPLE_BYTES: each heap would keep its own peak.
     TIGHT_BLOCK_BYTES = 256 * 1024,
     AMPLE_BYTES = 1024 * 1024 * 1024,
     // glibc would make eight for each core, and malloc_trim() shortens only the first.
@@ -107,8 +106,7 @@ void resources_tune_allocator(void)
         // Setting the thresholds also stops glibc from raising them dynamically.
         // NOLINTBEGIN(concurrency-mt-unsafe): other threads may use either value
         (void)mallopt(M_MMAP_THRESHOLD, bytes);
-        (void)mallopt(M_TRIM_THRESHOLD,
-                      bytes == KEPT_BLOCK_BYTES ? KEPT_END_BYTES : bytes);
+        (void)mallopt(M_TRIM_THRESHOLD, bytes);
         // NOLINTEND(concurrency-mt-unsafe)
     }
 }

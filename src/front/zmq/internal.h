@@ -103,7 +103,7 @@ void responses_refuse(struct router *router,
                       struct call *call,
                       uint32_t index,
                       const struct refusal *refusal);
-/* Sends the responses that wait in router->bundle. */
+/* Sends the responses that wait in router->bundle, and the events in router->fanout. */
 void responses_flush(struct router *router);
 /* Removes the request from its client's share of pending requests. */
 void responses_release_share(struct router *router, struct call *call, struct part *part);

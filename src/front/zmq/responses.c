@@ -11,7 +11,7 @@
 #include "wire/bundle.h"
 #include "wire/client_response.h"
 
-enum { KEPT_BYTES_MAX = 64 * 1024, COUNTER_BYTES_MAX = 20, BUNDLE_BYTES = 8 * 1024 };
+enum { KEPT_BYTES_MAX = 64 * 1024, COUNTER_BYTES_MAX = 20, BUNDLE_BYTES = 32 * 1024 };
 
 const char RESPONSES_UNREAD[] =
     "this client has too many unread responses: read them, or request fewer large "
@@ -53,7 +53,7 @@ static void send_message(struct router *router,
     }
 }
 
-void responses_flush(struct router *router)
+static void send_bundle(struct router *router)
 {
     struct client *client = router->bundle_client;
     const struct cs_view envelope = {0};
@@ -71,16 +71,22 @@ void responses_flush(struct router *router)
     router->bundle.bytes = 0;
 }
 
+void responses_flush(struct router *router)
+{
+    send_bundle(router);
+    fanout_flush(&router->fanout, router->socket);
+}
+
 /* Only a link of etcd's API with further requests gets bundles. False: send the response now. */
 static bool
 maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
 {
     bool is_wanted = router->settings.is_inner && client->unread != NULL &&
                      !client->is_lane && client->call_count > 1 &&
-                     bytes.bytes < BUNDLE_BYTES / 2;
+                     bytes.bytes < BUNDLE_BYTES / 8;
     if (!is_wanted || client != router->bundle_client ||
         router->bundle.bytes + bytes.bytes > BUNDLE_BYTES) {
-        responses_flush(router);
+        send_bundle(router);
     }
     if (!is_wanted) {
         return false;
@@ -449,7 +455,7 @@ bool router_send_event(struct router *router,
     }
     router->scratch.bytes = 0;
     pack(router, &call->one, &sent, &router->scratch);
-    responses_flush(router);
+    send_bundle(router);
     if (send_head(router, call->client, envelope)) {
         zmq_msg_t message;
         client_make_event(&router->clients, call->client,

@@ -115,7 +115,6 @@ void router_close(struct router **router_slot)
         return;
     }
     responses_flush(router);
-    fanout_flush(&router->fanout, router->socket);
     conn_monitor_close(&router->monitor);
     if (router->socket != NULL) {
         socket_set(router->socket, ZMQ_LINGER, CLOSE_LINGER_MS);
@@ -167,7 +166,6 @@ bool router_tick(struct router *router, uint64_t now_ms)
     if (router->settings.is_inner) { // the other fronts end their own streams
         bool has_output = router->bundle_client != NULL || router->fanout.trunk_count > 0;
         responses_flush(router);
-        fanout_flush(&router->fanout, router->socket);
         return has_output;
     }
     clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);

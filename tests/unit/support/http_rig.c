@@ -255,6 +255,7 @@ static void *run_engine(void *rig_pointer)
         while (router_receive(rig->port, &taker) > 0) {
         }
         tell_line(rig);
+        (void)router_tick(rig->port, 0);
     }
     return NULL;
 }
