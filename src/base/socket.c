@@ -76,7 +76,7 @@ bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
     *buffer = (struct cs_buffer){0};
     while (zmq_msg_send(&message, socket, ZMQ_DONTWAIT) < 0) {
         if (errno != EINTR) {
-            CHECK(zmq_msg_close(&message) == 0);
+            (void)zmq_msg_close(&message);
             return false;
         }
     }

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/spare.h"
 #include "config/environment.h"
 
@@ -381,8 +382,8 @@ void consens_client_set_discovery(consens_client_t *client, bool is_on)
 
 void consens_client_set_sessions(consens_client_t *client, uint32_t count)
 {
-    count = count < CONSENS_SESSIONS_MAX ? count : CONSENS_SESSIONS_MAX;
-    atomic_store(&client->sessions_max, count > 0 ? count : 1);
+    count = (uint32_t)smaller(larger(count, 1), CONSENS_SESSIONS_MAX);
+    atomic_store(&client->sessions_max, count);
 }
 
 void consens_client_destroy(consens_client_t **client_slot)
