@@ -56,10 +56,6 @@ void socket_dealer_close(void *socket, int poll)
     }
 }
 
-/*
- * libzmq closes sockets asynchronously, so the name is unbound immediately: after a restart within
- * the process another owner may have the same address.
- */
 /* Runs on any thread. */
 static void free_sent(void *data, void *hint)
 {
@@ -83,6 +79,10 @@ bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
     return true;
 }
 
+/*
+ * libzmq closes sockets asynchronously, so the name is unbound immediately: after a restart within
+ * the process another owner may have the same address.
+ */
 bool socket_pair_open(struct socket_pair *pair,
                       void *zmq_context,
                       const char *name,
