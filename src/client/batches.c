@@ -29,13 +29,17 @@ enum batch_kind batches_kind_of(const struct consens_request *request)
 
 bool batches_admits(const struct try_batch *batch, uint32_t link, uint64_t timeout_ms)
 {
-    return batch->count == 0 || (batch->count < BATCH_TRIES_MAX && batch->link == link &&
+    uint32_t count_max = batch->has_session && batch->requests.bytes < BATCH_SESSION_BYTES
+                             ? BATCH_TRIES_MAX
+                             : BATCH_TRIES;
+    return batch->count == 0 || (batch->count < count_max && batch->link == link &&
                                  batch->timeout_ms == timeout_ms);
 }
 
 void batches_add(struct try_batch *batch, uint32_t link, const struct request *request)
 {
     CHECK(batches_admits(batch, link, request->timeout_ms));
+    batch->has_session = request->command.session != 0;
     batch->link = link;
     batch->timeout_ms = request->timeout_ms;
     batch->ids[batch->count++] = request->ticket;

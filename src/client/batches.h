@@ -13,7 +13,10 @@
 #include "client/request.h"
 
 enum {
-    BATCH_TRIES_MAX = 64,     // several batches keep the client and the node busy at once
+    BATCH_TRIES = 64, // several batches keep the client and the node busy at once
+    // Sessions bound the writes in flight, so small ones go together, and share a sync.
+    BATCH_TRIES_MAX = 256,
+    BATCH_SESSION_BYTES = 64 * 1024,
     BATCH_VALUE_BYTES = 4096, // a larger value gains little, and delays the others
 };
 
@@ -29,6 +32,7 @@ struct try_batch {
     uint32_t link;
     uint64_t timeout_ms;
     uint32_t count;
+    bool has_session; // its last try
     uint64_t ids[BATCH_TRIES_MAX];
     struct cs_buffer requests; // packed
 };

@@ -75,7 +75,7 @@ static void only_calls_that_wait_alike_share_a_message(void **state)
     for (int i = 0; i < 5; i++) {
         queue(hand, alone[i]);
     }
-    for (int i = 0; i < BATCH_TRIES_MAX + 1; i++) {
+    for (int i = 0; i < BATCH_TRIES + 1; i++) {
         queue(hand, get());
     }
     client_hand_pass(hand, 0);
@@ -85,7 +85,7 @@ static void only_calls_that_wait_alike_share_a_message(void **state)
     for (int i = 0; i < 5; i++) {
         (void)expect(hand, 0, i < 2 ? OP_PUT : OP_GET, 1);
     }
-    (void)expect(hand, 0, OP_GET, BATCH_TRIES_MAX);
+    (void)expect(hand, 0, OP_GET, BATCH_TRIES);
     (void)expect(hand, 0, OP_GET, 1);
     assert_true(client_hand_is_quiet(hand, 0));
     destroy_futures();
