@@ -29,6 +29,7 @@ static const char *const inner[] = {
     "peer_queue_messages",
     "step_trace_bytes",
     // They follow from limits on the page, or only make clients wait.
+    "threads",
     "unread_times_max",
     "guarded_cases",
     "open_files",

@@ -186,9 +186,25 @@ static void frequent_responses_have_the_bytes_of_protobuf_c(void **state)
     }
 }
 
+static void only_a_whole_plain_put_is_borrowed(void **state)
+{
+    (void)state;
+    static const char LEASED[] = "\x0a\x01k\x12\x02vv\x18\x07";
+    Pb__PutRequest put;
+    for (size_t cut = 0; cut < sizeof LEASED; cut++) {
+        assert_int_equal(message_borrow_put(view_of(LEASED, cut), &put),
+                         cut == 0 || cut == 3 || cut == 7);
+    }
+    assert_true(message_borrow_put(view_of(LEASED, 7), &put));
+    assert_true(view_is_text(message_view(put.key), "k"));
+    assert_ptr_equal(put.value.data, LEASED + 5);
+    assert_int_equal(put.value.len, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_whole_plain_put_is_borrowed),
         cmocka_unit_test(frequent_responses_have_the_bytes_of_protobuf_c),
         cmocka_unit_test_teardown(the_deepest_message_fits_a_small_stack, release),
         cmocka_unit_test_teardown(many_small_fields_take_bounded_memory, release),

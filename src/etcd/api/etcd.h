@@ -67,9 +67,10 @@ struct etcd_method {
     // It may last for hours, and needs a link on a lane of its own. The transport reads that link
     // only as fast as the client reads, which holds the engine back.
     bool is_lasting;
-    bool is_public;                     // it needs no credential, and ignores a bad one
-    bool needs_root;                    // of an account; tokens need only be valid
-    bool serves_early;                  // also while the node loads its data
+    bool borrows_put;  // its PutRequest is needed only during etcd_call_receive()
+    bool is_public;    // it needs no credential, and ignores a bad one
+    bool needs_root;   // of an account; tokens need only be valid
+    bool serves_early; // also while the node loads its data
     const struct etcd_handler *handler; // NULL: the method is not offered
     const char *advice; // why it is refused; with a handler: unless started as etcd
 };

@@ -28,7 +28,7 @@ static const char MOVING[] =
 // A method with two JSON paths has two rows. The frequent methods come first.
 // clang-format off
 const struct etcd_method ETCD_METHODS[] = {
-    {METHOD(KV "Put", "/kv/put", put_request, put)},
+    {METHOD(KV "Put", "/kv/put", put_request, put), .borrows_put = true},
     {METHOD(KV "Range", "/kv/range", range_request, range)},
     {METHOD(KV "Txn", "/kv/txn", txn_request, txn)},
     {METHOD(KV "DeleteRange", "/kv/deleterange", delete_request, delete)},

@@ -289,7 +289,11 @@ static void deliver(struct stream *stream, struct cs_view bytes)
     const struct etcd_method *method = stream->fields.method;
     struct arena arena = {0};
     struct error error = {0};
-    ProtobufCMessage *request = message_unpack(method->request, bytes, &arena, &error);
+    Pb__PutRequest put;
+    ProtobufCMessage *request =
+        method->borrows_put && message_borrow_put(bytes, &put)
+            ? &put.base
+            : message_unpack(method->request, bytes, &arena, &error);
     etcd_count_received(stream->session->hub->etcd, bytes.bytes);
     if (method->takes_stream || method->is_lasting) { // others keep it until they respond
         grants_release(stream);

@@ -140,6 +140,22 @@ ProtobufCMessage *message_unpack(const ProtobufCMessageDescriptor *type,
     return message;
 }
 
+bool message_borrow_put(struct cs_view bytes, Pb__PutRequest *out)
+{
+    ProtobufCBinaryData *const fields[] = {&out->key, &out->value};
+    *out = (Pb__PutRequest)PB__PUT_REQUEST__INIT;
+    for (unsigned i = 0; i < 2 && bytes.bytes > 0; i++) {
+        uint64_t number = 0;
+        if (!take_varint(&bytes, 1, &number) || number != ((i + 1) << 3 | WIRE_BYTES) ||
+            !take_varint(&bytes, VARINT_32_BYTES, &number) || number > bytes.bytes) {
+            return false;
+        }
+        *fields[i] = message_bytes(view_of(bytes.data, (size_t)number));
+        bytes = view_of(bytes.data + number, bytes.bytes - (size_t)number);
+    }
+    return bytes.bytes == 0;
+}
+
 void message_pack(struct cs_buffer *out, const ProtobufCMessage *message)
 {
     if (direct_pack(out, message)) {

@@ -26,6 +26,8 @@ ProtobufCMessage *message_unpack(const ProtobufCMessageDescriptor *type,
                                  struct cs_view bytes,
                                  struct arena *arena,
                                  struct error *out_error);
+/* Reads a put that has only a key and a value, which then point into `bytes`. Otherwise false. */
+bool message_borrow_put(struct cs_view bytes, Pb__PutRequest *out);
 void message_pack(struct cs_buffer *out, const ProtobufCMessage *message);
 /* A message with all fields unset. */
 void *message_new(const ProtobufCMessageDescriptor *type, struct arena *arena);
