@@ -29,26 +29,32 @@ struct pool {
     bool is_ending;
 };
 
+// With the lock, which it releases meanwhile.
+static void run_or_wait(struct pool *pool)
+{
+    struct pool_job *job = TAILQ_FIRST(&pool->given);
+    if (job == NULL) {
+        CHECK(pthread_cond_wait(&pool->has_given, &pool->lock) == 0);
+        return;
+    }
+    TAILQ_REMOVE(&pool->given, job, links);
+    job->queue = NULL;
+    CHECK(pthread_mutex_unlock(&pool->lock) == 0);
+    pool->run(job->data);
+    CHECK(pthread_mutex_lock(&pool->lock) == 0);
+    CHECK(!TAILQ_EMPTY(&pool->done) || eventfd_write(pool->descriptor, 1) == 0);
+    job->queue = &pool->done;
+    TAILQ_INSERT_TAIL(job->queue, job, links);
+    CHECK(pthread_cond_signal(&pool->has_done) == 0);
+}
+
 static void *work(void *context)
 {
     struct pool *pool = context;
     thread_set_name(pool->name);
     CHECK(pthread_mutex_lock(&pool->lock) == 0);
     while (!pool->is_ending) {
-        struct pool_job *job = TAILQ_FIRST(&pool->given);
-        if (job == NULL) {
-            CHECK(pthread_cond_wait(&pool->has_given, &pool->lock) == 0);
-            continue;
-        }
-        TAILQ_REMOVE(&pool->given, job, links);
-        job->queue = NULL;
-        CHECK(pthread_mutex_unlock(&pool->lock) == 0);
-        pool->run(job->data);
-        CHECK(pthread_mutex_lock(&pool->lock) == 0);
-        CHECK(!TAILQ_EMPTY(&pool->done) || eventfd_write(pool->descriptor, 1) == 0);
-        job->queue = &pool->done;
-        TAILQ_INSERT_TAIL(job->queue, job, links);
-        CHECK(pthread_cond_signal(&pool->has_done) == 0);
+        run_or_wait(pool);
     }
     CHECK(pthread_mutex_unlock(&pool->lock) == 0);
     return NULL;

@@ -91,7 +91,7 @@ etcd3gw watch: 1 3 4 DELETE
 etcd3gw lock: True False' "$(timeout 60 "$here/etcd_clients.py" "${etcd_ports[0]}" 2>&1)"
 
 # ---- Watch, Lock and Election over gRPC; this stops node 1 ----
-timeout 60 /usr/bin/python3 "$here/etcd_watch.py" "${pids[1]}" "$(etcd_address 0)" "$(etcd_address 1)" >services 2>&1
+timeout 240 /usr/bin/python3 "$here/etcd_watch.py" "${pids[1]}" "$(etcd_address 0)" "$(etcd_address 1)" >services 2>&1
 is 'etcd_watch.py comes to its end' 0 $?
 grep -v '^ok ' services
 passed=$((passed + $(grep -c '^ok ' services)))

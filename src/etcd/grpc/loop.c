@@ -31,9 +31,8 @@ void loop_drop(struct loop *loop, struct channel *channel)
     descriptors_count(DESCRIPTORS_GRPC, -1);
 }
 
-void loop_close(struct client *client)
+static void close_client(struct loop *loop, struct client *client)
 {
-    struct loop *loop = (struct loop *)client->session.hub;
     session_fini(&client->session);
     totals_publish(&loop->hub);
     totals_withdraw(&loop->hub); // without clients, the thread has no further turn
@@ -68,7 +67,7 @@ static void take_event(struct loop *loop, struct client *client, uint32_t events
     }
     loop->scratch.bytes = 0;
     if (!channel_receive(client->channel, &loop->scratch)) {
-        loop_close(client);
+        close_client(loop, client);
     } else if (client->closing_ms == 0) {
         check_certificate(client);
         session_receive(&client->session, view_of_buffer(&loop->scratch));
@@ -130,7 +129,7 @@ static void flush(struct loop *loop, struct client *client)
     if (is_open && update_poll(loop, client)) {
         session_count(session, smaller(client->unsent.capacity_bytes, WRITE_BYTES));
     } else {
-        loop_close(client);
+        close_client(loop, client);
     }
 }
 
@@ -146,6 +145,11 @@ static void flush_all(struct loop *loop)
         state_mark_clean(session);
         flush(loop, (struct client *)session);
     }
+}
+
+void loop_close(struct client *client)
+{
+    close_client((struct loop *)client->session.hub, client);
 }
 
 void loop_dismiss(struct client *client, const char *reason)
@@ -187,7 +191,7 @@ void loop_adopt(struct loop *loop, struct channel *channel)
     buffer_fini(&channel->input);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &client->polled};
     if (epoll_ctl(loop->hub.poll, EPOLL_CTL_ADD, channel->descriptor, &event) != 0) {
-        loop_close(client);
+        close_client(loop, client);
     }
 }
 
@@ -203,7 +207,7 @@ static void enter_phase(struct loop *loop, enum phase phase)
     TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
     {
         if (client->session.is_withheld) {
-            loop_close(client);
+            close_client(loop, client);
         } else if (phase == STOPPING) {
             session_stop(&client->session);
         } else {
@@ -262,7 +266,7 @@ static void tick(struct loop *loop)
                 state_mark_dirty(&client->session);
             }
         } else if (loop->hub.now_ms - client->closing_ms >= CLOSING_MS) {
-            loop_close(client);
+            close_client(loop, client);
         }
     }
 }
