@@ -78,6 +78,8 @@ routes=(
     'admin 200 POST /-/members/n1/promote'
     'admin 404 POST /-/members/none/demote'
     'admin 404 DELETE /-/members/none'
+    'admin 200 GET /-/callers'
+    'admin 200 POST /-/brake {"caller":"nobody","rate":1,"seconds":1}'
     'admin 200 GET /-/snapshot'
     'admin 200 GET /-/tokens'
     'admin 201 PUT /-/tokens/new {}'
