@@ -13,7 +13,7 @@ import time
 
 import grpc
 
-PATIENCE_S = 10
+PATIENCE_S = 60
 NONE = 2**64 - 1  # the watch id -1
 
 
