@@ -191,7 +191,7 @@ HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,a
     $(call in,service/pending,barrier cluster long_polls responder waiters) \
     $(call in,service,access/usage keys/pacer keys/read_path keys/write_path results/reads) \
     $(call in,base,bytes digest lanes memory recycler shared) $(call in,wire,caller) \
-    $(call in,etcd/grpc,fields filter grants hub response session stream) \
+    $(call in,etcd/grpc,fields filter grants hub loop response session stream totals) \
     $(call in,etcd/api,call call_credential checks counters delivery keys kv scan selection watch watch_events writes) \
     $(call in,etcd/proto,arena direct message) $(call in,front,inproc/inproc zmq/fanout) \
     $(call in,service/watch,chains watchers watches) \
