@@ -70,8 +70,8 @@ static uint16_t *chain_of(struct usage *usage, uint64_t user, struct cs_view add
 
 static bool is_row_of(const struct usage_row *row, uint64_t user, struct cs_view address)
 {
-    return row->is_used && row->user == user &&
-           view_compare(view_of(row->address, row->address_bytes), address) == 0;
+    return row->is_used && row->user == user && row->address_bytes == address.bytes &&
+           (address.bytes == 0 || memcmp(row->address, address.data, address.bytes) == 0);
 }
 
 /* A freed row keeps its counts: a request that waited for a login may still add to them. */

@@ -93,24 +93,31 @@ static bool is_timed(const struct waiter *waiter)
     return !waiter->identity.is_node && (kind == OP_IS_READ || kind == OP_IS_WRITE);
 }
 
-/* The command is decoded only in the rare case that it is the costliest or the slowest. */
+/* Of a request that is the costliest, or slow. Inlining it would slow down all others. */
+__attribute__((noinline)) static void note_unusual(struct responder *responder,
+                                                   const struct waiter *waiter,
+                                                   const struct response *response)
+{
+    const struct command command = command_of(waiter);
+    usage_offer(&responder->usage, &waiter->identity, &command, response);
+    uint64_t now_ms = replica_now_ms(responder->replica);
+    if (now_ms >= waiter->slow_ms && is_timed(waiter) &&
+        slow_log_add(&responder->slow, now_ms - waiter->slow_ms + SLOW_REQUEST_MS,
+                     now_ms)) {
+        responder->slow.row = waiter->identity.row;
+        responder->slow.sample =
+            usage_sample_of(&responder->usage, &command, usage_work_of(response));
+    }
+}
+
 static void note_cost(struct responder *responder,
                       const struct waiter *waiter,
                       const struct response *response)
 {
     const struct usage_row *row = usage_row_of(&responder->usage, &waiter->identity);
-    if (usage_work_of(response) > row->now.costliest.work) {
-        const struct command command = command_of(waiter);
-        usage_offer(&responder->usage, &waiter->identity, &command, response);
-    }
-    uint64_t now_ms = replica_now_ms(responder->replica);
-    if (now_ms >= waiter->slow_ms && is_timed(waiter) &&
-        slow_log_add(&responder->slow, now_ms - waiter->slow_ms + SLOW_REQUEST_MS,
-                     now_ms)) {
-        const struct command command = command_of(waiter);
-        responder->slow.row = waiter->identity.row;
-        responder->slow.sample =
-            usage_sample_of(&responder->usage, &command, usage_work_of(response));
+    if (usage_work_of(response) > row->now.costliest.work ||
+        replica_now_ms(responder->replica) >= waiter->slow_ms) {
+        note_unusual(responder, waiter, response);
     }
 }
 
