@@ -184,7 +184,7 @@ $(ARCHIVE): $(OBJECTS)
 # gcc's release build compiles the files that every put and get passes a second time, for link-time
 # optimization, and links them before the archive. Tests and libconsens use only the archive.
 in = $(foreach name,$(2),$(or $(wildcard src/$(1)/$(name).c src/$(1)/*/$(name).c), \
-    $(if $(wildcard src/$(1)),$(error HOT names $(name).c, which is not in src/$(1)))))
+    $(if $(wildcard src/$(1)/*.c),$(error HOT names $(name).c, which is not in src/$(1)))))
 HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
     $(call in,service,authorizer dispatch postponed service access/callers members/obstacles) \
