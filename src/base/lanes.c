@@ -51,6 +51,7 @@ static void end_event(struct lane_event *event)
 }
 
 /* Ends the events of closed lanes, or all if the trunk has closed. */
+// cppcheck-suppress constParameter ; the type is zmq_free_fn
 static void free_events(void *first, void *end)
 {
     TSAN_TAKE_OVER(first);

@@ -82,8 +82,8 @@ static void add_row(json_t *sum, json_t *row)
         } else if (number_of(value, "work_us") > number_of(own, "work_us")) {
             (void)json_object_set(sum, name, value);
         } else if (strcmp(name, "rate") != 0 && strcmp(name, "seconds") != 0) {
-            (void)json_integer_set(
-                own, (json_int_t)(number_of(sum, name) + number_of(row, name)));
+            uint64_t total = number_of(sum, name) + number_of(row, name);
+            (void)json_integer_set(own, (json_int_t)total);
         }
     }
 }

@@ -43,7 +43,7 @@ void top_view_add_callers(const json_t *report, struct cs_buffer *out)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         width = larger(width, strlen(text_of(json_array_get(rows, i), "caller")));
     }
-    struct error line;
+    struct error line = {0};
     (void)error_set(
         &line, "%-*s  REQ/S DENY/S WORK%%   KB/S WATCHES WAITS CONNS   MB  COSTLIEST",
         (int)width, "CALLER");
@@ -69,7 +69,7 @@ void top_view_add_brakes(const json_t *report, struct cs_buffer *out)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         struct cs_buffer nodes = {0};
-        struct error line;
+        struct error line = {0};
         top_view_add_names(json_object_get(row, "nodes"), &nodes);
         buffer_append(&nodes, "", 1);
         (void)error_set(
