@@ -260,7 +260,7 @@ struct waiter *responder_await(struct responder *responder,
     }
     if (request->wait_ms > 1 &&
         !long_polls_take_share(responder->polls, waiter, &request->caller)) {
-        struct error why;
+        struct error why = {0};
         (void)error_set(&why, "too many long polls are waiting. %s",
                         share_explain(&waiter->share).text);
         responder_finish_text(responder, waiter, CS_OVERLOADED, why.text);
