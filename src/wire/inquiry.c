@@ -104,7 +104,7 @@ static void condense(json_t *rows)
     size_t index = 0;
     json_array_foreach(rows, index, row)
     {
-        struct error id;
+        struct error id = {0};
         const char *caller = json_string_value(json_object_get(row, "caller"));
         (void)error_set(&id, "%u %s", (unsigned)number_of(row, "rate"),
                         caller != NULL ? caller : "");

@@ -201,7 +201,7 @@ int cli_run_brake(struct remote *remote)
 {
     struct cs_buffer order = {0};
     struct link link = {0};
-    struct error why;
+    struct error why = {0};
     json_t *report = NULL;
     int code = CLI_USAGE;
     if (write_order(remote, &order, &why)) {

@@ -81,7 +81,7 @@ static int refuse(const struct etcd_url *url, struct fetch_response *response)
     bool is_denied = response->status == 401 || response->status == 403 ||
                      strstr(message, "user name is empty") != NULL ||
                      strstr(message, "authentication failed") != NULL;
-    struct error why;
+    struct error why = {0};
     (void)error_set(
         &why, "%s: %s%s", url->endpoints.items[url->index].name, message,
         is_denied ? ". Pass --user NAME:PASSWORD or --cert, of a user with the "
@@ -97,7 +97,7 @@ static int exchange(struct etcd_url *url,
                     const char *body,
                     struct fetch_response *out)
 {
-    struct error why;
+    struct error why = {0};
     url->request.path = path;
     url->request.body = body;
     enum fetch_outcome outcome = fetch_any(url, out, &why);
@@ -137,7 +137,7 @@ static int find_credential(struct etcd_url *url)
     const char *user = getenv("ETCDCTL_USER");
     const char *password = getenv("ETCDCTL_PASSWORD");
     char text[ENVIRONMENT_TEXT_BYTES];
-    struct error why;
+    struct error why = {0};
     const char *token =
         choose(target->token_file != NULL ? target->token : NULL, "CONSENS_TOKEN", text);
     url->account = target->account;
@@ -160,7 +160,7 @@ int etcd_url_open(const struct remote *remote, struct etcd_url *out)
 {
     const struct tls_options *tls = &remote->tls;
     char text[ENVIRONMENT_TEXT_BYTES];
-    struct error why;
+    struct error why = {0};
     const char *own = remote->target.config != NULL
                           ? remote->target.endpoints
                           : choose(remote->target.endpoints, "CONSENS_ENDPOINTS", text);

@@ -54,7 +54,7 @@ void inquiries_add(struct inquiries *inquiries,
 {
     struct replica *replica = inquiries->responder->replica;
     const struct operation *op = &request->command.op;
-    struct error why;
+    struct error why = {0};
     enum cs_status status =
         op->number == OP_BRAKE ? set_brake(inquiries->brakes, op->value, &why) : CS_OK;
     if (status != CS_OK) {
