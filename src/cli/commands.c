@@ -201,7 +201,7 @@ static const struct cli_command COMMANDS[] = {
       "Writes all keys, or those that begin with PREFIX, with their values, TTLs and\n"
       "owners. All keys are from one revision. If the node's history loses it, the\n"
       "export continues with a warning; with --revision it fails. Keys with a lease of\n"
-      "etcd's API have its ID, for import --keep-leases.\n",
+      "etcd's API have its ID, which import can keep.\n",
      .takes = TAKES_PAST | TAKES_END,
      .options = cli_export_options,
      .run_client = cli_run_export},
