@@ -29,7 +29,8 @@ test('callers: only an admin sees the callers of all nodes, the brakes, and a si
     await until(async () => {
         await other.must('PUT', pathOf('jobs/<b>report'), { token, body: Buffer.alloc(100_000) });
         const cells = await page.getByRole('row', { name: /^batch@127.0.0.1/ }).locator('th, td').allTextContents();
-        assert.match(cells.join('|'), new RegExp(`${other.name}.*\\|[1-9].*iB\\|0\\|\\d\\|\\d+\\|[^|]+B\\|put jobs/<b>report$`));
+        assert.ok(cells[0].includes(other.name));
+        assert.match(cells.join('|'), /\|[1-9].*iB\|0\|\d\|\d+\|[^|]+B\|put jobs\/<b>report$/);
     });
     await screenshot(page, 'callers');
     await page.setViewportSize({ width: 360, height: 700 });
