@@ -46,7 +46,7 @@ struct txn_trace {
     uint16_t operation; // the refused operation, from 1; 0: all of them together
 };
 
-/* What the state machine did for a write. */
+/* The changes that a write has made to the state. */
 struct write_effect {
     uint64_t prior_revision;
     uint64_t deleted_count;             // keys, with those of owners and leases

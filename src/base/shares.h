@@ -64,7 +64,7 @@ uint64_t share_memory_reserve(void);
 
 /* Set it to 0 before its owner is freed. */
 void share_set(struct share *share, uint64_t amount);
-/* What the address, the user and the connection hold, added up. It orders holders. */
+/* The sum of the holdings of the address, the user and the connection. It orders holders. */
 uint64_t share_weight(const struct share *share);
 uint64_t share_held_by(enum share_kind kind, struct cs_view address);
 uint64_t share_total(enum share_kind kind);

@@ -136,6 +136,36 @@ static void note_received(void *context, const struct peer_note *note)
 
 /* ---- start and end ---- */
 
+static void connect_access(struct service *service)
+{
+    struct replica *replica = service->replica;
+    struct responder *responder = &service->responder;
+    struct barrier *barrier = &service->barrier;
+    service->callers.replica = replica;
+    service->callers.settings = &service->settings;
+    service->callers.storage = &service->storage;
+    login_tokens_init(&service->callers.logins, replica, &responder->callbacks,
+                      service->settings.login_ttl_s);
+    service->logins = (struct logins){.replica = replica,
+                                      .settings = &service->settings,
+                                      .responder = responder,
+                                      .barrier = barrier,
+                                      .writes = &service->writes,
+                                      .on_own = password_callers_settle,
+                                      .own_context = &service->passwords};
+    service->passwords.logins = &service->logins;
+    service->passwords.postponed = &service->postponed;
+    service->audit.callbacks = &responder->callbacks;
+    service->authorizer.replica = replica;
+    service->authorizer.settings = &service->settings;
+    service->authorizer.responder = responder;
+    service->authorizer.barrier = barrier;
+    service->authorizer.postponed = &service->postponed;
+    service->authorizer.callers = &service->callers;
+    service->authorizer.audit = &service->audit;
+    service->authorizer.storage = &service->storage;
+}
+
 static void connect_parts(struct service *service)
 {
     struct replica *replica = service->replica;
@@ -171,29 +201,7 @@ static void connect_parts(struct service *service)
                                             .responder = responder,
                                             .barrier = barrier,
                                             .watches = &service->watches};
-    service->callers.replica = replica;
-    service->callers.settings = &service->settings;
-    service->callers.storage = &service->storage;
-    login_tokens_init(&service->callers.logins, replica, &responder->callbacks,
-                      service->settings.login_ttl_s);
-    service->logins = (struct logins){.replica = replica,
-                                      .settings = &service->settings,
-                                      .responder = responder,
-                                      .barrier = barrier,
-                                      .writes = &service->writes,
-                                      .on_own = password_callers_settle,
-                                      .own_context = &service->passwords};
-    service->passwords.logins = &service->logins;
-    service->passwords.postponed = &service->postponed;
-    service->audit.callbacks = &responder->callbacks;
-    service->authorizer.replica = replica;
-    service->authorizer.settings = &service->settings;
-    service->authorizer.responder = responder;
-    service->authorizer.barrier = barrier;
-    service->authorizer.postponed = &service->postponed;
-    service->authorizer.callers = &service->callers;
-    service->authorizer.audit = &service->audit;
-    service->authorizer.storage = &service->storage;
+    connect_access(service);
     service->announcer = (struct announcer){.replica = replica,
                                             .settings = &service->settings,
                                             .responder = responder,

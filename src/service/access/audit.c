@@ -19,7 +19,7 @@ void audit_fini(struct audit *audit)
     buffer_fini(&audit->line);
 }
 
-static void add_number(struct cs_buffer *out, const char *name, uint64_t number)
+void audit_add_number(struct cs_buffer *out, const char *name, uint64_t number)
 {
     char text[64];
     (void)snprintf(text, sizeof text, " %s=%llu", name, (unsigned long long)number);
@@ -59,7 +59,7 @@ static void add_arguments(struct cs_buffer *out, const struct operation *operati
         audit_quote(out, operation->end);
     }
     if (operation->lease != 0) {
-        add_number(out, "lease", operation->lease);
+        audit_add_number(out, "lease", operation->lease);
     }
 }
 
@@ -174,11 +174,11 @@ static void add_steps(struct cs_buffer *out,
             line_start = out->bytes;
             uint8_t *head = buffer_extend(out, head_bytes);
             memcpy(head, out->data, head_bytes);
-            add_number(out, "line", ++line_count);
+            audit_add_number(out, "line", ++line_count);
         }
         add_step(out, &steps[i]);
         if (has_run && (steps[i].number == OP_DELETE || steps[i].number == OP_CLEAR)) {
-            add_number(out, "count", deleted_count);
+            audit_add_number(out, "count", deleted_count);
         }
     }
 }
@@ -197,10 +197,10 @@ static void add_outcome(struct cs_buffer *out, const struct response *response)
     }
     text_append(out, response->is_replay ? " replay=1" : "");
     if (effect != NULL && effect->deleted_count > 0) {
-        add_number(out, "deleted", effect->deleted_count);
+        audit_add_number(out, "deleted", effect->deleted_count);
     }
     if (effect != NULL && effect->prior_revision != response->revision) {
-        add_number(out, "revision", response->revision);
+        audit_add_number(out, "revision", response->revision);
     }
 }
 
@@ -262,7 +262,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
                   subject->branches->total.operation_count, view_of(NULL, 0));
     }
     if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
-        add_number(text, "slot", request->snapshot_slot);
+        audit_add_number(text, "slot", request->snapshot_slot);
         if (request->offset != 0 && !note_reader(audit, now_ms)) {
             return NULL;
         }
@@ -308,7 +308,7 @@ static void emit_skipped(struct audit *audit, const char *event, uint64_t count)
     if (count > 0) {
         audit->line.bytes = 0;
         text_append(&audit->line, event);
-        add_number(&audit->line, "count", count);
+        audit_add_number(&audit->line, "count", count);
         emit(audit, LOG_SHARE_EVENTS);
     }
 }
@@ -364,8 +364,8 @@ void audit_deletion(struct audit *audit,
     struct cs_buffer *out = &audit->line;
     struct cs_view results = response->results;
     begin_line(out, "event=keys_deleted", user, caller);
-    add_number(out, "deleted", effect->deleted_count);
-    add_number(out, "revision", response->revision);
+    audit_add_number(out, "deleted", effect->deleted_count);
+    audit_add_number(out, "revision", response->revision);
     for (uint32_t i = 0; i < effect->operation_count; i++) {
         if (take_count(&effect->operations[i], &results) == 0) {
             continue;

@@ -87,6 +87,8 @@ void audit_flush(struct audit *audit, uint64_t now_ms);
 
 /* Logs a line that begins with event=, and frees it. */
 void audit_log_event(const struct service_callbacks *callbacks, struct cs_buffer *line);
+/* Appends " name=number". */
+void audit_add_number(struct cs_buffer *out, const char *name, uint64_t number);
 /* Appends the key in double quotes, escaped, and cut after AUDIT_KEY_BYTES. */
 void audit_quote(struct cs_buffer *out, struct cs_view key);
 

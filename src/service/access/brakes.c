@@ -18,16 +18,14 @@ static void log_brake(const struct brakes *brakes,
     text_append(&line, event);
     text_append(&line, " caller=");
     audit_quote(&line, view_of_text(brake->order.caller));
-    text_append(&line, " rate=");
-    text_append_u64(&line, brake->order.rate);
-    text_append(&line, field);
-    text_append_u64(&line, number);
+    audit_add_number(&line, "rate", brake->order.rate);
+    audit_add_number(&line, field, number);
     audit_log_event(brakes->callbacks, &line);
 }
 
 static void end(struct brakes *brakes, struct brake *brake)
 {
-    log_brake(brakes, "event=brake_ends", brake, " refused=", brake->refused_count);
+    log_brake(brakes, "event=brake_ends", brake, "refused", brake->refused_count);
     *brake = brakes->items[--brakes->count];
 }
 
@@ -47,7 +45,7 @@ bool brakes_set(struct brakes *brakes, const struct brake_order *order)
                             .until_ms = now_ms + order->seconds * 1000,
                             .credit = order->rate * REQUEST_CREDIT,
                             .credit_ms = now_ms};
-    log_brake(brakes, "event=brake_begins", brake, " seconds=", order->seconds);
+    log_brake(brakes, "event=brake_begins", brake, "seconds", order->seconds);
     return true;
 }
 

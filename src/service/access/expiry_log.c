@@ -19,10 +19,9 @@ void expiry_log_flush(struct expiry_log *log)
     log->logged_count = count;
     log->quiet_until_ms = replica_now_ms(log->replica) + QUIET_MS;
     struct cs_buffer line = {0};
-    text_append(&line, "event=keys_expired deleted=");
-    text_append_u64(&line, count);
-    text_append(&line, " revision=");
-    text_append_u64(&line, log->revision);
+    text_append(&line, "event=keys_expired");
+    audit_add_number(&line, "deleted", count);
+    audit_add_number(&line, "revision", log->revision);
     text_append(&line, " key=");
     audit_quote(&line, view_of(log->key, log->key_bytes));
     audit_log_event(log->callbacks, &line);

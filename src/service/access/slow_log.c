@@ -40,10 +40,9 @@ void slow_log_flush(struct slow_log *slow,
     const struct usage_row *busiest = usage_find_most(usage, usage_by_work);
     const struct usage_period rates = usage_rates_of(busiest, now_ms);
     struct cs_buffer line = {0};
-    text_append(&line, "event=slow_requests count=");
-    text_append_u64(&line, slow->count);
-    text_append(&line, " ms=");
-    text_append_u64(&line, slow->took_ms);
+    text_append(&line, "event=slow_requests");
+    audit_add_number(&line, "count", slow->count);
+    audit_add_number(&line, "ms", slow->took_ms);
     text_append(&line, " caller=");
     add_request(&line, " ", &usage->rows[slow->row], &slow->sample);
     text_append(&line, " busiest=");

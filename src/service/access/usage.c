@@ -288,8 +288,13 @@ const struct usage_row *usage_find_most(const struct usage *usage,
                                         uint64_t (*measure)(const struct usage_row *))
 {
     const struct usage_row *most = &usage->rows[USAGE_OTHERS];
+    uint64_t highest = 0;
     for (const struct usage_row *row = most; row < usage->rows + usage->end; row++) {
-        most = measure(row) > measure(most) ? row : most;
+        uint64_t amount = measure(row);
+        if (amount > highest) {
+            most = row;
+            highest = amount;
+        }
     }
     return most;
 }

@@ -1,5 +1,5 @@
 /*
- * usage.h - what each caller, a user at an address, asks of this node and holds on it.
+ * usage.h - counts the requests and the resources of each caller, a user at an address.
  *
  * A row counts in two periods, the present one and the one before, so rates are means over 5 to
  * 10 s. A row that holds nothing is freed after two idle periods.

@@ -42,6 +42,7 @@ static void
 put_caller(const struct replica *replica, const struct usage_row *row, struct json *json)
 {
     const struct usage_period rates = usage_rates_of(row, replica_now_ms(replica));
+    const struct usage_holding holding = usage_holding_of(row);
     json_open_object(json, NULL);
     json_put_text(json, "caller", usage_caller_of(row).text);
     json_put_string(json, "user", view_of(row->name, row->name_bytes));
@@ -53,8 +54,8 @@ put_caller(const struct replica *replica, const struct usage_row *row, struct js
     json_put_u64(json, "waiting", row->waiting);
     json_put_u64(json, "watches", row->watches);
     json_put_u64(json, "watch_bytes", row->watch_bytes);
-    json_put_u64(json, "connections", usage_holding_of(row).connections);
-    json_put_u64(json, "address_bytes", usage_holding_of(row).bytes);
+    json_put_u64(json, "connections", holding.connections);
+    json_put_u64(json, "address_bytes", holding.bytes);
     put_costliest(&rates.costliest, json);
     put_node(replica, json);
     json_close_object(json);
