@@ -88,7 +88,7 @@ ports[0]=$first
 # Whoever opens a file waits while another process has a lease on it: so long the node reads its log.
 python3 - "$work/consens-data-${ports[0]}/log-0000000001" >"$work/leases" <<'PY' &
 import fcntl, os, signal, sys, time
-signal.signal(signal.SIGIO, signal.SIG_IGN)
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
 file = os.open(sys.argv[1], os.O_RDWR)
 for _ in range(100):
     try:
@@ -97,12 +97,15 @@ for _ in range(100):
     except BlockingIOError: # the kernel has not closed it yet for the node that has ended
         time.sleep(0.05)
 print("leased", flush=True)
+signal.sigwait([signal.SIGIO])
+print("wanted", flush=True)
 signal.pause()
 PY
 holder=$!
 helpers+=("$holder")
 until_true 5 grep -qs leased "$work/leases"
 start 0
+until_true 20 grep -qs wanted "$work/leases" # HTTP is up before the node reaches its log
 is_live() { [ "$(code "$(url 0)/-/live")" = 200 ]; }
 until_true 10 is_live
 is "a node that reads its log is live" 0 $?
