@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # README's blocks work when each is pasted whole, on the ports that they name, and print what their comments say.
-# 74_compose.sh runs the block for containers.
+# So does the example of concepts.md. 74_compose.sh runs the block for containers.
 # needs: root
 [ -n "${IS_ISOLATED:-}" ] || IS_ISOLATED=1 exec unshare --net bash "$0"
 ip link set lo up
@@ -40,3 +40,10 @@ done
 kill "$dev" && wait "$dev"
 run_dev "$(grep -o 'build/consens dev 3 --etcd' "$readme")"
 paste_block etcdctl
+kill "$dev" && wait "$dev"
+
+concepts=$here/../../config/docs/concepts.md
+TMPDIR=$work run_dev "build/$(grep -oP 'consens dev [^\x60]+' "$concepts")"
+example=$(sed -En '/^\$ /,/^\x60{3}/{/^\x60{3}/!p}' "$concepts")
+is 'the example of concepts.md' "$(grep -v '^\$ ' <<<"$example" | tr -d '\n' | grep . || echo 'an example')" \
+    "$(sed -n 's/^\$ //p' <<<"$example" | timeout 60 bash -e 2>>node-pasted.log | tr -d '\n')"
