@@ -2,6 +2,8 @@
  * sim: the cluster in a box. One process, one thread, all chance from a seed: the real
  * core, replica and log over a simulated network, disk and clock.
  */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): MAP_ANONYMOUS
+
 #include "sim/members.h"
 #include "sim/mtu.h"
 #include "sim/patience.h"
@@ -20,6 +22,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -113,14 +118,25 @@ static void on_signal(int number)
     (void)raise(number == SIGALRM ? SIGABRT : number);
 }
 
+static const int CRASHES[] = {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM};
+
+static bool is_crash(int number)
+{
+    for (size_t i = 0; i < sizeof CRASHES / sizeof CRASHES[0]; i++) {
+        if (CRASHES[i] == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void watch_signals(void)
 {
-    static const int numbers[] = {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGALRM};
     struct sigaction action;
     memset(&action, 0, sizeof action);
     action.sa_handler = on_signal;
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-        (void)sigaction(numbers[i], &action, NULL);
+    for (size_t i = 0; i < sizeof CRASHES / sizeof CRASHES[0]; i++) {
+        (void)sigaction(CRASHES[i], &action, NULL);
     }
 }
 
@@ -379,6 +395,63 @@ static void print_end(const struct options *options,
                  tally->failed);
 }
 
+// Runs the seeds that the tally has not counted yet. Returns the exit code.
+static int
+run_rest(struct world *world, const struct options *options, struct tally *tally)
+{
+    watch_signals();
+    for (uint64_t i = tally->passed + tally->failed; i < options->count; i++) {
+        bool is_good = run_seed(world, options, options->first + i);
+        tally->passed += is_good;
+        tally->failed += !is_good;
+        if (!is_good && options->stops_at_first) {
+            break;
+        }
+        show_progress(options, tally);
+    }
+    print_end(options, tally, world->stats);
+    return tally->failed == 0 ? 0 : 1;
+}
+
+// A crash fails only its own seed: a new child goes on with the next one. The statistics
+// of a crashed child are lost. Returns the exit code, in the child too.
+static int
+run_in_children(struct world *world, const struct options *options, struct tally *tally)
+{
+    for (;;) {
+        pid_t child = fork();
+        CHECK(child >= 0);
+        if (child == 0) {
+            CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
+            return run_rest(world, options, tally);
+        }
+        int status = 0;
+        CHECK(waitpid(child, &status, 0) == child);
+        if (WIFEXITED(status)) {
+            return WEXITSTATUS(status);
+        }
+        if (!is_crash(WTERMSIG(status)) ||
+            tally->passed + tally->failed == options->count) {
+            return 1;
+        }
+        tally->failed++;
+    }
+}
+
+static int run_seeds(struct world *world, const struct options *options)
+{
+    struct tally *tally = mmap(NULL, sizeof *tally, PROT_READ | PROT_WRITE,
+                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    CHECK(tally != MAP_FAILED);
+    tally->begun_ms = real_ms();
+    // A single seed stays in the process that a debugger has started.
+    int code = options->count == 1 || options->stops_at_first
+                   ? run_rest(world, options, tally)
+                   : run_in_children(world, options, tally);
+    CHECK(munmap(tally, sizeof *tally) == 0);
+    return code;
+}
+
 int main(int argument_count, char **arguments)
 {
     static struct stats stats;
@@ -419,18 +492,7 @@ int main(int argument_count, char **arguments)
     if (options.has_starts_alone) {
         (void)snprintf(flags, sizeof flags, " --starts");
     }
-    watch_signals();
-    struct tally tally = {.begun_ms = real_ms()};
-    for (uint64_t i = 0; i < options.count; i++) {
-        bool is_good = run_seed(world, &options, options.first + i);
-        tally.passed += is_good;
-        tally.failed += !is_good;
-        if (!is_good && options.stops_at_first) {
-            break;
-        }
-        show_progress(&options, &tally);
-    }
-    print_end(&options, &tally, &stats);
+    int code = run_seeds(world, &options);
     world_destroy(&world);
-    return tally.failed == 0 ? 0 : 1;
+    return code;
 }
