@@ -439,9 +439,6 @@ static const char *find_security_conflict(const struct plan *plan)
         (plan->key_file != NULL && !plan->is_https)) {
         return "--cert and --key require each other, and https:// endpoints";
     }
-    if (plan->protocol == PLAN_GRPC && plan->token_file != NULL) {
-        return "--protocol grpc sends no token; use --cert and --key";
-    }
     return plan->local_nodes > 0 && (plan->token_file != NULL || plan->ca_file != NULL)
                ? "--token-file and --ca require --endpoints; with --local, use --secure"
                : NULL;

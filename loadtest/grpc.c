@@ -4,7 +4,8 @@
  * the next endpoint, when one of its clients sends.
  *
  * With watchers, a put ends when it has its response and every watcher has its event. A watcher
- * is never resumed, so the puts time out if one breaks, or gets an event twice or out of order.
+ * is never resumed: once one is refused or breaks, all further puts fail unsent. They time out
+ * if a watcher gets an event twice or out of order.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): ppoll
 #include "loadtest/driver.h"
@@ -61,6 +62,7 @@ struct grpc {
     struct stream *streams; // the clients, then the watchers
     uint32_t stream_count;
     uint32_t created_count;
+    bool has_lost_watch;
     struct cs_buffer value;
 };
 
@@ -101,6 +103,7 @@ static void take_events(struct grpc *grpc, struct stream *watch)
         at += PREFIX_BYTES + response.bytes;
         grpc->created_count += watch->is_created ? 0U : 1U;
         watch->is_created = true;
+        grpc->has_lost_watch |= protobuf_is_watch_canceled(response);
         struct protobuf_event event;
         while (protobuf_take_event(&response, &event)) {
             watch->revision =
@@ -189,6 +192,7 @@ static int end_stream(nghttp2_session *session, int32_t id, uint32_t code, void 
     struct grpc *grpc = ((struct lane *)context)->grpc;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL || stream->is_watch) {
+        grpc->has_lost_watch |= stream != NULL;
         return 0;
     }
     uint32_t client = (uint32_t)(stream - grpc->streams);
@@ -259,10 +263,12 @@ static void close_lane(struct lane *lane)
     SSL_free(lane->tls);
     lane->tls = NULL;
     (void)close(lane->socket);
-    for (uint32_t client = (uint32_t)(lane - grpc->lanes);
-         client < grpc->setup.client_count; client += grpc->lane_count) {
-        if (grpc->streams[client].id != 0) {
-            finish(grpc, client, DRIVER_DISCONNECTED);
+    for (uint32_t i = (uint32_t)(lane - grpc->lanes); i < grpc->stream_count;
+         i += grpc->lane_count) {
+        if (grpc->streams[i].is_watch) {
+            grpc->has_lost_watch = true;
+        } else if (grpc->streams[i].id != 0) {
+            finish(grpc, i, DRIVER_DISCONNECTED);
         }
     }
 }
@@ -351,10 +357,12 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
                                   header_of(":path", path),
                                   header_of(":authority", "loadtest"),
                                   header_of("content-type", "application/grpc"),
-                                  header_of("te", "trailers")};
+                                  header_of("te", "trailers"),
+                                  header_of("token", plan->token)};
+    size_t count = sizeof headers / sizeof *headers - (plan->token[0] == '\0' ? 1 : 0);
     const nghttp2_data_provider body = {.read_callback = give_request};
-    stream->id = nghttp2_submit_request(lane->session, NULL, headers,
-                                        sizeof headers / sizeof *headers, &body, stream);
+    stream->id =
+        nghttp2_submit_request(lane->session, NULL, headers, count, &body, stream);
     if (stream->id < 0) { // the connection has run out of ids
         close_lane(lane);
     }
@@ -369,7 +377,7 @@ static void grpc_start(void *state, uint32_t client)
         lane->session != NULL) {
         close_lane(lane);
     }
-    if (!start_stream(grpc, client)) {
+    if (grpc->has_lost_watch || !start_stream(grpc, client)) {
         finish(grpc, client, DRIVER_NOT_SENT);
     }
 }
@@ -405,9 +413,12 @@ static void start_watchers(struct grpc *grpc)
     const struct plan *plan = grpc->setup.plan;
     uint64_t until_ns = now_ns() + plan->timeout_ms * NS_PER_MS;
     for (uint32_t i = grpc->setup.client_count; i < grpc->stream_count; i++) {
-        (void)start_stream(grpc, i);
+        if (!start_stream(grpc, i)) {
+            grpc->has_lost_watch = true;
+        }
     }
-    while (grpc->created_count < plan->watchers && now_ns() < until_ns) {
+    while (grpc->created_count < plan->watchers && !grpc->has_lost_watch &&
+           now_ns() < until_ns) {
         grpc_wait(grpc, until_ns);
     }
 }

@@ -7,6 +7,7 @@ enum { // a field's number in etcd.proto, and its wire type
     WIRE_BYTES = 2,
     RANGE_ITEM = 2 << 3 | WIRE_BYTES,
     DELETE_COUNT = 2 << 3,
+    WATCH_CANCELED = 4 << 3,
     WATCH_EVENT = 11 << 3 | WIRE_BYTES,
     EVENT_ITEM = 2 << 3 | WIRE_BYTES,
     ITEM_REVISION = 3 << 3,
@@ -137,6 +138,11 @@ uint32_t protobuf_read_result(enum operation_kind kind,
         return CS_NOT_FOUND;
     }
     return kind == OPERATION_DELETE ? CS_DELETED : CS_OK;
+}
+
+bool protobuf_is_watch_canceled(struct cs_view response)
+{
+    return find_field(response, WATCH_CANCELED).number != 0;
 }
 
 bool protobuf_take_event(struct cs_view *response, struct protobuf_event *out_event)

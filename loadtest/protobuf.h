@@ -25,6 +25,7 @@ const char *protobuf_pack_watch(const char *prefix, struct cs_buffer *out);
 uint32_t protobuf_read_result(enum operation_kind kind,
                               uint64_t key_count,
                               struct cs_view response);
+bool protobuf_is_watch_canceled(struct cs_view response);
 /* Removes the next event from a watch's response. Returns false if none is left. */
 bool protobuf_take_event(struct cs_view *response, struct protobuf_event *out_event);
 
