@@ -3,7 +3,7 @@
 
 measure  runs the groups, saves the samples of each as build/bench/GROUP.json, and reports
 report   makes build/bench/results.md and the plots from the saved samples
-publish  reports, and replaces the measured sections of loadtest/results.md, without releases and targets
+publish  reports, and replaces the measured figures in loadtest/results.md, without releases, targets and details
 
 The settings of `measure` are environment variables: ROWS, RUNS and others.
 Exits with 1 if a measurement is invalid. loadtest/README.md describes them."""
@@ -20,6 +20,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+import page
 import plot
 import projection
 import tables
@@ -59,7 +60,7 @@ def describe_machine() -> str:
 
 
 def describe_method(group: str, bench: Bench) -> str:
-    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": f"{bench.runs} runs", "neighbors": "1 run"}.get(
+    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run"}.get(
         group, f"{bench.runs} x {bench.seconds:g} s")
     if group not in PEERS:
         return method
@@ -100,48 +101,41 @@ def describe_conditions(records: list[Record]) -> str:
     return " ".join(dict.fromkeys(f"{record['machine']}; {record['method']}." for record in records))
 
 
-def report() -> tuple[dict[str, str], list[str]]:
-    """Returns the sections of loadtest/results.md whose groups all have samples, by their titles, and the problems."""
+def read_records() -> dict[str, Record]:
     records = {name: json.loads(path.read_text()) for name in GROUPS if (path := OUT / f"{name}.json").exists()}
     if not records:
         sys.exit(f"bench: {OUT} has no samples. Run `make bench` first")
-    samples = {figure: values for record in records.values() for figure, values in record["samples"].items()}
-    problems = [problem for record in records.values() for problem in record["problems"]]
+    return records
+
+
+def report(records: dict[str, Record], samples: tables.Samples, problems: list[str]) -> None:
     results = [f"**Invalid:** {problem}\n\n" for problem in problems]
-    sections = {}
     for table in tables.TABLES:
         used = [records[name] for name in table.groups.split() if name in records and records[name]["samples"]]
         if not used:
             continue
-        ending = f"\n{describe_conditions(used)}\n\n"
+        results.append(f"### {table.title}\n\n{tables.format_table(samples, table)}\n{describe_conditions(used)}\n\n")
         if table.plot:
             (OUT / table.plot).write_text(plot.draw(table.plot, samples))
-            ending += f"![{table.title}]({table.plot})\n\n"
-        results.append(f"### {table.title}\n\n{tables.format_table(samples, table)}{ending}")
-        if table.is_published and len(used) == len(table.groups.split()):
-            sections[table.title] = tables.format_table(samples, tables.for_users(table)) + ending
-    if limits := projection.format_limits(samples):
+            results.append(f"![{table.title}]({table.plot})\n\n")
+    if limits := projection.format_limits(samples, projection.COLUMNS):
         results.append(f"### {PROJECTION}\n\n{limits}\n")
-        if projection.GROUPS <= set(records):
-            sections[PROJECTION] = limits + "\n"
     (OUT / "results.md").write_text("".join(results))
-    return sections, problems
+    print(*results, sep="")
 
 
-def publish(sections: dict[str, str]) -> None:
-    """A section ends at the next heading or comment."""
-    page = ROOT / "loadtest/results.md"
-    text = page.read_text()
-    for title, section in sections.items():
-        head, heading, rest = text.partition(f"### {title}\n\n")
-        end = re.search(r"^(#|<!--)", rest, re.M)
-        if end is None:
-            sys.exit(f"bench: {page} has no section `{title}`. Add its heading")
-        text = head + heading + section + rest[end.start():]
-    page.write_text(text)
-    for table in tables.TABLES:
-        if table.plot and table.title in sections:
-            shutil.copy(OUT / table.plot, page.parent)
+def publish(records: dict[str, Record], samples: tables.Samples) -> None:
+    path = ROOT / "loadtest/results.md"
+    complete = [table for table in tables.TABLES if table.is_published and set(table.groups.split()) <= set(records)]
+    texts = {table.title: tables.format_table(samples, tables.for_users(table)) for table in complete}
+    if projection.GROUPS <= set(records):
+        texts[PROJECTION] = projection.format_limits(samples, projection.PUBLISHED_COLUMNS)
+    conditions = {(records[name]["machine"], records[name]["method"], table.title)
+                  for table in complete for name in table.groups.split()}
+    path.write_text(page.update(path.read_text(), texts, samples, conditions))
+    for table in complete:
+        if table.plot:
+            shutil.copy(OUT / table.plot, path.parent)
 
 
 def main() -> None:
@@ -151,12 +145,14 @@ def main() -> None:
         signal.signal(number, lambda caught, _: sys.exit(128 + caught))
     if sys.argv[1] == "measure":
         measure()
-    sections, problems = report()
-    print((OUT / "results.md").read_text())
+    records = read_records()
+    samples = {figure: values for record in records.values() for figure, values in record["samples"].items()}
+    problems = [problem for record in records.values() for problem in record["problems"]]
+    report(records, samples, problems)
     if problems:
         sys.exit("bench: these results are invalid:\n" + "\n".join(problems))
     if sys.argv[1] == "publish":
-        publish(sections)
+        publish(records, samples)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ WIDTH, MARGIN, LEFT, RIGHT = 820, 20, 270, 730
 BAR, GAP, TIMELINE = 13, 12, 180  # heights
 COLORS = {OURS: "#0072b2", "etcd": "#e69f00"}  # safe for color blindness
 BARS = {"grpc_put_1": "put over gRPC, 1 in flight", "grpc_put_64": "put over gRPC, 64 in flight",
-        "grpc_put": "put over gRPC, 1,024 in flight", "grpc_get": "range over gRPC, 1,024 in flight",
+        "grpc_put": "put over gRPC, 1,024 in flight", "grpc_get": "get over gRPC, 1,024 in flight",
         "json_put": "put over JSON, 64 connections"}
 
 

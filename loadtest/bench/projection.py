@@ -13,6 +13,8 @@ OVERHEAD_BYTES = 50  # an estimate of a value's key and framing
 GET_BYTES = 100 + OVERHEAD_BYTES
 PUT_BYTES = 2 * GET_BYTES  # to both followers
 HANDSHAKE_BYTES = 3000  # an estimate
+PUBLISHED_COLUMNS = ["", "measured, /s", f"calculated for {CORES} cores, /s", "network, Gbit/s", "disk, MB/s"]
+COLUMNS = [*PUBLISHED_COLUMNS, "engine, µs", "front, µs", "busiest other thread, µs", "all threads, µs"]
 
 
 @dataclass(frozen=True)
@@ -55,13 +57,11 @@ def format_load(samples: Samples, load: Load) -> list[str]:
              ("other thread", 1, read("other_us")), ("cores", CORES, read("leader_us"))]
     measured = max(read("rate", *each) for each in (*ours(load.row), *load.similar))
     rate, limit = max(min((count * 1e6 / us, name) for name, count, us in parts if us), (measured, "as measured"))
-    return [load.label, *(short(us) if us else "" for _, _, us in parts), short(measured),
-            f"**{short(rate)}** ({limit})", short(rate * load.sent_bytes * 8 / 1e9),
-            short(rate * read("written_bytes") / 1e6) if "put" in load.label.lower() else ""]
+    return [load.label, short(measured), f"**{short(rate)}** ({limit})", short(rate * load.sent_bytes * 8 / 1e9),
+            short(rate * read("written_bytes") / 1e6) if "put" in load.label.lower() else "",
+            *(short(us) if us else "" for _, _, us in parts)]
 
 
-def format_limits(samples: Samples) -> str:
-    lines = [format_load(samples, load) for load in LOADS if f"{load.row}.other_us" in samples]
-    head = ["", "engine, µs", "front, µs", "busiest other thread, µs", "all threads, µs", "measured, /s",
-            f"calculated for {CORES} cores, /s", "network, Gbit/s", "disk, MB/s"]
-    return markdown(head, lines) if lines else ""
+def format_limits(samples: Samples, columns: list[str]) -> str:
+    lines = [dict(zip(COLUMNS, format_load(samples, load))) for load in LOADS if f"{load.row}.other_us" in samples]
+    return markdown(columns, [[line[column] for column in columns] for line in lines]) if lines else ""

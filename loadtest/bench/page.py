@@ -1,0 +1,63 @@
+"""Replaces the findings, tables and conditions in the text of loadtest/results.md. Those without samples stay."""
+import itertools
+import re
+import sys
+from statistics import median
+
+from groups import OURS
+from tables import Samples, short
+
+Conditions = set[tuple[str, str, str]]  # machine, method, and the title of a table
+
+# By the table that has their figures. They name no winner, so they hold for any figures.
+FINDINGS = {
+    "etcd's API":
+        "Three nodes serve {grpc_put.rate} puts a second over gRPC with 1,024 in flight (etcd: {grpc_put.rate etcd}), "
+        "and {grpc_put_1.rate} to a client that sends one at a time (etcd: {grpc_put_1.rate etcd}).",
+    "Pauses under steady load":
+        "With each store at half of its own peak, the slowest put takes {stall.longest_ms} ms "
+        "(etcd: {stall.longest_ms etcd} ms).",
+    "Kubernetes objects":
+        "Writing, listing and watching {full.size_mb} MB of Kubernetes objects takes up to {full.peak_mb} MB of memory "
+        "(etcd: {full.peak_mb etcd} MB).",
+    "Batched puts beside Redis":
+        "In batches over the native protocol, three nodes serve {put_3.rate} puts a second, "
+        "and one unreplicated Redis that syncs each write serves {put_3.rate Redis}.",
+    "Other workloads": "Writes resume {failover.ms} ms after the leader is killed.",
+}
+
+
+def find_part(text: str, title: str, pattern: str) -> re.Match[str]:
+    """Group 1 is the first match of the pattern in that section."""
+    found = re.search(rf"^#+ {re.escape(title)}\n(?:(?!#).*\n)*?({pattern})", text, re.M)
+    if found is None:
+        sys.exit(f"bench: loadtest/results.md has no section `{title}` with lines like {pattern}. Add it")
+    return found
+
+
+def replace_part(found: re.Match[str], part: str) -> str:
+    return found.string[:found.start(1)] + part + found.string[found.end(1):]
+
+
+def update_conditions(text: str, conditions: Conditions) -> str:
+    found = find_part(text, "Conditions", r"(?: *- .*\n)+")
+    measured = {title for _, _, title in conditions}
+    kept = {(machine, method, title) for machine, lines in re.findall(r"^- (.*)\n((?: .*\n)+)", found[1], re.M)
+            for method, titles in re.findall(r"- (.*?): (.*)", lines)
+            for title in titles.split("; ") if title not in measured}
+    part = ""
+    for machine, on_machine in itertools.groupby(sorted(conditions | kept), lambda each: each[0]):
+        part += f"- {machine}\n"
+        for method, same in itertools.groupby(on_machine, lambda each: each[1]):
+            part += f"  - {method}: {'; '.join(title for _, _, title in same)}\n"
+    return replace_part(found, part)
+
+
+def update(text: str, tables: dict[str, str], samples: Samples, conditions: Conditions) -> str:
+    for title, table in tables.items():
+        text = replace_part(find_part(text, title, r"(?:\|.*\n)+"), table)
+    for number, (title, finding) in enumerate(FINDINGS.items(), 1):
+        if title in tables:
+            sentence = re.sub(r"{([\w.]+) ?(\w*)}", lambda at: short(median(samples[at[1]][at[2] or OURS])), finding)
+            text = replace_part(find_part(text, "Benchmark results", rf"{number}\. .*"), f"{number}. {sentence}")
+    return update_conditions(text, conditions)
