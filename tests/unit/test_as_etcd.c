@@ -112,7 +112,6 @@ static void the_manual_lists_each_setting_under_its_treatment(void **state)
         [AS_ETCD_PEER_TLS] = "### Replaced by the secret\n",
         [AS_ETCD_WARNED] = "### Ignored with a warning\n",
         [AS_ETCD_REFUSED] = "### Refused\n"};
-    size_t count = 0;
     bool is_listed[AS_ETCD_ROWS_MAX] = {0};
     const char *title = NULL;
     for (const char *line = manual; line != NULL; line = strchr(line, '\n')) {
@@ -130,13 +129,15 @@ static void the_manual_lists_each_setting_under_its_treatment(void **state)
                                 strlen(TITLES[row->treatment]));
             assert_false(is_listed[as_etcd_row_index(row)]);
             is_listed[as_etcd_row_index(row)] = true;
-            count++;
             if (strncmp(at + bytes, ", ", 2) != 0) {
                 break;
             }
         }
     }
-    assert_int_equal(count, as_etcd_row_count());
+    for (size_t i = 0; i < as_etcd_row_count();
+         i++) { // the manual says "all other flags"
+        assert_true(is_listed[i] || as_etcd_row(i)->treatment == AS_ETCD_IGNORED);
+    }
 }
 
 static void no_setting_without_effect_passes_in_silence(void **state)
