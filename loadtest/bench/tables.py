@@ -101,8 +101,8 @@ TABLES = (
         Row("ZeroMQ put, 1,024 in flight, µs", "single_put.cpu_us"),
         Row("ZeroMQ get, 1,024 in flight, µs", "single_get.cpu_us"))),
     Table("Other workloads", "library large watches failover", (OURS, BASE), (
-        Row("libconsens puts/s, applied exactly once", "library_put.rate"),
-        Row("libconsens puts/s, applied at most once", "library_put_once.rate"),
+        Row("libconsens puts/s, with safe retries", "library_put.rate"),
+        Row("libconsens puts/s, with `CONSENS_AT_MOST_ONCE`", "library_put_once.rate"),
         Row("libconsens gets/s", "library_get.rate"),
         Row("Puts/s of 64 kB each, 16 in flight", "large.rate"),
         Row("Bytes written to a disk per byte of such a put", "large.amplification", at_most=1.7, is_absolute=True),
