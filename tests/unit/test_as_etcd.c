@@ -114,7 +114,8 @@ static void the_manual_lists_each_setting_under_its_treatment(void **state)
         [AS_ETCD_REFUSED] = "### Refused\n"};
     bool is_listed[AS_ETCD_ROWS_MAX] = {0};
     const char *title = NULL;
-    for (const char *line = manual; line != NULL; line = strchr(line, '\n')) {
+    for (const char *line = strstr(manual, "\n## Settings\n"); line != NULL;
+         line = strchr(line, '\n')) {
         line += line[0] == '\n' ? 1 : 0;
         title = line[0] != '#' ? title : strncmp(line, "### ", 4) == 0 ? line : NULL;
         const char *at = line + (line[0] == '|' ? 2 : 0);
@@ -134,8 +135,8 @@ static void the_manual_lists_each_setting_under_its_treatment(void **state)
             }
         }
     }
-    for (size_t i = 0; i < as_etcd_row_count();
-         i++) { // the manual says "all other flags"
+    // The manual says that all other flags are ignored.
+    for (size_t i = 0; i < as_etcd_row_count(); i++) {
         assert_true(is_listed[i] || as_etcd_row(i)->treatment == AS_ETCD_IGNORED);
     }
 }
