@@ -5,8 +5,10 @@
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-// Controls, format characters (bidirectional and zero-width ones), and all separators but the space.
-const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}]/gu;
+// Controls, format characters (bidirectional and zero-width ones), all separators but the space, and blank Braille.
+const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+// A space can be seen only between two other characters of a name.
+const HIDDEN_SPACE = /(?<=^|[/ ]) | (?=$|[/ ])/g;
 
 /** @param {string} text */
 export function fromText(text) {
@@ -85,14 +87,14 @@ export function visible(text) {
 }
 
 /**
- * A key as one line of text. Different keys yield different text: a backslash is doubled, a control character or a
- * byte outside UTF-8 is \xNN, and any other invisible character is \u{N}.
+ * A key as one line of text. Different keys yield different text: a backslash is doubled, a control character, a
+ * hidden space or a byte outside UTF-8 is \xNN, and any other invisible character is \u{N}.
  * @param {Uint8Array} bytes
  */
 export function display(bytes) {
   const escape = (/** @type {string} */ text) => visible(text.replaceAll('\\', '\\\\'));
   const whole = toText(bytes);
-  if (whole !== null) return escape(whole);
+  if (whole !== null) return escape(whole).replace(HIDDEN_SPACE, '\\x20');
   let shown = '';
   for (let at = 0; at < bytes.length; ) {
     const first = bytes[at] ?? 0;
@@ -101,7 +103,7 @@ export function display(bytes) {
     shown += character === null ? `\\x${hex(first)}` : escape(character);
     at += character === null ? 1 : length;
   }
-  return shown;
+  return shown.replace(HIDDEN_SPACE, '\\x20');
 }
 
 /**

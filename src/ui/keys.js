@@ -1,4 +1,5 @@
 // The keys view, at #/keys?prefix=PREFIX&key=KEY. The prefix selects the tree, the feed and their one watch.
+// With &find=PART, the keys whose names contain that part take the place of the tree.
 
 import { display, fromJson, startsWith } from './bytes.js';
 import { curlBox } from './curl.js';
@@ -8,6 +9,7 @@ import { Detail } from './keys_detail.js';
 import { openEditor } from './keys_editor.js';
 import { openExport } from './keys_export.js';
 import { Feed } from './keys_feed.js';
+import { Finder } from './keys_find.js';
 import { PAGE_ENTRIES } from './keys_listing.js';
 import { address, folderOf, foldersOf, isSame, keyName, parseKey, rootsOf } from './keys_names.js';
 import { listRequest } from './keys_requests.js';
@@ -51,11 +53,17 @@ function rootChooser(roots, prefix) {
   return h('div', { class: 'roots' }, h('p', { class: 'muted' }, text), h('ul', {}, ...links));
 }
 
-class KeysView {
-  #search = h('input', {
-    type: 'search', class: 'input mono', placeholder: 'Search by prefix', 'aria-label': 'Search by prefix',
+/** @param {string} label */
+function searchField(label) {
+  return h('input', {
+    type: 'search', class: 'input mono', placeholder: label, 'aria-label': label,
     spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off',
   });
+}
+
+class KeysView {
+  #search = searchField('Starts with');
+  #find = searchField('Contains');
   #crumbs = h('ol');
   #prefixActions = h('div', { class: 'row keys-prefix-actions' });
   #browser = h('div', { class: 'keys-browser' });
@@ -65,8 +73,10 @@ class KeysView {
 
   /** @type {Uint8Array | null} */
   #prefix = null;
-  /** @type {Tree | null} */
-  #tree = null;
+  /** @type {Uint8Array} */
+  #part = NO_PREFIX;
+  /** @type {Tree | Finder | null} */
+  #list = null;
   /** @type {Detail | null} */
   #detail = null;
   #prefixEnd = new AbortController();
@@ -90,19 +100,23 @@ class KeysView {
         h('div', { class: 'row' }, this.#prefixActions, create)),
       unsavedList(context),
       h('section', { class: 'card keys-list live', 'aria-label': 'List of keys' },
-        h('div', { class: 'card-head keys-search', role: 'search' }, icon('search'), this.#search), this.#browser),
+        h('div', { class: 'card-head keys-search', role: 'search' },
+          h('div', {}, icon('folder'), this.#search), h('div', {}, icon('search'), this.#find)),
+        this.#browser),
       this.#pane,
       this.#feed);
-    this.#search.addEventListener('input', () => {
-      clearTimeout(this.#searchTimer);
-      this.#searchTimer = setTimeout(() => this.#runSearch(), SEARCH_DELAY_MS);
-    });
-    this.#search.addEventListener('keydown', (event) => {
-      if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
-      event.preventDefault();
-      if (this.#search.value !== display(this.#prefix ?? NO_PREFIX)) this.#runSearch();
-      this.#tree?.focus();
-    });
+    for (const field of [this.#search, this.#find]) {
+      field.addEventListener('input', () => {
+        clearTimeout(this.#searchTimer);
+        this.#searchTimer = setTimeout(() => this.#runSearch(), SEARCH_DELAY_MS);
+      });
+      field.addEventListener('keydown', (event) => {
+        if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
+        event.preventDefault();
+        if (!this.#isShown(parseKey(this.#search.value), parseKey(this.#find.value))) this.#runSearch();
+        this.#list?.focus();
+      });
+    }
   }
 
   close() {
@@ -116,32 +130,44 @@ class KeysView {
     if (path !== '/keys') return;
     const key = params.get('key')?.length ? (params.get('key') ?? null) : null;
     const asked = params.get('prefix') ?? NO_PREFIX;
+    const part = params.get('find') ?? NO_PREFIX;
     // Above the token's prefixes, the only one that can be meant takes the place of the requested one.
-    const below = this.#roots.filter((root) => startsWith(root, asked) && (!key || startsWith(key, root)));
+    const below = this.#roots.filter((root) => {
+      return startsWith(root, asked) && (!key || part.length > 0 || startsWith(key, root));
+    });
     const prefix = below.length === 1 ? below[0] : asked;
 
     const focused = document.activeElement;
     const hadFocus = this.element.contains(focused);
-    const isTyped = focused === this.#search && location.hash === this.#searchAddress;
-    if (!this.#prefix || !isSame(prefix, this.#prefix)) this.#showPrefix(prefix);
+    const isTyped = (focused === this.#search || focused === this.#find) && location.hash === this.#searchAddress;
+    if (!this.#isShown(prefix, part)) this.#showPrefix(prefix, part);
     if (!isTyped) {
       clearTimeout(this.#searchTimer);
       this.#search.value = display(prefix);
+      this.#find.value = display(part);
       this.#searchAddress = '';
     }
     if (!key || !this.#detail || !isSame(key, this.#detail.key)) this.#showKey(key);
-    this.#back.href = address(prefix);
+    this.#back.href = address(prefix, null, part);
     this.element.classList.toggle('has-key', key !== null);
-    this.#tree?.select(key);
+    this.#list?.select(key);
     // The focused element may have been replaced, or hidden on a narrow screen.
     const isFocusLost = hadFocus && focused?.getClientRects().length === 0;
-    if (isFocusLost) (this.#detail?.heading ?? this.#tree ?? this.#search).focus();
+    if (isFocusLost) (this.#detail?.heading ?? this.#list ?? this.#search).focus();
+  }
+
+  /**
+   * @param {Uint8Array} prefix
+   * @param {Uint8Array} part
+   */
+  #isShown(prefix, part) {
+    return this.#prefix !== null && isSame(prefix, this.#prefix) && isSame(part, this.#part);
   }
 
   #runSearch() {
     clearTimeout(this.#searchTimer);
     const replace = location.hash === this.#searchAddress;
-    this.#searchAddress = address(parseKey(this.#search.value));
+    this.#searchAddress = address(parseKey(this.#search.value), null, parseKey(this.#find.value));
     navigate(this.#searchAddress, { replace });
   }
 
@@ -152,20 +178,38 @@ class KeysView {
     openEditor({ key: starts.find((start) => covers(write, start)) ?? prefix, item: null }, this.#context);
   }
 
-  /** @param {Uint8Array} prefix */
-  #showPrefix(prefix) {
+  /**
+   * @param {Uint8Array} prefix
+   * @param {Uint8Array} part
+   */
+  #showPrefix(prefix, part) {
     this.#prefixEnd.abort();
     this.#prefixEnd = new AbortController();
     const { signal } = this.#prefixEnd;
     this.#prefix = prefix;
     fill(this.#crumbs, ...breadcrumbs(prefix));
-    if (!covers(this.#roots, prefix)) {
-      this.#tree = null;
+    this.#part = part;
+    this.#list = null;
+    fill(this.#feed);
+    // Beside found keys, "Delete prefix" would seem to delete only those.
+    fill(this.#prefixActions);
+    const isCovered = covers(this.#roots, prefix);
+    const readable = isCovered ? [prefix] : this.#roots.filter((root) => startsWith(root, prefix));
+    if (part.length > 0 && readable.length > 0) {
+      this.#list = new Finder(readable, part, (key) => address(prefix, key, part), signal);
+      fill(this.#browser, this.#list.element);
+    } else if (isCovered) {
+      this.#showTree(prefix, signal);
+    } else {
       fill(this.#browser, rootChooser(this.#roots, prefix));
-      fill(this.#feed);
-      fill(this.#prefixActions);
-      return;
     }
+  }
+
+  /**
+   * @param {Uint8Array} prefix
+   * @param {AbortSignal} signal
+   */
+  #showTree(prefix, signal) {
     // Like the HTTP API's DELETE, the page does not delete the whole store.
     const mayClear = prefix.length > 0 && covers(this.#context.rights.write, prefix);
     const clear = () => openClear(prefix, this.#context);
@@ -175,7 +219,7 @@ class KeysView {
       mayClear && h('button', { class: 'button danger', onclick: clear }, icon('trash'), 'Delete prefix'));
     const tree = new Tree(prefix, signal);
     const feed = new Feed(prefix);
-    this.#tree = tree;
+    this.#list = tree;
     fill(this.#browser, tree.element,
       h('div', { class: 'keys-foot' }, curlBox(listRequest([{ prefix, limit: PAGE_ENTRIES }]))));
     fill(this.#feed, feed.element);
@@ -215,7 +259,7 @@ class KeysView {
     } else if (key) {
       fill(this.#pane, emptyState('lock', 'This token may not read this key', h('p', {}, keyName(key))));
     } else {
-      const help = h('p', {}, 'Select one in the tree to see its value, revisions, TTL and owner.');
+      const help = h('p', {}, 'Select one in the list to see its value, revisions, TTL and owner.');
       fill(this.#pane, emptyState('key', 'No key selected', help));
     }
   }

@@ -33,7 +33,7 @@ function render({ time, revision, change }) {
   }
   const cause = change.reason === 'owner' && h('span', { class: 'muted' }, ' with its owner');
   return h('li', {}, received, badgeOf(change),
-    h('span', { class: 'feed-key' }, keyLink(fromJson(change.key ?? '')), cause),
+    h('span', {}, keyLink(fromJson(change.key ?? '')), cause),
     h('span', { class: 'muted feed-revision' }, `revision ${revision}`));
 }
 

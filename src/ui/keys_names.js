@@ -61,9 +61,10 @@ export function parseKey(text) {
 /**
  * @param {Uint8Array} prefix
  * @param {Uint8Array | null} [key]
+ * @param {Uint8Array} [part] of the names to find
  */
-export function address(prefix, key) {
-  return href('/keys', { prefix: prefix.length > 0 ? prefix : null, key });
+export function address(prefix, key, part) {
+  return href('/keys', { prefix: prefix.length > 0 ? prefix : null, find: part?.length ? part : null, key });
 }
 
 /**

@@ -137,6 +137,17 @@ export function keysRequest(prefix, { after, limit, count }) {
 }
 
 /**
+ * Reads a page of keys without values. It ends at about 1 MiB, whereas a transaction fails if it is too large.
+ * @param {Uint8Array} prefix
+ * @param {{after?: Uint8Array, limit: number, count?: boolean}} page
+ * @param {AbortSignal} signal
+ */
+export async function readNames(prefix, { after, limit, count }, signal) {
+  const body = JSON.stringify({ prefix: toJson(prefix), keys: true, limit, count, after: after && toJson(after) });
+  return /** @type {Result} */ (json(await send({ method: 'POST', path: '/-/json/list', body }, { signal })));
+}
+
+/**
  * @param {Uint8Array} prefix
  * @param {number} revision 0 for the latest
  * @param {Uint8Array | null} after

@@ -14,13 +14,34 @@ import { navigate } from './router.js';
 const ROW_PX = 32;
 const SPARE_ROWS = 10;
 const REVEALED_LEVELS_MAX = 16;
+const TAIL_CHARACTERS = 12;
+const CONTEXT_CHARACTERS = 4;
+
+/**
+ * Splits a long name into a head, which gives way in a narrow row, and a tail. The tail is the name's end, and starts
+ * earlier if the name differs from its most similar neighbour there.
+ * @param {string} name
+ * @param {string[]} neighbours
+ */
+function headAndTail(name, neighbours) {
+  const characters = [...name];
+  const end = characters.length - TAIL_CHARACTERS;
+  if (end <= CONTEXT_CHARACTERS) return [h('span', {}, name)];
+  const shared = Math.max(...neighbours.map(([...other]) => {
+    return [...characters, ''].findIndex((character, at) => character !== other[at]);
+  }));
+  const cut = shared > 2 * CONTEXT_CHARACTERS ? Math.min(shared - CONTEXT_CHARACTERS, end) : end;
+  return [characters.slice(0, cut), characters.slice(cut)].map((part) => h('span', {}, part.join('')));
+}
 
 /** @param {Row} row */
-function contentOf({ entry, folder }) {
+function contentOf({ entry, folder, index }) {
   if (!entry) return [h('span', { class: 'tree-label muted' }, folder.hasMore ? 'Loading…' : 'No keys')];
-  const name = display(entry.name.subarray(folderOf(folder.prefix).length));
+  const [name, ...neighbours] = [entry, folder.entries[index - 1], folder.entries[index + 1]]
+    .map((each) => (each ? display(each.name.subarray(folderOf(folder.prefix).length)) : ''));
   const label = name
-    ? h('span', { class: 'tree-label key-name', translate: 'no', title: display(entry.name) }, name)
+    ? h('span', { class: 'tree-label key-name', translate: 'no', title: display(entry.name), 'aria-label': name },
+      ...headAndTail(name, neighbours))
     : h('span', { class: 'tree-label muted' }, 'the key ', h('span', { class: 'key-name' }, display(entry.name)));
   if (entry.isFolder) {
     const enter = h('span', { class: 'tree-enter', title: 'Go to this prefix', 'aria-hidden': 'true' }, icon('arrow'));
@@ -118,7 +139,8 @@ export class Tree {
     } else if (isBare && !root.hasMore) {
       message = this.#prefix.length === 0
         ? emptyState('folder', 'No keys yet', h('p', {}, 'Keys appear here as soon as they are written.'))
-        : emptyState('search', 'No key has this prefix', h('p', {}, 'The search matches the start of a key.'),
+        : emptyState('search', 'No key has this prefix',
+          h('a', { href: address(new Uint8Array(), null, this.#prefix) }, 'Find it anywhere in a name'),
           h('a', { href: address(this.#prefix, this.#prefix) }, 'Look for a deleted key of this name'));
     }
     update(this.#message, message);

@@ -23,7 +23,7 @@ test('keys: the keyboard walks the tree, and addresses survive Back and a reload
     const listed = await runCurl(page.getByRole('region', { name: 'List of keys' }));
     assert.equal(JSON.parse(listed).results[0].items.length, 3);
 
-    await page.getByRole('searchbox').press('ArrowDown');
+    await page.getByLabel('Starts with').press('ArrowDown');
     await page.keyboard.press('ArrowRight');
     await hasLabels(page, ['a/', '1', '2', 'ab', 'b/']);
     for (const key of ['ArrowRight', 'ArrowDown', 'Enter']) await page.keyboard.press(key);
@@ -41,9 +41,9 @@ test('keys: the keyboard walks the tree, and addresses survive Back and a reload
     await page.getByRole('treeitem', { name: '2', selected: true }).waitFor();
     await pane(page).getByText('is walk/a/2').waitFor();
 
-    await page.getByRole('searchbox').fill('walk/a');
+    await page.getByLabel('Starts with').fill('walk/a');
     await hasLabels(page, ['a/', 'ab']);
-    await page.getByRole('searchbox').fill('walk/az');
+    await page.getByLabel('Starts with').fill('walk/az');
     await page.getByText('No key has this prefix').waitFor();
     await page.goBack();
     await pane(page).getByText('is walk/a/2').waitFor();

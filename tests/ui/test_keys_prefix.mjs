@@ -77,7 +77,7 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
     rig.allow(/status of 412/);
     await button(page, 'Export').waitFor();
     assert.equal(await button(page, 'Delete prefix').count(), 0);
-    await page.getByRole('searchbox').fill('wipe/');
+    await page.getByLabel('Starts with').fill('wipe/');
     await button(page, 'Delete prefix').click();
     await dialog(page).getByText(/also deletes 1 key that they own outside.*wiped-too\/1/).waitFor();
 
@@ -108,7 +108,7 @@ test('prefix: a token exports what it may read, and deletes only what it may wri
     await page.getByText('Exported 2 keys').waitFor();
     await confirm(page, 'Close');
     assert.equal(await button(page, 'Delete prefix').count(), 0);
-    await page.getByRole('searchbox').fill('p-ro/a');
+    await page.getByLabel('Starts with').fill('p-ro/a');
     await button(page, 'Delete prefix').click();
     await page.getByText('it also matches longer names').waitFor();
     await page.getByText('keys that this token cannot read').waitFor();
