@@ -99,7 +99,7 @@ enum op_target { // of an HTTP request
  *            kv/txn/operations.c, which find a reason to refuse it and the size of the new value
  *   http     HTTP(method, targets, selector): the selector is a query parameter, or NULL
  *   library  LIBRARY(shape): the parameters of consens_request_NAME() (client/request.c)
- *   cli      CLI(command, arguments, summary, notes): a command that cli/keys/keys.c runs
+ *   cli      CLI(command, arguments, summary, example, notes): a command that cli/keys/keys.c runs
  *
  * A reader of the table prefixes a column that it uses with COLUMN_, and defines that macro.
  */
@@ -110,19 +110,20 @@ enum op_target { // of an HTTP request
       TAKES_FLAGS | TAKES_LEASE | TAKES_PREVIOUS,                                        \
       RETURNS_STATUS, STATE(EFFECT_STORES, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("PUT", ON_KEY, NULL), LIBRARY(KEY_VALUE),                                     \
-      CLI("put", "KEY VALUE", "set the value of a key",                                  \
+      CLI("put", "KEY VALUE", "set the value of a key", "app/color blue",                \
           "Prints created or updated. Retries never apply the write twice. Without\n"    \
           "--keep it replaces the TTL and the owner.\n"))                                \
     X(DELETE, delete, 2, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                          \
       CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS | TAKES_PREVIOUS,                        \
       RETURNS_STATUS, STATE(EFFECT_DELETES, OWNER_REPLACED, check_nothing, size_given),  \
       HTTP("DELETE", ON_KEY, NULL), LIBRARY(KEY),                                        \
-      CLI("del", "KEY", "delete a key", "Also deletes the keys that it owns.\n"))        \
+      CLI("del", "KEY", "delete a key", "app/color",                                     \
+          "Also deletes the keys that it owns.\n"))                                      \
     X(INCR, incr, 7, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                              \
       CHANGES_KEY | TAKES_AMOUNT | TAKES_TTL,                                            \
       RETURNS_NUMBER, STATE(EFFECT_STORES, OWNER_KEPT, check_sum, size_of_number),       \
       HTTP("POST", ON_KEY, "incr"), LIBRARY(KEY_AMOUNT),                                 \
-      CLI("incr", "KEY [N]", "increment a counter atomically",                           \
+      CLI("incr", "KEY [N]", "increment a counter atomically", "visits",                 \
           "Adds N (default 1, may be negative) and prints the sum. A missing key\n"      \
           "counts as 0. --ttl applies only to a new key. The exit code is 3 if the\n"    \
           "value is not a number.\n"))                                                   \
@@ -130,7 +131,7 @@ enum op_target { // of an HTTP request
       CHANGES_KEY | TAKES_TTL,                                                           \
       RETURNS_STATUS, STATE(EFFECT_RENEWS, OWNER_KEPT, check_nothing, size_given),       \
       HTTP("POST", ON_KEY, "touch"), LIBRARY(KEY),                                       \
-      CLI("touch", "KEY", "renew the TTL of a key",                                      \
+      CLI("touch", "KEY", "renew the TTL of a key", "app/color --ttl 30s",               \
           "--ttl replaces the key's TTL. The key keeps its revision, and watchers\n"     \
           "are not notified.\n"))                                                        \
     X(ADD, add, 5, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                                \
@@ -138,19 +139,20 @@ enum op_target { // of an HTTP request
       RETURNS_KEY, STATE(EFFECT_CREATES, OWNER_REPLACED, check_nothing, size_given),     \
       HTTP("POST", ON_PREFIX, NULL), LIBRARY(KEY_VALUE),                                 \
       CLI("add", "PREFIX VALUE", "create a sequential key under a prefix",               \
+          "jobs/ resize",                                                                \
           "Prints the new key: PREFIX, such as jobs/, and a rising 20-digit number.\n")) \
     X(CLEAR, clear, 4, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
       TAKES_KEY | TAKES_PREFIX | TAKES_GUARD | TAKES_END | TAKES_PREVIOUS,               \
       RETURNS_NUMBER, STATE(EFFECT_CLEARS, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("DELETE", ON_PREFIX, "recurse"), LIBRARY(KEY),                                \
-      CLI("clear", "PREFIX", "delete all keys with a prefix",                            \
+      CLI("clear", "PREFIX", "delete all keys with a prefix", "jobs/",                   \
           "Atomically deletes the keys that begin with PREFIX, and prints their\n"       \
           "number. The limit is 100,000, including the keys that they own. The\n"        \
           "prefix \"\" matches all keys.\n"))
 #define CLI_OPS(X) /* all rows with a CLI column */                                      \
     X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, NULL), LIBRARY(KEY),                   \
-      CLI("get", "KEY", "print the value of a key",                                      \
+      CLI("get", "KEY", "print the value of a key", "app/color",                         \
           "Prints the exact bytes, without a newline. --wait blocks until the key\n"     \
           "exists.\n"))                                                                  \
     KEY_OPS(X)

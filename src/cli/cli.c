@@ -111,7 +111,8 @@ static void print_overview(FILE *stream)
                           "  consens server\n"
                           "  curl -XPUT localhost:3000/mykey -d mydata\n"
                           "  curl -XGET localhost:3000/mykey\n"
-                          "\nRun \"consens help COMMAND\" for details.\n");
+                          "\nRun \"consens help COMMAND\" for details, and\n"
+                          "\"consens help connection\" for endpoints and tokens.\n");
 }
 
 int cli_run_help(int argc, char **argv)
@@ -123,6 +124,10 @@ int cli_run_help(int argc, char **argv)
     }
     if (arguments.count == 0) {
         print_overview(stdout);
+        return CLI_OK;
+    }
+    if (strcmp(arguments.values[0], "connection") == 0) {
+        cli_print_connection_help();
         return CLI_OK;
     }
     const struct cli_command *command = cli_find_command(arguments.values[0]);

@@ -4,6 +4,7 @@
 #include "cli/commands.h"
 
 #include "base/text.h"
+#include "cli/console.h"
 #include "cli/remote/remote.h"
 
 #include <stdio.h>
@@ -11,8 +12,8 @@
 
 // The commands that api/ops.h describes.
 // clang-format off
-#define COLUMN_CLI(command, arguments, summary, text)                                    \
-    .name = (command), .about = (summary), .notes = "\n" text,                           \
+#define COLUMN_CLI(command, arguments, summary, sample, text)                            \
+    .name = (command), .about = (summary), .example = (sample), .notes = (text),         \
     .usage = "usage: consens " command " " arguments " [OPTIONS]\n"
 #define X(NAME, name, number, level, kind, right, takes, returns, state, http, library,  \
           cli)                                                                           \
@@ -21,11 +22,11 @@
 static const struct cli_command COMMANDS[] = {
     {.name = "server",
      .about = "run a node",
+     .example = "--data ./consens-data",
      .usage =
       "usage: consens server [OPTIONS]\n"
       "\n",
      .notes =
-      "\n"
       "Each setting has a variable, such as CONSENS_SECRET or CONSENS_LOG_LEVEL.\n"
       "Without a file, variables also describe the cluster:\n"
       "  CONSENS_NODES   the founders: kv-0.kv,kv-1.kv,kv-2.kv. The first label is the\n"
@@ -41,10 +42,18 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_server},
     {.name = "etcd",
      .about = "run a node from the settings of etcd",
-     .usage = cli_etcd_usage,
+     .example = "--name n1 --data-dir n1.etcd",
+     .usage =
+      "usage: consens etcd [FLAGS]\n"
+      "\n"
+      "Takes the flags of etcd 3.4 to 3.7, their ETCD_* variables, or the YAML file of\n"
+      "config-file. The program does the same if it is installed under the name etcd;\n"
+      "\"etcd consens COMMAND\" then runs its other commands. See as-etcd.md.\n"
+      "\n",
      .run = cli_run_etcd},
     {.name = "init",
      .about = "write the files of a new secure cluster",
+     .example = "10.0.0.1 10.0.0.2 10.0.0.3",
      .usage =
       "usage: consens init HOST[:PORT]... [--data DIR] [--etcd]\n"
       "       consens init --secret FILE [--ca FILE]\n"
@@ -61,17 +70,18 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_init},
     {.name = "ca",
      .about = "print the CA file that clients need",
+     .example = "--config consens.cfg >ca.pem",
      .usage =
       "usage: consens ca [--config FILE] [--secret FILE] >ca.pem\n"
       "\n",
      .notes =
-      "\n"
       "Prints the CA certificate and the server key of each line of the cluster's\n"
       "secret. They are public. No node needs to be running.\n",
      .options = cli_ca_options,
      .run = cli_run_ca},
     {.name = "dev",
      .about = "run a local cluster, optionally with injected faults",
+     .example = "3",
      .usage =
       "usage: consens dev [N] [OPTIONS]\n"
       "\n"
@@ -83,7 +93,6 @@ static const struct cli_command COMMANDS[] = {
       "  rm NAME             remove a node; likewise promote NAME, demote NAME and ls\n"
       "\n",
      .notes =
-      "\n"
       "The nodes use DIR/consens.cfg. Pass that file to \"consens server\" to restart\n"
       "a node that you have killed.\n",
      .options = cli_dev_options,
@@ -91,9 +100,9 @@ static const struct cli_command COMMANDS[] = {
     CLI_OPS(X)
     {.name = "ls",
      .about = "list keys by prefix",
+     .example = "app/",
      .usage = "usage: consens ls [PREFIX] [OPTIONS]\n",
      .notes =
-      "\n"
       "Prints the keys that begin with PREFIX, or all keys, one per line in byte\n"
       "order. With --json, each line is an object with the value, revisions, TTL and\n"
       "owner. All keys are from one revision, unless a warning says otherwise.\n"
@@ -103,9 +112,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_list},
     {.name = "watch",
      .about = "print changes to keys, or run a command for each",
+     .example = "app/",
      .usage = "usage: consens watch [PREFIX] [OPTIONS] [-- COMMAND [ARGUMENT...]]\n",
      .notes =
-      "\n"
       "Each line has the revision to resume from with --since, the event (put,\n"
       "deleted, expired, or owner: deleted with its lease), the key and the value.\n"
       "With --json, the lines are those of GET /PREFIX?watch.\n"
@@ -120,9 +129,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_watch},
     {.name = "sync",
      .about = "keep a directory equal to a prefix, and run a reload",
+     .example = "app/ ./conf -- nginx -s reload",
      .usage = "usage: consens sync PREFIX DIR [OPTIONS] [-- RELOAD [ARGUMENT...]]\n",
      .notes =
-      "\n"
       "Each key becomes a file: with the prefix app/, app/tls/key.pem is\n"
       "DIR/tls/key.pem. DIR must be missing or empty at first. It becomes a symbolic\n"
       "link, which is switched atomically to each new revision. RELOAD runs after\n"
@@ -139,9 +148,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_sync},
     {.name = "env",
      .about = "run a program with a prefix as its environment",
+     .example = "app/ --upcase -- printenv COLOR",
      .usage = "usage: consens env PREFIX [OPTIONS] -- PROGRAM [ARGUMENT...]\n",
      .notes =
-      "\n"
       "Each key becomes a variable, with _ for each of / - and . in its name: with\n"
       "the prefix app/, app/DB/HOST is DB_HOST. Values are passed unchanged. Keys that\n"
       "cannot be variables are named on stderr and skipped. PROGRAM starts once the\n"
@@ -155,9 +164,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_env},
     {.name = "txn",
      .about = "run a transaction",
+     .example = "<<<'{\"then\": [[\"put\", \"a\", \"1\"], [\"delete\", \"b\"]]}'",
      .usage = "usage: consens txn [FILE] [OPTIONS]\n",
      .notes =
-      "\n"
       "Reads a transaction from FILE or stdin, in the format of POST /-/txn:\n"
       "  {\"if\": [[\"absent\", \"a\"], [\"revision\", \"b\", \"=\", 41]],\n"
       "   \"then\": [[\"put\", \"a\", \"1\", {\"ttl_ms\": 5000}], [\"delete\", \"b\"]],\n"
@@ -168,9 +177,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_txn},
     {.name = "edit",
      .about = "edit the value of a key in an editor",
+     .example = "app/color",
      .usage = "usage: consens edit KEY [OPTIONS]\n",
      .notes =
-      "\n"
       "Opens the value in VISUAL, EDITOR or vi, and writes it back with a\n"
       "compare-and-swap. If the key has changed in the meantime, the exit code is 3\n"
       "and the error names the file that holds your text.\n",
@@ -178,9 +187,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_edit},
     {.name = "lock",
      .about = "run a command while holding a distributed lock",
+     .example = "locks/deploy -- ./deploy.sh",
      .usage = "usage: consens lock NAME [OPTIONS] -- COMMAND [ARGUMENT...]\n",
      .notes =
-      "\n"
       "The lock is the key NAME, which is renewed while COMMAND runs. If renewal\n"
       "fails or a signal ends COMMAND, all its processes are terminated before the\n"
       "lock is released or expires. Only the fencing token protects against a paused\n"
@@ -195,9 +204,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_lock},
     {.name = "export",
      .about = "export keys as JSON lines",
+     .example = "app/ >app.jsonl",
      .usage = "usage: consens export [PREFIX] [OPTIONS] >FILE\n",
      .notes =
-      "\n"
       "Writes all keys, or those that begin with PREFIX, with their values, TTLs and\n"
       "owners. All keys are from one revision. If the node's history loses it, the\n"
       "export continues with a warning; with --revision it fails. Keys with a lease of\n"
@@ -207,22 +216,23 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_export},
     {.name = "import",
      .about = "import keys from consens, etcd or Consul",
+     .example = "app.jsonl",
      .usage = "usage: consens import [FILE] [OPTIONS]\n",
      .notes =
-      "\n"
-      "Reads JSON from FILE or stdin: the output of consens export, an HTTP list,\n"
+      "Reads JSON from FILE or stdin: the output of consens export, GET /PREFIX/,\n"
       "etcdctl get -w json or consul kv export. By default it overwrites keys, and\n"
-      "TTLs restart. Keys whose owner is missing are skipped (exit code 3). A failed\n"
-      "import reports how many keys it wrote, and is safe to repeat.\n"
+      "TTLs restart. Keys whose owner is missing are skipped (exit code 3).\n"
+      "An import is not atomic: it writes batches, each with its own revision. If it\n"
+      "fails, it reports how many keys it wrote, and is safe to repeat.\n"
       "With --if-absent, the endpoints may be client URLs of etcd's API.\n",
      .takes = TAKES_GUARD,
      .options = cli_import_options,
      .run_client = cli_run_import},
     {.name = "status",
      .about = "show the status of a node",
+     .example = "--endpoints http://localhost:3000",
      .usage = "usage: consens status [OPTIONS]\n",
      .notes =
-      "\n"
       "Shows the status of the first endpoint that responds. A terminal gets one\n"
       "screen: the cluster's health in a sentence, the members and the warnings. The\n"
       "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
@@ -231,9 +241,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_status},
     {.name = "top",
      .about = "show which callers load the cluster",
+     .example = "--config consens.cfg",
      .usage = "usage: consens top [OPTIONS]\n",
      .notes =
-      "\n"
       "Lists the 100 heaviest callers of all nodes, by user and address: live on a\n"
       "terminal, and once otherwise. Rates are means over 5 to 10 s. It needs an\n"
       "administrator. An endpoint may be a client URL of etcd's API, and etcdctl's\n"
@@ -252,10 +262,10 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_top},
     {.name = "brake",
      .about = "limit the request rate of a caller for a time",
+     .example = "10.0.0.7 100 --for 10m",
      .usage = "usage: consens brake CALLER RATE --for TIME [OPTIONS]\n"
               "       consens brake CALLER off [OPTIONS]\n",
      .notes =
-      "\n"
       "CALLER is USER, ADDRESS or USER@ADDRESS, as \"consens top\" shows it. Each node\n"
       "admits RATE of its requests a second, and refuses the rest with 429. Renewals\n"
       "pass, and open watches go on. A node forgets its brakes when it restarts.\n"
@@ -266,6 +276,7 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_brake},
     {.name = "ready",
      .about = "check whether a node can serve requests",
+     .example = "--wait 30s",
      .usage =
       "usage: consens ready [--endpoints LIST] [--wait TIME]\n"
       "\n"
@@ -273,18 +284,17 @@ static const struct cli_command COMMANDS[] = {
       "environment and these options. It needs no token. A hung node gets 3 s.\n"
       "\n",
      .notes =
-      "\n"
       "Exit codes: 0 ready, 1 anything else, with the reason on stderr.\n",
      .options = cli_ready_options,
      .run = cli_run_ready},
     {.name = "member",
      .about = "list, remove, promote or demote the members of the cluster",
+     .example = "ls",
      .usage =
       "usage: consens member ls [OPTIONS]\n"
       "       consens member rm|promote|demote NAME [OPTIONS]\n"
       "       consens member keep NAME... [--remove] [--promote] [OPTIONS]\n",
      .notes =
-      "\n"
       "ls shows the cluster as seen by the first endpoint that responds. DURABLE and\n"
       "DECIDED are log slots, BEHIND is the number of decided slots that a node lacks,\n"
       "and UNHEARD the milliseconds since its last message. MEMBERSHIP is voter,\n"
@@ -305,9 +315,9 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_member},
     {.name = "leader",
      .about = "transfer leadership to a node",
+     .example = "n2",
      .usage = "usage: consens leader NAME [OPTIONS]\n",
      .notes =
-      "\n"
       "Returns once NAME is the leader. Requests are served during the transfer.\n"
       "\n"
       "Exit codes: 0 NAME is the leader, 2 no such node, 3 NAME is unreachable,\n"
@@ -316,6 +326,7 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_leader},
     {.name = "token",
      .about = "add, list or revoke the tokens of a secure cluster",
+     .example = "add web --write app/ --config consens.cfg >web.token",
      .usage =
       "usage: consens token add NAME [--read PREFIX]... [--write PREFIX]...\n"
       "                         [--monitor] [--admin] [--https-only]\n"
@@ -325,7 +336,6 @@ static const struct cli_command COMMANDS[] = {
       "       consens token rm NAME [OPTIONS]\n"
       "       consens token root [--config FILE] [--secret FILE]\n",
      .notes =
-      "\n"
       "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
       "its watches and waits. These three need the secret of --config, or a token\n"
       "with --admin. root prints the root token, and needs no running node. new prints\n"
@@ -337,14 +347,15 @@ static const struct cli_command COMMANDS[] = {
      .run_client = cli_run_token},
     {.name = "whoami",
      .about = "show the name and the rights of the token in use",
+     .example = "--token-file web.token",
      .usage = "usage: consens whoami [OPTIONS]\n",
      .notes =
-      "\n"
       "The exit code is 6 if the cluster does not accept the token.\n",
      .operation = OP_WHOAMI,
      .run_client = cli_run_whoami},
     {.name = "snapshot",
      .about = "save, verify, restore or convert a backup",
+     .example = "save backup.snap",
      .usage =
       "usage: consens snapshot save FILE [--endpoints LIST] [--config FILE]\n"
       "                                  [--token-file FILE] [--ca FILE] [--user NAME]\n"
@@ -395,6 +406,7 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_snapshot},
     {.name = "recover",
      .about = "go on from a stopped node after quorum loss",
+     .example = "rescued.snap --data ./consens-data",
      .usage =
       "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"
       "                            [--http HOST:PORT] [--secret FILE] [--partial]\n"
@@ -407,7 +419,6 @@ static const struct cli_command COMMANDS[] = {
       "writes may be lost, how to choose among several nodes, and how to restore.\n"
       "\n",
      .notes =
-      "\n"
       "Exit codes: 0 success, 2 usage error, 65 the directory is damaged, 73 it is\n"
       "missing, empty or in use, 74 FILE or the directory cannot be written.\n"
       "With --newest: 3 the files do not decide, 65 a backup is damaged.\n",
@@ -415,6 +426,7 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_recover},
     {.name = "config",
      .about = "check a configuration file, or show the effective settings",
+     .example = "check consens.cfg",
      .usage =
       "usage: consens config check [FILE]\n"
       "       consens config show [--config FILE] [--node NAME]\n"
@@ -427,11 +439,13 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_config},
     {.name = "version",
      .about = "print the version",
+     .example = "--json",
      .usage = "usage: consens version [--json]\n",
      .options = cli_version_options,
      .run = cli_run_version},
     {.name = "completion",
      .about = "print a shell completion script",
+     .example = "bash >consens.bash",
      .usage =
       "usage: consens completion bash|zsh|fish\n"
       "\n"
@@ -445,7 +459,9 @@ static const struct cli_command COMMANDS[] = {
      .run = cli_run_completion},
     {.name = "help",
      .about = "show the help of a command",
-     .usage = "usage: consens help [COMMAND]\n",
+     .example = "put",
+     .usage = "usage: consens help [COMMAND|connection]\n",
+     .subcommands = "connection ",
      .takes_command = true,
      .run = cli_run_help},
 };
@@ -476,15 +492,21 @@ const struct cli_command *cli_find_command(const char *name)
 void cli_print_help(const struct cli_command *command)
 {
     struct cs_buffer out = {0};
-    text_append(&out, command->usage);
-    if (command->run_client != NULL) {
+    (void)printf("consens %s: %s\n\nexample: consens %s %s\n\n%s", command->name,
+                 command->about, command->name, command->example, command->usage);
+    if (command->run == cli_run_etcd) {
+        cli_print_etcd_flags();
+    } else if (command->run_client != NULL) {
         struct cli_option common[OPTIONS_MAX + 1];
         (void)remote_list_options(command, common);
         text_append(&out, "\n");
         cli_append_option_help(&out, common);
     }
     cli_append_option_help(&out, command->options);
-    text_append(&out, command->notes != NULL ? command->notes : "");
+    if (command->notes != NULL) {
+        text_append(&out, "\n");
+        text_append(&out, command->notes);
+    }
     if ((remote_takes_of(command) & TAKES_VALUE) != 0) {
         text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
     }
@@ -494,7 +516,26 @@ void cli_print_help(const struct cli_command *command)
                     "condition failed, 4 failed and not applied, 5 outcome unknown,\n"
                     "6 access denied, 7 timed out and not applied.\n");
     }
-    (void)fwrite(out.data, 1, out.bytes, stdout);
+    if (command->run_client != NULL) {
+        text_append(
+            &out,
+            "\nConnection options, which \"consens help connection\" explains:\n"
+            "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout\n");
+    }
+    console_write(out.data, out.bytes);
+    buffer_fini(&out);
+}
+
+void cli_print_connection_help(void)
+{
+    struct cs_buffer out = {0};
+    struct cli_option options[OPTIONS_MAX + 1];
+    (void)remote_list_options(&(struct cli_command){.has_no_output = true}, options);
+    text_append(&out,
+                "Connection options: how a command finds the cluster and logs in\n\n"
+                "example: consens ls --endpoints http://localhost:3000\n\n");
+    cli_append_option_help(&out, options);
+    console_write(out.data, out.bytes);
     buffer_fini(&out);
 }
 

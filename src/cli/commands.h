@@ -34,10 +34,11 @@ struct remote;
 
 struct cli_command {
     const char *name;
-    const char *about;                // one line, without an apostrophe
-    const char *usage;                // the help before the options
-    const char *notes;                // the help after them, or NULL
-    const char *subcommands;          // for completion, each followed by a space; or NULL
+    const char *about;       // one line, without an apostrophe
+    const char *example;     // the arguments of a typical call; 51_help.sh runs it
+    const char *usage;       // the help before the options
+    const char *notes;       // the help after them, or NULL
+    const char *subcommands; // for completion, each followed by a space; or NULL
     const struct cli_option *options; // besides those of remote.h; or NULL
     // A command has one of these. argv[0] is its name.
     int (*run)(int argc, char **argv);
@@ -53,12 +54,13 @@ size_t cli_command_count(void);
 const struct cli_command *cli_command_at(size_t index);
 /* NULL: there is none. */
 const struct cli_command *cli_find_command(const char *name);
-/* Prints to stdout. */
+/* Print to stdout. */
 void cli_print_help(const struct cli_command *command);
+void cli_print_connection_help(void);
+void cli_print_etcd_flags(void);
 /* Appends the completion words, separated by spaces. An option with a value ends with "=". */
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
-extern const char cli_etcd_usage[];
 extern const struct cli_option cli_export_options[], cli_import_options[],
     cli_list_options[];
 extern const struct cli_option cli_member_options[], cli_env_options[],

@@ -6,6 +6,7 @@
 #include "base/plural.h"
 #include "cli/commands.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -33,6 +34,21 @@ int console_flush(int code)
 void console_sanitize(char *text)
 {
     escape_mask(text, strlen(text));
+}
+
+void console_say_waiting(const char *command, const char *format, ...)
+{
+    static bool is_said;
+    if (!is_said && isatty(STDERR_FILENO) != 0) {
+        char text[LOG_LINE_BYTES];
+        va_list arguments;
+        va_start(arguments, format);
+        (void)vsnprintf(text, sizeof text, format, arguments);
+        va_end(arguments);
+        console_sanitize(text);
+        log_message("consens %s: waiting %s", command, text);
+    }
+    is_said = true;
 }
 
 void console_show_progress(uint64_t keys, uint64_t percent)

@@ -8,6 +8,8 @@
 
 #include "base/bytes.h"
 
+enum { CONSOLE_SILENT_WAIT_MS = 500 }; // a shorter wait needs no message
+
 /* Writes to stdout. The next console_flush() reports errors. */
 void console_write(const void *data, size_t bytes);
 /* Returns `code`, or reports that a write to stdout has failed and returns CLI_IO_ERROR. */
@@ -15,6 +17,10 @@ int console_flush(int code);
 
 /* Masks control characters, so that text from a node cannot send commands to the terminal. */
 void console_sanitize(char *text);
+
+/* Prints "consens COMMAND: waiting TEXT" if stderr is a terminal, and only once in a process. */
+void console_say_waiting(const char *command, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* Redraws the line a few times a second, if stderr is a terminal. `percent` above 100: unknown. */
 void console_show_progress(uint64_t keys, uint64_t percent);

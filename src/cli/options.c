@@ -104,10 +104,69 @@ static bool is_exact(int value, char **argv, const struct option *longs)
     const char *name = longs[value == 'h' ? 0 : value - FIRST_VALUE + 1].name;
     CHECK(name != NULL);
     if (strncmp(given, "--", 2) != 0) {
-        return true; // -h
+        return strcmp(given, "-h") == 0; // and not -http-addr
     }
     size_t name_bytes = strcspn(given + 2, "=");
     return strlen(name) == name_bytes && strncmp(given + 2, name, name_bytes) == 0;
+}
+
+// The flags of etcdctl and "consul kv". Each word of a list stands between spaces.
+// clang-format off
+static const struct {
+    const char *commands; // NULL: all that have the option with which the advice begins
+    const char *flags;
+    const char *advice;
+} HABITS[] = {
+    {" get ", " prefix recurse keys keys-only limit separator ",
+     "\"consens ls PREFIX\" to list keys; with --json it also prints their values"},
+    {" del ", " prefix recurse ", "\"consens clear PREFIX\" to delete a whole prefix"},
+    {" ls watch clear export ", " prefix recurse ", "the prefix alone, as an argument"},
+    {" get ls ", " count-only ", "\"consens ls PREFIX --count\""},
+    {" get ls ", " from-key ", "\"consens ls --after KEY\", which omits KEY itself"},
+    {" get ", " print-value-only ", "no option: get prints only the value"},
+    {" watch ", " rev ", "--since N, which starts after revision N"},
+    {" put ", " lease session ", "--ttl TIME, or --owner KEY"},
+    {" put ", " acquire release ", "\"consens lock NAME -- COMMAND\""},
+    {" put ", " ignore-lease ", "--keep"},
+    {NULL, " ignore-value ", "--keep-value"},
+    {NULL, " rev ", "--revision N"},
+    {NULL, " keys-only ", "--keys"},
+    {NULL, " separator ", "--delimiter C"},
+    {NULL, " consistency stale ", "--local for a read that may be stale"},
+    {NULL, " prev-kv ", "--prev-item"},
+    {NULL, " cas modify-index ", "--if-revision N"},
+    {NULL, " w write-out detailed format ", "--json for output as JSON"},
+    {NULL, " http-addr ", "--endpoints LIST"},
+    {NULL, " cacert ca-file ", "--ca FILE"},
+    {NULL, " token ", "--token-file FILE, or set CONSENS_TOKEN"},
+    {NULL, " command-timeout dial-timeout ", "--timeout TIME"},
+};
+// clang-format on
+
+static bool has_word(const char *list, const char *given)
+{
+    char word[NAME_BYTES];
+    (void)snprintf(word, sizeof word, " %.*s ", (int)strcspn(given, "="), given);
+    return strstr(list, word) != NULL;
+}
+
+/* Returns what to use in place of another program's flag, or NULL. */
+static const char *
+translate_habit(const char *command, const char *given, const struct option *longs)
+{
+    for (size_t i = 0; i < sizeof HABITS / sizeof HABITS[0]; i++) {
+        const char *advice = HABITS[i].advice;
+        struct cs_view option = view_of(advice + 2, strcspn(advice + 2, " "));
+        bool applies =
+            HABITS[i].commands != NULL && has_word(HABITS[i].commands, command);
+        for (size_t j = 0; HABITS[i].commands == NULL && longs[j].name != NULL; j++) {
+            applies = applies || view_is_text(option, longs[j].name);
+        }
+        if (applies && has_word(HABITS[i].flags, given + strspn(given, "-"))) {
+            return advice;
+        }
+    }
+    return NULL;
 }
 
 static int reject_option(const char *command,
@@ -122,7 +181,11 @@ static int reject_option(const char *command,
     }
     const char *nearest = cli_suggest_option(given, names, count);
     bool has_advice = dash_advice != NULL && strncmp(given, "--", 2) != 0;
-    if (nearest != NULL) {
+    const char *ours = translate_habit(command, given, longs);
+    if (ours != NULL) { // without the flag's value, which may be a token
+        log_message("consens %s: unknown option \"%.*s\"; use %s", command,
+                    (int)strcspn(given, "="), given, ours);
+    } else if (nearest != NULL) {
         log_message("consens %s: unknown option \"%s\"; did you mean \"--%s\"?", command,
                     given, nearest);
     } else {
@@ -178,7 +241,7 @@ int cli_parse(int argc,
     optind = 0; // resets getopt_long()
     int value = 0;
     // No other thread exists yet. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    while ((value = getopt_long(argc, argv, ":h", longs, NULL)) != -1) {
+    while ((value = getopt_long(argc, argv, ":h::", longs, NULL)) != -1) {
         if (value == ':') {
             log_message("consens %s: option %s needs a value", argv[0], argv[optind - 1]);
             return CLI_USAGE;

@@ -101,7 +101,8 @@ static void every_command_answers_help(void **state)
                     &run);
         assert_int_equal(run.code, 0);
         assert_string_equal(run.err, "");
-        assert_memory_equal(run.out, command->usage, strlen(command->usage));
+        assert_non_null(strstr(run.out, command->example));
+        assert_non_null(strstr(run.out, command->usage));
     }
 }
 

@@ -34,7 +34,7 @@ static void help_of_a_command_is_its_usage(void **state)
     scratch_run(cli_main, (const char *const[]){"consens", "help", "server", NULL}, &run);
     assert_int_equal(run.code, 0);
     const struct cli_command *server = cli_find_command("server");
-    assert_memory_equal(run.out, server->usage, strlen(server->usage));
+    assert_non_null(strstr(run.out, server->usage));
     assert_non_null(strstr(run.out, "\n  --join=URL          join the cluster of the "));
     assert_string_equal(run.out + strlen(run.out) - strlen(server->notes), server->notes);
 }

@@ -211,6 +211,9 @@ static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
             (have_all_failed || now_ms >= started_ms + PATIENCE_MS)) {
             return false;
         }
+        if (now_ms >= started_ms + CONSOLE_SILENT_WAIT_MS) {
+            console_say_waiting("ready", "for a node that can serve requests");
+        }
         (void)poll(NULL, 0, now_ms < started_ms + ASK_AGAIN_MS ? POLL_MS : 10 * POLL_MS);
     }
 }

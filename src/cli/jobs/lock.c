@@ -75,15 +75,21 @@ static void wake(consens_future_t *future, void *context)
     job_wake();
 }
 
-/* Sends and destroys the request, and waits for the response. Until the lock is acquired, a signal
- * cancels the request. */
-static consens_future_t *call(struct lock *lock, consens_request_t **request)
+static consens_future_t *submit(const struct lock *lock, consens_request_t **request)
 {
     consens_future_t *future = consens_send(lock->client, *request);
     consens_request_destroy(request);
     consens_future_then(future, wake, NULL);
+    return future;
+}
+
+/* A signal before the acquisition cancels the request, as does the end of `rival`, if any. */
+static consens_future_t *
+await(struct lock *lock, consens_future_t *future, consens_future_t *rival)
+{
     while (!consens_future_is_done(future)) {
-        if (lock->job.signal != 0 && lock->created == 0) {
+        if ((lock->job.signal != 0 && lock->created == 0) ||
+            (rival != NULL && consens_future_is_done(rival))) {
             (void)consens_future_cancel(future);
         } else {
             (void)job_wait(&lock->job, -1, 0, POLL_MAX_MS);
@@ -114,24 +120,31 @@ static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms
     return request;
 }
 
-static void report_holder(struct lock *lock)
+/* `grant` is the acquisition that still waits, or NULL. Its TTL must not pass during the read. */
+static void report_holder(struct lock *lock, consens_future_t *grant)
 {
     char holder[HOST_BYTES + 64] = "";
     consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
-    consens_future_t *future = call(lock, &request);
+    consens_future_t *future = await(lock, submit(lock, &request), grant);
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
         (void)snprintf(holder, sizeof holder, " by %s", (const char *)answer->value);
         console_sanitize(holder);
     }
-    log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name, holder);
+    if (grant == NULL) {
+        log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name, holder);
+    } else if (!consens_future_is_done(grant) && lock->job.signal == 0) {
+        const char *reason = answer->is_retryable ? "; the cluster is unavailable" : "";
+        console_say_waiting("lock", "for %.*s%s%s", SHOWN_NAME_BYTES, lock->name,
+                            answer->code == CONSENS_OK ? ", held" : reason, holder);
+    }
     consens_future_destroy(&future);
 }
 
 static int report_failure(struct lock *lock, const struct consens_answer *answer)
 {
     if (answer->code == CONSENS_PRECONDITION_FAILED && !lock->remote->is_json) {
-        report_holder(lock);
+        report_holder(lock, NULL);
         return CLI_CONFLICT;
     }
     return remote_check(lock->remote, answer);
@@ -147,10 +160,9 @@ static void withdraw(struct lock *lock)
                          lock->holder, strlen(lock->holder));
     consens_txn_then(txn, delete);
     consens_request_set_timeout(txn, WITHDRAW_MS);
-    consens_future_t *future = consens_send(lock->client, txn);
+    consens_future_t *future = submit(lock, &txn);
     (void)consens_future_get(future);
     consens_future_destroy(&future);
-    consens_request_destroy(&txn);
     consens_request_destroy(&delete);
 }
 
@@ -158,7 +170,7 @@ static void withdraw(struct lock *lock)
 static int acquire(struct lock *lock, uint64_t wait_ms)
 {
     uint64_t now_ms = clock_boot_ms();
-    uint64_t end_ms = wait_ms < UINT64_MAX - now_ms ? now_ms + wait_ms : UINT64_MAX;
+    uint64_t end_ms = now_ms + wait_ms;
     for (;;) {
         now_ms = clock_boot_ms();
         lock->renewed_ms = now_ms;
@@ -169,7 +181,12 @@ static int acquire(struct lock *lock, uint64_t wait_ms)
             consens_request_destroy(&request);
             return CLI_USAGE;
         }
-        consens_future_t *future = call(lock, &request);
+        consens_future_t *future = submit(lock, &request);
+        if (now_ms < end_ms && isatty(STDERR_FILENO) != 0 &&
+            !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
+            report_holder(lock, future);
+        }
+        (void)await(lock, future, NULL);
         int number = lock->job.signal;
         const struct consens_answer *answer = consens_future_get(future);
         bool is_held = answer->code == CONSENS_PRECONDITION_FAILED;
@@ -183,9 +200,8 @@ static int acquire(struct lock *lock, uint64_t wait_ms)
         if (answer->applied == CONSENS_APPLIED_UNKNOWN) {
             withdraw(lock);
         }
-        bool is_over = code != CLI_OK || lock->created != 0;
         consens_future_destroy(&future);
-        if (is_over) {
+        if (code != CLI_OK || lock->created != 0) {
             return code;
         }
     }
@@ -201,7 +217,7 @@ static int check_fence(struct lock *lock, const struct fence *fence)
         consens_request_destroy(&request);
         return CLI_USAGE;
     }
-    consens_future_t *future = call(lock, &request);
+    consens_future_t *future = await(lock, submit(lock, &request), NULL);
     const struct consens_answer *answer = consens_future_get(future);
     int code = answer->created_revision == fence->created ? CLI_OK : CLI_NOT_FOUND;
     if (lock->job.signal != 0) {
@@ -275,7 +291,7 @@ static bool release(struct lock *lock)
     set_fence(lock, request);
     consens_request_set_timeout(
         request, (uint32_t)(wait_ms < RELEASE_MS_MAX ? wait_ms : RELEASE_MS_MAX));
-    consens_future_t *future = call(lock, &request);
+    consens_future_t *future = await(lock, submit(lock, &request), NULL);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_lost = indicates_loss(answer);
     if (is_lost) {
@@ -350,9 +366,7 @@ static void send_renewal(struct lock *lock, struct renewal *renewal)
                                              : CONSENS_TIMEOUT_MAX_MS);
     lock->sent_ms = clock_boot_ms();
     renewal->sent_ms = lock->sent_ms;
-    renewal->future = consens_send(lock->client, request);
-    consens_future_then(renewal->future, wake, NULL);
-    consens_request_destroy(&request);
+    renewal->future = submit(lock, &request);
 }
 
 static void finish_renewal(struct lock *lock, struct renewal *renewal)
@@ -548,7 +562,7 @@ int cli_run_lock(struct remote *remote)
                                    .max = LIMIT_TTL_MS};
     const struct value_rule wait = {VALUE_DURATION, .max = LIMIT_TTL_MS};
     struct lock lock = {.remote = remote, .ttl_ms = DEFAULT_TTL_MS};
-    uint64_t wait_ms = UINT64_MAX;
+    uint64_t wait_ms = INT64_MAX; // no limit
     if (!check_arguments(remote) ||
         !remote_read_number(remote, OPTION_TTL, ttl, &lock.ttl_ms) ||
         !remote_read_number(remote, OPTION_WAIT, wait, &wait_ms)) {

@@ -501,6 +501,8 @@ static int run(struct watch *watch)
     }
     code = begin(watch, client);
     if (code == CLI_OK) {
+        console_say_waiting("watch", "for changes %s \"%s\"",
+                            remote->flags[OPTION_EXACT] ? "to" : "under", watch->prefix);
         consens_request_t *request = request_watch(watch);
         consens_future_t *future = consens_watch(client, request, forward_event, watch);
         consens_future_then(future, forward_end, watch);

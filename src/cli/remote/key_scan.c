@@ -38,6 +38,7 @@ int key_scan_run(const struct remote *remote,
     while (code == CLI_CONTINUE) {
         consens_request_set_limit(request, left < PAGE_KEYS ? (uint32_t)left : PAGE_KEYS);
         consens_future_t *future = consens_send(client, request);
+        remote_explain_wait(remote, future);
         const struct consens_answer *page = consens_future_get(future);
         code = remote_check(remote, page);
         code = code == CLI_OK ? scan->visit(scan->context, page) : code;

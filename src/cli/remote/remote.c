@@ -191,6 +191,21 @@ int remote_check(const struct remote *remote, const struct consens_answer *answe
 
 /* ---- requests ---------------------------------------------------------------------- */
 
+void remote_explain_wait(const struct remote *remote, consens_future_t *future)
+{
+    const char *wait = remote->values[OPTION_WAIT];
+    if (wait != NULL && !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
+        const char *what = remote->operation == OP_LIST  ? "a key with the prefix"
+                           : remote->operation == OP_GET ? "the key"
+                           : remote->operation == OP_TXN ? "the conditions in"
+                                                         : "the condition on";
+        const char *unnamed = remote->operation == OP_TXN ? "stdin" : "";
+        console_say_waiting(remote->command, "up to %s for %s \"%s\"", wait, what,
+                            remote->arguments.count > 0 ? remote->arguments.values[0]
+                                                        : unnamed);
+    }
+}
+
 int remote_call(const struct remote *remote,
                 consens_request_t *request,
                 consens_client_t **out_client,
@@ -200,6 +215,7 @@ int remote_call(const struct remote *remote,
                                                    : CLI_USAGE;
     if (code == CLI_OK) {
         *out_future = fencing_send(remote->values[OPTION_FENCE], *out_client, request);
+        remote_explain_wait(remote, *out_future);
         fencing_wait(remote->values[OPTION_FENCE], *out_future, request);
     }
     consens_request_destroy(&request);

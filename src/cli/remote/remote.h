@@ -96,6 +96,9 @@ bool remote_read_number(const struct remote *remote,
 /* Creates a client (target.h). Returns CLI_OK, or the exit code of a printed error. */
 int remote_connect(const struct remote *remote, consens_client_t **out_client);
 
+/* With --wait: tells a terminal what the request waits for, unless the response comes soon. */
+void remote_explain_wait(const struct remote *remote, consens_future_t *future);
+
 /* Sets the options, connects, sends the request, destroys it and waits for the response. Returns
  * the exit code of a printed error, or CLI_OK: then the caller destroys client and future. */
 int remote_call(const struct remote *remote,

@@ -98,10 +98,13 @@ size_t remote_list_options(const struct cli_command *command,
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
         CHECK(count < OPTIONS_MAX || !is_offered(row, takes));
         bool is_json = offset_of(row) == offsetof(struct remote, is_json);
+        // The options of all client commands are explained once, by "help connection".
+        bool is_shared = takes_of(row) == 0 && !is_json && command->run_client != NULL;
         if (is_offered(row, takes) && !(is_json && command->has_no_output)) {
-            out[count++] = (struct cli_option){
-                row->name, row->argument, offset_of(row),
-                row->argument != NULL ? CLI_VALUE : CLI_FLAG, .help = row->help};
+            out[count++] =
+                (struct cli_option){row->name, row->argument, offset_of(row),
+                                    row->argument != NULL ? CLI_VALUE : CLI_FLAG,
+                                    .help = is_shared ? NULL : row->help};
         }
     }
     out[count] = (struct cli_option){0};

@@ -18,14 +18,6 @@ enum { HELP_COLUMNS = 80, LOG_MODE = 0640 };
 
 /* ---- --help and --version ---- */
 
-const char cli_etcd_usage[] =
-    "usage: consens etcd [FLAGS]\n"
-    "\n"
-    "Takes the flags of etcd 3.4 to 3.7, their ETCD_* variables, or the YAML file of\n"
-    "config-file. The program does the same if it is installed under the name etcd;\n"
-    "\"etcd consens COMMAND\" then runs its other commands. See as-etcd.md.\n"
-    "\n";
-
 static void print_flags(const char *title, uint32_t treatments)
 {
     size_t column = HELP_COLUMNS;
@@ -43,16 +35,14 @@ static void print_flags(const char *title, uint32_t treatments)
     (void)puts("\n");
 }
 
-static int print_help(void)
+void cli_print_etcd_flags(void)
 {
-    (void)fputs(cli_etcd_usage, stdout);
     print_flags("Honored", 1u << AS_ETCD_HONORED | 1u << AS_ETCD_PROTECTS);
     print_flags("Replaced by the file consens.secret beside peer-key-file",
                 1u << AS_ETCD_PEER_TLS);
     print_flags("Refused", 1u << AS_ETCD_REFUSED);
     print_flags("Ignored, and named in the log",
                 1u << AS_ETCD_WARNED | 1u << AS_ETCD_IGNORED);
-    return console_flush(CLI_OK);
 }
 
 static int print_version(void)
@@ -156,7 +146,7 @@ int cli_run_etcd(int argc, char **argv)
         !as_etcd_choose_ports(&given, &error)) {
         return fail(CLI_USAGE, &error);
     }
-    return given.wants_help      ? print_help()
+    return given.wants_help      ? CLI_SHOW_HELP
            : given.wants_version ? print_version()
                                  : serve(&source);
 }
