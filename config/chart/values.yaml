@@ -1,4 +1,4 @@
-# The values of the chart, with their defaults. ../containers.md explains the procedures.
+# The values of the chart, with their defaults. ../docs/containers.md explains the procedures.
 
 # The number of nodes: 1, 3, 5 or 7. Change it with `helm upgrade`, not with `kubectl scale`.
 replicas: 3
