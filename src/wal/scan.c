@@ -197,7 +197,7 @@ static enum wal_status find_evidence(struct scan *scan, bool *has_evidence)
 {
     uint64_t missing = scan->wal->block + 1;
     uint64_t offset = scan->offset;
-    while (scan_is_inside(scan, offset, BLOCK_ALIGN_BYTES)) {
+    while (!*has_evidence && scan_is_inside(scan, offset, BLOCK_ALIGN_BYTES)) {
         const uint8_t *page = segment_reader_at(&scan->reader, offset, BLOCK_ALIGN_BYTES);
         if (page != NULL && !scan_is_zero(page, BLOCK_ALIGN_BYTES)) {
             scan->result->used_bytes = offset + BLOCK_ALIGN_BYTES;

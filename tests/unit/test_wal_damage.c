@@ -136,6 +136,26 @@ static void a_sound_block_between_copies_is_not_lost(void **state)
     assert_int_equal(assert_recovers(fixture, 1), 2);
 }
 
+static void many_damaged_places_do_not_multiply_the_reading(void **state)
+{
+    struct log_fixture *fixture = *state;
+    enum { BLOCKS = 100, SEGMENT_BYTES = 4 * 1024 * 1024 };
+    fixture->settings.segment_bytes = SEGMENT_BYTES;
+    log_fixture_open(fixture);
+    for (int i = 0; i < BLOCKS; i++) {
+        log_fixture_append(fixture, 1, 100);
+    }
+    wal_close(&fixture->wal);
+    for (uint64_t page = 2; page < BLOCKS; page += 2) {
+        damaged_log_spoil(fixture, page);
+    }
+    uint64_t before = sim_disk_counters_of(fixture->disk).bytes_read;
+    log_fixture_open(fixture);
+    assert_in_range(sim_disk_counters_of(fixture->disk).bytes_read - before,
+                    SEGMENT_BYTES, 2 * SEGMENT_BYTES);
+    assert_int_equal(damaged_log_count_lost(fixture), BLOCKS / 2 - 1);
+}
+
 static void a_place_is_told_with_file_offset_and_blocks(void **state)
 {
     struct log_fixture *fixture = *state;
@@ -270,6 +290,7 @@ int main(void)
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, log_fixture_set_up, log_fixture_tear_down)
         TEST(a_sound_block_between_copies_is_not_lost),
+        TEST(many_damaged_places_do_not_multiply_the_reading),
         TEST(a_place_is_told_with_file_offset_and_blocks),
         TEST(a_damaged_promise_at_the_end_is_told_by_the_superblock),
         TEST(a_torn_last_block_is_no_damage),
