@@ -22,8 +22,10 @@ enum {
     SERVE_MS = 10000, // from the first lost frame to a write
     FAULT_MS = 30000,
     HEALED_MS = 6000,
-    LAPSED_MS = 25000, // from the last large write to small ones, if all links are narrow
-    LEADERS_MAX = 6,   // new ones in FAULT_MS
+    // From the last large write to small ones, if all links are narrow. Each election that a
+    // node with large undecided entries wins costs one more cut, of about 13 s.
+    LAPSED_MS = 40000,
+    LEADERS_MAX = 6, // new ones in FAULT_MS
 };
 
 enum shape {
