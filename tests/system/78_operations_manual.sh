@@ -49,6 +49,7 @@ is_apart() { [ "$(readlink "/proc/${machines[$1]}/ns/net")" != "$(readlink /proc
 cp -a /etc etc
 cp "$consens" program
 touch node && mount --bind "$(command -v node)" node || exit 1
+trap 'umount -l "$work/node"; finish; exit $?' EXIT
 mount --bind etc /etc || exit 1
 rm -f /etc/resolv.conf /etc/hosts
 echo 'nameserver 127.0.0.1' >/etc/resolv.conf # nobody listens there

@@ -50,7 +50,10 @@ soon() { # WHAT EXPECTED COMMAND...: what the command prints within a minute
     is "$1" "$2" "$got"
     [ "$got" = "$2" ] || exit 1
 }
-has_role() { code "http://127.0.0.1:${api_ports[$1]}/$2"; }
+has_role() { # Patroni reports a primary before PostgreSQL has finished its promotion
+    [ "$2" != primary ] || [ "$(sql "$1" 'select pg_is_in_recovery()')" = f ] || return
+    code "http://127.0.0.1:${api_ports[$1]}/$2"
+}
 primaries() { paste -sd ' ' "$work/primaries"; }
 lock() { curl -s -m 5 "$(url "$1")/%2Fservice/shop/leader"; }
 renewals() { grep -c 'the leader with the lock' "$work/node-pg$1.log"; }
