@@ -104,7 +104,7 @@ static bool is_exact(int value, char **argv, const struct option *longs)
     const char *name = longs[value == 'h' ? 0 : value - FIRST_VALUE + 1].name;
     CHECK(name != NULL);
     if (strncmp(given, "--", 2) != 0) {
-        return strcmp(given, "-h") == 0; // and not -http-addr
+        return strcmp(given, "-h") == 0 || strcmp(given, "-help") == 0; // not -http-addr
     }
     size_t name_bytes = strcspn(given + 2, "=");
     return strlen(name) == name_bytes && strncmp(given + 2, name, name_bytes) == 0;
