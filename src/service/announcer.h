@@ -10,7 +10,7 @@
 
 #include "service/keys/write_path.h"
 #include "service/members/registrar.h"
-#include "service/postponed.h"
+#include "service/pending/postponed.h"
 
 enum {
     ANNOUNCER_RETRY_MS = 1000,

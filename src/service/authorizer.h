@@ -17,7 +17,7 @@
 #define CONSENS_SERVICE_AUTHORIZER_H
 
 #include "service/pending/barrier.h"
-#include "service/postponed.h"
+#include "service/pending/postponed.h"
 
 struct authorizer {
     const struct replica *replica;

@@ -14,7 +14,7 @@
 #define CONSENS_SERVICE_PASSWORD_CALLERS_H
 
 #include "service/logins.h"
-#include "service/postponed.h"
+#include "service/pending/postponed.h"
 
 enum { PASSWORDS_KNOWN_MAX = 8192 }; // pairs of an address and a name
 

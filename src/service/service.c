@@ -196,6 +196,7 @@ static void connect_parts(struct service *service)
     service->backups =
         (struct backups){.replica = replica, .responder = responder, .barrier = barrier};
     watches_init(&service->watches, responder);
+    service->watches.postponed = &service->postponed;
     service->watches.etcd_sync_ms = service->settings.progress_interval_ms;
     service->admission = (struct admission){.replica = replica,
                                             .responder = responder,

@@ -19,6 +19,18 @@ static enum standing standing_of(const struct watcher *watcher, uint64_t revisio
     return is_current ? STANDING_CURRENT : STANDING_BEHIND;
 }
 
+/* Such a watch is not in the table yet, but its client would resume it from the response too. */
+static bool has_postponed_watch(struct watches *watches, uint64_t connection)
+{
+    const struct postponed_request *copy = postponed_first(watches->postponed);
+    while (copy != NULL && (copy->request.connection != connection ||
+                            copy->request.command.op.number != OP_WATCH)) {
+        copy = postponed_next(watches->postponed, copy);
+        watches->work--;
+    }
+    return copy != NULL;
+}
+
 /* Current watchers move to the end, so the next check begins with the one that is not. */
 static enum standing
 find_standing(struct watches *watches, uint64_t connection, uint64_t revision)
@@ -38,7 +50,7 @@ find_standing(struct watches *watches, uint64_t connection, uint64_t revision)
         TAILQ_REMOVE(list, member, links);
         TAILQ_INSERT_TAIL(list, member, links);
     }
-    return STANDING_CURRENT;
+    return has_postponed_watch(watches, connection) ? STANDING_BEHIND : STANDING_CURRENT;
 }
 
 static void check(struct watches *watches, struct watcher *request)

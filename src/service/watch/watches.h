@@ -15,6 +15,7 @@
 
 #include "api/range.h"
 #include "kv/history/history.h"
+#include "service/pending/postponed.h"
 #include "service/pending/responder.h"
 #include "service/watch/chains.h"
 
@@ -83,6 +84,7 @@ struct burst {
 struct watches {
     const struct replica *replica;
     struct responder *responder;
+    const struct postponed *postponed;
     uint32_t
         etcd_sync_ms; // a fixed interval between the syncs of etcd's watches; 0: none
     uint32_t count;

@@ -1,4 +1,4 @@
-#include "service/postponed.h"
+#include "service/pending/postponed.h"
 
 #include "base/alloc.h"
 #include "base/memory.h"
