@@ -115,20 +115,19 @@ static void without_users_the_status_shows_the_progress(void **state)
     accounts_await(send_local((struct caller){0}, OP_GET, 10), CS_STARTING, "caught up");
 }
 
-/* Root's progress needs no present rights, so only the watch is postponed (K10). */
+/* The follower lacks the new token, so only the watch is postponed (K10). */
 static void progress_waits_for_a_postponed_watch(void **state)
 {
     (void)state;
     const struct caller root = secure_caller("root", CREDENTIAL_HASH);
+    secure_cut_follower(true);
     secure_add("app", "{'admin':true}");
-    lengthen_log();
-    replace_follower(SERVICE_SECURE);
     accounts_await(send_local(root, OP_PROGRESS, 10), CS_OK, "");
     (void)send_local(secure_caller("app", CREDENTIAL_HASH), OP_WATCH, WAIT_MS);
     accounts_await(send_local(root, OP_PROGRESS, 10), CS_TIMED_OUT,
                    "a watch of this client");
     uint64_t waiting = send_local(root, OP_PROGRESS, WAIT_MS);
-    secure.nodes->filter = NULL;
+    secure_cut_follower(false);
     accounts_await(waiting, CS_OK, "");
 }
 
