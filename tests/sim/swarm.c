@@ -6,6 +6,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 
 enum { FAR_MESSAGE_ENTRIES = 4, FAR_MESSAGE_BYTES = 2048 };
@@ -64,7 +65,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
     draw_distance(swarm, seed, options);
     if (options->is_long) {
         swarm->safety_us = 114 * SECOND;
-        swarm->operations_min = 1000;
+        swarm->operations_min = swarm->operations_min * 10 / 3; // fewer on distant links
         swarm->operation_target = (uint32_t)random_between(&random, 1100, 2000);
     }
     draw_upgrade(swarm, seed, options);
@@ -161,6 +162,8 @@ static void draw_core(struct swarm *swarm, struct random *random)
         core->ring_entries *= 2;
     }
     core->ring_bytes = random_skewed(random, 256, 1024 * 1024);
+    // As in a server, one record with the whole ring must fit into half a segment.
+    core->ring_bytes = smaller(core->ring_bytes, swarm->segment_bytes / 4);
     core->message_entries = (uint32_t)random_skewed(random, 1, 32);
     core->message_bytes = random_skewed(random, 64, 64 * 1024);
     if (swarm->delay != DELAY_EVEN) {
