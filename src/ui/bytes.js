@@ -9,6 +9,8 @@ const DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const INVISIBLE = /(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
 // A space can be seen only between two other characters of a name.
 const HIDDEN_SPACE = /(?<=^|[/ ]) | (?=$|[/ ])/g;
+// How far back a combining mark looks for its letter.
+const MARKS_MAX = 32;
 
 /** @param {string} text */
 export function fromText(text) {
@@ -87,14 +89,26 @@ export function visible(text) {
 }
 
 /**
+ * Escapes the characters that NFC would change: an "e" with a separate accent looks like the composed letter.
+ * @param {string} text
+ */
+function escapeUncomposed(text) {
+  if (text === text.normalize()) return text;
+  return [...text].reduce((shown, character) => {
+    const end = shown.slice(-MARKS_MAX) + character;
+    return shown + (end === end.normalize() ? character : `\\u{${character.codePointAt(0)?.toString(16)}}`);
+  }, '');
+}
+
+/**
  * A key as one line of text. Different keys yield different text: a backslash is doubled, a control character, a
- * hidden space or a byte outside UTF-8 is \xNN, and any other invisible character is \u{N}.
+ * hidden space or a byte outside UTF-8 is \xNN, and any other invisible or uncomposed character is \u{N}.
  * @param {Uint8Array} bytes
  */
 export function display(bytes) {
   const escape = (/** @type {string} */ text) => visible(text.replaceAll('\\', '\\\\'));
   const whole = toText(bytes);
-  if (whole !== null) return escape(whole).replace(HIDDEN_SPACE, '\\x20');
+  if (whole !== null) return escapeUncomposed(escape(whole)).replace(HIDDEN_SPACE, '\\x20');
   let shown = '';
   for (let at = 0; at < bytes.length; ) {
     const first = bytes[at] ?? 0;
@@ -103,7 +117,7 @@ export function display(bytes) {
     shown += character === null ? `\\x${hex(first)}` : escape(character);
     at += character === null ? 1 : length;
   }
-  return shown.replace(HIDDEN_SPACE, '\\x20');
+  return escapeUncomposed(shown).replace(HIDDEN_SPACE, '\\x20');
 }
 
 /**

@@ -69,7 +69,7 @@ export function openJoin() {
     h('fieldset', { class: 'stack', oninput: render },
       h('div', { class: 'field-pair' },
         h('label', { class: 'field' }, 'Name', name), h('label', { class: 'field' }, 'Address', address)),
-      h('label', { class: 'choice' }, replica, 'A replica, which serves requests but never votes')),
+      h('label', { class: 'choice' }, replica, 'A replica, which serves requests but does not vote')),
     command, state,
     h('div', { class: 'actions' },
       h('button', { type: 'button', class: 'button', onclick: () => dialog.close() }, 'Close')));

@@ -12,17 +12,26 @@ const PAGE_KEYS = 10_000;
 const FIRST_STEP_PAGES = 10;
 const STEP_PAGES = 100;
 const STEP_MATCHES = 200;
+const LOSSY = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /**
- * Compares text without regard to case, and anything else by bytes.
+ * Ends in upper case, where a sigma does not depend on its place in the word. Turkish has a capital I with a dot.
+ * @param {string} text
+ */
+function fold(text) {
+  return text.normalize('NFD').toLowerCase().toUpperCase().replaceAll('I\u0307', 'I');
+}
+
+/**
+ * Compares text without regard to case or composition, and anything else by bytes.
  * @param {Uint8Array} part
  * @returns {(key: import('./bytes.js').JsonBytes) => boolean}
  */
 function matcherOf(part) {
-  const text = toText(part)?.toLowerCase();
+  const text = fold(toText(part) ?? '');
   const spell = (/** @type {Uint8Array} */ bytes) => `,${bytes.join()},`;
   return (key) => {
-    if (text && typeof key === 'string') return key.toLowerCase().includes(text);
+    if (text) return fold(typeof key === 'string' ? key : LOSSY.decode(fromJson(key))).includes(text);
     return spell(fromJson(key)).includes(spell(part));
   };
 }

@@ -31,6 +31,18 @@ test('find: a part matches anywhere in a name, and the address keeps the search'
     await row(page, 'hay').waitFor();
 });
 
+test('find: case and composition do not matter in any script', async (rig) => {
+    const node = await sharedNode(rig);
+    await putAll(node, ['f/ΟΔΟΣΑ', 'f/İstanbul', 'f/caf\u00e9', 'f/cafe\u0301', { base64: btoa('f/\xffAB') }]);
+    const page = await rig.open(node, '#/keys?prefix=f/');
+    const both = ['f/cafe\\u{301}', 'f/caf\u00e9'];
+    for (const [part, keys] of [['ΟΔΟΣ', ['f/ΟΔΟΣΑ']], ['caf\u00e9', both], ['istanbul', ['f/İstanbul']],
+        ['cafe\\u{301}', both], ['ab', ['f/\\xffAB']]]) {
+        await page.getByLabel('Contains').fill(part);
+        await hasFound(page, keys);
+    }
+});
+
 test('find: a search is bounded, says how far it came, and continues after a failure', async (rig) => {
     const { nodes: [node] } = await rig.cluster({ nodes: 1 });
     const name = (number) => `k${String(number).padStart(6, '0')}`;
@@ -76,7 +88,7 @@ test('names: similar keys differ on a narrow screen', async (rig) => {
     const node = await sharedNode(rig);
     const long = 'long-'.repeat(20);
     const names = ['a', 'a ', 'a  ', 'a\u00a0', 'a\u200b', 'a\u2800', `${long}1`, `${long}2`, `m${long}1${long}`,
-        `m${long}2${long}`];
+        `m${long}2${long}`, '\u00c5', 'A\u030a', '\u212b'];
     await putAll(node, names.map((name) => `alike/${name}`));
     const page = await rig.open(node, '#/keys?prefix=alike/', { viewport: { width: 360, height: 740 } });
     await row(page, 'a\\x20').waitFor();
