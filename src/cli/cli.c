@@ -36,7 +36,8 @@ static const struct {
     {"scan", "ls"},         {"decr", "incr"},        {"subscribe", "watch"},
     {"dump", "export"},     {"load", "import"},      {"flock", "lock"},
     {"append", "add"},      {"push", "add"},         {"refresh", "touch"},
-    {"move", NULL},         {"compact", NULL},
+    {"move", NULL},         {"compact", NULL},       {"lease", NULL},
+    {"user", NULL},         {"auth", NULL},          {"compaction", NULL},
 };
 
 enum {

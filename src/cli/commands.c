@@ -196,9 +196,11 @@ static const struct cli_command COMMANDS[] = {
       "machine: COMMAND receives it in CONSENS_FENCE, and its consens writes fail\n"
       "once the lock is lost. Over HTTP, send the token in the header Consens-Fence.\n"
       "COMMAND inherits the endpoints, the CA file and the access token.\n"
+      "\"etcdctl lock\" uses other keys, so the two do not exclude each other.\n"
       "\n"
       "Exit codes: that of COMMAND; 3 the lock is held by another process or was\n"
-      "lost; 4 no node responded; 6 access denied; 126, 127 COMMAND cannot be run.\n",
+      "lost; 4 no node responded; 5 it is unknown whether the lock was acquired, and\n"
+      "COMMAND has not run; 6 access denied; 126, 127 COMMAND cannot be run.\n",
      .options = cli_lock_options,
      .takes_job = true,
      .run_client = cli_run_lock},
@@ -388,7 +390,7 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "restore prepares a node's data directory for a new cluster. Run it for every\n"
       "node with the same FILE. The cluster forms once all nodes have connected; a\n"
-      "restored node never joins an existing cluster. Sessions end. It takes --config,\n"
+      "restored node never joins an existing cluster. It takes --config,\n"
       "--node, --http, --data, --secret and:\n"
       "  --data-dir DIR      the data-dir of a node that starts as etcd\n"
       "  --word WORD         cluster token: only nodes with the same WORD connect\n"
@@ -405,7 +407,7 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_snapshot_options,
      .run = cli_run_snapshot},
     {.name = "recover",
-     .about = "go on from a stopped node after quorum loss",
+     .about = "rescue a stopped node's data after the loss of a majority",
      .example = "rescued.snap --data ./consens-data",
      .usage =
       "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"
@@ -535,6 +537,10 @@ void cli_print_connection_help(void)
                 "Connection options: how a command finds the cluster and logs in\n\n"
                 "example: consens ls --endpoints http://localhost:3000\n\n");
     cli_append_option_help(&out, options);
+    text_append(&out,
+                "\nThe first of these selects the cluster: --endpoints, --config,\n"
+                "CONSENS_ENDPOINTS, CONSENS_CONFIG. Commands for keys ignore\n"
+                "ETCDCTL_ENDPOINTS: with only that, they act on the default cluster.\n");
     console_write(out.data, out.bytes);
     buffer_fini(&out);
 }

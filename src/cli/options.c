@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
+#include "config/environment.h"
 #include "config/names.h"
 
 #include <ctype.h>
@@ -117,25 +118,33 @@ static const struct {
     const char *flags;
     const char *advice;
 } HABITS[] = {
-    {" get ", " prefix recurse keys keys-only limit separator ",
+    {" get ", " prefix recurse keys-only ",
      "\"consens ls PREFIX\" to list keys; with --json it also prints their values"},
-    {" del ", " prefix recurse ", "\"consens clear PREFIX\" to delete a whole prefix"},
+    {" get ", " keys separator ", "\"consens ls PREFIX --delimiter /\" for one level"},
+    {" get ", " limit ", "\"consens ls PREFIX --limit N\""},
+    {" del ", " prefix recurse ",
+     "\"consens clear PREFIX\", with the same connection options, to delete a "
+     "whole prefix"},
     {" ls watch clear export ", " prefix recurse ", "the prefix alone, as an argument"},
     {" get ls ", " count-only ", "\"consens ls PREFIX --count\""},
     {" get ls ", " from-key ", "\"consens ls --after KEY\", which omits KEY itself"},
     {" get ", " print-value-only ", "no option: get prints only the value"},
-    {" watch ", " rev ", "--since N, which starts after revision N"},
-    {" put ", " lease session ", "--ttl TIME, or --owner KEY"},
-    {" put ", " acquire release ", "\"consens lock NAME -- COMMAND\""},
-    {" put ", " ignore-lease ", "--keep"},
-    {NULL, " ignore-value ", "--keep-value"},
+    {" watch ", " rev ", "--since N-1 --every to start at a revision N above 1"},
+    {" put ", " lease session ", "--ttl TIME, or --owner KEY to expire with that key"},
+    {" put ", " acquire release ",
+     "\"consens lock NAME -- COMMAND\", which holds a lock until COMMAND exits"},
+    {" put ", " ignore-lease ", "--keep --must-exist"},
+    {" put ", " ignore-value ", "--keep-value --must-exist, with '' as the value"},
+    {" lock ", " timeout try ", "--wait TIME to limit the wait for the lock"},
     {NULL, " rev ", "--revision N"},
     {NULL, " keys-only ", "--keys"},
     {NULL, " separator ", "--delimiter C"},
-    {NULL, " consistency stale ", "--local for a read that may be stale"},
+    {NULL, " consistency stale ",
+     "--local for a read that may be stale, and otherwise no option"},
     {NULL, " prev-kv ", "--prev-item"},
     {NULL, " cas modify-index ", "--if-revision N"},
-    {NULL, " w write-out detailed format ", "--json for output as JSON"},
+    {NULL, " w write-out detailed format ",
+     "--json for output as JSON, with the fields of consens"},
     {NULL, " http-addr ", "--endpoints LIST"},
     {NULL, " cacert ca-file ", "--ca FILE"},
     {NULL, " token ", "--token-file FILE, or set CONSENS_TOKEN"},
@@ -169,7 +178,25 @@ translate_habit(const char *command, const char *given, const struct option *lon
     return NULL;
 }
 
-static int reject_option(const char *command,
+/* Following the advice must not reach other keys, or another cluster, than the user meant. */
+static void add_translation(struct error *out, char **argv, const char *advice)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    for (char **word = argv; *word != NULL; word++) {
+        if (**word == '\0' && strstr(advice, "consens clear") != NULL) {
+            error_add(out, "an empty prefix would delete every key");
+            return;
+        }
+    }
+    error_add(out, "use %s", advice);
+    if (has_word(" get put del clear ls watch lock ", argv[0]) &&
+        environment_read("ETCDCTL_ENDPOINTS", text) != NULL) {
+        error_add(out, ". Without --endpoints, that may reach another cluster: "
+                       "it ignores ETCDCTL_ENDPOINTS");
+    }
+}
+
+static int reject_option(char **argv,
                          const char *given,
                          const struct option *longs,
                          const char *dash_advice)
@@ -180,19 +207,29 @@ static int reject_option(const char *command,
         names[count] = longs[count].name;
     }
     const char *nearest = cli_suggest_option(given, names, count);
-    bool has_advice = dash_advice != NULL && strncmp(given, "--", 2) != 0;
-    const char *ours = translate_habit(command, given, longs);
-    if (ours != NULL) { // without the flag's value, which may be a token
-        log_message("consens %s: unknown option \"%.*s\"; use %s", command,
-                    (int)strcspn(given, "="), given, ours);
+    const char *ours = translate_habit(argv[0], given, longs);
+    const char *value = strchr(given, '=');
+    bool may_be_argument = has_word(" lock env ", argv[0]); // they need a command
+    struct error advice = {0};
+    if (value != NULL &&
+        (has_word(" false False FALSE f F ", value + 1) ||
+         strcmp(given, "--prefix=0") == 0 || strcmp(given, "-recurse=0") == 0)) {
+        error_add(&advice, "to turn a flag off, omit it");
+    } else if (ours != NULL) {
+        add_translation(&advice, argv, ours);
     } else if (nearest != NULL) {
-        log_message("consens %s: unknown option \"%s\"; did you mean \"--%s\"?", command,
-                    given, nearest);
+        error_add(&advice, "did you mean \"--%s\"?", nearest);
     } else {
-        log_message("consens %s: unknown option \"%s\"; see \"consens help %s\"%s%s",
-                    command, given, command, has_advice ? "; " : "",
-                    has_advice ? dash_advice : "");
+        error_add(&advice, "see \"consens help %s\"", argv[0]);
+        may_be_argument = may_be_argument || strncmp(given, "--", 2) != 0;
     }
+    if (may_be_argument && dash_advice != NULL) {
+        error_add(&advice, "%s %s", ours == NULL && nearest != NULL ? " Also," : ";",
+                  dash_advice);
+    }
+    // The value of another program's flag may be a token.
+    log_message("consens %s: unknown option \"%.*s\"; %s", argv[0],
+                (int)strcspn(given, ours != NULL ? "=" : ""), given, advice.text);
     return CLI_USAGE;
 }
 
@@ -247,7 +284,7 @@ int cli_parse(int argc,
             return CLI_USAGE;
         }
         if (!is_exact(value, argv, longs)) {
-            return reject_option(argv[0], given_option(value, argv), longs, dash_advice);
+            return reject_option(argv, given_option(value, argv), longs, dash_advice);
         }
         if (value == 'h') {
             return CLI_SHOW_HELP;

@@ -66,7 +66,7 @@ gives 2 'use "consens clear PREFIX"' 'consens del app/color --prefix'
 gives 2 'use "consens clear PREFIX"' 'consens del -recurse app/'
 gives 2 'use the prefix alone' 'consens watch --prefix app/'
 gives 2 'use --revision N' 'consens get app/color --rev=3'
-gives 2 'use --since N' 'consens watch app/ --rev 3'
+gives 2 'use --since N-1 --every' 'consens watch app/ --rev 3'
 gives 2 'use --json' 'consens get app/color -w json'
 gives 2 'use --ttl' 'consens put app/color grey --lease=694d'
 gives 2 'use --if-revision' 'consens put -cas -modify-index=3 app/color grey'
@@ -75,6 +75,18 @@ gives 2 'use --endpoints' 'consens put -http-addr=localhost:3000 app/color grey'
 gives 2 '"-token"; use --token-file' 'consens get -token=hidden app/color'
 gives 2 'see "consens help put"' 'consens put app/color grey -stale'
 gives 0 'usage: consens put' 'consens put -h app/color grey'
+for off in --prefix=false --prefix=0 --json=false; do gives 2 'omit it$' "consens del app/color $off"; done
+gives 2 '"; an empty prefix would delete every key$' "consens del --prefix ''"
+gives 2 'ignores ETCDCTL_ENDPOINTS' 'ETCDCTL_ENDPOINTS=localhost:2379 consens del app/ --prefix'
+gives 2 'ls PREFIX --limit N' 'consens get app/ --limit 1'
+gives 2 'ls PREFIX --delimiter /' 'consens get -keys app/'
+gives 2 'use --keep --must-exist' 'consens put app/color grey --ignore-lease'
+gives 2 "use --keep-value --must-exist, with ''" 'consens put app/color --ignore-value'
+gives 0 updated "consens put app/color '' --keep-value --must-exist"
+gives 2 'use --wait TIME' 'consens lock -timeout=2s l true'
+for flag in -v -w -j --number; do gives 2 'put the command after --' "consens lock l cat $flag"; done
+gives 2 'the unit is missing' 'consens lock l --ttl 10 -- true'
+for name in lease user auth compaction; do gives 2 'see "consens help"' "consens $name"; done
 is 'none of them has changed the key' red "$(consens get app/color)"
 
 # ---- waits
@@ -92,6 +104,19 @@ is 'lock does not mention its wait in a pipe' 'consens lock: deploy is held by d
     "$(consens lock deploy --wait 700ms -- true 2>&1)"
 is 'nor does get' 0 "$(consens get late --wait 700ms 2>&1 | grep -c 'waiting up')"
 waits 'lock deploy -- true' '^consens lock: waiting for deploy, held by db1\?' consens del deploy
+consens put deploy '' --quiet
+waits 'lock deploy -- true' 'held; the key has no TTL and never expires' consens del deploy
+consens put deploy db1 --ttl 1h --quiet
+waits 'lock deploy -- true' 'held by db1[^;]*$' consens del deploy
+ports=(3000)
+has_waiters() { [ "$(field 0 requests_waiting)" = "$1" ]; }
+is_free() { has_waiters 0 && [ "$(code localhost:3000/deploy)" = 404 ]; }
+consens put deploy db1 --quiet
+begin 'consens lock deploy --ttl 2s -- ./deploy.sh' && until_true 30 has_waiters 1
+kill -STOP "${helpers[-1]}" && consens del deploy --quiet && consens get deploy --wait 5s >/dev/null
+until_true 30 is_free
+is 'the grant of a suspended lock expires, and it then waits again' 0 $?
+kill -CONT "${helpers[-1]}" && prints '^ran$' && end
 waits 'get late --wait 60s' 'waiting up to 60s for the key "late"' consens put late 1
 waits 'put late 2 --if-absent --wait 60s' 'for the condition on "late"' consens del late
 waits 'ls new/ --wait 60s' 'for a key with the prefix "new/"' consens put new/a 1
@@ -101,6 +126,7 @@ begin "$on_terminal ready --wait 60s" && prints 'waiting for a node' && end
 
 # ---- the examples with other nodes
 runs recover
+gives 0 'can jump again' "$on_terminal snapshot restore rescued.snap --data restored"
 mkdir others && cd others || exit 1
 begin "$(example etcd)"
 is_healthy() { [ "$(code localhost:2379/health)" = 200 ]; }
@@ -113,6 +139,7 @@ until_true 30 all_ready
 is 'dev runs three nodes' 0 $?
 runs leader
 end
+gives 73 'subdirectory.*--node NAME' 'consens recover rescued.snap --data consens-dev'
 mkdir ../secure && cd ../secure || exit 1
 for command in init config ca; do runs "$command"; done
 for node in n1 n2 n3; do begin "consens server --config consens.cfg --node $node"; done

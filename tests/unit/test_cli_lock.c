@@ -6,6 +6,7 @@
 #include "unit/support/fake_node.h"
 #include "unit/support/scratch.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -29,6 +30,8 @@ struct locking {
     enum cs_status touch; // what a touch is answered
     uint32_t touches_max; // after so many the node is silent
     uint32_t touches;
+    bool has_late_grants;
+    uint32_t grants;
     bool is_slow;
     struct slow_touch {
         struct fake_call call;
@@ -107,6 +110,10 @@ static void serve(struct locking *locking, const struct fake_call *call)
         assert_int_equal(call->request.command.op.ttl_ms, locking->is_long   ? HOUR_MS
                                                           : locking->is_slow ? SLOW_TTL_MS
                                                                              : TTL_MS);
+        if (locking->has_late_grants) {
+            (void)poll(NULL, 0, TTL_MS / 3 + 10);
+        }
+        locking->grants++;
         reply.result.status = CS_CREATED;
         reply.result.created_revision = CREATED;
         locking->touched_ms = clock_now_ms();
@@ -241,6 +248,19 @@ static void a_lock_that_is_gone_ends_its_command(void **state)
     assert_int_equal(locking.touches, 1);
 }
 
+static void it_gives_up_if_every_grant_has_expired(void **state)
+{
+    (void)state;
+    struct locking locking = {.has_late_grants = true,
+                              .touch = CS_PRECONDITION,
+                              .touches_max = UINT32_MAX};
+    (void)hold(&locking, "true");
+    assert_int_equal(locking.run.code, 3);
+    assert_string_equal(locking.run.err,
+                        "consens lock: l was lost before the command started\n");
+    assert_true(locking.grants >= 3); // the client may repeat a request
+}
+
 static void a_delete_of_the_key_is_acted_on_at_once(void **state)
 {
     (void)state;
@@ -293,6 +313,7 @@ int main(void)
         cmocka_unit_test(a_command_ends_before_its_lock_does),
         cmocka_unit_test(a_revoked_token_ends_the_command_with_exit_code_6),
         cmocka_unit_test(a_lock_that_is_gone_ends_its_command),
+        cmocka_unit_test(it_gives_up_if_every_grant_has_expired),
         cmocka_unit_test(a_delete_of_the_key_is_acted_on_at_once),
         cmocka_unit_test(after_a_reset_a_touch_tells_whether_the_lock_is_held),
         cmocka_unit_test(a_loss_that_the_release_finds_is_exit_code_3),

@@ -530,6 +530,11 @@ int cli_run_recover(int argc, char **argv)
         code = recovery.is_forced ? recover_in_place(&recovery, &error)
                                   : recover(&recovery, arguments.values[0], &error);
     }
+    if (source->file == NULL && recovery.data_dir == NULL &&
+        strstr(error.text, "holds no data") != NULL) {
+        error_add(&error, ". But first look for a node's subdirectory, such as n1: pass "
+                          "that as --data, or use --config FILE --node NAME");
+    }
     if (code != CLI_OK) {
         log_message("consens recover: %s", error.text);
     }

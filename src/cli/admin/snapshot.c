@@ -242,6 +242,9 @@ static void print_restored(const struct settings *settings, const struct restore
                  settings->nodes[settings->node_index].name,
                  (unsigned long long)seed->revision, (unsigned long long)seed->keys,
                  field_format_id(seed->origin).text, settings->data_directory);
+    if (!origin_has_chosen_jump(seed->origin) && isatty(STDOUT_FILENO) != 0) {
+        (void)puts("The revision can jump again when the cluster forms");
+    }
     if (settings->as_etcd.is_on) {
         (void)puts(
             "Restore the same file for each member that initial-cluster lists, then "

@@ -67,8 +67,10 @@ static int ask(struct link *link, const char *order, json_t **out_report)
         }
     }
     const struct consens_answer *answer = consens_future_get(future);
-    int code = remote_check(link->remote, answer);
-    if (answer->code == CONSENS_MALFORMED) {
+    bool is_old = answer->code == CONSENS_MALFORMED;
+    int code =
+        is_old && !link->remote->is_json ? CLI_USAGE : remote_check(link->remote, answer);
+    if (is_old) {
         log_message("consens %s: the node needs release 0.7.0 or later",
                     link->remote->command);
     }

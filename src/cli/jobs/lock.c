@@ -33,6 +33,7 @@ enum {
     RELEASE_MS_MIN = 5000,
     RELEASE_MS_MAX = 15000, // a session and a delete take two slow syncs each
     RENEWALS_PER_TTL = 6,
+    GRANTS_MAX = 3,   // if all expire before the command starts, the TTL is too short
     RENEWALS_MAX = 5, // in flight; each is of use for two thirds of the TTL
     HOST_BYTES = 256, // the POSIX limit
     SHOWN_NAME_BYTES = LOG_LINE_BYTES / 4, // leaves room for the rest of a message
@@ -123,20 +124,24 @@ static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms
 /* `grant` is the acquisition that still waits, or NULL. Its TTL must not pass during the read. */
 static void report_holder(struct lock *lock, consens_future_t *grant)
 {
-    char holder[HOST_BYTES + 64] = "";
     consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
     consens_future_t *future = await(lock, submit(lock, &request), grant);
     const struct consens_answer *answer = consens_future_get(future);
+    struct error holder = {0};
     if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
-        (void)snprintf(holder, sizeof holder, " by %s", (const char *)answer->value);
-        console_sanitize(holder);
+        error_add(&holder, " by %.*s", HOST_BYTES + 64, (const char *)answer->value);
+        console_sanitize(holder.text);
+    }
+    if (answer->code == CONSENS_OK && answer->ttl_left_ms == 0 && isatty(STDERR_FILENO)) {
+        error_add(&holder, "; the key has no TTL and never expires");
     }
     if (grant == NULL) {
-        log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name, holder);
+        log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name,
+                    holder.text);
     } else if (!consens_future_is_done(grant) && lock->job.signal == 0) {
         const char *reason = answer->is_retryable ? "; the cluster is unavailable" : "";
         console_say_waiting("lock", "for %.*s%s%s", SHOWN_NAME_BYTES, lock->name,
-                            answer->code == CONSENS_OK ? ", held" : reason, holder);
+                            answer->code == CONSENS_OK ? ", held" : reason, holder.text);
     }
     consens_future_destroy(&future);
 }
@@ -166,13 +171,11 @@ static void withdraw(struct lock *lock)
     consens_request_destroy(&delete);
 }
 
-/* Waits up to `wait_ms` for the lock. Returns the exit code. */
-static int acquire(struct lock *lock, uint64_t wait_ms)
+/* Waits until `end_ms` for the lock. Returns the exit code. */
+static int acquire(struct lock *lock, uint64_t end_ms)
 {
-    uint64_t now_ms = clock_boot_ms();
-    uint64_t end_ms = now_ms + wait_ms;
     for (;;) {
-        now_ms = clock_boot_ms();
+        uint64_t now_ms = clock_boot_ms();
         lock->renewed_ms = now_ms;
         lock->sent_ms = now_ms;
         consens_request_t *request =
@@ -227,13 +230,6 @@ static int check_fence(struct lock *lock, const struct fence *fence)
     }
     consens_future_destroy(&future);
     return code;
-}
-
-static bool differs_from_variable(const char *option, const char *name)
-{
-    char text[ENVIRONMENT_TEXT_BYTES];
-    const char *value = environment_read(name, text);
-    return option != NULL && (value == NULL || strcmp(option, value) != 0);
 }
 
 /*
@@ -378,7 +374,9 @@ static void finish_renewal(struct lock *lock, struct renewal *renewal)
         }
         lock->has_renewed = true;
         set_deadline(lock);
-        watch_key(lock);
+        if (lock->watch != NULL) { // hold() starts it
+            watch_key(lock);
+        }
     } else if (indicates_loss(answer)) {
         lock->state = LOST;
     } else if (is_denial(answer)) {
@@ -492,7 +490,7 @@ static bool may_start(const struct lock *lock)
 
 /* After a long wait, little of the TTL may be known to remain. The lock is then renewed before the
  * command starts. */
-static int run(struct lock *lock)
+static int confirm(struct lock *lock)
 {
     uint64_t end_ms = clock_boot_ms() + lock->ttl_ms;
     // The first iteration does not block: it handles a signal that arrived with the grant.
@@ -508,35 +506,39 @@ static int run(struct lock *lock)
         }
         if (lock->state != HELD || clock_boot_ms() >= end_ms) {
             lock->state = LOST;
-            report(lock, "was lost before the command started");
             return CLI_CONFLICT;
         }
     }
-    if (lock->job.signal != 0) {
-        return CLI_SIGNALED + lock->job.signal;
+    return lock->job.signal != 0 ? CLI_SIGNALED + lock->job.signal : CLI_OK;
+}
+
+/* A grant can expire unseen, as while this process is suspended. It then waits again. */
+static int run(struct lock *lock, uint64_t end_ms)
+{
+    for (int grants = 1;; grants++) {
+        int code = acquire(lock, end_ms);
+        code = code == CLI_OK ? confirm(lock) : code;
+        bool is_missed = lock->state == LOST;
+        if (code == CLI_OK) {
+            code = start(lock) ? hold(lock) : CLI_OS_ERROR;
+        }
+        for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
+            consens_future_destroy(&lock->renewals[i].future);
+        }
+        if (!is_missed) {
+            return code;
+        }
+        if (grants == GRANTS_MAX || clock_boot_ms() >= end_ms) {
+            report(lock, "was lost before the command started");
+            return code;
+        }
+        lock->created = 0;
+        lock->has_renewed = false;
+        lock->state = HELD;
     }
-    return start(lock) ? hold(lock) : CLI_OS_ERROR;
 }
 
 /* ---- arguments --------------------------------------------------------------------- */
-
-static bool check_arguments(const struct remote *remote)
-{
-    const struct cli_arguments *arguments = &remote->arguments;
-    if (arguments->count == 0) {
-        log_message("consens lock: the name is missing: consens lock NAME -- COMMAND");
-    } else if (arguments->count > 1) {
-        log_message("consens lock: unexpected argument \"%s\"; put the command after "
-                    "--: consens lock %s -- %s",
-                    arguments->values[1], arguments->values[0], arguments->values[1]);
-    } else if (remote->child_argv == NULL || remote->child_argv[0] == NULL) {
-        log_message("consens lock: the command is missing: consens lock %s -- COMMAND",
-                    arguments->values[0]);
-    } else {
-        return true;
-    }
-    return false;
-}
 
 /* The random id is needed because containers can share a host name and a pid. */
 static void name_holder(struct lock *lock)
@@ -563,7 +565,7 @@ int cli_run_lock(struct remote *remote)
     const struct value_rule wait = {VALUE_DURATION, .max = LIMIT_TTL_MS};
     struct lock lock = {.remote = remote, .ttl_ms = DEFAULT_TTL_MS};
     uint64_t wait_ms = INT64_MAX; // no limit
-    if (!check_arguments(remote) ||
+    if (!remote_check_lock_arguments(remote) ||
         !remote_read_number(remote, OPTION_TTL, ttl, &lock.ttl_ms) ||
         !remote_read_number(remote, OPTION_WAIT, wait, &wait_ms)) {
         return CLI_USAGE;
@@ -572,9 +574,7 @@ int cli_run_lock(struct remote *remote)
     lock.name = remote->arguments.values[0];
     remote->values[OPTION_TTL] = NULL; // these apply to the lock, not to each request
     remote->values[OPTION_WAIT] = NULL;
-    bool may_be_foreign =
-        differs_from_variable(remote->target.endpoints, "CONSENS_ENDPOINTS") ||
-        differs_from_variable(remote->target.config, "CONSENS_CONFIG");
+    bool may_be_foreign = target_overrides_cluster(&remote->target);
     target_export(&remote->target);
     int code = remote_connect(remote, &lock.client);
     if (code != CLI_OK) {
@@ -582,11 +582,7 @@ int cli_run_lock(struct remote *remote)
     }
     job_open(&lock.job);
     code = inherit_fences(&lock, may_be_foreign);
-    code = code == CLI_OK ? acquire(&lock, wait_ms) : code;
-    code = code == CLI_OK ? run(&lock) : code;
-    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
-        consens_future_destroy(&lock.renewals[i].future);
-    }
+    code = code == CLI_OK ? run(&lock, clock_boot_ms() + wait_ms) : code;
     consens_future_destroy(&lock.watch);
     if (lock.created != 0 && lock.state == HELD && !release(&lock)) {
         code = CLI_CONFLICT;

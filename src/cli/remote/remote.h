@@ -82,6 +82,8 @@ struct remote {
 
 /* enum op_takes, which selects the command's options. */
 uint32_t remote_takes_of(const struct cli_command *command);
+/* Requires NAME -- COMMAND. Returns false after printing an error. */
+bool remote_check_lock_arguments(const struct remote *remote);
 /* Writes the table of those options, and returns their number. */
 size_t remote_list_options(const struct cli_command *command,
                            struct cli_option out[OPTIONS_MAX + 1]);

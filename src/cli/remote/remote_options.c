@@ -33,8 +33,8 @@ static const struct row ROWS[] = {
      OWN(target.endpoints)},
     {"config", "FILE", TAKES_NOTHING,
      "take the endpoints from a configuration file (or\n"
-     "CONSENS_CONFIG). Default: the nodes of the server's\n"
-     "variables, or tcp://127.0.0.1:23000",
+     "CONSENS_CONFIG). Default: the nodes in CONSENS_NODES,\n"
+     "or tcp://127.0.0.1:23000",
      OWN(target.config)},
     {"secret", "FILE", TAKES_NOTHING,
      "without a token, act as root with this secret (or\n"
@@ -115,9 +115,6 @@ size_t remote_list_options(const struct cli_command *command,
 
 static const char *dash_advice_of(uint32_t takes)
 {
-    if ((takes & TAKES_SINCE) != 0) {
-        return NULL; // a command follows --
-    }
     if ((takes & TAKES_VALUE) != 0) {
         return "pass a value that begins with \"-\" with --text or after --";
     }
@@ -212,6 +209,24 @@ static bool check_arguments(const struct remote *remote, uint32_t operation)
     return count >= least && count <= most;
 }
 
+bool remote_check_lock_arguments(const struct remote *remote)
+{
+    const struct cli_arguments *arguments = &remote->arguments;
+    if (arguments->count == 0) {
+        log_message("consens lock: the name is missing: consens lock NAME -- COMMAND");
+    } else if (arguments->count > 1) {
+        log_message("consens lock: unexpected argument \"%s\"; put the command after "
+                    "--: consens lock NAME -- COMMAND [ARGUMENT...]",
+                    arguments->values[1]);
+    } else if (remote->child_argv == NULL || remote->child_argv[0] == NULL) {
+        log_message("consens lock: the command is missing: consens lock %s -- COMMAND",
+                    arguments->values[0]);
+    } else {
+        return true;
+    }
+    return false;
+}
+
 static bool check_combination(const struct remote *remote)
 {
     int conditions = (remote->values[OPTION_IF_REVISION] != NULL) +
@@ -242,8 +257,10 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
     }
     remote->child_argv = command->takes_job ? take_job(&argc, argv) : NULL;
     remote->negative = (takes & TAKES_AMOUNT) != 0 ? take_negative(&argc, argv) : NULL;
-    int code =
-        cli_parse(argc, argv, options, remote, dash_advice_of(takes), &remote->arguments);
+    const char *advice = !command->takes_job          ? dash_advice_of(takes)
+                         : remote->child_argv == NULL ? "put the command after --"
+                                                      : NULL;
+    int code = cli_parse(argc, argv, options, remote, advice, &remote->arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -272,6 +289,10 @@ bool remote_read_number(const struct remote *remote,
     struct error error = {0};
     if (remote->values[id] != NULL &&
         !value_parse(&rule, remote->values[id], &value, &error)) {
+        const char *text = remote->values[id];
+        if (rule.type == VALUE_DURATION && text[strspn(text, "0123456789")] == '\0') {
+            error_add(&error, "; the unit is missing: ms, s, m or h");
+        }
         log_message("consens %s: --%s: %s", remote->command, ROWS[OWN_COUNT + id].name,
                     error.text);
         return false;

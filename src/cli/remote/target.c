@@ -124,6 +124,19 @@ bool target_has_file(const struct target_options *options)
     return sources.config != NULL;
 }
 
+static bool differs_from_variable(const char *option, const char *name)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *value = environment_read(name, text);
+    return option != NULL && (value == NULL || strcmp(option, value) != 0);
+}
+
+bool target_overrides_cluster(const struct target_options *options)
+{
+    return differs_from_variable(options->endpoints, "CONSENS_ENDPOINTS") ||
+           differs_from_variable(options->config, "CONSENS_CONFIG");
+}
+
 bool target_overrides_root(const struct target_options *options)
 {
     struct sources sources = {0};

@@ -48,6 +48,8 @@ void target_export(const struct target_options *options);
 bool target_has_file(const struct target_options *options);
 /* True if a secret or a configuration file is given, but a token is used instead. */
 bool target_overrides_root(const struct target_options *options);
+/* True if the options may select another cluster than the variables. */
+bool target_overrides_cluster(const struct target_options *options);
 
 int target_find(const char *command,
                 const struct target_options *options,

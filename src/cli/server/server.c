@@ -38,12 +38,13 @@ const struct cli_option cli_server_options[] = {
      "join the cluster of the member at this HTTP address. The\n"
      "node catches up, and then gets a vote. Under a member's\n"
      "name it replaces that member, unless that one runs.\n"
-     "Keep it, and give it to a cluster's first node, too: a\n"
-     "node that knows no other founds anew on a lost disk"},
+     "Keep it, and give it to a cluster's first node, too: if\n"
+     "a node that knows no other loses its disk, it starts a\n"
+     "new, empty cluster"},
     {.help =
          "  --join              the same, through the nodes in the file or in CLUSTER\n"},
     {"replica", NULL, FIELD(source.is_replica),
-     "with --join: serve requests, but never vote"},
+     "with --join: serve without a vote until promoted"},
     {"adopt", NULL, FIELD(source.is_adopt),
      "accept a copied data directory. Use it on all nodes at\n"
      "once, if most directories are copies. It has no further\n"
