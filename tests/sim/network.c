@@ -190,7 +190,9 @@ static void maybe_corrupt(struct world *world, struct frame *frame)
     world->stats->frames_corrupted++;
 }
 
-static void maybe_double(struct world *world, uint32_t index, bool is_doubled)
+/* A copy does not pass the queue of a thin link, which its original leaves at `left_us`. */
+static void
+maybe_double(struct world *world, uint32_t index, uint64_t left_us, bool is_doubled)
 {
     struct random *random = &world->net_random;
     const struct swarm *swarm = &world->swarm;
@@ -199,13 +201,13 @@ static void maybe_double(struct world *world, uint32_t index, bool is_doubled)
     }
     if (is_doubled || random_permille(random, swarm->duplicate_permille)) {
         uint64_t late = random_skewed(random, 1, 50 * MS);
-        plan_arrival(world, index, world->now_us + swarm->latency_us + late);
+        plan_arrival(world, index, left_us + swarm->latency_us + late);
         world->stats->frames_doubled++;
     }
     // As from a queue of a connection that is long gone.
     if (random_permille(random, swarm->replay_permille)) {
         uint64_t late = random_between(random, SECOND / 2, 10 * SECOND);
-        plan_arrival(world, index, world->now_us + late);
+        plan_arrival(world, index, left_us + late);
         world->stats->frames_replayed++;
     }
 }
@@ -261,7 +263,7 @@ send(const struct port_context *port, uint32_t to, bool is_urgent, struct cs_vie
         arrival = *last_us = arrival < *last_us ? *last_us : arrival;
     }
     plan_arrival(world, index, arrival);
-    maybe_double(world, index, trouble == TROUBLE_DOUBLED);
+    maybe_double(world, index, left_us, trouble == TROUBLE_DOUBLED);
 }
 
 void network_send(void *context, uint32_t to, struct cs_buffer *frame)
