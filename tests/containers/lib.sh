@@ -42,5 +42,6 @@ counts_on() { # WHAT: leaves the longest write since the last call in $longest_m
 finish_counting() {
     touch "$work/stop"
     wait "$loader"
-    is "no write is lost or repeated, and no read is stale: $(tail -n 1 "$work/verdict")" 0 $?
+    local code=$?
+    is "no write is lost or repeated, and no read is stale: $(tail -n 1 "$work/verdict")" 0 $code
 }

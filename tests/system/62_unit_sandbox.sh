@@ -14,7 +14,8 @@ setting() { sed -n "s/^$1=//p" consens.service; }
 
 is "systemd understands the unit" "" "$(systemd-analyze verify --man=no ./consens.service 2>&1 | grep consens)"
 systemd-analyze security --offline=true --threshold=20 ./consens.service >score
-is "its exposure is at most 2.0 ($(grep -oP 'exposure level.*: \K[0-9.]+' score))" 0 $?
+code=$?
+is "its exposure is at most 2.0 ($(grep -oP 'exposure level.*: \K[0-9.]+' score))" 0 $code
 
 # ---- n1 is traced. It finds n2 in /etc/hosts, and asks a name server for n3, which nobody answers.
 ip link set lo up

@@ -13,7 +13,8 @@ begin() { start 0 && until_true 30 is_ready 0 && put_until 0 key value >out; }
 mkdir b
 begin
 save b --keep 2
-like 'a backup is named by UTC time' "^0 b/consens-$(date -u +%Y)[0-9]{4}T[0-9]{6}Z.snapshot$" "$? $(saved)"
+code=$?
+like 'a backup is named by UTC time' "^0 b/consens-$(date -u +%Y)[0-9]{4}T[0-9]{6}Z.snapshot$" "$code $(saved)"
 mv "$(saved)" "$(of_year 2001)"
 kill_nine 0
 rm -r consens-data*
@@ -29,14 +30,16 @@ touch b/.consens-0123456789abcdef.part b/.consens-fedcba9876543210.part
 exec 8<b/.consens-fedcba9876543210.part
 flock 8
 save b --keep 3
+code=$?
 others="$(of_year 2000) $(of_year 2001) $(of_year 2002)"
 is 'the oldest of this cluster and an abandoned part go' \
     "0 b/.consens-fedcba9876543210.part $others $(of_year 2004) $(saved) $(of_year 2999) b/consens-mine.snapshot" \
-    "$? $(list)"
+    "$code $(list)"
 exec 8<&-
 earlier=$(saved)
 save b --keep 1
-is 'the new backup stays, whatever the clock says' "0 $others $(saved) b/consens-mine.snapshot" "$? $(list)"
+code=$?
+is 'the new backup stays, whatever the clock says' "0 $others $(saved) b/consens-mine.snapshot" "$code $(list)"
 is 'it has a new name' yes "$([ "$earlier" != "$(saved)" ] && echo yes)"
 "$consens" snapshot verify "$(saved)" >out
 is 'it is valid' 0 $?

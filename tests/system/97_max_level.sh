@@ -81,7 +81,7 @@ roll_back() { # open or secure
     done
     for i in 0 1 2 3; do
         until_true 30 has_lease $i
-        is "$1: $(name $i) runs 0.5.0 again, with all writes" "0 0.5.0 $written" \
+        is "$1: node $i runs 0.5.0 again, with all writes" "0 0.5.0 $written" \
             "$? $(field $i version) $(get_until $i count)"
     done
     is "$1: and has logged no error" '' "$(grep -hE ' error |damage' "$work"/node-*.log)"

@@ -97,6 +97,11 @@ search() {
 if search '^(<{7}|>{7}) .*'; then # a merge's conflict, committed with its marks
     bad=1
 fi
+# In `is "$(name)" 0 $?`, the status is that of the substitution, so the check cannot fail.
+if search '^ *(is|like) [^;]*\$\((?!\()[^;]*\)[^;()]*" [^;()]*\$\?' --include=*.sh; then
+    echo 'save $? before a command substitution overwrites it'
+    bad=1
+fi
 known=$(sed -nE 's/^(### |\| \*\*)([A-Z][A-Z0-9_]+)(:|\*\*).*/\2/p' $rules src/*/rules.md src/paxos/membership.md)
 letters=$(grep -oE '^[A-Z][0-9]' <<<"$known" | cut -c 1 | sort -u | tr -d '\n')
 words='C11 C99 P50 P90 P99 U32 U64 X11 X86 Z0 Z85' # no rules
