@@ -65,7 +65,8 @@ struct mtu {
     size_t value_bytes;
     uint64_t lost_us;           // of the first frame; 0: none yet
     uint64_t written_us[NODES]; // when its latest acknowledged write was sent
-    uint32_t leaders;           // that have begun
+    uint64_t undecided_bytes[NODES];
+    uint32_t leaders; // that have begun
     bool has_warned;
 };
 
@@ -136,9 +137,10 @@ static void stepped(void *context,
                     const struct paxos_view *view)
 {
     struct mtu *self = context;
-    (void)machine;
-    (void)core;
-    (void)view;
+    self->undecided_bytes[machine->seat] = 0;
+    for (cs_slot slot = view->decided + 1; slot <= view->length; slot++) {
+        self->undecided_bytes[machine->seat] += paxos_entry_at(core, slot)->payload_bytes;
+    }
     for (uint32_t i = 0; i < effects->trace_count; i++) {
         self->leaders += effects->traces[i].kind == PAXOS_TRACE_LEADING;
     }
@@ -204,6 +206,17 @@ static void pass(struct mtu *self, uint64_t for_us)
     }
 }
 
+/* Every quorum has undecided entries. A leader must adopt them (P2), and no link carries them. */
+static bool is_hopeless(const struct mtu *self)
+{
+    const struct machines *machines = &self->machines;
+    uint32_t holders = 0;
+    for (uint32_t i = 0; self->shape == ALL_LINKS && i < machines->count; i++) {
+        holders += self->narrow[i] != 0 && self->undecided_bytes[i] > MTU_BYTES;
+    }
+    return 2 * holders > machines->count;
+}
+
 /* Each machine in the mask acknowledges a write that is sent from now on. */
 static void await_writes(struct mtu *self, uint32_t mask, uint32_t bound_ms)
 {
@@ -214,6 +227,9 @@ static void await_writes(struct mtu *self, uint32_t mask, uint32_t bound_ms)
                !world->violation.is_found) {
             turn(self);
             if (world->now_us > began_us + bound_ms * MS) {
+                if (is_hopeless(self)) {
+                    return;
+                }
                 FAIL(self, "E11", "no write at n%u within %u ms", i, bound_ms);
             }
         }

@@ -11,6 +11,7 @@
 enum {
     FAILURES_MIN = 3,      // of a run
     TIMEOUT_MIN_MS = 1000, // of a request that counts
+    STUCK_MS = 3000,       // of a sync (E10)
     WINDOW_TINY = 2,       // slots in flight; a server has 512
 };
 
@@ -42,6 +43,21 @@ static bool is_throttled(const struct world *world)
     return is_slow && world->swarm.core.window_entries <= WINDOW_TINY;
 }
 
+/* Every quorum has a disk that is full, or slow but not stuck. Nodes then stay ready (H1, E10). */
+static bool waits_for_disks(const struct world *world)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < world->swarm.node_count; i++) {
+        const struct log_thread *log = &world->nodes[i].log;
+        bool is_slow =
+            log->is_busy &&
+            log->commit_ends_us > log->commit_begun_us + TIMEOUT_MIN_MS * MS / 2 &&
+            world->now_us < log->commit_begun_us + STUCK_MS * MS;
+        count += is_slow || log->is_out_of_room;
+    }
+    return 2 * count >= world->swarm.node_count;
+}
+
 static void begin_anew(struct world *world, struct node *node)
 {
     node->readiness = (struct readiness){.life = node->life,
@@ -54,7 +70,7 @@ void readiness_note_turn(struct world *world, struct node *node)
     const struct readiness *readiness = &node->readiness;
     if (readiness->life != node->life || readiness->losses != count_losses(world) ||
         !world->swarm.is_ordered || !are_clocks_right(world) || is_throttled(world) ||
-        !health_is_ready(node->replica)) {
+        waits_for_disks(world) || !health_is_ready(node->replica)) {
         begin_anew(world, node);
     }
 }
