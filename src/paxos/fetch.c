@@ -265,6 +265,9 @@ void fetch_receive_entries(struct paxos_core *core, const struct paxos_message *
                message->log.from >= core->log.decided) {
         core->fetch.streak = 0; // a piece is missing or did not fit
         fetch_more(core);
+    } else if (message->log.from == core->log.decided &&
+               core->log.durable < core->log.decided) {
+        core->fetch.is_waiting = true; // they fit after the next sync
     }
 }
 

@@ -305,6 +305,24 @@ static void fetch_waits_for_the_own_disk(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void follower_with_a_full_ring_fetches_again_after_the_sync(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    begin_fetch_of_20(&rig);
+    for (cs_slot from = 0; from <= rig.settings.ring_entries; from += 4) {
+        assert_non_null(paxos_rig_sent_now(&rig, PAXOS_FETCH, 1));
+        struct paxos_message message = decided_entries(&rig, 1, from, 4, 1);
+        paxos_rig_receive(&rig, &message);
+    }
+    assert_null(paxos_rig_sent_now(&rig, PAXOS_FETCH, 1));
+    paxos_rig_persisted(&rig);
+    const struct paxos_message *asked = paxos_rig_sent_now(&rig, PAXOS_FETCH, 1);
+    assert_non_null(asked);
+    assert_int_equal(asked->fetch.first, rig.settings.ring_entries + 1);
+    paxos_rig_fini(&rig);
+}
+
 static void candidate_with_a_full_ring_fetches_again_after_the_sync(void **state)
 {
     (void)state;
@@ -407,6 +425,7 @@ int main(void)
         cmocka_unit_test(a_node_with_a_stuck_disk_fetches_all_the_same),
         cmocka_unit_test(fetch_goes_on_until_its_goal),
         cmocka_unit_test(fetch_waits_for_the_own_disk),
+        cmocka_unit_test(follower_with_a_full_ring_fetches_again_after_the_sync),
         cmocka_unit_test(candidate_with_a_full_ring_fetches_again_after_the_sync),
         cmocka_unit_test(one_completion_may_stand_for_several_records),
         cmocka_unit_test(completion_of_what_was_never_asked_for_is_ignored),
