@@ -252,7 +252,7 @@ NEEDS := ^\# needs:
 FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
 system system-full: program $(CHAOS) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST) released
 system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
-	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
+	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS)) # they mostly wait
 
 system-full: $(LIBCONSENS) ## the system tests that need root or other tools
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
