@@ -504,6 +504,17 @@ static bool is_pulling(const struct world *world, const struct node *node)
     return node->pulled_us > 0 && world->now_us < node->pulled_us + PULL_US;
 }
 
+bool liveness_has_backlog(struct world *world)
+{
+    uint32_t leader_count = 0;
+    const struct node *leader = core_leader(world, &leader_count);
+    if (world->swarm.is_ordered || leader == NULL) {
+        return false;
+    }
+    const struct paxos_view *view = replica_view(leader->replica);
+    return view->length > view->decided + 1; // one may only let time pass (K2)
+}
+
 void liveness_end(struct world *world)
 {
     uint32_t leader_count = 0;

@@ -303,7 +303,8 @@ static void enter_phase(struct world *world, enum phase phase)
 {
     uint64_t now = world->now_us;
     bool is_thin = world->history.count < world->operations_min;
-    bool goes_on = is_thin || world->liveness.was_thin;
+    bool goes_on = is_thin || world->liveness.was_thin ||
+                   (phase == PHASE_END && liveness_has_backlog(world));
     if (phase == PHASE_END && goes_on && now < world->swarm.safety_us + THIN_US) {
         // Clients waited long for nodes that were down: they get their operations in yet,
         // and a quiet second follows.

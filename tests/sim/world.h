@@ -551,6 +551,8 @@ void liveness_note_replaced(struct world *world, const struct node *node);
 /* After each turn: how long until there is a leader. */
 void liveness_note(struct world *world);
 void liveness_judge(struct world *world);
+/* Links that reorder frames restart streams, and the leader still decides earlier writes. */
+bool liveness_has_backlog(struct world *world);
 void liveness_end(struct world *world);
 void liveness_trace(struct world *world,
                     const struct node *node,
