@@ -531,7 +531,10 @@ void liveness_end(struct world *world)
         return;
     }
     struct cs_digest digest = kv_digest(replica_state(leader->replica));
-    times_judge(world, leader, world->liveness.burden == BURDEN_NONE);
+    // Restarted streams can hold up the slot that expires a key.
+    const struct paxos_view *view = replica_view(leader->replica);
+    bool is_held_up = !world->swarm.is_ordered && view->length > view->decided;
+    times_judge(world, leader, world->liveness.burden == BURDEN_NONE && !is_held_up);
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         struct node *node = &world->nodes[i];
         if (!(world->liveness.core_mask >> i & 1)) {
