@@ -154,6 +154,9 @@ static void draw_burden(struct world *world)
         logging_set_room(node, false);
     } else {
         logging_slow_down(world, node, BURDEN_SLOWNESS, THIN_US);
+        // Without a ring, a leader decides one window a sync. It may hand over only when the
+        // peaks of the other disks are forgotten (E6, E10).
+        liveness->bound_us += world->swarm.core.ring_bytes == 0 ? 10 * SECOND : 0;
     }
     world->stats->burdens[liveness->burden]++;
     TRACE(world, node, "stays burdened: %s disk (a sync took up to %u us)",

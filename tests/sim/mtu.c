@@ -209,12 +209,30 @@ static void pass(struct mtu *self, uint64_t for_us)
 /* Every quorum has undecided entries. A leader must adopt them (P2), and no link carries them. */
 static bool is_hopeless(const struct mtu *self)
 {
-    const struct machines *machines = &self->machines;
     uint32_t holders = 0;
-    for (uint32_t i = 0; self->shape == ALL_LINKS && i < machines->count; i++) {
-        holders += self->narrow[i] != 0 && self->undecided_bytes[i] > MTU_BYTES;
+    for (uint32_t i = 0; i < self->machines.count; i++) {
+        holders += self->undecided_bytes[i] > MTU_BYTES;
     }
-    return 2 * holders > machines->count;
+    return 2 * holders > self->machines.count;
+}
+
+/* While all links are narrow, a machine that lags cannot catch up. So one write suffices. */
+static void await_small_write(struct mtu *self)
+{
+    uint64_t began_us = self->world->now_us;
+    self->value_bytes = 1;
+    while (self->world->now_us < began_us + LAPSED_MS * MS &&
+           !self->world->violation.is_found) {
+        turn(self);
+        for (uint32_t i = 0; i < self->machines.count; i++) {
+            if (self->written_us[i] > began_us) {
+                return;
+            }
+        }
+    }
+    if (!is_hopeless(self)) {
+        FAIL(self, "E11", "no small write within %u ms", LAPSED_MS);
+    }
 }
 
 /* Each machine in the mask acknowledges a write that is sent from now on. */
@@ -227,9 +245,6 @@ static void await_writes(struct mtu *self, uint32_t mask, uint32_t bound_ms)
                !world->violation.is_found) {
             turn(self);
             if (world->now_us > began_us + bound_ms * MS) {
-                if (is_hopeless(self)) {
-                    return;
-                }
                 FAIL(self, "E11", "no write at n%u within %u ms", i, bound_ms);
             }
         }
@@ -300,8 +315,7 @@ static void play_narrow(struct mtu *self, uint32_t leader)
         FAIL(self, "E11", "no warning within %u ms", SERVE_MS);
     }
     if (healthy == 0) {
-        self->value_bytes = 1;
-        await_writes(self, all, LAPSED_MS);
+        await_small_write(self);
     }
 }
 
