@@ -111,7 +111,7 @@ static const struct row TABLE[] = {
 {.phase = START_RUNNING}, // Was the setting left in place? The survivor knows at once.
     {IF(-DISK_LOST)},
     {IF(WAS_OUTLIVED)},
-    {IF(WAS_SUCCEEDED)},
+    {IF(WAS_SUCCEEDED, -WAS_SERVING, -DISK_STAYED)},
     {IF(SET_SURVIVOR, PEERS_QUORUM), DO_NOTE_OUTLIVED, .sets = WAS_OUTLIVED},
     {IF(PEERS_LEADER), DO_NOTE_OUTLIVED, .wait = SILENCE, .sets = WAS_OUTLIVED},
 

@@ -254,6 +254,18 @@ static void a_cluster_that_returns_stops_and_one_that_serves_warns(void **state)
          PEERS_OLD_LEADER, WAS_SERVING);
 }
 
+static void a_survivor_that_serves_beside_a_successor_spends_its_setting(void **state)
+{
+    (void)state;
+    start = (struct start){.facts = {[DISK_LOST] = true,
+                                     [SET_SURVIVOR] = true,
+                                     [PEERS_SUCCESSOR] = true,
+                                     [PEERS_QUORUM] = true,
+                                     [DISK_STAYED] = true}};
+    assert_int_equal(start_step(&start, START_RUNNING, BEGIN_MS).action,
+                     DO_NOTE_OUTLIVED);
+}
+
 static void a_frozen_process_has_neither_listened_nor_served(void **state)
 {
     (void)state;
@@ -380,6 +392,7 @@ int main(void)
         cmocka_unit_test(only_files_that_never_voted_are_dropped),
         cmocka_unit_test(a_recovery_needs_its_grounds),
         cmocka_unit_test(a_cluster_that_returns_stops_and_one_that_serves_warns),
+        cmocka_unit_test(a_survivor_that_serves_beside_a_successor_spends_its_setting),
         cmocka_unit_test(a_frozen_process_has_neither_listened_nor_served),
         cmocka_unit_test(a_rolling_restart_is_no_return),
         cmocka_unit_test(each_refusal_names_a_remedy_that_ends_it),
