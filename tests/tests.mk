@@ -247,14 +247,14 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 SYSTEM_NAMES := tests/system/%.sh tests/system/*/%.sh
 SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_*), \
     $(call chosen,$(SYSTEM_NAMES)))
-# A script with `# needs: root` or `# needs: tools` in its first ten lines is for `make check-full`.
+# A script with `# needs: root`, `tools` or `releases` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
 FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
-system system-full: program $(CHAOS) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST) released
+system system-full: program $(CHAOS) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
 system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
-	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS)) # they mostly wait
+	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
 
-system-full: $(LIBCONSENS) ## the system tests that need root or other tools
+system-full: $(LIBCONSENS) released ## the system tests that need root, other tools or earlier releases
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
 
 ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=GLOB chooses files, NAMED=REGEX tests

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A backup has every acknowledged write, or fails and leaves the older file: with nodes that are cut off, hang or are
 # empty, and between this release and d24b885. Pipes and links are written through.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 now=$consens

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Restores between this release and d24b885: its directories start here, and it never serves from a part of ours.
+# needs: releases
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/restores/lib.sh"
 earlier=$("$here/../released/build.sh" d24b885) || exit 1

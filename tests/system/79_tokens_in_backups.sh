@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Tokens and their revocations survive kill -9, backups, restore and recover, as hashes (U6).
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh

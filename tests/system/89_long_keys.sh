@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Keys of 8 KiB (J5): refused while a node runs 0.5.0, then served by every front, also by a node with the default
 # limit, and withheld from programs that have not asked for them. Only nodes 0 and 1 have an etcd port.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 earlier=$("$here/../released/build.sh" 4ccf815) || exit 1

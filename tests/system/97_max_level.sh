@@ -2,6 +2,7 @@
 # CONSENS_MAX_LEVEL=5: all nodes of a cluster of release 0.5.0 are upgraded, work, and return to that
 # release on the same directories. EARLIER=PROGRAM names a build of 0.5.0, if there is one already.
 # FAULTS=all adds a secure cluster.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 earlier=${EARLIER:-$("$here/../released/build.sh" 4ccf815)} || exit 1

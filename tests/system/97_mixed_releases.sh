@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A cluster of release d24b885 is upgraded node by node while clients write. At each step either
 # release leads, and a node of the other one catches up with it. Then a new node replaces one.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 earlier=$("$here/../released/build.sh" d24b885)

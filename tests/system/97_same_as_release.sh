@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The same commands and requests go to releases 0.5.0 and 0.6.0 and to this build, and the earlier commands to this
 # build's nodes. Each difference in exit codes, statuses, fields or output must be listed in tests/released/same.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 same=$here/../released/same

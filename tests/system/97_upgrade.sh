@@ -2,6 +2,7 @@
 # A secure cluster of 0.6.0 is upgraded node by node and returns, while a client with a token writes, renews a lease of
 # etcd's API and holds a lock. The earlier release opens all that this one has written, as long as it has the cluster's
 # level. FROM=COMMIT chooses another release.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh

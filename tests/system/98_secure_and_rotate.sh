@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Follows "Secure a running cluster" and "Rotate the secret" of config/docs/secret.md on a cluster of release d24b885,
 # while clients write. Every block runs as it is written, except for paths, addresses and the service's user.
+# needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh

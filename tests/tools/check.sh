@@ -26,10 +26,8 @@ tier_test() {
 # No root, no downloads, and any version of the compiler: warnings are errors only with WERROR=1.
 tier_check() {
     step build plain "${make[@]}" programs
-    step build-released plain chrt --idle 0 "${make[@]}" released &
     tier_test
     step sim-starts counts build/release/sim --starts --seeds 30
-    wait
     step system counts "${make[@]}" system
 }
 

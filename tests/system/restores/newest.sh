@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `consens recover --newest` names the newest survivor from reports and backups, also those of 0.6.0 (M7).
+# needs: releases
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/lib.sh"
 released=$("$here/../released/build.sh" bb73c27) || exit 1
