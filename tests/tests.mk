@@ -76,6 +76,7 @@ $(B)/tests/sim/%.o: TEST_FLAGS := -DPROBES
 $(B)/tests/chaos/%.o: TEST_FLAGS := -fPIC
 # Unit tests take longer to compile than to run.
 $(B)/tests/unit/%.o: TEST_FLAGS := $(if $(filter release fuzz,$(VARIANT)),-O1,-O0)
+$(B)/tests/unit/test_%.o: TEST_FLAGS := -O0 -U_FORTIFY_SOURCE $(if $(IS_CLANG),,-Wno-format-truncation)
 
 # The simulator counts coverage marks (base/marks.h), which are empty in the product. Files with
 # marks are compiled a second time for it, and linked before the archive.
@@ -250,7 +251,7 @@ SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_*), 
 # A script with `# needs: root`, `tools` or `releases` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
 FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
-system system-full: program $(CHAOS) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
+system system-full: program $(CHAOS) $(SIM) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
 system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
 	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
 
