@@ -13,6 +13,7 @@ enum {
     TIMEOUT_MIN_MS = 1000, // of a request that counts
     STUCK_MS = 3000,       // of a sync (E10)
     WINDOW_TINY = 2,       // slots in flight; a server has 512
+    SLOT_BYTES = 64,       // of a slot with one small write
 };
 
 /* Frames that a partition dropped count once it has healed: from then on no node can notice it. */
@@ -40,7 +41,9 @@ static bool is_throttled(const struct world *world)
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         is_slow = is_slow || world->nodes[i].log.slowness > 1;
     }
-    return is_slow && world->swarm.core.window_entries <= WINDOW_TINY;
+    const struct paxos_settings *core = &world->swarm.core;
+    return is_slow && (core->window_entries <= WINDOW_TINY ||
+                       core->window_bytes <= (uint64_t)WINDOW_TINY * SLOT_BYTES);
 }
 
 /* Every quorum has a disk that is full, or slow but not stuck. Nodes then stay ready (H1, E10). */
