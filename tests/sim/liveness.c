@@ -453,6 +453,11 @@ void liveness_trace(struct world *world,
                 world->now_us + SETTLED_US * world->swarm.slowness;
         }
     }
+    // Each message takes a round trip, and the seed may allow only a few entries in one.
+    if (trace->kind == PAXOS_TRACE_FETCHED && world->swarm.distance_us > 0 &&
+        replica_view(node->replica)->role == PAXOS_PREPARING) {
+        world->liveness.fetch_until_us = world->now_us + LIVENESS_BOUND_US;
+    }
     // Each reordered frame restarts a stream, which takes two round trips: a few stall a leader.
     if (trace->kind == PAXOS_TRACE_HANDOVER && world->liveness.is_judged &&
         !world->swarm.is_ordered && world->swarm.distance_us > 0) {

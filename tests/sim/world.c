@@ -313,6 +313,12 @@ static void enter_phase(struct world *world, enum phase phase)
                     0, PHASE_END);
         return;
     }
+    uint64_t fetch_us = world->liveness.fetch_until_us;
+    if (phase == PHASE_SETTLED && now < fetch_us &&
+        fetch_us < world->swarm.safety_us + THIN_US) {
+        events_plan(&world->events, fetch_us, SIM_PHASE, 0, PHASE_SETTLED);
+        return;
+    }
     world->phase = world->liveness.begins_again ? PHASE_LIVENESS : phase;
     if (world->phase == PHASE_LIVENESS) {
         liveness_begin(world);
