@@ -31,8 +31,9 @@ serves 'and serves'
 must 'consens is installed' "$INSTALL; $(grep -om 1 'systemctl disable --now consens' $manual)"
 must 'the first member is swapped' "install -D -m 644 -t /etc/systemd/system/etcd.service.d override.conf; systemctl daemon-reload
     $(grep -om 1 'systemctl restart --no-block etcd' $manual); soon journalctl -u etcd -g etcd_imported"
+# If etcd hangs in its stop, systemd kills it and keeps the unit's name.
 must 'the others take a write, and follow' "soon etcdctl --endpoints 127.0.0.2:2379 put k$((++written)) v
-    $(others 'consens etcd' 'systemctl stop $m;'); soon systemctl is-active etcd"
+    $(others 'consens etcd' 'systemctl stop $m; ! systemctl -q is-failed $m || systemctl reset-failed $m;'); soon systemctl is-active etcd"
 serves 'the drop-in serves'
 like 'and warns of the purge' 'event=etcd_package' "$(warnings etcd)"
 
