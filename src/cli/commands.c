@@ -407,7 +407,7 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_snapshot_options,
      .run = cli_run_snapshot},
     {.name = "recover",
-     .about = "rescue the data of a stopped node when the majority is lost",
+     .about = "rescue a stopped node's data when the majority is lost",
      .example = "rescued.snap --data ./consens-data",
      .usage =
       "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"

@@ -34,6 +34,16 @@ static void print_words(const struct cli_command *command)
     buffer_fini(&words);
 }
 
+/* Ends the line with the description, as one word for zsh and fish. */
+static void print_about(const struct cli_command *command)
+{
+    (void)putchar('\'');
+    for (const char *at = command->about; *at != '\0'; at++) {
+        (void)printf(*at == '\'' || *at == '\\' ? "'\\%c'" : "%c", *at);
+    }
+    (void)puts("'");
+}
+
 static void print_bash(void)
 {
     (void)printf(
@@ -109,7 +119,8 @@ static void print_zsh(void)
                  "    names=(\n");
     for (size_t i = 0; i < cli_command_count(); i++) {
         const struct cli_command *command = cli_command_at(i);
-        (void)printf("        '%s:%s'\n", command->name, command->about);
+        (void)printf("        %s:", command->name);
+        print_about(command);
     }
     (void)printf("    )\n"
                  "    if (( CURRENT == 2 )); then\n"
@@ -189,8 +200,9 @@ static void print_fish(void)
         cli_append_words(&words, command);
         buffer_append(&words, "", 1);
         const char *word = (const char *)words.data;
-        (void)printf("complete -c consens -n __fish_use_subcommand -a %s -d '%s'\n",
-                     command->name, command->about);
+        (void)printf("complete -c consens -n __fish_use_subcommand -a %s -d ",
+                     command->name);
+        print_about(command);
         while (*word != '\0') {
             size_t bytes = strcspn(word, " ");
             print_fish_word(command->name, word, (int)bytes);
