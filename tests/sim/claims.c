@@ -412,18 +412,18 @@ static void trace_core(const struct world *world,
                        const struct node *node,
                        const struct paxos_message *message)
 {
-    report_line(world, node, "send %s to n%u ballot=%s entries=%u",
-                paxos_message_name(message->type), message->to,
-                report_ballot(message->ballot), message->entry_count);
+    report_event(world, node, "send %s to n%u ballot=%s entries=%u",
+                 paxos_message_name(message->type), message->to,
+                 report_ballot(message->ballot), message->entry_count);
     if (message->type == PAXOS_ACCEPT_SYNC) {
-        report_line(world, node,
-                    "     stream=%llu chunk=%u from=%llu sync_length=%llu more=%u",
-                    (unsigned long long)message->accept_sync.stream, 0u,
-                    (unsigned long long)message->accept_sync.from,
-                    (unsigned long long)message->accept_sync.sync_length,
-                    message->accept_sync.more);
+        report_event(world, node,
+                     "     stream=%llu chunk=%u from=%llu sync_length=%llu more=%u",
+                     (unsigned long long)message->accept_sync.stream, 0u,
+                     (unsigned long long)message->accept_sync.from,
+                     (unsigned long long)message->accept_sync.sync_length,
+                     message->accept_sync.more);
     } else if (message->type == PAXOS_ACCEPT) {
-        report_line(
+        report_event(
             world, node,
             "     stream=%llu sequence=%llu previous=%llu decided=%llu round=%llu",
             (unsigned long long)message->accept.stream,
@@ -432,26 +432,26 @@ static void trace_core(const struct world *world,
             (unsigned long long)message->accept.decided,
             (unsigned long long)message->accept.read_round);
     } else if (message->type == PAXOS_ACCEPTED) {
-        report_line(world, node, "     stream=%llu durable=%llu decided=%llu round=%llu",
-                    (unsigned long long)message->accepted.stream,
-                    (unsigned long long)message->accepted.durable,
-                    (unsigned long long)message->accepted.decided,
-                    (unsigned long long)message->accepted.read_round);
+        report_event(world, node, "     stream=%llu durable=%llu decided=%llu round=%llu",
+                     (unsigned long long)message->accepted.stream,
+                     (unsigned long long)message->accepted.durable,
+                     (unsigned long long)message->accepted.decided,
+                     (unsigned long long)message->accepted.read_round);
     } else if (message->type == PAXOS_PROMISE) {
-        report_line(world, node, "     accepted=%s length=%llu decided=%llu",
-                    report_ballot(message->promise.accepted),
-                    (unsigned long long)message->promise.length,
-                    (unsigned long long)message->promise.decided);
+        report_event(world, node, "     accepted=%s length=%llu decided=%llu",
+                     report_ballot(message->promise.accepted),
+                     (unsigned long long)message->promise.length,
+                     (unsigned long long)message->promise.decided);
     } else if (message->type == PAXOS_ROSTER) {
-        report_line(world, node, "     %s settled=%u",
-                    report_config(&message->roster.config), message->roster.is_settled);
+        report_event(world, node, "     %s settled=%u",
+                     report_config(&message->roster.config), message->roster.is_settled);
     } else if (message->type == PAXOS_HEARTBEAT_REPLY) {
         const struct paxos_heartbeat_reply *reply = &message->heartbeat_reply;
-        report_line(world, node,
-                    "     my=%s leader=%s promised=%s happy=%u gated=%u decided=%llu",
-                    report_ballot(reply->my_ballot), report_ballot(reply->leader),
-                    report_ballot(reply->promised), reply->happy, reply->gated,
-                    (unsigned long long)reply->decided);
+        report_event(world, node,
+                     "     my=%s leader=%s promised=%s happy=%u gated=%u decided=%llu",
+                     report_ballot(reply->my_ballot), report_ballot(reply->leader),
+                     report_ballot(reply->promised), reply->happy, reply->gated,
+                     (unsigned long long)reply->decided);
     }
 }
 

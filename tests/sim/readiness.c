@@ -13,7 +13,7 @@ enum {
     TIMEOUT_MIN_MS = 1000, // of a request that counts
     STUCK_MS = 3000,       // of a sync (E10)
     WINDOW_TINY = 2,       // slots in flight; a server has 512
-    SLOT_BYTES = 64,       // of a slot with one small write
+    SLOT_BYTES = 128,      // of a slot with one write
 };
 
 /* Frames that a partition dropped count once it has healed: from then on no node can notice it. */

@@ -30,10 +30,10 @@ void report_fail(struct world *world,
     TRACE(world, node, "VIOLATION %s: %s", rule, violation->sentence);
 }
 
-void report_line(const struct world *world,
-                 const struct node *node,
-                 const char *format,
-                 ...)
+void report_event(const struct world *world,
+                  const struct node *node,
+                  const char *format,
+                  ...)
 {
     if (!world->is_tracing) {
         return;

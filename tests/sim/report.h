@@ -22,10 +22,10 @@ void report_fail(struct world *world,
                  const char *format,
                  ...) __attribute__((format(printf, 6, 7)));
 /* One line of the transcript; nothing unless tracing. */
-void report_line(const struct world *world,
-                 const struct node *node,
-                 const char *format,
-                 ...) __attribute__((format(printf, 3, 4)));
+void report_event(const struct world *world,
+                  const struct node *node,
+                  const char *format,
+                  ...) __attribute__((format(printf, 3, 4)));
 void report_hash(struct world *world, uint64_t bits);
 void report_hash_bytes(struct world *world, struct cs_view bytes);
 const char *report_ballot(struct paxos_ballot ballot); // valid until four calls later
@@ -38,7 +38,7 @@ const char *report_name(uint32_t seat);
 #define TRACE(world, ...)                                                                \
     do {                                                                                 \
         if ((world)->is_tracing) {                                                       \
-            report_line(world, __VA_ARGS__);                                             \
+            report_event(world, __VA_ARGS__);                                            \
         }                                                                                \
     } while (0)
 

@@ -176,11 +176,11 @@ trace_frame(const struct machine *from, const struct machine *to, struct cs_view
     if (wire_unpack(bytes, &world->judge.frame) == WIRE_OK &&
         world->judge.frame.kind == WIRE_CORE) {
         bool is_roster = message->type == PAXOS_ROSTER;
-        report_line(world, NULL, "%s sends %s to %s ballot=%s %s%s", machine_label(from),
-                    paxos_message_name(message->type), machine_label(to),
-                    report_ballot(message->ballot),
-                    is_roster ? report_config(&message->roster.config) : "",
-                    is_roster && message->roster.is_settled != 0 ? " settled" : "");
+        report_event(world, NULL, "%s sends %s to %s ballot=%s %s%s", machine_label(from),
+                     paxos_message_name(message->type), machine_label(to),
+                     report_ballot(message->ballot),
+                     is_roster ? report_config(&message->roster.config) : "",
+                     is_roster && message->roster.is_settled != 0 ? " settled" : "");
     }
 }
 

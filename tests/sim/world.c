@@ -299,24 +299,30 @@ static void happen(struct world *world, const struct sim_event *event)
     }
 }
 
+/* The time until which the phase is postponed, or 0. */
+static uint64_t postpone_us(struct world *world, enum phase phase, bool is_thin)
+{
+    struct liveness *liveness = &world->liveness;
+    uint64_t last_us = world->swarm.safety_us + THIN_US;
+    if (phase == PHASE_SETTLED && liveness->fetch_until_us < last_us) {
+        return liveness->fetch_until_us;
+    }
+    if (phase == PHASE_END && world->now_us < last_us &&
+        (is_thin || liveness->was_thin || liveness_has_backlog(world))) {
+        // Clients that waited for nodes finish their operations, and a quiet second follows.
+        liveness->was_thin = is_thin;
+        return world->now_us + SETTLED_US * world->swarm.slowness;
+    }
+    return 0;
+}
+
 static void enter_phase(struct world *world, enum phase phase)
 {
     uint64_t now = world->now_us;
     bool is_thin = world->history.count < world->operations_min;
-    bool goes_on = is_thin || world->liveness.was_thin ||
-                   (phase == PHASE_END && liveness_has_backlog(world));
-    if (phase == PHASE_END && goes_on && now < world->swarm.safety_us + THIN_US) {
-        // Clients waited long for nodes that were down: they get their operations in yet,
-        // and a quiet second follows.
-        world->liveness.was_thin = is_thin;
-        events_plan(&world->events, now + SETTLED_US * world->swarm.slowness, SIM_PHASE,
-                    0, PHASE_END);
-        return;
-    }
-    uint64_t fetch_us = world->liveness.fetch_until_us;
-    if (phase == PHASE_SETTLED && now < fetch_us &&
-        fetch_us < world->swarm.safety_us + THIN_US) {
-        events_plan(&world->events, fetch_us, SIM_PHASE, 0, PHASE_SETTLED);
+    uint64_t later_us = postpone_us(world, phase, is_thin);
+    if (later_us > now) {
+        events_plan(&world->events, later_us, SIM_PHASE, 0, phase);
         return;
     }
     world->phase = world->liveness.begins_again ? PHASE_LIVENESS : phase;
