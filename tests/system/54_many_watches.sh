@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Every front serves many connections with a watch each, at one open file for each. Thousands of open streams
-# do not hold up a put on their connection. CONNECTIONS=19000 WATCHES=500000 needs 20,000 open files.
+# do not hold up a put on their connection. CONNECTIONS=17500 needs 20,000 open files: one address
+# gets none of the reserve (B5).
 . "$(dirname "$0")/lib.sh"
 
 etcd_cluster 1

@@ -68,7 +68,7 @@ class Client:
     def receive(self):
         more = self.socket.recv(65536)
         if not more:
-            raise ConnectionError("the node has closed the connection")
+            raise ConnectionError(f"the node has closed the connection after {self.input[-500:]}")
         self.input += more
 
     def read_past(self, text):
@@ -194,11 +194,13 @@ def hold(kind, count, pipe):
 
 
 def watch_one_key(kind):
-    pipes = [multiprocessing.Pipe() for _ in range(PROCESSES)]
-    children = [multiprocessing.Process(target=hold, args=(kind, CONNECTIONS // PROCESSES, far))
-                for _, far in pipes]
-    for child, (_, far) in zip(children, pipes):
-        child.start()
+    pipes, children = [], []
+    for _ in range(PROCESSES):  # no sibling inherits `far`, so a child's failure ends the test
+        pipes.append(multiprocessing.Pipe())
+        far = pipes[-1][1]
+        children.append(multiprocessing.Process(
+            target=hold, args=(kind, CONNECTIONS // PROCESSES, far), daemon=True))
+        children[-1].start()
         far.close()
     name = kind.__name__
     check(f"{name} connections with a watch", CONNECTIONS, sum(near.recv() for near, _ in pipes))

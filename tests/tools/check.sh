@@ -115,7 +115,7 @@ tier_check_release() {
     step chart counts tests/containers/helm.sh files life
     step chart-rescue counts tests/containers/helm.sh rescue
     step dockerfile counts tests/containers/dockerfile.sh
-    step many-watches counts env CONNECTIONS=19000 WATCHES=500000 bash tests/system/54_many_watches.sh
+    step many-watches counts env CONNECTIONS=17500 WATCHES=500000 bash tests/system/54_many_watches.sh
     step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/64_slow_disks.sh
     step waiting-nodes counts env FAULTS=all bash tests/system/79_recover_while_nodes_wait.sh
     step undo counts env KEYS=100000 bash tests/system/restores/undo.sh
