@@ -74,7 +74,7 @@ $(filter $(B)/tests/unit/% $(B)/tests/support/% $(B)/tests/crash/%,$(TEST_OBJECT
 $(B)/loadtest/report.o: loadtest/page.html
 $(B)/tests/sim/%.o: TEST_FLAGS := -DPROBES
 $(B)/tests/chaos/%.o: TEST_FLAGS := -fPIC
-# Unit tests take longer to compile than to run.
+# Unit tests take longer to compile than to run. Their support files hold the long loops.
 $(B)/tests/unit/%.o: TEST_FLAGS := $(if $(filter release fuzz,$(VARIANT)),-O1,-O0)
 $(B)/tests/unit/test_%.o: TEST_FLAGS := -O0 -U_FORTIFY_SOURCE $(if $(IS_CLANG),,-Wno-format-truncation)
 

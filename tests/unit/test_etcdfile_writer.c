@@ -15,12 +15,10 @@
 #include "kv/records/record.h"
 #include "kv/records/save.h"
 #include "kv/state.h"
-#include "node/state_file.h"
 #include "snapshot/file.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/draw.h"
 #include "unit/support/scratch.h"
-#include "wal/snapshot_files.h"
 #include "wire/auth_change.h"
 #include "wire/user.h"
 
@@ -99,18 +97,12 @@ static int end(void **state)
 
 static void save_backup(void)
 {
-    struct files files;
-    char name[FILES_NAME_BYTES];
     const struct snapshot_head head = {.slot = BACKUP_SLOT,
                                        .time_ms = now_ms,
                                        .revision = kv_revision(kv),
                                        .level = kv_level(kv),
                                        .state = kv_digest(kv)};
-    assert_int_equal(files_open_directory(&files, ".", error.text, sizeof error.text), 0);
-    assert_true(state_file_write(&files, kv, &head, &error));
-    files_close_directory(&files);
-    snapshot_name(name, SNAPSHOT_FINISHED, BACKUP_SLOT);
-    assert_int_equal(rename(name, BACKUP_NAME), 0);
+    backup_file_save(kv, head);
 }
 
 static bool collect(struct etcd_output *to, struct cs_view bytes, struct error *why)

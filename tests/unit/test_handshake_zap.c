@@ -97,7 +97,7 @@ static void a_handler_can_follow_another_at_once(void **state)
 {
     const struct curve_rig *rig = *state;
     struct error error = {0};
-    for (int i = 0; i < 100; i++) {
+    for (int i = 0; i < 900; i++) { // it is a race; a context has 1,023 sockets
         struct zap *zap = zap_open(rig->client_context, &error);
         assert_non_null(zap);
         zap_close(&zap);

@@ -266,6 +266,20 @@ static void a_survivor_that_serves_beside_a_successor_spends_its_setting(void **
                      DO_NOTE_OUTLIVED);
 }
 
+/* The note of a spent server/recover ends with the setting, so it cannot replace this one. */
+static void a_cluster_notes_that_it_stays_beside_its_successor(void **state)
+{
+    (void)state;
+    start = (struct start){.facts = {[DISK_STARTED] = true,
+                                     [WAS_OUTLIVED] = true,
+                                     [PEERS_REPLACED] = true,
+                                     [PEERS_QUORUM] = true,
+                                     [PEERS_LEADER] = true}};
+    (void)start_step(&start, START_RUNNING, BEGIN_MS);
+    assert_int_equal(start_step(&start, START_RUNNING, BEGIN_MS + STEP_MS).action,
+                     DO_NOTE_STAYED);
+}
+
 static void a_frozen_process_has_neither_listened_nor_served(void **state)
 {
     (void)state;
@@ -393,6 +407,7 @@ int main(void)
         cmocka_unit_test(a_recovery_needs_its_grounds),
         cmocka_unit_test(a_cluster_that_returns_stops_and_one_that_serves_warns),
         cmocka_unit_test(a_survivor_that_serves_beside_a_successor_spends_its_setting),
+        cmocka_unit_test(a_cluster_notes_that_it_stays_beside_its_successor),
         cmocka_unit_test(a_frozen_process_has_neither_listened_nor_served),
         cmocka_unit_test(a_rolling_restart_is_no_return),
         cmocka_unit_test(each_refusal_names_a_remedy_that_ends_it),

@@ -50,19 +50,13 @@ static void order(struct snapshot_worker *keeper, struct snapshot_order order)
     }
 }
 
-void backup_file_write(uint32_t keys)
+void backup_file_save(struct kv *kv, struct snapshot_head head)
 {
     char error[512];
     char name[FILES_NAME_BYTES];
     char path[FILES_NAME_BYTES + 8];
     struct files files;
     struct cs_buffer records = {0};
-    struct kv *kv = make_state(keys);
-    const struct snapshot_head head = {.cluster_id = {.high = 1, .low = 2},
-                                       .chain = {.high = 3, .low = 4},
-                                       .time_ms = 5000,
-                                       .revision = kv_revision(kv),
-                                       .state = kv_digest(kv)};
     CHECK(files_open_directory(&files, "made", error, sizeof error) == 0);
     struct snapshot_worker *keeper = snapshot_worker_new(&files, KV_RECORD_NEWEST);
     order(keeper, (struct snapshot_order){.kind = ORDER_BEGIN});
@@ -74,12 +68,23 @@ void backup_file_write(uint32_t keys)
     order(keeper, (struct snapshot_order){.kind = ORDER_FINISH, .head = head});
     snapshot_worker_destroy(&keeper);
     files_close_directory(&files);
-    kv_destroy(&kv);
     buffer_fini(&records);
     snapshot_name(name, SNAPSHOT_FINISHED, BACKUP_SLOT);
     (void)snprintf(path, sizeof path, "made/%s", name);
     CHECK(rename(path, BACKUP_NAME) == 0);
     CHECK(rmdir("made") == 0);
+}
+
+void backup_file_write(uint32_t keys)
+{
+    struct kv *kv = make_state(keys);
+    const struct snapshot_head head = {.cluster_id = {.high = 1, .low = 2},
+                                       .chain = {.high = 3, .low = 4},
+                                       .time_ms = 5000,
+                                       .revision = kv_revision(kv),
+                                       .state = kv_digest(kv)};
+    backup_file_save(kv, head);
+    kv_destroy(&kv);
 }
 
 void backup_file_damage(long offset)

@@ -6,7 +6,8 @@
 #ifndef CONSENS_TESTS_BACKUP_FILE_H
 #define CONSENS_TESTS_BACKUP_FILE_H
 
-#include <stdint.h>
+#include "kv/kv.h"
+#include "snapshot/worker.h"
 
 enum { BACKUP_SLOT = 7, BACKUP_SESSIONS = 3 };
 
@@ -16,6 +17,8 @@ enum { BACKUP_SLOT = 7, BACKUP_SESSIONS = 3 };
  */
 #define BACKUP_NAME "backup"
 void backup_file_write(uint32_t keys);
+/* The same file for any state. Like a backup of 0.6.0, it includes the login key. */
+void backup_file_save(struct kv *kv, struct snapshot_head head);
 /* Changes one byte. */
 void backup_file_damage(long offset);
 
