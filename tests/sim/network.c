@@ -284,7 +284,7 @@ void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)
 }
 
 /*
- * A Handover from before may end a leader at any time; not while none may end (L4). What is
+ * An old Handover, or an old application for a seat, may end a ballot; not while none may (L4). What is
  * heard of a member that has gone keeps its seat from a guest (M2); not for seconds. Nor may
  * old replies make a peer that is cut off seem to answer for seconds (A11).
  */
@@ -300,7 +300,8 @@ static bool is_too_old(struct world *world, const struct frame *frame)
     uint32_t type = is_core ? contents->core.type : 0;
     return (is_late && (world->liveness.bound_us == JOIN_BOUND_US ||
                         type == PAXOS_HEARTBEAT_REPLY)) ||
-           (world->liveness.is_judged && type == PAXOS_HANDOVER);
+           (world->liveness.is_judged &&
+            (type == PAXOS_HANDOVER || type == PAXOS_ROSTER || type == PAXOS_MEMBERS));
 }
 
 void network_arrive(struct world *world, uint32_t frame_index)
