@@ -459,7 +459,7 @@ void liveness_trace(struct world *world,
         world->liveness.fetch_until_us = world->now_us + LIVENESS_BOUND_US;
     }
     // Each reordered frame restarts a stream, which takes two round trips: a few stall a leader.
-    if (trace->kind == PAXOS_TRACE_HANDOVER && world->liveness.is_judged &&
+    if (trace->kind == PAXOS_TRACE_HANDOVER && world->network.is_calm &&
         !world->swarm.is_ordered && world->swarm.distance_us > 0) {
         world->liveness.has_stalled = true;
     }
