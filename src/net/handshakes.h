@@ -49,7 +49,7 @@ void handshakes_remove(struct handshakes *all, struct connection *connection);
 struct connection *handshakes_find_older(const struct handshakes *all, uint64_t age_ms);
 /* One that must be closed so that the next can begin, or NULL. */
 struct connection *handshakes_find_stalled(const struct handshakes *all);
-/* Call it when that one is closed. */
+/* Call it when one of those two is closed. */
 void handshakes_note_stalled(struct handshakes *all);
 /* The one that can begin now, or NULL. */
 struct connection *handshakes_find_next(const struct handshakes *all);

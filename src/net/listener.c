@@ -311,6 +311,7 @@ static void enforce_limits(struct listener *listener)
     struct connection *late = NULL;
     while ((late = handshakes_find_older(&listener->handshakes, limits->handshake_ms)) !=
            NULL) {
+        handshakes_note_stalled(&listener->handshakes);
         evict(listener, late);
     }
     expire(listener, SENDING, limits->idle_ms);
