@@ -25,5 +25,5 @@ done
 is 'only symbols of those libraries are missing' '' \
     "$(grep -o 'undefined reference to .*' "$work/node-make.log" | sort -u |
         grep -vE '.(zmq_|z(config|sys|str|chunk)_|mg_|json_|XXH|nghttp2_|protobuf_c_|yaml_|crypt_|[A-Z][A-Z0-9_]+_|SHA256|HMAC|a2i_|d2i_|i2d_)')"
-like 'it says how to get the completions' 'COMPLETER=' "$(tail -n 1 "$work/node-make.log")"
+like 'it says how to get the completions' 'COMPLETER=' "$(grep "^No completions" "$work/node-make.log")"
 is 'and installs no empty ones' '' "$(find "$work/usr" -type f -empty)"
