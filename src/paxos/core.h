@@ -393,10 +393,21 @@ void leader_send_decide_to(struct paxos_core *core, uint32_t mask);
  */
 void leader_probe(struct paxos_core *core, uint32_t seat);
 bool leader_can_propose(const struct paxos_core *core, uint32_t payload_bytes);
+
+/* ---- handover.c ---- */
+void leader_resign(struct paxos_core *core);
+/* A client asks for this member to lead. Other nodes forward the request to the leader (E8). */
+void leader_hand_over(struct paxos_core *core, uint32_t heir);
 /* Hands over to any voter that can lead, if there is one (E8). */
 void leader_step_aside(struct paxos_core *core);
+void leader_receive_handover(struct paxos_core *core,
+                             const struct paxos_message *message);
+/* Another node leads now: the last handover succeeded. */
+void leader_end_handover(struct paxos_core *core);
 /* True if slots have waited for settings.stall_ms without any decision, even on slow disks. */
 bool leader_is_stalled(const struct paxos_core *core);
+void handover_continue(struct paxos_core *core);
+void handover_pause(struct paxos_core *core);
 
 /* ---- log_time.c ---- */
 /* Log time resumes from that of S_b, so time without a leader does not count (T3). */
@@ -405,13 +416,6 @@ void log_time_begin(struct paxos_core *core);
 void log_time_confirm(struct paxos_core *core);
 /* Sets the limit of an event. The time for which the previous limit has held is omitted (T5). */
 void log_time_limit(struct paxos_core *core, uint64_t limit_ms);
-void leader_resign(struct paxos_core *core);
-/* A client asks for this member to lead. Other nodes forward the request to the leader (E8). */
-void leader_hand_over(struct paxos_core *core, uint32_t heir);
-/* Another node leads now: the last handover succeeded. */
-void leader_end_handover(struct paxos_core *core);
-void leader_receive_handover(struct paxos_core *core,
-                             const struct paxos_message *message);
 
 /* ---- fetch.c ---- */
 /* True while entries that this node has requested may still arrive (A11). */

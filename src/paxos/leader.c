@@ -1,35 +1,12 @@
 #include "paxos/core.h"
 
-/* Phase 2 from the leader's side: streams, proposals, decisions; resigning (E6, E8). */
-
-/*
- * A handover failed: no node took over, or this node leads again. In a star topology only the hub
- * can lead. If it retried immediately, the cluster would rarely have a leader (E8).
- */
-static void pause_handovers(struct paxos_core *core)
-{
-    MARK(E8);
-    struct election *election = &core->election;
-    uint64_t pause_ms = 2 * election->handover_pause_ms;
-    pause_ms = pause_ms > HANDOVER_PAUSE_MS ? pause_ms : HANDOVER_PAUSE_MS;
-    pause_ms = pause_ms < HANDOVER_PAUSE_MAX_MS ? pause_ms : HANDOVER_PAUSE_MAX_MS;
-    election->has_handed_over = false;
-    election->handover_pause_ms = pause_ms;
-    election->handover_again_ms = core->now_ms + pause_ms;
-}
-
-void leader_end_handover(struct paxos_core *core)
-{
-    core->election.has_handed_over = false;
-    core->election.handover_pause_ms = 0;
-    core->election.handover_again_ms = 0;
-}
+/* Phase 2 from the leader's side: streams, proposals, decisions. */
 
 void leader_become(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
     if (core->election.has_handed_over) {
-        pause_handovers(core);
+        handover_pause(core);
     }
     core->role = PAXOS_LEADER;
     log_time_begin(core);
@@ -350,8 +327,6 @@ void leader_decide(struct paxos_core *core)
     leader_send_decide_to(core, mask);
 }
 
-static void continue_handover(struct paxos_core *core);
-
 void leader_receive_accepted(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_accepted *accepted = &message->accepted;
@@ -385,7 +360,7 @@ void leader_receive_accepted(struct paxos_core *core, const struct paxos_message
         peer->decided_told = accepted->decided;
     }
     leader_decide(core);
-    continue_handover(core); // the successor may have the whole log now
+    handover_continue(core); // the successor may have the whole log now
 }
 
 /* ---- time ---- */
@@ -418,158 +393,6 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     }
 }
 
-/* True if the peer may lead and has acknowledged the log up to this slot. */
-static bool is_fit(const struct paxos_core *core, uint32_t seat, cs_slot slot)
-{
-    const struct peer *peer = &core->peers[seat];
-    uint32_t heard = core->election.heard_now | core->election.heard_last;
-    return seat != core->settings.seat && peer->is_streaming && peer->has_acked &&
-           peer->acked >= slot && (heard >> seat & 1u) != 0 &&
-           peer->reply.disk_us != UINT32_MAX && mask_has(contacts_voters(core), seat);
-}
-
-/* The peer with the fastest disk among those that have all decided slots, or NO_SEAT. */
-static uint32_t best_heir(const struct paxos_core *core)
-{
-    uint32_t best = NO_SEAT;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (is_fit(core, seat, core->log.decided) &&
-            (best == NO_SEAT ||
-             core->peers[seat].reply.disk_us < core->peers[best].reply.disk_us)) {
-            best = seat;
-        }
-    }
-    return best;
-}
-
-static void start_handover(struct paxos_core *core, uint32_t target)
-{
-    struct proposer *proposer = &core->proposer;
-    proposer->handover_target = target;
-    proposer->handover_began_ms = core->now_ms;
-    proposer->handover_sent_ms = 0;
-    core_trace(core, PAXOS_TRACE_HANDOVER, target, proposer->ballot, core->log.length);
-}
-
-static bool has_waited(const struct paxos_core *core, uint64_t wait_ms)
-{
-    return core->log.length > core->log.decided &&
-           core->now_ms >= core->proposer.commit_progress_ms + wait_ms;
-}
-
-bool leader_is_stalled(const struct paxos_core *core)
-{
-    return has_waited(core, core->settings.stall_ms);
-}
-
-static void maybe_resign(struct paxos_core *core)
-{
-    struct proposer *proposer = &core->proposer;
-    uint32_t heir = best_heir(core);
-    if (heir == NO_SEAT || proposer->handover_target != NO_SEAT) {
-        return; // without a successor the leader stays (E6)
-    }
-    bool is_pausing = core->now_ms < core->election.handover_again_ms;
-    // A leader with a full disk refuses writes for which the others have free space.
-    bool is_burdened = (core->disk.is_full || disks_is_outrun(core, heir)) && !is_pausing;
-    if (has_waited(core, paxos_stall_ms(core)) || is_burdened ||
-        core->election.is_resigning) {
-        core->election.cool_until_ms = core->now_ms + COOL_DOWN_MS;
-        start_handover(core, heir);
-    }
-}
-
-/* Asks the successor to take over once it has the whole log, for up to the stall time (E8). */
-static void continue_handover(struct paxos_core *core)
-{
-    struct proposer *proposer = &core->proposer;
-    uint32_t target = proposer->handover_target;
-    if (target == NO_SEAT) {
-        return;
-    }
-    if (core->now_ms >=
-        proposer->handover_began_ms + paxos_member_stall_ms(core, target)) {
-        pause_handovers(core);
-        proposer->handover_target = NO_SEAT;
-        return;
-    }
-    if (core->peers[target].acked == core->log.length &&
-        core->now_ms >= proposer->handover_sent_ms + ASK_AGAIN_MS) {
-        struct paxos_message *message = core_send_now(core, PAXOS_HANDOVER, target);
-        message->ballot = proposer->ballot;
-        message->handover.target = target;
-        proposer->handover_sent_ms = core->now_ms;
-        core->election.has_handed_over = true;
-    }
-}
-
-void leader_resign(struct paxos_core *core)
-{
-    if (core->role == PAXOS_LEADER) {
-        maybe_resign(core);
-        continue_handover(core);
-    }
-}
-
-/*
- * A client has chosen this successor. Under load slower followers always lack some decided slots,
- * so it may lag by one window: it catches up while the leader proposes nothing (E8).
- */
-static void hand_over_to(struct paxos_core *core, uint32_t heir)
-{
-    cs_slot length = core->log.length;
-    uint64_t window = core->settings.window_entries;
-    bool is_free = core->proposer.handover_target == NO_SEAT &&
-                   core->now_ms >= core->election.handover_again_ms;
-    if (is_free && mask_has(fitness_probe(core), heir) &&
-        is_fit(core, heir, length > window ? length - window : 0)) {
-        start_handover(core, heir);
-        continue_handover(core);
-    }
-}
-
-void leader_step_aside(struct paxos_core *core)
-{
-    uint32_t heir = best_heir(core);
-    if (heir != NO_SEAT) {
-        hand_over_to(core, heir);
-    }
-}
-
-void leader_hand_over(struct paxos_core *core, uint32_t heir)
-{
-    uint32_t leader = core_seat_of(core, core->election.leader);
-    if (heir >= core->seat_count) {
-        return;
-    }
-    if (core->role == PAXOS_LEADER) {
-        hand_over_to(core, heir);
-    } else if (core->role == PAXOS_FOLLOWER && leader != NO_SEAT && leader != heir &&
-               leader != core->settings.seat) {
-        // The leader treats a Handover with another node as target as a request.
-        struct paxos_message *message = core_send_now(core, PAXOS_HANDOVER, leader);
-        message->ballot = core->election.leader;
-        message->handover.target = heir;
-    }
-}
-
-void leader_receive_handover(struct paxos_core *core, const struct paxos_message *message)
-{
-    if (core->role == PAXOS_LEADER &&
-        ballot_equal(message->ballot, core->proposer.ballot)) {
-        leader_hand_over(core, message->handover.target);
-        return;
-    }
-    bool is_leaders = core->role == PAXOS_FOLLOWER &&
-                      ballot_equal(message->ballot, core->promised) &&
-                      core_seat_of(core, message->ballot) == message->from &&
-                      message->handover.target == core->settings.seat;
-    if (is_leaders && election_is_eligible(core) &&
-        core->effects->persist.kind == PAXOS_PERSIST_NONE) {
-        proposer_take_over(core);
-    }
-}
-
 void leader_tick(struct paxos_core *core)
 {
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
@@ -578,8 +401,7 @@ void leader_tick(struct paxos_core *core)
         }
     }
     if (core->role == PAXOS_LEADER) {
-        maybe_resign(core);
-        continue_handover(core);
+        leader_resign(core);
         if (core->roster.is_switched) {
             changes_tick(core);
         } else {

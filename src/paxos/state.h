@@ -28,6 +28,7 @@ enum {
     HELLO_OPEN_MS = 1000, // between Hellos after the startup check (G4)
     TWIN_ALIVE_MS = 3000, // a process heard within this time is alive (G4)
     COOL_DOWN_MS = 1000,  // E5: after resigning
+    STALL_DOUBLINGS_MAX = 5,      // E6: while a voter adopts the log
     HANDOVER_PAUSE_MS = 1000,     // E8: after a failed handover; doubles each time
     HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
     PATIENCE_TRIPS = 4,           // E9: round trips that a round waits for a reply
@@ -346,6 +347,8 @@ struct election {
     bool has_handed_over; // and the successor has sent nothing as leader yet
     uint64_t handover_pause_ms;
     uint64_t handover_again_ms; // no disk-related handover before this time (E8)
+    cs_slot stalled_decided;    // log.decided when it last resigned in a stall (E6)
+    uint32_t stall_doublings;   // how often it has resigned at that slot
     cs_slot lag_decided;        // log.decided at the last round end (fetch_tick)
     uint32_t lag_rounds;
     uint64_t lag_since_ms; // the end of the first of them

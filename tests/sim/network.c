@@ -284,7 +284,7 @@ void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)
 }
 
 /*
- * An old Handover, or an old application for a seat, may end a ballot; not while none may (L4). What is
+ * An old Handover or application for a seat may end a ballot; not while none may (L4). What is
  * heard of a member that has gone keeps its seat from a guest (M2); not for seconds. Nor may
  * old replies make a peer that is cut off seem to answer for seconds (A11).
  */
