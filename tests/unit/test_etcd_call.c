@@ -157,9 +157,11 @@ static void an_unknown_outcome_never_looks_like_a_refusal(void **state)
     (void)state;
     etcd_rig.on_request = note_timeout;
     etcd_rig.caller.timeout_ms = 4000;
+    ASK("/kv/range", "'key':<a>", "r1");
+    assert_in_range(last_timeout_ms, 1, 4000);
+    etcd_rig.caller.timeout_ms = 0; // it runs on the real clock, and the nodes do not
     etcd_rig.nodes->filter = lose_all;
     ASK("/kv/put", "'key':<a>", "error 14: etcdserver: request timed out");
-    assert_in_range(last_timeout_ms, 1, 4000);
     ASK("/kv/range", "'key':<a>", "error 14: etcdserver: no leader");
     ASK("/kv/range", "'key':<a>,'serializable':true", "r1");
     ASK("/kv/txn", "'success':[{'request_range':{'key':<a>}}]",

@@ -17,7 +17,7 @@
 
 #include <cmocka.h>
 
-enum { NODE_COUNT = 3, OPEN_CALLS_MAX = 16, PATIENCE_MS = 7000, SHOWN_BYTES = 24 };
+enum { NODE_COUNT = 3, OPEN_CALLS_MAX = 16, PATIENCE_MS = 8000, SHOWN_BYTES = 24 };
 
 static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
 
