@@ -339,7 +339,9 @@ bool damage_snapshot(struct world *world, struct node *node, enum snapshot_rot r
         sim_disk_read_media(node->disk, name, pages * sizeof page, page, sizeof page)) {
         pages++;
     }
-    if (pages == 0) {
+    // The media still has a file whose removal is not durable.
+    if (pages == 0 ||
+        !sim_disk_overwrite(node->disk, name, pages * sizeof page, page, 0)) {
         return false;
     }
     TRACE(world, node, "rot in %s: %s", name, snapshot_rot_names[rot]);

@@ -454,8 +454,10 @@ void liveness_trace(struct world *world,
         }
     }
     // Each message takes a round trip, and the seed may allow only a few entries in one.
+    // On a thin link, a follower too may need longer for the bytes that it has missed.
     if (trace->kind == PAXOS_TRACE_FETCHED && world->swarm.distance_us > 0 &&
-        replica_view(node->replica)->role == PAXOS_PREPARING) {
+        (replica_view(node->replica)->role == PAXOS_PREPARING ||
+         world->swarm.link_bytes_per_s > 0)) {
         world->liveness.fetch_until_us = world->now_us + LIVENESS_BOUND_US;
     }
     // Each reordered frame restarts a stream, which takes two round trips: a few stall a leader.

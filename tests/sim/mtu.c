@@ -25,6 +25,7 @@ enum {
     // From the last large write to small ones, if all links are narrow. Each election that a
     // node with large undecided entries wins costs one more cut, of about 13 s.
     LAPSED_MS = 40000,
+    CUTS = 3,        // of one link in FAULT_MS
     LEADERS_MAX = 6, // new ones in FAULT_MS
 };
 
@@ -307,7 +308,9 @@ static void play_narrow(struct mtu *self, uint32_t leader)
     }
     TRACE(self->world, NULL, "new leaders: %u", self->leaders);
     bool must_stay = self->shape == FOLLOWER || self->shape == ONE_LINK;
-    if (self->leaders > (must_stay ? 0 : LEADERS_MAX)) {
+    // Without a good link, each node may try to lead whenever the cuts end (E11).
+    uint32_t max = healthy == 0 ? self->machines.count * CUTS : LEADERS_MAX;
+    if (self->leaders > (must_stay ? 0 : max)) {
         FAIL(self, "L4", "%u new leaders", self->leaders);
     }
     if (self->lost_us != 0 && self->lost_us < until_us - SERVE_MS * MS &&

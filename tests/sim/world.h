@@ -294,7 +294,7 @@ enum burden {
 
 struct liveness {
     uint64_t bound_us;       // within it everybody is served
-    uint64_t fetch_until_us; // a distant candidate has lately fetched a part of the log
+    uint64_t fetch_until_us; // a distant node has lately fetched a part of the log
     enum burden burden;
     uint32_t burdened;        // seat
     cs_slot burdened_applied; // when the phase began
