@@ -357,16 +357,11 @@ static void directory_of_another_seat_is_refused(void **state)
 static void stopping_with_nobody_waiting_is_quick(void **state)
 {
     struct world *world = *state;
-    // A stop that waits for its limit always takes 2 s. A busy machine delays only some.
-    bool is_quick = false;
-    for (char key[] = "a"; key[0] <= 'e' && !is_quick; key[0]++) {
-        start(world, 0, 1);
-        assert_int_equal(put(world, 0, key, "v"), CS_CREATED);
-        uint64_t start_ms = clock_now_ms();
-        assert_int_equal(stop(world, 0), 0);
-        is_quick = clock_now_ms() - start_ms < 1500;
-    }
-    assert_true(is_quick);
+    start(world, 0, 1);
+    assert_int_equal(put(world, 0, "k", "v"), CS_CREATED);
+    uint64_t start_ms = clock_now_ms();
+    assert_int_equal(stop(world, 0), 0);
+    assert_true(clock_now_ms() - start_ms < 1500);
 }
 
 int main(void)
