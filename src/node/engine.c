@@ -526,7 +526,11 @@ static bool advance_stop(struct engine *engine, struct stop *stop)
     uint64_t disks_ms = paxos_stall_ms(replica_core(engine->replica)) -
                         replica_settings_of(engine->replica)->core.stall_ms;
     bool is_over = now_ms + LEAVE_MS >= stop->began_ms + STOP_MAX_MS + disks_ms;
-    if (stop->end_ms == UINT64_MAX && (is_over || is_drained(engine))) {
+    const char *event = is_drained(engine) ? "drained"
+                        : is_over          ? "drain_timed_out"
+                                           : NULL;
+    if (stop->end_ms == UINT64_MAX && event != NULL) {
+        log_line(LOG_LEVEL_INFO, "event=%s", event);
         stop->end_ms = now_ms + LEAVE_MS;
     }
     return advance_end(engine, &stop->end_ms);

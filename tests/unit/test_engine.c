@@ -4,7 +4,6 @@
  * it acknowledged, refuses to start where it must not, and ends with the promised exit
  * codes.
  */
-#include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "front/inproc/inproc.h"
@@ -354,14 +353,27 @@ static void directory_of_another_seat_is_refused(void **state)
     assert_non_null(strstr(node->error.text, "does not belong to n2, node 2 of 2"));
 }
 
-static void stopping_with_nobody_waiting_is_quick(void **state)
+static void an_idle_node_stops_before_the_deadline(void **state)
 {
     struct world *world = *state;
+    FILE *log = tmpfile();
+    assert_non_null(log);
+    int real_stderr = dup(STDERR_FILENO);
+    assert_true(dup2(fileno(log), STDERR_FILENO) >= 0);
+    log_set_level(LOG_LEVEL_INFO);
     start(world, 0, 1);
-    assert_int_equal(put(world, 0, "k", "v"), CS_CREATED);
-    uint64_t start_ms = clock_now_ms();
-    assert_int_equal(stop(world, 0), 0);
-    assert_true(clock_now_ms() - start_ms < 1500);
+    enum cs_status status = put(world, 0, "k", "v");
+    int exit_code = stop(world, 0);
+    log_set_level(LOG_LEVEL_WARN);
+    assert_true(dup2(real_stderr, STDERR_FILENO) >= 0);
+    (void)close(real_stderr);
+
+    char text[4 * LOG_LINE_BYTES] = "";
+    assert_true(pread(fileno(log), text, sizeof text - 1, 0) > 0);
+    (void)fclose(log);
+    assert_int_equal(status, CS_CREATED);
+    assert_int_equal(exit_code, 0);
+    assert_non_null(strstr(text, "event=drained"));
 }
 
 int main(void)
@@ -382,7 +394,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(directory_of_another_seat_is_refused, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(stopping_with_nobody_waiting_is_quick, set_up,
+        cmocka_unit_test_setup_teardown(an_idle_node_stops_before_the_deadline, set_up,
                                         tear_down),
     };
     log_set_level(LOG_LEVEL_WARN);

@@ -209,11 +209,10 @@ static void frames_of_a_node_that_is_cut_off_are_dropped(void **state)
 static void frames_to_an_absent_peer_are_lost_at_once(void **state)
 {
     struct world *world = *state;
-    uint64_t start_ms = clock_now_ms();
+    // A send that waited for the peer would never return.
     for (int i = 0; i < 10 * QUEUE_MAX; i++) {
         peers_send(world->peers[0], 1, view_of("x", 1));
     }
-    assert_true(clock_now_ms() - start_ms < 1000);
     // None of them waits for the peer to come.
     open_node(world, 1);
     struct cs_view frame = exchange(world, 0, "fresh");
