@@ -69,27 +69,34 @@ bool leader_is_stalled(const struct paxos_core *core)
     return has_waited(core, core->settings.stall_ms);
 }
 
+static uint32_t count_stall_doublings(const struct paxos_core *core)
+{
+    const struct election *election = &core->election;
+    return election->stalled_decided == core->log.decided ? election->stall_doublings : 0;
+}
+
+static void note_given_up(struct paxos_core *core)
+{
+    struct election *election = &core->election;
+    uint32_t doublings = count_stall_doublings(core);
+    election->stalled_decided = core->log.decided;
+    election->stall_doublings = doublings + (doublings < STALL_DOUBLINGS_MAX);
+}
+
 /*
  * Each new ballot makes a voter begin its adoption of the log again (A2). If the quorum needs that
  * voter and its link is slow, two leaders would hand over to each other forever (E6).
  */
-static bool should_give_up(struct paxos_core *core)
+static bool should_give_up(const struct paxos_core *core)
 {
-    struct election *election = &core->election;
     uint32_t adopting = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         adopting |= (uint32_t)(peer->is_streaming && !peer->has_acked) << seat;
     }
-    uint32_t doublings =
-        election->stalled_decided == core->log.decided ? election->stall_doublings : 0;
     bool is_patient = (adopting & contacts_voters(core) & election_heard(core)) != 0;
-    if (!has_waited(core, paxos_stall_ms(core) << (is_patient ? doublings : 0))) {
-        return false;
-    }
-    election->stalled_decided = core->log.decided;
-    election->stall_doublings = doublings + (doublings < STALL_DOUBLINGS_MAX);
-    return true;
+    uint32_t doublings = is_patient ? count_stall_doublings(core) : 0;
+    return has_waited(core, paxos_stall_ms(core) << doublings);
 }
 
 static void maybe_resign(struct paxos_core *core)
@@ -102,7 +109,11 @@ static void maybe_resign(struct paxos_core *core)
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have free space.
     bool is_burdened = (core->disk.is_full || disks_is_outrun(core, heir)) && !is_pausing;
-    if (should_give_up(core) || is_burdened || core->election.is_resigning) {
+    bool gives_up = should_give_up(core);
+    if (gives_up) {
+        note_given_up(core);
+    }
+    if (gives_up || is_burdened || core->election.is_resigning) {
         core->election.cool_until_ms = core->now_ms + COOL_DOWN_MS;
         start_handover(core, heir);
     }
