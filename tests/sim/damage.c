@@ -340,8 +340,7 @@ bool damage_snapshot(struct world *world, struct node *node, enum snapshot_rot r
         pages++;
     }
     // The media still has a file whose removal is not durable.
-    if (pages == 0 ||
-        !sim_disk_overwrite(node->disk, name, pages * sizeof page, page, 0)) {
+    if (pages == 0 || !sim_disk_has_bytes(node->disk, name, pages * sizeof page)) {
         return false;
     }
     TRACE(world, node, "rot in %s: %s", name, snapshot_rot_names[rot]);

@@ -127,6 +127,9 @@ void sim_disk_fail_next(struct sim_disk *disk,
 /* True once the armed fault has struck. */
 bool sim_disk_has_failed(const struct sim_disk *disk);
 
+/* True if a process would find the file, with at least this size. */
+bool sim_disk_has_bytes(const struct sim_disk *disk, const char *name, uint64_t bytes);
+
 /*
  * Rot: overwrites bytes of a file in cache and media alike. False if there is no such
  * place.

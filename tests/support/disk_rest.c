@@ -8,6 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+bool sim_disk_has_bytes(const struct sim_disk *disk, const char *name, uint64_t bytes)
+{
+    const struct name *found =
+        disk_store_find_name(&disk->store, &disk->store.cache, name);
+    return found != NULL && bytes <= disk->store.inodes[found->inode]->cache_bytes;
+}
+
 bool sim_disk_overwrite(struct sim_disk *disk,
                         const char *name,
                         uint64_t offset,

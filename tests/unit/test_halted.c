@@ -5,6 +5,7 @@
 #include "wal/halted.h"
 
 #include "support/log_fixture.h"
+#include "wal/small_file.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -81,11 +82,30 @@ static void a_file_that_cannot_be_read_counts(void **state)
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, log_fixture_set_up, log_fixture_tear_down)
 
+static const char *read_edited(const struct log_fixture *fixture, struct cs_view content)
+{
+    static char text[HALTED_BYTES];
+    assert_int_equal(small_file_replace(&fixture->files, HALTED_NAME, content), 0);
+    assert_true(halted_read(&fixture->files, text));
+    return text;
+}
+
+static void any_reason_for_a_halt_can_be_printed(void **state)
+{
+    char full[HALTED_BYTES];
+    memset(full, 'x', sizeof full);
+    assert_int_equal(strlen(read_edited(*state, view_of(full, sizeof full))),
+                     sizeof full - 1);
+    assert_string_equal(read_edited(*state, view_of_text("x\177y\33z\r\n")), "x y z");
+    assert_string_equal(read_edited(*state, view_of_text(" \n")), "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(what_is_written_is_read_by_the_next_process),
         TEST(a_long_reason_is_cut),
+        TEST(any_reason_for_a_halt_can_be_printed),
         cmocka_unit_test(a_crash_leaves_all_of_it_or_nothing),
         TEST(a_file_that_cannot_be_read_counts),
     };

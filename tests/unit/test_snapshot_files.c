@@ -123,11 +123,23 @@ static void a_removal_that_fails_is_told(void **state)
     sim_disk_destroy(&disk);
 }
 
+static void only_the_exact_name_is_a_saved_history(void **state)
+{
+    (void)state;
+    cs_slot slot = 0;
+    assert_true(snapshot_parse_history_name("history-0000000012", &slot));
+    assert_int_equal(slot, 12);
+    assert_false(snapshot_parse_history_name("history-12", &slot));
+    assert_false(snapshot_parse_history_name("history-0000000012.bak", &slot));
+    assert_false(snapshot_parse_history_name("history-0000000000", &slot));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_read_as_written),
         cmocka_unit_test(other_names_are_no_snapshots),
+        cmocka_unit_test(only_the_exact_name_is_a_saved_history),
         cmocka_unit_test(a_start_removes_all_snapshots_but_one),
         cmocka_unit_test(a_removal_that_fails_is_told),
     };
