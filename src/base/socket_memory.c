@@ -42,7 +42,8 @@ enum {
     TICK_MS = 10,                       // a fast network brings about 10 MiB meanwhile
     QUIET_TICKS = 25,                   // between reviews while the buffers do not change
     SOCKETS_PER_TICK = 2000, // each so many add a tick, which bounds the CPU time
-    CHANGE_BYTES = 1024 * 1024,
+    CHANGE_MIN_BYTES = 1024 * 1024,
+    CHANGE_SHARE = 16, // of the room: fewer bytes are not worth a review in each tick
     ADDED_BYTES_MAX = 8 * 1024 * 1024,
     LOCKS = 64,
     LOG_EVERY_MS = 10 * 1000,
@@ -357,11 +358,14 @@ __attribute__((noreturn)) static void *run(void *unused)
         int64_t before = read_machine_bytes(sockstat);
         review_all(&review);
         int scale = 1 + (int)(atomic_load(&entry_count) / SOCKETS_PER_TICK);
-        bool is_busy = before < 0 || review.bytes >= CHANGE_BYTES;
+        uint64_t change_bytes =
+            larger(atomic_load(&room_bytes) / CHANGE_SHARE, CHANGE_MIN_BYTES);
+        bool is_busy = before < 0 || review.bytes >= change_bytes;
         for (int tick = 0; tick < (is_busy ? 1 : QUIET_TICKS) * scale; tick++) {
             (void)poll(NULL, 0, TICK_MS);
-            is_busy = is_busy || atomic_load(&added_bytes) >= CHANGE_BYTES ||
-                      llabs(read_machine_bytes(sockstat) - before) >= CHANGE_BYTES;
+            is_busy =
+                is_busy || atomic_load(&added_bytes) >= change_bytes ||
+                llabs(read_machine_bytes(sockstat) - before) >= (int64_t)change_bytes;
         }
     }
 }
