@@ -34,7 +34,10 @@ static bool are_clocks_right(const struct world *world)
     return are_right;
 }
 
-/* Behind a slow disk, a tiny window decides a few slots a second, and requests expire in line. */
+/*
+ * Behind a slow disk, a tiny window decides a few slots a second, and requests expire in line. So
+ * does a tiny ring, which limits how far decisions may run ahead of the leader's disk.
+ */
 static bool is_throttled(const struct world *world)
 {
     bool is_slow = false;
@@ -43,7 +46,8 @@ static bool is_throttled(const struct world *world)
     }
     const struct paxos_settings *core = &world->swarm.core;
     return is_slow && (core->window_entries <= WINDOW_TINY ||
-                       core->window_bytes <= (uint64_t)WINDOW_TINY * SLOT_BYTES);
+                       core->window_bytes <= (uint64_t)WINDOW_TINY * SLOT_BYTES ||
+                       core->ring_bytes / SLOT_BYTES <= WINDOW_TINY);
 }
 
 /* Every quorum has a disk that is full, or slow but not stuck. Nodes then stay ready (H1, E10). */

@@ -305,6 +305,10 @@ static void draw_etcd(struct swarm *swarm, uint64_t seed)
     swarm->operation_target /= 8;
     swarm->operations_min = 0;
     swarm->requests_waiting_max = at_least(swarm->requests_waiting_max, 16);
+    // The clients send several commands in one round trip to a far node.
+    if (swarm->delay == DELAY_FAR_NODE) {
+        swarm->batch_commands_max = at_least(swarm->batch_commands_max, 4);
+    }
     uint64_t history_bytes = random_skewed(&random, 512, 32 * 1024);
     swarm->history_bytes = random_permille(&random, 700) ? history_bytes : 0;
     uint32_t turn_work = (uint32_t)random_skewed(&random, 1, 200);
