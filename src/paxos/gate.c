@@ -348,13 +348,9 @@ static void hear_of_twin(struct paxos_core *core, const struct paxos_hello_reply
     }
 }
 
-static void hear_reply(struct paxos_core *core, const struct paxos_message *message)
+static void note_author(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    if (reply->about_boot != core->settings.boot ||
-        reply->about_nonce != core->settings.nonce) {
-        return; // the reply is for an earlier process of this node
-    }
     if (reply->author == message->from || core->role < PAXOS_FOLLOWER) {
         core->election.heard_now |= 1u << reply->author; // relayed: only at startup
     }
@@ -366,6 +362,20 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
         .incarnation = reply->author_incarnation,
         .cluster_id = reply->author_cluster_id,
     };
+}
+
+static void hear_reply(struct paxos_core *core, const struct paxos_message *message)
+{
+    const struct paxos_hello_reply *reply = &message->hello_reply;
+    if (reply->about_boot != core->settings.boot ||
+        reply->about_nonce != core->settings.nonce) {
+        return; // the reply is for an earlier process of this node
+    }
+    // A rolled-back disk does not know the members that joined later, but they can expose it (G2).
+    bool is_known = reply->author < core->seat_count;
+    if (is_known) {
+        note_author(core, message);
+    }
     if (!core->config_is_durable) {
         meet(core, reply);
         return;
@@ -376,7 +386,7 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
     }
     if (!id_equal(reply->known_incarnation, core->settings.incarnation)) {
         // One side does not know the current member at this index yet. The Configs settle it (M5).
-        if (!core->roster.is_switched) {
+        if (is_known && !core->roster.is_switched) {
             members_ask(core, reply->author);
         }
     } else if (reply->twin_nonce != 0) {
@@ -392,8 +402,7 @@ void gate_receive_hello_reply(struct paxos_core *core,
                               const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    uint32_t seats = core->seat_count;
-    if (reply->author >= seats || reply->about >= seats ||
+    if (reply->author >= PAXOS_MEMBERS_MAX || reply->about >= core->seat_count ||
         reply->author == reply->about) {
         return;
     }

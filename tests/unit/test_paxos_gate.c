@@ -233,6 +233,45 @@ static void open_gate_still_hears_of_amnesia(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* The disk is from a time when the cluster was smaller. */
+static struct paxos_message reply_of_later_member(struct paxos_rig *rig)
+{
+    make_gated(rig, 3);
+    struct paxos_message message = paxos_rig_hello_reply(rig, 1);
+    message.hello_reply.author = 4;
+    message.hello_reply.author_incarnation = paxos_rig_incarnation(4);
+    return message;
+}
+
+static void a_later_member_can_show_a_rollback_or_a_twin(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    struct paxos_message message = reply_of_later_member(&rig);
+    message.hello_reply.seen.block = rig.recovered.block + 1;
+    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_AMNESIA);
+    paxos_rig_fini(&rig);
+
+    message = reply_of_later_member(&rig);
+    message.hello_reply.twin_nonce = 1;
+    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_TWIN);
+    paxos_rig_fini(&rig);
+}
+
+static void a_later_member_neither_vouches_nor_is_asked(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    struct paxos_message message = reply_of_later_member(&rig);
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(rig.view.role, PAXOS_GATED);
+    assert_int_equal(rig.view.heard_mask >> 4, 0);
+    message.hello_reply.known_incarnation = paxos_rig_incarnation(6);
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(rig.effects.now_count, 0);
+    paxos_rig_fini(&rig);
+}
+
 /* Either side may have missed a naming: their Configs tell (M5). */
 static void whoever_knows_another_member_of_the_own_seat_is_asked(void **state)
 {
@@ -455,6 +494,8 @@ int main(void)
         cmocka_unit_test(a_young_disk_remembers_all_its_lives),
         cmocka_unit_test(a_guest_vouches_for_nobody),
         cmocka_unit_test(open_gate_still_hears_of_amnesia),
+        cmocka_unit_test(a_later_member_can_show_a_rollback_or_a_twin),
+        cmocka_unit_test(a_later_member_neither_vouches_nor_is_asked),
         cmocka_unit_test(whoever_knows_another_member_of_the_own_seat_is_asked),
         cmocka_unit_test(two_nonces_alive_under_one_boot_are_twins),
         cmocka_unit_test(nonce_of_an_earlier_boot_is_no_twin),
