@@ -8,11 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool sim_disk_has_bytes(const struct sim_disk *disk, const char *name, uint64_t bytes)
+/* NULL if a process would not find the file, or it is shorter. */
+static struct inode *
+find_file(const struct sim_disk *disk, const char *name, uint64_t bytes_min)
 {
     const struct name *found =
         disk_store_find_name(&disk->store, &disk->store.cache, name);
-    return found != NULL && bytes <= disk->store.inodes[found->inode]->cache_bytes;
+    struct inode *inode = found != NULL ? disk->store.inodes[found->inode] : NULL;
+    return inode != NULL && bytes_min <= inode->cache_bytes ? inode : NULL;
+}
+
+bool sim_disk_has_bytes(const struct sim_disk *disk, const char *name, uint64_t bytes)
+{
+    return find_file(disk, name, bytes) != NULL;
 }
 
 bool sim_disk_overwrite(struct sim_disk *disk,
@@ -21,12 +29,10 @@ bool sim_disk_overwrite(struct sim_disk *disk,
                         const void *data,
                         size_t bytes)
 {
-    const struct name *found =
-        disk_store_find_name(&disk->store, &disk->store.cache, name);
-    if (found == NULL || offset + bytes > disk->store.inodes[found->inode]->cache_bytes) {
+    struct inode *inode = find_file(disk, name, offset + bytes);
+    if (inode == NULL) {
         return false;
     }
-    struct inode *inode = disk->store.inodes[found->inode];
     size_t part = 0;
     for (size_t done = 0; done < bytes; done += part) {
         size_t at = (size_t)(offset + done) % PAGE_BYTES;
@@ -42,12 +48,10 @@ bool sim_disk_overwrite(struct sim_disk *disk,
 bool sim_disk_make_unreadable(struct sim_disk *disk, const char *name, uint64_t offset)
 {
     CHECK(offset % PAGE_BYTES == 0);
-    const struct name *found =
-        disk_store_find_name(&disk->store, &disk->store.cache, name);
-    if (found == NULL || offset >= disk->store.inodes[found->inode]->cache_bytes) {
+    struct inode *inode = find_file(disk, name, offset + 1);
+    if (inode == NULL) {
         return false;
     }
-    struct inode *inode = disk->store.inodes[found->inode];
     disk_store_rot(&disk->store, inode, (size_t)offset / PAGE_BYTES);
     return true;
 }
