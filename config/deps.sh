@@ -26,7 +26,7 @@ command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs
 ui_packages='chromium fonts-dejavu-core nginx caddy openssl'
 release_packages='spin tcc gcovr debootstrap lintian mmdebstrap qemu-system-x86 qemu-utils'
 soak_packages='libclang-rt-14-dev|libclang-rt-dev'
-bench_packages='etcd-server openssl redis-server redis-tools python3 python3-grpcio xz-utils' # measured beside us, in the same run
+bench_packages='e2fsprogs etcd-client etcd-server iproute2 nftables openssl redis-server redis-tools python3 python3-grpcio xz-utils' # measured beside us, in the same run
 
 wanted=
 why=

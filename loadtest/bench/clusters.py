@@ -17,6 +17,8 @@ FIRST_PORT = 3800
 PEER_STEP, CLIENT_STEP = 10000, 20000  # a node derives these ports from its HTTP port
 PATIENCE_S = 120
 ETCD = os.path.abspath(path) if (path := os.environ.get("ETCD_PROGRAM")) else "etcd"
+ETCDCTL = os.path.join(os.path.dirname(ETCD), "etcdctl")
+LOOPBACK = "127.0.0.1"
 ENVIRONMENT = {"PATH": os.environ["PATH"]}  # no token, proxy or setting of the caller
 
 T = TypeVar("T")
@@ -42,16 +44,16 @@ def wait_for(what: str, condition: Callable[[], Optional[T]]) -> T:
             if found := condition():
                 return found
         time.sleep(0.005)
-    raise Failure(f"waited {PATIENCE_S} s for {what}; see {OUT}/servers.log")
+    raise Failure(f"waited {PATIENCE_S} s for {what}; see the servers' log in {OUT}")
 
 
-def url(port: int) -> str:
-    return f"http://127.0.0.1:{port}"
+def url(port: int, host: str = LOOPBACK) -> str:
+    return f"http://{host}:{port}"
 
 
-def fetch(port: int, path: str, body: Optional[dict[str, Any]] = None) -> str:
+def fetch(port: int, path: str, body: Optional[dict[str, Any]] = None, host: str = LOOPBACK) -> str:
     """GET, or POST if there is a body."""
-    with opener.open(url(port) + path, None if body is None else json.dumps(body).encode(), 10) as response:
+    with opener.open(url(port, host) + path, None if body is None else json.dumps(body).encode(), 10) as response:
         return response.read().decode()
 
 
@@ -73,6 +75,7 @@ def free_ports() -> Iterator[int]:
 class Cluster:
     """Runs inside a `with` block. Nodes are named by their index."""
     snapshot_metric = ""
+    log = OUT / "servers.log"
 
     def __init__(self, size: int = 3, **settings: str) -> None:
         self.settings = settings  # environment variables of the nodes
@@ -89,6 +92,7 @@ class Cluster:
             stack.callback(os.sync)  # or the next cluster would wait for the deletions
             self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=OUT)))
             stack.callback(lambda: [self.kill(node) for node in list(self.processes)])
+            self.cleanup = stack
             self.prepare()
             for node in self.nodes:
                 self.start(node)
@@ -114,7 +118,7 @@ class Cluster:
 
     def spawn(self, node: int, *command: object, **environment: str) -> None:
         (self.directory / str(node)).mkdir(exist_ok=True)
-        with open(OUT / "servers.log", "ab") as log:
+        with open(self.log, "ab") as log:
             self.processes[node] = subprocess.Popen(list(map(str, command)), cwd=self.directory / str(node), stdout=log,
                                                     stderr=log, stdin=subprocess.DEVNULL,
                                                     env=ENVIRONMENT | self.settings | environment)
@@ -241,18 +245,24 @@ class Etcd(Cluster):
         self.retention = retention
         self.command: list[object] = [ETCD]
 
+    def host(self, node: int) -> str:
+        return LOOPBACK
+
     def client_urls(self, node: int) -> str:
-        return url(self.etcd_ports[node])
+        return url(self.etcd_ports[node], self.host(node))
+
+    def peer_url(self, node: int) -> str:
+        return url(self.ports[node], self.host(node))
 
     def start(self, node: int) -> None:
-        client, peer = self.client_urls(node), url(self.ports[node])
+        client, peer = self.client_urls(node), self.peer_url(node)
         self.spawn(node, *self.command, "--name", f"e{node}", "--listen-client-urls", client,
                    "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                   "--initial-cluster", ",".join(f"e{n}={url(self.ports[n])}" for n in self.nodes),
+                   "--initial-cluster", ",".join(f"e{n}={self.peer_url(n)}" for n in self.nodes),
                    "--auto-compaction-mode", "periodic", "--auto-compaction-retention", self.retention)
 
     def status(self, node: int) -> dict[str, Any]:
-        return json.loads(fetch(self.etcd_ports[node], "/v3/maintenance/status", {}))
+        return json.loads(fetch(self.etcd_ports[node], "/v3/maintenance/status", {}, self.host(node)))
 
     def await_leader(self) -> None:
         def find() -> list[int]:

@@ -15,7 +15,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Callable, Iterator
 
-from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
+from clusters import ETCD, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
+from gray import Plan, Store, Trial, measure_trials
+from gray_faults import FAULTS
 from load import BUILD, WARMUP_S, Outcome, Workload, find_engine, generate, preload, write_keys, split_threads
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
@@ -49,9 +51,11 @@ class Bench:
     runs: int
     stall_seconds: float
     scale_mb: int
+    gray: Plan
     builds: dict[str, Path]  # of OURS and BASE
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
+    missing: list[str] = field(default_factory=list)  # runs that a published table would need
 
     def alternate(self, *systems: str) -> Iterator[str]:
         """Every other run is in reverse order, so that a drift of the machine favors no system."""
@@ -397,6 +401,21 @@ def neighbors(bench: Bench) -> None:
             bench.add(f"neighbor_{name}", f"{system}, lost leases", cells=figures["lost"])
 
 
+def gray(bench: Bench) -> None:
+    """The samples also include the saved trials of the faults that were not selected."""
+    stores = {name: Store(ETCD) if name == "etcd" else Store(bench.builds[name] / "consens", "etcd")
+              for name in {OURS, "etcd", *bench.gray.stores}}
+    bench.problems += measure_trials(bench.gray, stores, bench.runs)
+    for trial in itertools.starmap(Trial, itertools.product(FAULTS, stores, range(bench.runs))):
+        row, figures = f"gray_{trial.fault}", stores[trial.store].read(trial)
+        if figures:
+            bench.require(not figures["lost_writes"], f"{trial}: acknowledged writes were lost")
+            bench.add(row, f"{trial.store}, gap, s", cells=round(figures["gap_s"], 2))
+            bench.add(row, f"{trial.store}, lost leases", cells=figures["lost_by_etcdctl"] + figures["lost_by_others"])
+        elif trial.store != BASE:
+            bench.missing.append(str(trial))
+
+
 def stalls(bench: Bench) -> None:
     workload = replace(GRPC_PUT, keys=100000)
     for system in (OURS, "etcd"):
@@ -427,4 +446,4 @@ def stalls(bench: Bench) -> None:
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
     puts, requests, library, watches, large, million, failover, members, secure, etcd, tls, threads, grpc, scale,
-    cost, overload, neighbors, stalls)}
+    cost, overload, neighbors, gray, stalls)}

@@ -5,7 +5,7 @@ measure  runs the groups, saves the samples of each as build/bench/GROUP.json, a
 report   makes build/bench/results.md and the plots from the saved samples
 publish  reports, and replaces the measured figures in loadtest/results.md, without releases, targets and details
 
-The settings of `measure` are environment variables: ROWS, RUNS and others.
+ROWS selects the groups to measure or to publish. The other settings are environment variables too.
 Exits with 1 if a measurement is invalid. loadtest/README.md describes them."""
 import json
 import os
@@ -18,22 +18,25 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Any
+from typing import Any, Collection
 
 import page
 import plot
 import projection
 import tables
 from clusters import ETCD, OUT, ROOT, Failure, run
-from groups import GROUPS, OURS, Bench
+from gray import Plan
+from gray_faults import FAULTS
+from groups import BASE, GROUPS, OURS, Bench
 from load import BUILD
 
 LAST_RELEASE = "bb73c27"  # 0.6.0
+GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 PROJECTION = "Calculated limits"
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
-    ("etcd", "tls", "threads", "scale", "neighbors", "stalls"), ("etcd", ETCD))
+    ("etcd", "tls", "threads", "scale", "neighbors", "gray", "stalls"), ("etcd", ETCD))
 
-Record = dict[str, Any]  # of one group: machine, method, samples, problems
+Record = dict[str, Any]  # of one group: machine, method, samples, problems, missing
 
 
 def read_setting(name: str, default: float, least: float) -> float:
@@ -41,6 +44,30 @@ def read_setting(name: str, default: float, least: float) -> float:
     if not re.fullmatch(r"\d+(\.\d+)?", text) or float(text) < least:
         sys.exit(f"bench: {name}={text}: expected a number, at least {least}")
     return float(text)
+
+
+def read_names(name: str, known: Collection[str], default: Collection[str] = ()) -> list[str]:
+    names = (os.environ.get(name) or ",".join(default or known)).split(",")
+    if not set(names) <= set(known):
+        sys.exit(f"bench: {name}={','.join(names)}: expected some of {','.join(known)}")
+    return list(dict.fromkeys(names))
+
+
+def read_gray_plan() -> Plan:
+    jobs = min(GRAY_JOBS_PER_CORE * len(os.sched_getaffinity(0)), GRAY_JOBS_MAX)
+    return Plan(read_names("GRAY_FAULTS", FAULTS), read_names("GRAY_STORES", (OURS, "etcd", BASE), (OURS, "etcd")),
+                int(read_setting("GRAY_JOBS", jobs, 1)), read_setting("GRAY_RESUME", 0, 0) > 0)
+
+
+def choose_groups() -> list[str]:
+    names = read_names("ROWS", GROUPS)
+    if "gray" in names and os.geteuid() != 0:
+        reason = "bench: the group gray needs root, for network namespaces, firewall rules and mounts"
+        if os.environ.get("ROWS"):
+            sys.exit(reason)
+        print(f"{reason}; it is left out", file=sys.stderr)
+        names.remove("gray")
+    return names
 
 
 class Builds(dict[str, Path]):
@@ -60,8 +87,8 @@ def describe_machine() -> str:
 
 
 def describe_method(group: str, bench: Bench) -> str:
-    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run"}.get(
-        group, f"{bench.runs} x {bench.seconds:g} s")
+    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run",
+              "gray": f"{bench.runs} x each fault"}.get(group, f"{bench.runs} x {bench.seconds:g} s")
     if group not in PEERS:
         return method
     name, program = PEERS[group]
@@ -69,9 +96,7 @@ def describe_method(group: str, bench: Bench) -> str:
 
 
 def measure() -> None:
-    names = (os.environ.get("ROWS") or ",".join(GROUPS)).split(",")
-    if not set(names) <= set(GROUPS):
-        sys.exit(f"bench: ROWS={','.join(names)}: expected some of {','.join(GROUPS)}")
+    names, gray = choose_groups(), read_gray_plan()
     seconds, runs = read_setting("BENCH_SECONDS", 2, 0.1), int(read_setting("RUNS", 3, 1))
     stall_seconds = read_setting("STALL_SECONDS", 600, 1)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
@@ -84,7 +109,7 @@ def measure() -> None:
         (OUT / stale).unlink(missing_ok=True)
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
-        bench = Bench(seconds, runs, stall_seconds, scale_mb, builds)
+        bench = Bench(seconds, runs, stall_seconds, scale_mb, gray, builds)
         about = {"machine": machine, "method": describe_method(name, bench)}
         begun = time.monotonic()
         try:
@@ -94,15 +119,16 @@ def measure() -> None:
             bench.problems.append(f"{name}: {error}")
         print(*(f"  {problem}\n" for problem in bench.problems), f"  {time.monotonic() - begun:.0f} s", sep="",
               file=sys.stderr)
-        (OUT / f"{name}.json").write_text(json.dumps(about | {"samples": bench.samples, "problems": bench.problems}))
+        (OUT / f"{name}.json").write_text(json.dumps(
+            about | {"samples": bench.samples, "problems": bench.problems, "missing": bench.missing}))
 
 
 def describe_conditions(records: list[Record]) -> str:
     return " ".join(dict.fromkeys(f"{record['machine']}; {record['method']}." for record in records))
 
 
-def read_records() -> dict[str, Record]:
-    records = {name: json.loads(path.read_text()) for name in GROUPS if (path := OUT / f"{name}.json").exists()}
+def read_records(names: Collection[str]) -> dict[str, Record]:
+    records = {name: json.loads(path.read_text()) for name in names if (path := OUT / f"{name}.json").exists()}
     if not records:
         sys.exit(f"bench: {OUT} has no samples. Run `make bench` first")
     return records
@@ -125,6 +151,8 @@ def report(records: dict[str, Record], samples: tables.Samples, problems: list[s
 
 
 def publish(records: dict[str, Record], samples: tables.Samples) -> None:
+    if missing := [run for record in records.values() for run in record.get("missing", [])]:
+        sys.exit(f"bench: {len(missing)} runs are missing, such as {missing[0]}. Add them with GRAY_RESUME=1")
     path = ROOT / "loadtest/results.md"
     complete = [table for table in tables.TABLES if table.is_published and set(table.groups.split()) <= set(records)]
     texts = {table.title: tables.format_table(samples, tables.for_users(table)) for table in complete}
@@ -145,7 +173,7 @@ def main() -> None:
         signal.signal(number, lambda caught, _: sys.exit(128 + caught))
     if sys.argv[1] == "measure":
         measure()
-    records = read_records()
+    records = read_records(read_names("ROWS", GROUPS) if sys.argv[1] == "publish" else GROUPS)
     samples = {figure: values for record in records.values() for figure, values in record["samples"].items()}
     problems = [problem for record in records.values() for problem in record["problems"]]
     report(records, samples, problems)

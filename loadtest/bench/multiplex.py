@@ -5,7 +5,9 @@ import asyncio
 import struct
 from typing import Any, Optional
 
-DATA, HEADERS, RESET, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 3, 4, 6, 8
+from clusters import LOOPBACK
+
+DATA, HEADERS, RESET, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 END_STREAM = ACK = 1
 END_HEADERS = INITIAL_WINDOW_SIZE = 4
 WINDOW_BYTES = 1 << 30  # more than any load receives on one connection
@@ -13,6 +15,7 @@ WINDOW_BYTES = 1 << 30  # more than any load receives on one connection
 
 class Connection(asyncio.Protocol):
     def __init__(self) -> None:
+        self.is_open = True  # for new calls
         self.input = bytearray()
         self.streams: dict[int, asyncio.StreamReader] = {}
         self.window = 65535
@@ -25,6 +28,7 @@ class Connection(asyncio.Protocol):
         self.send(WINDOW_UPDATE, 0, 0, struct.pack(">I", WINDOW_BYTES))
 
     def connection_lost(self, _: object) -> None:
+        self.is_open = False
         for stream in self.streams.values():
             stream.feed_eof()
 
@@ -47,6 +51,8 @@ class Connection(asyncio.Protocol):
                 self.streams[number].feed_eof()
             elif kind in (SETTINGS, PING) and not flags & ACK:
                 self.send(kind, ACK, 0, payload if kind == PING else b"")
+            elif kind == GOAWAY:
+                self.is_open = False
             elif kind == WINDOW_UPDATE and number == 0:
                 self.window += int.from_bytes(payload, "big")
                 self.flush()
@@ -74,5 +80,5 @@ async def receive(stream: asyncio.StreamReader) -> Optional[bytes]:
         return None
 
 
-async def connect(port: int) -> Connection:
-    return (await asyncio.get_running_loop().create_connection(Connection, "127.0.0.1", port))[1]
+async def connect(port: int, host: str = LOOPBACK) -> Connection:
+    return (await asyncio.get_running_loop().create_connection(Connection, host, port))[1]

@@ -3,6 +3,7 @@ from dataclasses import dataclass, replace
 from statistics import median
 from typing import Optional
 
+from gray_faults import FAULTS
 from groups import BASE, OURS
 from neighbors import LOADS
 from scale import KEYS_PER_MB
@@ -18,6 +19,7 @@ class Row:
     at_most: Optional[float] = None
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
+    ordered: tuple[str, ...] = ()  # another target: the median of the first system is at most that of the second
 
 
 class Detail(Row):
@@ -164,6 +166,11 @@ TABLES = (
     Table("A small client beside a heavy one", "neighbors", has_ratios=False,
           systems=tuple(f"{system}, {figure}" for figure in ("p99, ms", "lost leases") for system in (OURS, "etcd")),
           rows=tuple(Row(load.label, f"neighbor_{name}.cells") for name, load in LOADS.items())),
+    Table("Gray failures", "gray", has_ratios=False,
+          systems=tuple(f"{system}, {figure}" for figure in ("gap, s", "lost leases")
+                        for system in (OURS, "etcd", BASE)),
+          rows=tuple(Row(fault.label, f"gray_{name}.cells", ordered=(f"{OURS}, lost leases", "etcd, lost leases"))
+                     for name, fault in FAULTS.items())),
     Table("Back-pressure", "overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
         Row("Peak puts/s without overload", "peak.rate"),
         Detail("due, /s", "overload.due"),
@@ -217,6 +224,8 @@ def format_row(samples: Samples, table: Table, row: Row) -> list[str]:
     mb = samples.get("full.size_mb", {OURS: [0]})[OURS][0]
     label = row.label.format(mb=short(mb), keys=short(mb * KEYS_PER_MB), fewer_keys=short(mb * KEYS_PER_MB / 10))
     cells = [label, *map(format_values, values)]
+    if row.ordered and all(pair := [find_values(samples, row, system) for system in row.ordered]):
+        return [*cells, judge(replace(row, at_most=median(pair[1])), [median(pair[0])], "")]
     if not table.has_ratios:
         return [*cells, judge(row, [median(each) for each in values if each], "")]
     ours = median(values[0])
@@ -237,6 +246,6 @@ def format_table(samples: Samples, table: Table) -> str:
 
 def for_users(table: Table) -> Table:
     """Without the earlier release, the targets and the details."""
-    return replace(table, systems=tuple(system for system in table.systems if system != BASE),
-                   rows=tuple(replace(row, at_least=None, at_most=None) for row in table.rows
+    return replace(table, systems=tuple(system for system in table.systems if not system.startswith(BASE)),
+                   rows=tuple(replace(row, at_least=None, at_most=None, ordered=()) for row in table.rows
                               if not isinstance(row, Detail)))
