@@ -88,6 +88,9 @@ struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t se
 bool paxos_trusts_roster(const struct paxos_core *core,
                          const struct paxos_message *message);
 
+/* Another node that a recently heard peer follows happily, or is; PAXOS_MEMBERS_MAX: none. */
+uint32_t paxos_leader_of_peers(const struct paxos_core *core);
+
 /* True if this node leads, and a quorum has acknowledged under its ballot (Z4). */
 bool paxos_is_settled(const struct paxos_core *core);
 

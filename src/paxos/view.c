@@ -92,6 +92,20 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
     return view;
 }
 
+uint32_t paxos_leader_of_peers(const struct paxos_core *core)
+{
+    uint32_t heard = election_heard(core) & contacts_peers(core);
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
+        uint32_t leader = core_seat_of(core, reply->leader);
+        if (mask_has(heard, seat) && reply->happy && leader != NO_SEAT &&
+            leader != core->settings.seat) {
+            return leader;
+        }
+    }
+    return NO_SEAT;
+}
+
 bool paxos_leader_told(const struct paxos_core *core,
                        cs_slot *out_decided,
                        uint64_t *out_told_ms)

@@ -123,12 +123,7 @@ void effects_step(struct replica *replica,
     const struct paxos_event *event = &completed;
     paxos_step(replica->core, event, effects);
     replica->view = paxos_view_of(replica->core);
-    if (replica_hears_quorum(replica)) {
-        replica->liveness.quorum_ms = replica->now_ms;
-    }
-    if (decided_before == length_before || replica->view.decided > decided_before) {
-        replica->liveness.progress_ms = replica->now_ms;
-    }
+    liveness_note_step(replica, decided_before, length_before);
     if (replica->callbacks.stepped != NULL) {
         replica->callbacks.stepped(replica->callbacks.context, replica->core, event,
                                    effects, &replica->view);

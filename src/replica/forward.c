@@ -13,8 +13,9 @@
  *     startup check has passed, that promise is unknown, because the disk may have gone back in
  *     time (G2); nothing is refused then.
  *   - Commands that are still queued when a leadership ends are refused, not proposed later.
- *   - A follower resends a write only if the frame that carried it was refused. Any other write
- *     waits until it is applied, or has an unknown outcome at its deadline.
+ *   - A follower may repeat a frame, with its number. It puts a write into a new frame only if the
+ *     old one was refused or can no longer be applied (settle.c). Any other write waits until it is
+ *     applied, or has an unknown outcome at its deadline.
  */
 #include "base/check.h"
 #include "replica/internal.h"
@@ -31,6 +32,24 @@ static bool may_forward(const struct replica *replica)
            view->leader_seat != replica->settings.core.seat && !is_held;
 }
 
+static void send_frame(struct replica *replica, uint64_t sequence, struct cs_view batch)
+{
+    struct forwarding *forwarding = &replica->forwarding;
+    const struct wire_forward forward = {
+        .from = replica->settings.core.seat,
+        .to = replica->view.leader_seat,
+        .cluster_id = paxos_config_of(replica->core)->cluster_id,
+        .boot = replica->settings.core.boot,
+        .sequence = sequence,
+        .ballot = replica->view.leader,
+        .batch = batch,
+    };
+    wire_pack_forward(&replica->output.frame, &forward);
+    output_send_frame(replica, forward.to);
+    forwarding->overdue_ms = replica->now_ms + replica->settings.core.resend_ms;
+    forwarding->check_ms = forwarding->overdue_ms;
+}
+
 /* Sends one frame with as much of the queue as fits. An empty queue makes an empty batch. */
 static void send_forward(struct replica *replica)
 {
@@ -38,30 +57,57 @@ static void send_forward(struct replica *replica)
     struct write_pack pack = write_queue_pack(&replica->writes, &replica->settings);
     forwarding->sequence++;
     forwarding->ballot = replica->view.leader;
-    const struct wire_forward forward = {
-        .from = replica->settings.core.seat,
-        .to = replica->view.leader_seat,
-        .cluster_id = paxos_config_of(replica->core)->cluster_id,
-        .boot = replica->settings.core.boot,
-        .sequence = forwarding->sequence,
-        .ballot = forwarding->ballot,
-        .batch = pack.payload,
-    };
     for (uint32_t i = 0; i < pack.count; i++) {
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
         item->sequence = forwarding->sequence;
         settle_add(&replica->settling, item, WRITE_SENT, forwarding->ballot);
     }
-    wire_pack_forward(&replica->output.frame, &forward);
-    output_send_frame(replica, forward.to);
+    send_frame(replica, forwarding->sequence, pack.payload);
+}
+
+/* Such a write would not arrive, and would block the connection for the small ones (E11). */
+static void refuse_large(struct replica *replica)
+{
+    for (uint32_t left = replica->writes.own_count; left > 0; left--) {
+        struct write_item *item = TAILQ_FIRST(&replica->writes.items);
+        write_queue_remove(&replica->writes, item);
+        if (item->command_bytes > PATHS_SMALL_BYTES) {
+            replica->observer.write_refused(replica->observer.context,
+                                            item->origin.request_id, CS_NO_LEADER);
+        } else {
+            write_queue_push(&replica->writes, item);
+        }
+    }
 }
 
 void forward_queue(struct replica *replica)
 {
     CHECK(replica->writes.foreign_count == 0);
+    if (may_forward(replica) && paths_is_losing(replica, replica->view.leader_seat)) {
+        refuse_large(replica);
+    }
     while (!TAILQ_EMPTY(&replica->writes.items) && may_forward(replica)) {
         send_forward(replica);
+    }
+}
+
+/* A marker goes first (A11): on a slow link the frame may still be on its way. */
+void forward_repeat_last(struct replica *replica)
+{
+    struct forwarding *forwarding = &replica->forwarding;
+    if (replica->settling.count == 0 || replica->now_ms < forwarding->check_ms ||
+        !may_forward(replica)) {
+        return;
+    }
+    forwarding->check_ms = replica->now_ms + replica->settings.core.resend_ms;
+    if (!output_is_overdue(replica, replica->view.leader_seat, forwarding->overdue_ms)) {
+        return;
+    }
+    struct batch_builder *batch = &replica->writes.builder;
+    uint64_t sequence = settle_pack_last(&replica->settling, replica->view.leader, batch);
+    if (sequence != 0) {
+        send_frame(replica, sequence, batch_seal(batch));
     }
 }
 

@@ -92,10 +92,20 @@ bool replica_is_stopping(const struct replica *replica);
 bool replica_hears_quorum(const struct replica *replica);
 /* True after QUORUM_PATIENCE_MS without one: requests that need a quorum are refused. */
 bool replica_lacks_quorum(const struct replica *replica);
+/* True after QUORUM_PATIENCE_MS in which a leader has served other nodes, but not this one (H4). */
+bool replica_is_cut_off(const struct replica *replica);
+/*
+ * The status for requests that need the leader, once the node has been cut off (CS_NO_LEADER) or
+ * without a quorum (CS_NO_QUORUM) for `patience_ms`. CS_OK: they may wait.
+ */
+enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_ms);
 
 struct replica_liveness {
     uint64_t quorum_ms;   // when a quorum was last heard; the start counts, too
     uint64_t progress_ms; // when a slot was last decided, or none was waiting
+    uint32_t
+        missed_leader; // it serves other nodes, but not this one; PAXOS_MEMBERS_MAX: none
+    uint64_t missed_ms; // ... since then
 };
 
 const struct replica_liveness *replica_liveness_of(const struct replica *replica);

@@ -50,6 +50,8 @@ struct forwarding {
     uint64_t sequence;          // of the last FORWARD frame sent
     struct paxos_ballot ballot; // named in that frame
     uint64_t hold_until_ms;     // the leader of that ballot refused; retry then
+    uint64_t overdue_ms;        // the last frame may be lost if it is unanswered then
+    uint64_t check_ms;          // when to look for that next
     // On a leader.
     struct origin_seen seen[PAXOS_MEMBERS_MAX];
     struct paxos_ballot taken_ballot;      // of the foreign items in the queue
@@ -59,6 +61,8 @@ struct forwarding {
 
 /* Sends the queue to the leader. While no leader is known, the queue waits. */
 void forward_queue(struct replica *replica);
+/* Sends the last unanswered frame again, if the link has delivered or lost it by now. */
+void forward_repeat_last(struct replica *replica);
 /* Asks the leader for an empty slot. Returns false if no leader can be asked now. */
 bool forward_ask_slot(struct replica *replica);
 void forward_receive(struct replica *replica, const struct wire_forward *forward);

@@ -1,4 +1,4 @@
-/* liveness.c - whether a quorum is heard, and how old the state is. */
+/* liveness.c - whether a quorum and the leader are heard, and how old the state is. */
 #include "replica/internal.h"
 
 bool replica_hears_quorum(const struct replica *replica)
@@ -15,6 +15,71 @@ bool replica_lacks_quorum(const struct replica *replica)
 {
     return !replica_hears_quorum(replica) &&
            replica->now_ms >= replica->liveness.quorum_ms + QUORUM_PATIENCE_MS;
+}
+
+static bool has_missed_leader(const struct replica *replica, uint64_t patience_ms)
+{
+    const struct replica_liveness *liveness = &replica->liveness;
+    return liveness->missed_leader != NO_SEAT &&
+           replica->now_ms >= liveness->missed_ms + patience_ms;
+}
+
+bool replica_is_cut_off(const struct replica *replica)
+{
+    return has_missed_leader(replica, QUORUM_PATIENCE_MS);
+}
+
+enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_ms)
+{
+    if (has_missed_leader(replica, patience_ms)) {
+        return CS_NO_LEADER;
+    }
+    bool lacks_quorum = !replica_hears_quorum(replica) &&
+                        replica->now_ms >= replica->liveness.quorum_ms + patience_ms;
+    return lacks_quorum ? CS_NO_QUORUM : CS_OK;
+}
+
+/* True if the leader has decided further slots, and only the network keeps them from this node. */
+static bool awaits_entries(const struct replica *replica)
+{
+    const struct paxos_view *view = &replica->view;
+    cs_slot told = 0;
+    uint64_t told_ms = 0;
+    return paxos_leader_told(replica->core, &told, &told_ms) && told > view->decided &&
+           replica->applied == view->decided && view->durable_token == view->last_token &&
+           view->lost_first == 0 && replica->has_space && !replica_is_receiving(replica);
+}
+
+/* Heartbeats have a connection of their own, so they may pass where entries do not. */
+static uint32_t find_missed_leader(const struct replica *replica, bool has_advanced)
+{
+    const struct paxos_view *view = &replica->view;
+    if (view->role != PAXOS_FOLLOWER) {
+        return NO_SEAT;
+    }
+    if (view->leader_seat == NO_SEAT) {
+        return paxos_leader_of_peers(replica->core);
+    }
+    return !has_advanced && awaits_entries(replica) ? view->leader_seat : NO_SEAT;
+}
+
+void liveness_note_step(struct replica *replica,
+                        cs_slot decided_before,
+                        cs_slot length_before)
+{
+    struct replica_liveness *liveness = &replica->liveness;
+    const struct paxos_view *view = &replica->view;
+    if (replica_hears_quorum(replica)) {
+        liveness->quorum_ms = replica->now_ms;
+    }
+    if (decided_before == length_before || view->decided > decided_before) {
+        liveness->progress_ms = replica->now_ms;
+    }
+    if (liveness->missed_leader == NO_SEAT) {
+        liveness->missed_ms = replica->now_ms;
+    }
+    bool has_advanced = view->decided > decided_before || view->length > length_before;
+    liveness->missed_leader = find_missed_leader(replica, has_advanced);
 }
 
 void liveness_note_freshness(struct replica *replica)

@@ -1,5 +1,5 @@
 /*
- * liveness.h - how old the applied state is. inspect.h has the queries.
+ * liveness.h - whether the node can serve, and how old its state is. inspect.h has the queries.
  *
  * Thread: engine only.
  */
@@ -18,6 +18,10 @@ struct freshness {     // the age of the applied state
     cs_slot synced;  // the decided slot when this run first saw that
 };
 
+/* Call after each step of the core, with the log's figures before that step. */
+void liveness_note_step(struct replica *replica,
+                        cs_slot decided_before,
+                        cs_slot length_before);
 /* Call after a step of the core, and after applying slots. */
 void liveness_note_freshness(struct replica *replica);
 

@@ -5,18 +5,24 @@
  * connection starts a test. A large frame and a marker (A11) go on the heartbeats' connection,
  * and then markers alone. A connection keeps its order: if a later marker returns first, the large
  * frame was lost. No timeout decides that, and only one large frame is in flight.
+ *
+ * A lost large frame blocks the heartbeats until the connection closes. So a test, like a cut, takes
+ * only links that the node can spare.
  */
 #include "replica/paths.h"
 
+#include "base/extremes.h"
 #include "replica/internal.h"
 
 enum {
-    PADDING_IDS = 1024,    // of 9 bytes each: more than a jumbo frame holds
-    MARKER_MS = 100,       // between markers
-    RECONNECT_MS = 250,    // after a loss, until the next large frame
-    ASKING_MS = 3000,      // a peer that is silent for this long is down
-    TEST_MS = 10 * 1000,   // for a verdict, and for the cut: small writes may still work
+    PADDING_IDS = 1024,  // of 9 bytes each: more than a jumbo frame holds
+    MARKER_MS = 100,     // between markers
+    RECONNECT_MS = 250,  // after a loss, until the next large frame
+    ASKING_MS = 3000,    // a peer that is silent for this long is down
+    TEST_MS = 10 * 1000, // for a verdict, and for the cut: small writes may still work
+    LOSING_MS = 3000, // after a connection has closed; then a large frame may try again
     REPORTED_LOSSES = 2,   // one may be an accident
+    ENTRY_BYTES = 64,      // about what an entry takes in a frame beside its payload
     REPORT_MS = 60 * 1000, // after the last loss
 };
 
@@ -50,10 +56,12 @@ static void begin_test(struct replica *replica, uint32_t seat, bool spreads)
     }
 }
 
-static void test_all(struct replica *replica, bool spreads)
+static void test_links(struct replica *replica, uint32_t seats, bool spreads)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        begin_test(replica, seat, spreads);
+        if (mask_has(seats, seat)) {
+            begin_test(replica, seat, spreads);
+        }
     }
 }
 
@@ -65,7 +73,67 @@ static void end_test(struct path *path)
 
 void paths_note_closed(struct replica *replica, uint32_t seat)
 {
+    replica->paths[seat].closed_ms = replica->now_ms;
     begin_test(replica, seat, false);
+}
+
+/* ---- which links the node can spare ---- */
+
+static uint32_t find_in_stage(const struct replica *replica, enum path_stage stage)
+{
+    uint32_t mask = 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        mask |= (uint32_t)(replica->paths[seat].stage == stage) << seat;
+    }
+    return mask;
+}
+
+static bool is_quorum(const struct replica *replica, uint32_t seats)
+{
+    uint32_t voters = replica->view.voters;
+    return mask_count(seats & voters) >= paxos_quorum_accept(mask_count(voters));
+}
+
+/*
+ * True if nothing is decided, and the peer lacks more undecided entries than a small frame holds.
+ * Every leader that counts this node's promise must adopt them (P2), so the others do better without.
+ */
+static bool is_stuck_towards(const struct replica *replica, uint32_t seat)
+{
+    const struct paxos_view *view = &replica->view;
+    if (replica->now_ms <
+        replica->liveness.progress_ms + replica->settings.core.stall_ms) {
+        return false;
+    }
+    uint64_t bytes = 0;
+    cs_slot slot = larger(view->decided, paxos_member_of(replica->core, seat).durable);
+    while (slot < view->length && bytes <= PATHS_SMALL_BYTES) {
+        bytes += ENTRY_BYTES + paxos_entry_at(replica->core, ++slot)->payload_bytes;
+    }
+    return bytes > PATHS_SMALL_BYTES;
+}
+
+/* A link that loses large frames is cut if sound links still connect this node to a quorum. */
+static bool is_cut(const struct replica *replica, uint32_t seat)
+{
+    if (replica->paths[seat].losses == 0) {
+        return false;
+    }
+    uint32_t sound = replica->view.heard_mask & find_in_stage(replica, PATH_IDLE) &
+                     ~paths_find_lossy(replica);
+    return is_quorum(replica, sound) || is_stuck_towards(replica, seat);
+}
+
+/* A link that stays in use is tested only until it is reported, and while others carry a quorum. */
+static bool may_pad(const struct replica *replica, uint32_t seat)
+{
+    if (is_cut(replica, seat) || is_stuck_towards(replica, seat)) {
+        return true;
+    }
+    uint32_t open = (replica->view.heard_mask & find_in_stage(replica, PATH_IDLE)) |
+                    find_in_stage(replica, PATH_PADDING);
+    return replica->paths[seat].losses < REPORTED_LOSSES &&
+           is_quorum(replica, open & ~(1u << seat));
 }
 
 /* ---- sending ---- */
@@ -113,7 +181,8 @@ void paths_tick(struct replica *replica)
         if (replica->now_ms >= path->until_ms || !mask_has(replica->view.peers, seat) ||
             path->boot != paxos_member_of(replica->core, seat).boot) {
             end_test(path);
-        } else if (replica->now_ms >= path->next_ms) {
+        } else if (replica->now_ms >= path->next_ms &&
+                   (path->stage != PATH_PADDING || may_pad(replica, seat))) {
             send_marker(replica, seat);
         }
     }
@@ -128,7 +197,7 @@ static void note_loss(struct replica *replica, struct path *path)
     path->spreads = false;
     path->next_ms = replica->now_ms + RECONNECT_MS;
     if (path->losses == 1) {
-        test_all(replica, true);
+        test_links(replica, ~paths_find_lossy(replica), true);
     }
     if (path->losses >= REPORTED_LOSSES) {
         path->reported_until_ms = replica->now_ms + REPORT_MS;
@@ -163,11 +232,11 @@ bool paths_admit(struct replica *replica, const struct paxos_message *message)
     struct path *path = &replica->paths[message->from];
     bool is_tested = path->stage != PATH_IDLE && message->boot == path->boot;
     if (!paths_is_marker(message)) {
-        return !is_tested || path->losses == 0;
+        return !is_tested || !is_cut(replica, message->from);
     }
     if (message->type == PAXOS_HEARTBEAT) {
         if ((round_of(message) & FLAG_SPREADS) != 0) {
-            test_all(replica, false);
+            test_links(replica, UINT32_MAX, false);
         }
         return true; // even across a cut: the peer's test needs the response
     }
@@ -175,6 +244,13 @@ bool paths_admit(struct replica *replica, const struct paxos_message *message)
         take_response(replica, path, round_of(message));
     }
     return false;
+}
+
+bool paths_is_losing(const struct replica *replica, uint32_t seat)
+{
+    const struct path *path = &replica->paths[seat];
+    return (path->losses > 0 || replica->now_ms < path->reported_until_ms) &&
+           replica->now_ms < path->closed_ms + LOSING_MS;
 }
 
 uint32_t paths_find_lossy(const struct replica *replica)

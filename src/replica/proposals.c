@@ -278,10 +278,11 @@ void replica_flush_writes(struct replica *replica)
 {
     reach_first_level(replica);
     forward_refuse_orphans(replica);
-    if (replica_lacks_quorum(replica)) {
+    enum cs_status refusal = replica_refusal(replica, QUORUM_PATIENCE_MS);
+    if (refusal != CS_OK) {
         forward_refuse_all(replica);
         replica->settling.slot_seats = 0;
-        refuse_queue(replica, CS_NO_QUORUM);
+        refuse_queue(replica, refusal);
         return;
     }
     if (!replica_hears_quorum(replica)) {
@@ -300,5 +301,6 @@ void replica_flush_writes(struct replica *replica)
     } else {
         replica->settling.slot_seats = 0;
         forward_queue(replica);
+        forward_repeat_last(replica);
     }
 }

@@ -1,5 +1,6 @@
 /*
- * settle.c - finds the writes that are certainly not applied after a change of leader.
+ * settle.c - finds the writes that are certainly not applied after a change of leader, or after
+ * the loss of a frame.
  *
  * The outcome of a write in flight under ballot b is unknown as long as a log with entries of b may
  * still win. The write is settled once this node has decided and applied a slot that was proposed
@@ -15,11 +16,20 @@
  *
  * In an idle cluster, a node with unsettled writes asks the leader for an empty slot by sending a
  * FORWARD frame with an empty batch.
+ *
+ * Under one ballot, the leader accepts a node's frames only in ascending order, and proposes their
+ * writes in that order. So once a write is applied, those of earlier frames that are not applied
+ * never will be. If no later frame follows, forward.c repeats the last one.
+ *
+ * Behind a wrong MTU a large frame is lost each time, and blocks its connection for a while. So
+ * only a small frame is repeated more than once, and a write that is lost twice is refused.
  */
 #include "replica/settle.h"
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "replica/inspect.h"
+#include "replica/paths.h"
 
 #include <stdlib.h>
 
@@ -99,37 +109,121 @@ void settle_note_step(struct settling *settling,
     }
 }
 
+void settle_note_applied(struct settling *settling, uint64_t request_id)
+{
+    const struct write_item *item = settle_find(settling, request_id);
+    if (item == NULL || item->state != WRITE_SENT) {
+        return;
+    }
+    if (item->sequence > settling->applied_sequence + 1) {
+        settling->gap_ballot = item->ballot;
+        settling->gap_sequence = item->sequence;
+        settling->has_risen = true;
+    }
+    settling->applied_sequence = item->sequence;
+}
+
+static bool is_sent_under(const struct write_item *item, struct paxos_ballot ballot)
+{
+    return item->state == WRITE_SENT && ballot_is(item->ballot, ballot);
+}
+
+static bool is_overtaken(const struct settling *settling, const struct write_item *item)
+{
+    return is_sent_under(item, settling->gap_ballot) &&
+           item->sequence < settling->gap_sequence;
+}
+
 static int compare_ids(const void *left, const void *right)
 {
-    uint64_t left_id = (*(const struct write_item *const *)left)->origin.request_id;
-    uint64_t right_id = (*(const struct write_item *const *)right)->origin.request_id;
+    uint64_t left_id = *(const uint64_t *)left;
+    uint64_t right_id = *(const uint64_t *)right;
     return (left_id > right_id) - (left_id < right_id);
 }
 
-void settle_requeue(struct settling *settling, struct write_queue *queue)
+static void requeue(struct settling *settling,
+                    struct write_item *item,
+                    struct write_queue *queue,
+                    const struct replica_observer *observer)
+{
+    bool is_frame_lost = is_overtaken(settling, item);
+    settle_forget(settling, item);
+    if (is_frame_lost && item->is_repeated) {
+        observer->write_refused(observer->context, item->origin.request_id, CS_NO_LEADER);
+    } else {
+        item->is_repeated = is_frame_lost;
+        write_queue_push(queue, item);
+    }
+}
+
+void settle_requeue(struct settling *settling,
+                    struct write_queue *queue,
+                    const struct replica_observer *observer)
 {
     bool has_work = settling->has_risen && settling->count > 0;
     settling->has_risen = false;
     if (!has_work) {
         return;
     }
-    struct write_item **lost = alloc_zeroed(settling->count, sizeof(struct write_item *));
+    uint64_t *lost_ids = alloc_zeroed(settling->count, sizeof *lost_ids);
     size_t count = 0;
+    for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
+        const struct write_item *item = NULL;
+        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        {
+            if (paxos_ballot_compare(item->ballot, settling->settled) < 0 ||
+                is_overtaken(settling, item)) {
+                lost_ids[count++] = item->origin.request_id;
+            }
+        }
+    }
+    qsort(lost_ids, count, sizeof *lost_ids, compare_ids);
+    for (size_t i = 0; i < count; i++) {
+        struct write_item *item = settle_find(settling, lost_ids[i]);
+        if (item != NULL) { // the observer may have withdrawn it
+            requeue(settling, item, queue, observer);
+        }
+    }
+    free(lost_ids);
+}
+
+uint64_t settle_pack_last(struct settling *settling,
+                          struct paxos_ballot ballot,
+                          struct batch_builder *out_batch)
+{
+    struct write_item *items[LIMIT_BATCH_COMMANDS];
+    uint32_t count = 0;
+    uint64_t sequence = 0;
     for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
         struct write_item *item = NULL;
         LIST_FOREACH(item, &settling->buckets[i], in_flight)
         {
-            if (paxos_ballot_compare(item->ballot, settling->settled) < 0) {
-                lost[count++] = item;
+            if (is_sent_under(item, ballot) && !item->is_cancelled &&
+                item->sequence >= sequence) {
+                count = item->sequence > sequence ? 0 : count;
+                sequence = item->sequence;
+                CHECK(count < LIMIT_BATCH_COMMANDS);
+                items[count++] = item;
             }
         }
     }
-    qsort(lost, count, sizeof(struct write_item *), compare_ids);
-    for (size_t i = 0; i < count; i++) {
-        settle_forget(settling, lost[i]);
-        write_queue_push(queue, lost[i]);
+    uint64_t bytes = 0;
+    bool was_repeated = false;
+    for (uint32_t i = 0; i < count; i++) {
+        bytes += items[i]->command_bytes + BATCH_ELEMENT_HEAD_BYTES_MAX;
+        was_repeated = was_repeated || items[i]->is_repeated;
     }
-    free(lost);
+    if (bytes > PATHS_SMALL_BYTES && was_repeated) {
+        return 0;
+    }
+    batch_start(out_batch);
+    for (uint32_t i = 0; i < count; i++) {
+        struct write_item *item = items[i];
+        item->is_repeated = item->is_repeated || bytes > PATHS_SMALL_BYTES;
+        batch_append(out_batch, &item->origin,
+                     view_of(item->command, item->command_bytes));
+    }
+    return sequence;
 }
 
 static void count_open(struct settling *settling)

@@ -1,6 +1,6 @@
 /*
  * settle.h - tracks this node's writes in flight: those that it has proposed or forwarded. After a
- * change of leader it finds the writes that are certainly not applied, long before their deadlines.
+ * change of leader or a lost frame it finds the writes that are certainly not applied, long before their deadlines.
  * settle.c has the rule and its proof.
  *
  * Thread: engine only.
@@ -17,14 +17,17 @@ LIST_HEAD(write_chain, write_item);
 struct settling {
     struct write_chain buckets[SETTLE_BUCKETS]; // the writes in flight, by request id
     uint32_t count;
-    struct paxos_ballot accepted; // view.accepted after the last step
-    cs_slot accepted_length;      // the length of the log when that changed
-    struct paxos_ballot settled;  // writes under smaller ballots are settled
-    bool has_risen;               // `settled` has, since settle_requeue()
-    struct paxos_ballot leader;   // the ballot for which open_count was counted
-    uint32_t open_count;          // writes in flight under other ballots than that
-    uint64_t ask_at_ms;           // when to ask for a slot that settles them
-    uint32_t slot_seats; // on a leader: mask of the nodes that want an empty slot
+    struct paxos_ballot accepted;   // view.accepted after the last step
+    cs_slot accepted_length;        // the length of the log when that changed
+    struct paxos_ballot settled;    // writes under smaller ballots are settled
+    uint64_t applied_sequence;      // of the last FORWARD frame with an applied write
+    struct paxos_ballot gap_ballot; // under this ballot, the writes of the frames ...
+    uint64_t gap_sequence;          // ... before this one are settled
+    bool has_risen;             // `settled` or `gap_sequence` has, since settle_requeue()
+    struct paxos_ballot leader; // the ballot for which open_count was counted
+    uint32_t open_count;        // writes in flight under other ballots than that
+    uint64_t ask_at_ms;         // when to ask for a slot that settles them
+    uint32_t slot_seats;        // on a leader: mask of the nodes that want an empty slot
 };
 
 void settle_init(struct settling *settling, const struct paxos_recovered *recovered);
@@ -44,8 +47,22 @@ void settle_note_step(struct settling *settling,
                       const struct paxos_view *view,
                       const struct paxos_event *event,
                       cs_slot decided_before);
-/* Call once all decided slots are applied. Requeues the writes that are certainly not applied. */
-void settle_requeue(struct settling *settling, struct write_queue *queue);
+/* Call when a write of this process is applied, before it is withdrawn. */
+void settle_note_applied(struct settling *settling, uint64_t request_id);
+/*
+ * Call once all decided slots are applied. Requeues the writes that are certainly not applied, or
+ * refuses them to the observer if they have been lost twice on the way to the leader.
+ */
+void settle_requeue(struct settling *settling,
+                    struct write_queue *queue,
+                    const struct replica_observer *observer);
+/*
+ * Packs the writes of the last frame that is unanswered under this ballot, and returns its sequence
+ * number. 0: there is none, or it must not be repeated again.
+ */
+uint64_t settle_pack_last(struct settling *settling,
+                          struct paxos_ballot ballot,
+                          struct batch_builder *out_batch);
 /* True if only a new slot can settle some writes, and it is time to ask for one. */
 bool settle_needs_slot(struct settling *settling,
                        struct paxos_ballot leader,

@@ -65,6 +65,11 @@ bool write_item_is_in_flight(const struct write_item *item)
     return item->state == WRITE_SENT || item->state == WRITE_PROPOSED;
 }
 
+void write_item_cancel(struct write_item *item)
+{
+    item->is_cancelled = true;
+}
+
 void write_item_destroy(struct write_queue *queue, struct write_item **item)
 {
     CHECK((*item)->state == WRITE_IDLE);

@@ -181,11 +181,14 @@ static enum cs_status find_refusal(const struct announcer *announcer)
     return CS_OK;
 }
 
-/* True if a request that demands a leader gets its refusal now. */
-static bool lacks_leader(const struct announcer *announcer)
+/* CS_OK unless the request is refused now for want of a leader. A start alone is no reason (N5). */
+static enum cs_status status_without_leader(const struct announcer *announcer,
+                                            const struct request *request)
 {
-    return replica_lacks_quorum(announcer->replica) &&
-           (has_caught_up(announcer) || is_leaderless(announcer));
+    const struct identity identity = {.awaits_leader = announcer_awaits_leader(request)};
+    return has_caught_up(announcer) || is_leaderless(announcer)
+               ? responder_refusal(announcer->responder, &identity)
+               : CS_OK;
 }
 
 static enum cs_status status_at_deadline(const struct announcer *announcer)
@@ -255,9 +258,8 @@ bool announcer_judge(const struct announcer *announcer,
     if (*out_status != CS_OK) {
         return true;
     }
-    if (!announcer_awaits_leader(&copy->request) && lacks_leader(announcer)) {
-        *out_status = CS_NO_QUORUM;
-    } else if (replica_now_ms(announcer->replica) >= copy->deadline_ms) {
+    *out_status = status_without_leader(announcer, &copy->request);
+    if (*out_status == CS_OK && replica_now_ms(announcer->replica) >= copy->deadline_ms) {
         *out_status = status_at_deadline(announcer);
     }
     return *out_status != CS_OK || explains_outage(announcer, &copy->request) ||

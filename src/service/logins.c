@@ -509,9 +509,9 @@ static enum cs_status status_if_late(const struct logins *logins,
                                      const void *context)
 {
     (void)context;
-    if (login->stage == LOGIN_BARRIER && replica_lacks_quorum(logins->replica) &&
-        !responder_awaits_leader(logins->responder, &login->from.identity)) {
-        return CS_NO_QUORUM;
+    enum cs_status refusal = responder_refusal(logins->responder, &login->from.identity);
+    if (login->stage == LOGIN_BARRIER && refusal != CS_OK) {
+        return refusal;
     }
     return now_of(logins) >= login->deadline_ms ? CS_TIMED_OUT : CS_OK;
 }
@@ -528,7 +528,8 @@ static bool lacks_key(const struct logins *logins)
  */
 static bool needs_no_barrier(const struct logins *logins, const struct login *login)
 {
-    return login->from.identity.is_etcd && replica_lacks_quorum(logins->replica) &&
+    return login->from.identity.is_etcd &&
+           replica_refusal(logins->replica, QUORUM_PATIENCE_MS) != CS_OK &&
            kv_account_count(replica_state(logins->replica)) == 0;
 }
 

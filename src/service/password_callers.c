@@ -135,8 +135,7 @@ bool password_callers_replace(struct password_callers *passwords,
     login.command.op.key =
         password_unpack(request->caller.credential, &login.command.op.value);
     // An operator needs the status most when there is no quorum.
-    if (request_is_local(request) && (replica_lacks_quorum(replica) ||
-                                      obstacles_find(replica, OBSTACLES_HOPELESS) != 0)) {
+    if (request_is_local(request) && obstacles_find(replica, OBSTACLES_HOPELESS) != 0) {
         login.consistency = REQUEST_LOCAL;
     }
     logins_add(passwords->logins, &from, &login);

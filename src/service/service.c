@@ -366,14 +366,13 @@ static void refuse_held(struct responder *responder, enum cs_status status)
     }
 }
 
-static void serve_woken(struct service *service, uint64_t now_ms)
+static void serve_woken(struct service *service)
 {
     const struct long_polls *polls = &service->polls;
     struct waiter *waiter = NULL;
-    if (long_polls_has_held(polls) && replica_lacks_quorum(service->replica) &&
-        now_ms >=
-            replica_liveness_of(service->replica)->quorum_ms + LONG_POLLS_NO_QUORUM_MS) {
-        refuse_held(&service->responder, CS_NO_QUORUM);
+    enum cs_status refusal = replica_refusal(service->replica, LONG_POLLS_NO_QUORUM_MS);
+    if (long_polls_has_held(polls) && refusal != CS_OK) {
+        refuse_held(&service->responder, refusal);
     }
     write_path_refuse_returned(&service->writes);
     while ((waiter = polls->woken.first) != NULL) {
@@ -440,7 +439,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     backups_flush(&service->backups);
     if (is_revision_complete(replica)) {
         expiry_log_flush(&service->expiries);
-        serve_woken(service, now_ms);
+        serve_woken(service);
     }
     undo_flush(&service->undo);
     pacer_flush(&service->writes.pacer);

@@ -316,7 +316,8 @@ static void lost_forward_is_unknown_at_its_deadline(void **state)
     assert_null(nodes_answer_to(world.nodes, put));
     nodes_run(world.nodes, 2);
     assert_int_equal(nodes_status_of(world.nodes, put), CS_UNKNOWN);
-    assert_int_equal(world.tap.forward_count, 1); // never sent again by itself
+    // Its frame was repeated, but it never got a new one.
+    assert_int_equal(replica_at(&world, world.follower)->forwarding.sequence, 1);
     tear_down(&world);
 }
 
@@ -332,7 +333,7 @@ static void refused_write_is_sent_again_in_a_new_frame(void **state)
     deliver_refusal(&world, 1, 99, 1, CS_NO_LEADER); // of another frame
     deliver_refusal(&world, 2, 1, 1, CS_NO_LEADER);  // of another boot
     deliver_refusal(&world, 1, 1, 7, CS_NO_LEADER);  // of another request
-    nodes_run(world.nodes, 200);
+    nodes_run(world.nodes, 150);                     // the frame is not yet repeated
     assert_int_equal(world.tap.forward_count, 1);
     deliver_refusal(&world, 1, 1, 1, CS_NO_LEADER);
     nodes_flush(world.nodes, world.follower);

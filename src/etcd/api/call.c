@@ -162,6 +162,10 @@ struct failure call_failure_of(const struct etcd_call *call,
                       status == CS_NO_QUORUM;
     bool is_late =
         has_waited && call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
+    // Go's client gives up a stream at etcd's "no leader", although other nodes may serve.
+    if (!is_late && status == CS_NO_LEADER && call->method->gives_stream) {
+        return FAILURE_CUT_OFF;
+    }
     return is_late ? FAILURE_DEADLINE
                    : failure_of(response, call->credential.kind, storage);
 }

@@ -47,6 +47,8 @@ struct failure {
     FAILURE(RESOURCE_EXHAUSTED, "mvcc: database space exceeded")
 #define FAILURE_OVERLOADED     FAILURE(RESOURCE_EXHAUSTED, "too many requests")
 #define FAILURE_LEASE_EXISTS   FAILURE(FAILED_PRECONDITION, "lease already exists")
+#define FAILURE_CUT_OFF                                                                  \
+    OWN_FAILURE(UNAVAILABLE, "no leader can be reached from this node; use another one")
 #define FAILURE_BAD_TRANSFEREE FAILURE(FAILED_PRECONDITION, "bad leader transferee")
 #define FAILURE_NO_LEARNER                                                               \
     FAILURE(FAILED_PRECONDITION, "can only promote a learner member")

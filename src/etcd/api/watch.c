@@ -181,12 +181,11 @@ static void end_stream(struct etcd_call *call, const struct response *response)
 {
     enum cs_status status = response->result.status;
     send_batch(call);
-    if (status == CS_STOPPING || !status_is_retryable(status)) {
+    if (status == CS_STOPPING || status == CS_NO_LEADER || !status_is_retryable(status)) {
         call_refuse(call, response);
     } else {
-        bool lacks_leader = status == CS_NO_QUORUM || status == CS_NO_LEADER;
-        call_end(call, call->needs_leader && lacks_leader ? FAILURE_NO_LEADER
-                                                          : FAILURE_TIMED_OUT);
+        call_end(call, call->needs_leader && status == CS_NO_QUORUM ? FAILURE_NO_LEADER
+                                                                    : FAILURE_TIMED_OUT);
     }
 }
 

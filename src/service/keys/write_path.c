@@ -155,7 +155,7 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
     bool is_free = !kv_find_obstacle(replica_state(writes->replica), &command, &obstacle);
     if (obstacle.is_final ||
         kv_has_stored_response(replica_state(writes->replica), &command) ||
-        !replica_hears_quorum(writes->replica)) {
+        !replica_hears_quorum(writes->replica) || replica_is_cut_off(writes->replica)) {
         return false;
     }
     struct queue *queue = queues_find(&polls->queues, obstacle.key, obstacle.is_prefix);
@@ -508,6 +508,7 @@ void write_path_conclude(struct write_path *writes, struct waiter *waiter)
 void write_path_cancel(struct write_path *writes, struct waiter *waiter)
 {
     if (write_item_is_in_flight(waiter->item)) {
+        write_item_cancel(waiter->item);
         waiter_list_remove(waiter);
         waiter_list_push(&writes->cancelled, waiter);
     } else if (waiter->state == WAITER_HELD && is_still_blocked(writes, waiter)) {

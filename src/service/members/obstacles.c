@@ -14,6 +14,7 @@ static const struct row {
     const char *text;
 } ROWS[] = {
     {OBSTACLE_STOPPING, CS_STOPPING, "is shutting down"},
+    {OBSTACLE_CUT_OFF, CS_NO_LEADER, "is cut off from the leader and cannot serve"},
     {OBSTACLE_NO_QUORUM, CS_NO_QUORUM, NO_QUORUM},
     {OBSTACLE_LEARNER, CS_STARTING,
      "is a learner and cannot serve until it has caught up"},
@@ -90,6 +91,7 @@ static inline __attribute__((always_inline)) uint32_t find(const struct replica 
 {
     const struct paxos_view *view = replica_view(replica);
     uint32_t found = IF(OBSTACLE_STOPPING, replica_is_stopping(replica));
+    found |= IF(OBSTACLE_CUT_OFF, replica_is_cut_off(replica));
     found |= IF(OBSTACLE_NO_QUORUM, replica_lacks_quorum(replica));
     found |= IF(OBSTACLE_LEARNER, paxos_config_of(replica_core(replica))->is_guest != 0);
     found |= IF(OBSTACLE_FORMING, view->role == PAXOS_FORMING);

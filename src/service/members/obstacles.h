@@ -30,11 +30,12 @@ enum obstacle {
     OBSTACLE_STALLED = 1 << 15,
     OBSTACLE_NO_VOTE = 1 << 16, // the leader is to promote it
     OBSTACLE_CATCHING_UP = 1 << 17,
+    OBSTACLE_CUT_OFF = 1 << 18, // from a leader that serves the other nodes (H4)
 
     // These are found only on a node with a leader and no other obstacle.
     OBSTACLES_DELAYS = OBSTACLE_STALLED | OBSTACLE_NO_VOTE | OBSTACLE_CATCHING_UP,
     // Waiting for the other nodes makes no sense.
-    OBSTACLES_HOPELESS = OBSTACLE_STOPPING | OBSTACLE_NO_QUORUM,
+    OBSTACLES_HOPELESS = OBSTACLE_STOPPING | OBSTACLE_NO_QUORUM | OBSTACLE_CUT_OFF,
     OBSTACLES_STARTING = OBSTACLE_FORMING | OBSTACLE_GATED,
     // These explain why a request has reached its deadline.
     OBSTACLES_LATE =

@@ -78,8 +78,9 @@ static void refuse_waiting(struct barrier *barrier)
 {
     for (struct waiter *waiter = barrier->waiting.first; waiter != NULL;) {
         struct waiter *next = waiter->list_next;
-        if (!responder_awaits_leader(barrier->responder, &waiter->identity)) {
-            responder_finish_error(barrier->responder, waiter, CS_NO_QUORUM);
+        enum cs_status refusal = responder_refusal(barrier->responder, &waiter->identity);
+        if (refusal != CS_OK) {
+            responder_finish_error(barrier->responder, waiter, refusal);
         }
         waiter = next;
     }
@@ -118,7 +119,7 @@ void barrier_flush(struct barrier *barrier)
     const struct waiter *last = barrier->waiting.last;
     bool has_new = last != NULL && last->barrier_id == next_id(barrier);
     forget_passed(barrier);
-    if (replica_lacks_quorum(barrier->replica)) {
+    if (replica_refusal(barrier->replica, QUORUM_PATIENCE_MS) != CS_OK) {
         refuse_waiting(barrier);
         has_new = false;
     }

@@ -302,6 +302,29 @@ static void add_memory_full(const struct replica *replica, struct error *out)
     error_add(out, ". Reads, deletes and writes that add no data still work");
 }
 
+/* A follower that knows its leader has this status only if their link fails. */
+static void add_no_leader(const struct replica *replica, struct error *out)
+{
+    const struct paxos_view *view = replica_view(replica);
+    const char *own = replica_own_name(replica);
+    uint32_t leader = replica_is_cut_off(replica)
+                          ? replica_liveness_of(replica)->missed_leader
+                          : view->leader_seat;
+    if (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX) {
+        error_add(
+            out,
+            "the link between %s and the leader %s is down, too slow, or loses large "
+            "packets. Nothing was applied; use another node, and check that link. "
+            "Local reads (consistency=local) still work",
+            own, replica_name(replica, leader));
+    } else {
+        error_add(out,
+                  "%s has no leader: an election is in progress. Nothing was applied; "
+                  "retry shortly",
+                  own);
+    }
+}
+
 void errors_set_status(const struct replica *replica,
                        enum cs_status status,
                        const struct waiter *waiter,
@@ -316,10 +339,7 @@ void errors_set_status(const struct replica *replica,
     } else if (status == CS_NO_QUORUM) {
         errors_add_no_quorum(replica, out);
     } else if (status == CS_NO_LEADER) {
-        error_add(out,
-                  "%s has no leader: an election is in progress. Nothing was applied; "
-                  "retry shortly",
-                  own);
+        add_no_leader(replica, out);
     } else if (status == CS_STARTING) {
         add_starting(replica, out);
     } else if (status == CS_STOPPING) {

@@ -298,6 +298,14 @@ bool responder_awaits_leader(const struct responder *responder,
     return identity->awaits_leader && !replica_is_stopping(responder->replica);
 }
 
+enum cs_status responder_refusal(const struct responder *responder,
+                                 const struct identity *identity)
+{
+    enum cs_status refusal = replica_refusal(responder->replica, QUORUM_PATIENCE_MS);
+    bool waits = refusal == CS_NO_QUORUM && responder_awaits_leader(responder, identity);
+    return waits ? CS_OK : refusal;
+}
+
 static enum cs_status status_at_deadline(const struct replica *replica,
                                          const struct waiter *waiter)
 {

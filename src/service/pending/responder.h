@@ -111,6 +111,9 @@ void responder_forget(struct responder *responder, struct waiter *waiter);
 /* True if a request of this caller outlasts the lack of a quorum, up to its deadline (N5). */
 bool responder_awaits_leader(const struct responder *responder,
                              const struct identity *identity);
+/* The status for a request of this caller that needs the leader. CS_OK: it may wait (N5, H4). */
+enum cs_status responder_refusal(const struct responder *responder,
+                                 const struct identity *identity);
 
 /* True if the response may be large, and the client's front has yet to take earlier ones (Q6). */
 bool responder_must_wait(const struct responder *responder,

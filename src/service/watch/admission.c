@@ -15,7 +15,9 @@
 #include "service/watch/watches.h"
 
 enum {
-    CHECK_MS = 10,     // between checks of the pending watches
+    CHECK_MS = 10, // between checks of the pending watches
+    RETRY_MS =
+        200, // a node that is cut off holds a new watch of etcd's API for this long
     TURN_ENDS = 256,   // watches ended per turn: about 1 ms
     TURN_STOPS = 4096, // the same on a node that stops
 };
@@ -24,7 +26,7 @@ static bool is_up_to_date(const struct admission *admission)
 {
     return obstacles_find(admission->replica, OBSTACLES_OLD_STATE | OBSTACLE_GATED |
                                                   OBSTACLE_QUORUM_SILENT |
-                                                  OBSTACLE_STALE) == 0;
+                                                  OBSTACLE_CUT_OFF | OBSTACLE_STALE) == 0;
 }
 
 /* A watch of etcd's API may start in the future. */
@@ -212,15 +214,22 @@ void admission_add(struct admission *admission,
     }
 }
 
+/* Some of etcd's clients retry without a pause, also if they know no other node. */
+static bool is_refused(const struct admission *admission, const struct watcher *watcher)
+{
+    enum cs_status refusal = responder_refusal(admission->responder, &watcher->identity);
+    bool is_paced = refusal == CS_NO_LEADER && watcher->is_etcd &&
+                    replica_now_ms(admission->replica) < watcher->added_ms + RETRY_MS;
+    return refusal != CS_OK && !is_paced;
+}
+
 /* Returns true if the watch has ended. */
 static bool check_pending(struct admission *admission, struct watcher *watcher)
 {
     bool has_barrier = barrier_has_passed(admission->barrier, watcher->barrier_id);
     if (!is_up_to_date(admission) || (is_ahead(admission, watcher) && !has_barrier)) {
-        bool is_over =
-            replica_now_ms(admission->replica) >= watcher->deadline_ms ||
-            (replica_lacks_quorum(admission->replica) &&
-             !responder_awaits_leader(admission->responder, &watcher->identity));
+        bool is_over = replica_now_ms(admission->replica) >= watcher->deadline_ms ||
+                       is_refused(admission, watcher);
         if (is_over) {
             admission->responder->refused_count++;
             end_unserved(admission, watcher);

@@ -199,7 +199,8 @@ struct watcher *watches_add(struct watches *watches,
     watcher->is_progress = request->command.op.number == OP_PROGRESS;
     watcher->connection = request->connection;
     watcher->sent_revision = request->watching.since;
-    watcher->deadline_ms = replica_now_ms(watches->replica) + request->timeout_ms;
+    watcher->added_ms = replica_now_ms(watches->replica);
+    watcher->deadline_ms = watcher->added_ms + request->timeout_ms;
     watcher->barrier_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
     store_view(watcher->key, key);

@@ -59,6 +59,7 @@ struct watcher {
     uint64_t synced; // revision of the last sync
     uint64_t synced_ms;
     // While it is pending (admission.c).
+    uint64_t added_ms;
     uint64_t deadline_ms;
     uint64_t barrier_id; // if it is ahead of this node; UINT64_MAX: none
     // While it is resyncing (resync.c).

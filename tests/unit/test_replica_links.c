@@ -1,0 +1,281 @@
+/* A follower with a bad link to its leader: it serves its clients, or lets them go (H4). */
+#include "replica/internal.h"
+#include "unit/support/nodes.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { LARGE_BYTES = 3000, PACKET_BYTES = 1400, TIMEOUT_MS = 7000 };
+
+static struct {
+    struct nodes *nodes;
+    uint32_t leader;
+    uint32_t follower;
+    uint32_t other;
+    bool is_cut;         // the link between the follower and the leader, both ways
+    bool loses_forwards; // of the follower
+    size_t bytes_max;    // larger frames from and to the follower are lost; 0: no limit
+    uint32_t large_forwards;
+    struct cs_buffer lost; // the first FORWARD frame that was lost
+} rig;
+
+static bool passes(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    bool is_follower = frame->from == rig.follower || frame->to == rig.follower;
+    bool is_leader = frame->from == rig.leader || frame->to == rig.leader;
+    bool is_forward = frame->kind == WIRE_FORWARD;
+    bool is_lost =
+        (rig.is_cut && is_follower && is_leader) || (rig.loses_forwards && is_forward) ||
+        (rig.bytes_max > 0 && is_follower && frame->bytes.bytes > rig.bytes_max);
+    rig.large_forwards += is_forward && frame->bytes.bytes > PACKET_BYTES;
+    if (is_lost && is_forward && rig.lost.bytes == 0) {
+        buffer_append(&rig.lost, frame->bytes.data, frame->bytes.bytes);
+    }
+    return !is_lost;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    memset(&rig, 0, sizeof rig);
+    rig.nodes = nodes_new(3);
+    rig.leader = nodes_run_until_led(rig.nodes);
+    rig.follower = (rig.leader + 1) % 3;
+    rig.other = (rig.leader + 2) % 3;
+    nodes_run(rig.nodes, 300);
+    rig.nodes->filter = passes;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    nodes_free(&rig.nodes);
+    buffer_fini(&rig.lost);
+    return 0;
+}
+
+static uint64_t send_to(uint32_t seat, struct request request)
+{
+    request.ticket = ++rig.nodes->last_ticket;
+    request.timeout_ms = TIMEOUT_MS;
+    nodes_request(rig.nodes, seat, &request);
+    nodes_flush(rig.nodes, seat);
+    return request.ticket;
+}
+
+static struct request put_of(size_t bytes)
+{
+    static const uint8_t value[LARGE_BYTES];
+    return (struct request){.command.op = {.number = OP_PUT,
+                                           .key = view_of_text("k"),
+                                           .value = view_of(value, bytes)}};
+}
+
+static struct request get_of(uint32_t consistency)
+{
+    return (struct request){.command.op = {.number = OP_GET, .key = view_of_text("k")},
+                            .consistency = consistency};
+}
+
+static enum cs_status await(uint64_t ticket, uint64_t ms)
+{
+    return nodes_await(rig.nodes, ticket, ms)->reply.result.status;
+}
+
+static uint64_t count_writes(void)
+{
+    nodes_run(rig.nodes, 1000);
+    return kv_revision(replica_state(rig.nodes->node[rig.other].replica));
+}
+
+/* ---- a follower that is cut off ---- */
+
+static void a_follower_refuses_within_2_s_while_its_peer_has_the_leader(void **state)
+{
+    (void)state;
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_CREATED);
+    rig.is_cut = true;
+    uint64_t forwarded = send_to(rig.follower, put_of(1));
+    uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
+    const struct nodes_answer *answer = nodes_await(rig.nodes, get, 2000);
+    assert_int_equal(answer->reply.result.status, CS_NO_LEADER);
+    assert_non_null(strstr((const char *)answer->value.data, "use another node"));
+
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
+    assert_int_equal(await(send_to(rig.follower, get_of(REQUEST_LOCAL)), 1), CS_OK);
+    assert_int_equal(await(send_to(rig.other, put_of(1)), 100), CS_UPDATED);
+    assert_int_equal(await(forwarded, TIMEOUT_MS), CS_UNKNOWN);
+
+    rig.is_cut = false;
+    nodes_run(rig.nodes, 200);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 500), CS_UPDATED);
+    assert_int_equal(count_writes(), 3);
+}
+
+static void a_follower_refuses_while_heartbeats_pass_but_no_entries(void **state)
+{
+    (void)state;
+    rig.bytes_max = PACKET_BYTES;
+    assert_int_equal(await(send_to(rig.leader, put_of(LARGE_BYTES)), 100), CS_CREATED);
+    uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
+    assert_int_equal(await(get, 2000), CS_NO_LEADER);
+    assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_seat,
+                     rig.leader);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
+}
+
+static void a_follower_whose_disk_hangs_is_not_cut_off(void **state)
+{
+    (void)state;
+    rig.nodes->node[rig.follower].is_disk_held = true;
+    for (int i = 0; i < 100; i++) {
+        (void)send_to(rig.leader, put_of(1));
+        nodes_run(rig.nodes, 40);
+        assert_false(replica_is_cut_off(rig.nodes->node[rig.follower].replica));
+    }
+}
+
+static void requests_wait_through_a_slow_failover(void **state)
+{
+    (void)state;
+    nodes_kill(rig.nodes, rig.leader);
+    rig.nodes->node[rig.follower].is_disk_held = true;
+    rig.nodes->node[rig.other].is_disk_held = true;
+    uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
+    nodes_run(rig.nodes, 500);
+    uint64_t put = send_to(rig.other, put_of(1));
+    nodes_run(rig.nodes, 2000);
+    assert_null(nodes_answer_to(rig.nodes, get));
+    rig.nodes->node[rig.follower].is_disk_held = false;
+    rig.nodes->node[rig.other].is_disk_held = false;
+    assert_int_equal(await(put, 3000), CS_CREATED);
+    assert_in_set(await(get, 3000), ((LargestIntegralType[]){CS_OK, CS_NOT_FOUND}), 2);
+}
+
+/* ---- lost frames ---- */
+
+static void a_lone_lost_write_is_applied_once_when_the_link_returns(void **state)
+{
+    (void)state;
+    rig.is_cut = true;
+    uint64_t put = send_to(rig.follower, put_of(1));
+    nodes_run(rig.nodes, 2500);
+    rig.is_cut = false;
+    assert_int_equal(await(put, 500), CS_CREATED);
+    nodes_deliver(rig.nodes, rig.leader, view_of_buffer(&rig.lost));
+    assert_int_equal(count_writes(), 1);
+}
+
+static void a_later_write_settles_the_lost_ones_before_it(void **state)
+{
+    (void)state;
+    rig.loses_forwards = true;
+    uint64_t first = send_to(rig.follower, put_of(1));
+    uint64_t second = send_to(rig.follower, put_of(1));
+    nodes_run(rig.nodes, 5);
+    rig.loses_forwards = false;
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
+    nodes_deliver(rig.nodes, rig.leader, view_of_buffer(&rig.lost));
+    assert_int_equal(await(first, 20), CS_UPDATED);
+    assert_int_equal(await(second, 20), CS_UPDATED);
+    assert_int_equal(count_writes(), 3);
+}
+
+/* The leader spreads them over more slots than its window holds. */
+static void writes_of_one_frame_do_not_settle_each_other(void **state)
+{
+    (void)state;
+    rig.nodes->node[rig.leader].replica->settings.batch_commands_max = 1;
+    rig.loses_forwards = true;
+    uint64_t lost = send_to(rig.follower, put_of(1));
+    nodes_run(rig.nodes, 5);
+    rig.loses_forwards = false;
+    for (int i = 0; i < 40; i++) {
+        (void)nodes_put(rig.nodes, rig.follower, "k", "v");
+    }
+    assert_int_equal(await(lost, 500), CS_UPDATED);
+    assert_int_equal(count_writes(), 41);
+}
+
+static void a_slow_write_is_repeated_but_applied_once(void **state)
+{
+    (void)state;
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        rig.nodes->node[seat].is_disk_held = true;
+    }
+    uint64_t put = send_to(rig.follower, put_of(LARGE_BYTES));
+    nodes_run(rig.nodes, 800);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        rig.nodes->node[seat].is_disk_held = false;
+    }
+    assert_int_equal(await(put, 100), CS_CREATED);
+    assert_int_equal(rig.large_forwards, 2);
+    assert_int_equal(count_writes(), 1);
+}
+
+static void a_large_write_is_refused_after_its_second_loss(void **state)
+{
+    (void)state;
+    rig.bytes_max = PACKET_BYTES;
+    uint64_t large = send_to(rig.follower, put_of(LARGE_BYTES));
+    nodes_run(rig.nodes, 2000);
+    assert_int_equal(rig.large_forwards, 2);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
+    assert_int_equal(await(large, 20), CS_NO_LEADER);
+    assert_int_equal(rig.large_forwards, 2);
+    assert_int_equal(count_writes(), 1);
+}
+
+static void a_link_that_is_losing_large_frames_gets_only_small_writes(void **state)
+{
+    (void)state;
+    rig.nodes->node[rig.follower].replica->paths[rig.leader] =
+        (struct path){.losses = 1, .closed_ms = rig.nodes->now_ms};
+    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 1), CS_NO_LEADER);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
+    assert_int_equal(rig.large_forwards, 0);
+    nodes_run(rig.nodes, 3000);
+    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 20), CS_UPDATED);
+}
+
+static void a_cancelled_write_that_was_lost_stays_lost(void **state)
+{
+    (void)state;
+    struct request lock = put_of(1);
+    lock.command.condition = COMMAND_IF_ABSENT;
+    lock.command.op.ttl_ms = 60000;
+    rig.loses_forwards = true;
+    uint64_t ticket = send_to(rig.follower, lock);
+    nodes_request(rig.nodes, rig.follower,
+                  &(struct request){.ticket = ticket, .command.op.number = OP_CANCEL});
+    nodes_run(rig.nodes, 5);
+    rig.loses_forwards = false;
+    assert_int_equal(count_writes(), 0);
+    assert_int_equal(await(nodes_put(rig.nodes, rig.follower, "other", "v"), 20),
+                     CS_CREATED);
+    assert_int_equal(count_writes(), 1);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_follower_refuses_within_2_s_while_its_peer_has_the_leader),
+        TEST(a_follower_refuses_while_heartbeats_pass_but_no_entries),
+        TEST(a_follower_whose_disk_hangs_is_not_cut_off),
+        TEST(requests_wait_through_a_slow_failover),
+        TEST(a_lone_lost_write_is_applied_once_when_the_link_returns),
+        TEST(a_later_write_settles_the_lost_ones_before_it),
+        TEST(writes_of_one_frame_do_not_settle_each_other),
+        TEST(a_slow_write_is_repeated_but_applied_once),
+        TEST(a_large_write_is_refused_after_its_second_loss),
+        TEST(a_link_that_is_losing_large_frames_gets_only_small_writes),
+        TEST(a_cancelled_write_that_was_lost_stays_lost),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
