@@ -92,22 +92,27 @@ void forward_queue(struct replica *replica)
     }
 }
 
-/* A marker goes first (A11): on a slow link the frame may still be on its way. */
+/* A marker must return first (A11): the link may be slow, or may still be down. */
 void forward_repeat_last(struct replica *replica)
 {
     struct forwarding *forwarding = &replica->forwarding;
+    uint32_t leader = replica->view.leader_seat;
     if (replica->settling.count == 0 || replica->now_ms < forwarding->check_ms ||
-        !may_forward(replica)) {
+        !may_forward(replica) || !paxos_member_of(replica->core, leader).is_answering) {
         return;
     }
     forwarding->check_ms = replica->now_ms + replica->settings.core.resend_ms;
-    if (!output_is_overdue(replica, replica->view.leader_seat, forwarding->overdue_ms)) {
+    if (!output_is_overdue(replica, leader, forwarding->overdue_ms)) {
         return;
     }
     struct batch_builder *batch = &replica->writes.builder;
-    uint64_t sequence = settle_pack_last(&replica->settling, replica->view.leader, batch);
-    if (sequence != 0) {
-        send_frame(replica, sequence, batch_seal(batch));
+    struct repetition last =
+        settle_pack_last(&replica->settling, replica->view.leader, batch);
+    // Behind a wrong MTU each try would block the connection, also for this node's votes (E11).
+    bool is_futile = last.is_large && last.was_repeated &&
+                     replica->paths[leader].passed_ms < forwarding->overdue_ms;
+    if (last.sequence != 0 && !is_futile) {
+        send_frame(replica, last.sequence, batch_seal(batch));
     }
 }
 

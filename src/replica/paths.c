@@ -211,6 +211,7 @@ static void take_response(struct replica *replica, struct path *path, uint64_t r
     }
     if ((round & FLAG_PADDED) != 0) {
         path->reported_until_ms = 0;
+        path->passed_ms = replica->now_ms;
         end_test(path);
         return;
     }

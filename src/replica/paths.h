@@ -34,6 +34,7 @@ struct path { // the test of the link to one peer
     uint32_t losses;   // of padded markers; from the first on, the link may count as cut
     bool spreads;      // the padded marker asks the peer to test its own links
     uint64_t reported_until_ms;
+    uint64_t passed_ms; // when the link last passed a test
     uint64_t closed_ms; // when a connection to the peer last closed
 };
 

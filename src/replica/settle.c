@@ -22,7 +22,7 @@
  * never will be. If no later frame follows, forward.c repeats the last one.
  *
  * Behind a wrong MTU a large frame is lost each time, and blocks its connection for a while. So
- * only a small frame is repeated more than once, and a write that is lost twice is refused.
+ * a write that is lost twice is refused.
  */
 #include "replica/settle.h"
 
@@ -187,43 +187,37 @@ void settle_requeue(struct settling *settling,
     free(lost_ids);
 }
 
-uint64_t settle_pack_last(struct settling *settling,
-                          struct paxos_ballot ballot,
-                          struct batch_builder *out_batch)
+struct repetition settle_pack_last(struct settling *settling,
+                                   struct paxos_ballot ballot,
+                                   struct batch_builder *out_batch)
 {
     struct write_item *items[LIMIT_BATCH_COMMANDS];
     uint32_t count = 0;
-    uint64_t sequence = 0;
+    struct repetition last = {0};
     for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
         struct write_item *item = NULL;
         LIST_FOREACH(item, &settling->buckets[i], in_flight)
         {
             if (is_sent_under(item, ballot) && !item->is_cancelled &&
-                item->sequence >= sequence) {
-                count = item->sequence > sequence ? 0 : count;
-                sequence = item->sequence;
+                item->sequence >= last.sequence) {
+                count = item->sequence > last.sequence ? 0 : count;
+                last.sequence = item->sequence;
                 CHECK(count < LIMIT_BATCH_COMMANDS);
                 items[count++] = item;
             }
         }
     }
-    uint64_t bytes = 0;
-    bool was_repeated = false;
-    for (uint32_t i = 0; i < count; i++) {
-        bytes += items[i]->command_bytes + BATCH_ELEMENT_HEAD_BYTES_MAX;
-        was_repeated = was_repeated || items[i]->is_repeated;
-    }
-    if (bytes > PATHS_SMALL_BYTES && was_repeated) {
-        return 0;
-    }
     batch_start(out_batch);
     for (uint32_t i = 0; i < count; i++) {
-        struct write_item *item = items[i];
-        item->is_repeated = item->is_repeated || bytes > PATHS_SMALL_BYTES;
-        batch_append(out_batch, &item->origin,
-                     view_of(item->command, item->command_bytes));
+        batch_append(out_batch, &items[i]->origin,
+                     view_of(items[i]->command, items[i]->command_bytes));
     }
-    return sequence;
+    last.is_large = out_batch->bytes.bytes > PATHS_SMALL_BYTES;
+    for (uint32_t i = 0; i < count && last.is_large; i++) {
+        last.was_repeated = last.was_repeated || items[i]->is_repeated;
+        items[i]->is_repeated = true;
+    }
+    return last;
 }
 
 static void count_open(struct settling *settling)

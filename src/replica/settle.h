@@ -56,13 +56,17 @@ void settle_note_applied(struct settling *settling, uint64_t request_id);
 void settle_requeue(struct settling *settling,
                     struct write_queue *queue,
                     const struct replica_observer *observer);
-/*
- * Packs the writes of the last frame that is unanswered under this ballot, and returns its sequence
- * number. 0: there is none, or it must not be repeated again.
- */
-uint64_t settle_pack_last(struct settling *settling,
-                          struct paxos_ballot ballot,
-                          struct batch_builder *out_batch);
+
+struct repetition {    // of a FORWARD frame
+    uint64_t sequence; // 0: no frame is unanswered
+    bool is_large;     // a link with a wrong MTU may lose it
+    bool was_repeated; // it has a write that was sent twice before
+};
+
+/* Packs the writes of the last frame that is unanswered under this ballot. */
+struct repetition settle_pack_last(struct settling *settling,
+                                   struct paxos_ballot ballot,
+                                   struct batch_builder *out_batch);
 /* True if only a new slot can settle some writes, and it is time to ask for one. */
 bool settle_needs_slot(struct settling *settling,
                        struct paxos_ballot leader,

@@ -231,6 +231,19 @@ static void a_large_write_is_refused_after_its_second_loss(void **state)
     assert_int_equal(count_writes(), 1);
 }
 
+static void a_large_write_is_repeated_again_once_its_link_passes_a_test(void **state)
+{
+    (void)state;
+    rig.bytes_max = PACKET_BYTES;
+    uint64_t large = send_to(rig.follower, put_of(LARGE_BYTES));
+    nodes_run(rig.nodes, 2000);
+    rig.bytes_max = 0;
+    rig.nodes->node[rig.follower].replica->paths[rig.leader].passed_ms =
+        rig.nodes->now_ms;
+    assert_int_equal(await(large, 300), CS_CREATED);
+    assert_int_equal(count_writes(), 1);
+}
+
 static void a_link_that_is_losing_large_frames_gets_only_small_writes(void **state)
 {
     (void)state;
@@ -274,6 +287,7 @@ int main(void)
         TEST(writes_of_one_frame_do_not_settle_each_other),
         TEST(a_slow_write_is_repeated_but_applied_once),
         TEST(a_large_write_is_refused_after_its_second_loss),
+        TEST(a_large_write_is_repeated_again_once_its_link_passes_a_test),
         TEST(a_link_that_is_losing_large_frames_gets_only_small_writes),
         TEST(a_cancelled_write_that_was_lost_stays_lost),
     };
