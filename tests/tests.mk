@@ -60,10 +60,10 @@ released: ## build the earlier releases that system tests run beside this one
 # changed with version 6.
 MSGPACK   = $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so)),msgpack-c,msgpackc)
 TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS) $(FAST_LINKER)
-# There are hundreds of test programs, and gold links one in about half the time.
+# gold links a test program in about half the time.
 # The compiler is asked once, and only if a test is linked.
-FAST_LINKER = $(eval FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--help 2>/dev/null | \
-    grep -q -e --dependency-file && echo -fuse-ld=gold)))$(FAST_LINKER)
+FAST_LINKER = $(eval FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && \
+    echo -fuse-ld=gold)))$(FAST_LINKER)
 
 TEST_OBJECTS := $(call objects,tests/*/*.c tests/*/*/*.c loadtest/*.c loadtest/raw/*.c)
 $(TEST_OBJECTS): $(B)/%.o: %.c $(B)/flags | $(B)/has-headers
@@ -121,23 +121,40 @@ $(B)/chaos-preload.so: $(call objects,tests/chaos/*.c)
 	@echo "LINK $@"
 	@$(LINK) -shared -o $@ $^
 
-# gold lists the objects that it took from the archives. PROGRAM.used keeps that list, so that only
-# a change in one of them relinks the program. With another linker, any change does.
 SIM_OBJECTS   := $(PROBED_OBJECTS) $(call objects,tests/sim/*.c)
-TEST_PROGRAMS := $(TESTS) $(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK)
 TEST_ARCHIVES := $(B)/libloadtest.a $(SUPPORT) $(ARCHIVE)
-$(TESTS): OWN = $@.o
-$(SIM): OWN = $(SIM_OBJECTS)
-$(SCENARIOS): OWN = $(call objects,tests/scenarios/*.c)
-$(MONITOR) $(LINCHECK): OWN = $(B)/tests/$(@F)/main.o
-.SECONDEXPANSION:
-$(TEST_PROGRAMS): $$(OWN) \
-    $$(if $$(wildcard $$@.used),$$(strip $$(file <$$@.used)),$(TEST_ARCHIVES)) | $(TEST_ARCHIVES)
+$(SIM): $(SIM_OBJECTS) $(TEST_ARCHIVES)
+$(SCENARIOS): $(call objects,tests/scenarios/*.c) $(TEST_ARCHIVES)
+$(MONITOR) $(LINCHECK): $(B)/%: $(B)/tests/%/main.o $(TEST_ARCHIVES)
+$(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK):
 	@echo "LINK $@"
-	@rm -f $@.used
-	@$(LINK) -o $@ $(OWN) $(TEST_ARCHIVES) $(TEST_LIBS) \
-	    $(if $(FAST_LINKER),-Xlinker --dependency-file=$@.inputs && \
-	    sed -n 's|^\($(B)/.*\.o\):$$|\1|p' $@.inputs | xargs >$@.used && rm $@.inputs)
+	@$(LINK) -o $@ $^ $(TEST_LIBS)
+
+# ONLY and EXCEPT are lists of globs. Each stands for the % in a goal's file names.
+matching = $(sort $(wildcard $(foreach glob,$(2),$(subst %,$(glob),$(1)))))
+chosen   = $(filter-out $(call matching,$(1),$(EXCEPT)),$(call matching,$(1),$(or $(ONLY),*)))
+UNIT_TESTS := $(patsubst %.c,$(B)/%,$(call chosen,tests/unit/test_%.c tests/crash/test_%.c))
+
+# Hundreds of tests link almost as fast as one. So the tests that the goals ask for are linked
+# into one program (tools/join.sh), and each test_NAME is a hard link to it. A test that is up to
+# date keeps the program of an earlier run. The load generator's names clash with the product's.
+JOINT   := $(B)/tests/joint
+WANTED  := $(if $(filter programs test mutants,$(MAKECMDGOALS)),$(TESTS), \
+    $(if $(filter unit,$(MAKECMDGOALS)),$(UNIT_TESTS)) $(filter $(TESTS),$(MAKECMDGOALS)))
+JOINED  := $(sort $(filter-out $(B)/tests/unit/test_loadtest%,$(WANTED)))
+$(B)/tests/%.joined.o: $(B)/tests/%.o
+	@$(OBJCOPY) --redefine-sym main=$(*F)_main $< $@
+$(JOINT).list: FORCE
+	@mkdir -p $(@D)
+	@echo '$(JOINED)' | cmp -s - $@ || echo '$(JOINED)' >$@
+$(JOINT): $(JOINT).list $(JOINED:=.joined.o) $(TEST_ARCHIVES) tests/tools/join.sh
+	@echo "LINK $@"
+	@NM=$(call tool,nm) tests/tools/join.sh $@ $(JOINED)
+	@$(LINK) -o $@ $@.c @$@.objects $(SUPPORT) $(ARCHIVE) $(TEST_LIBS)
+$(JOINED): | $(JOINT)
+$(TESTS): %: %.o $(TEST_ARCHIVES)
+	@$(if $(and $(filter $@,$(JOINED)),$(findstring $@.joined.o,$(file <$(JOINT).objects))),ln -f $(JOINT) $@, \
+	    echo "LINK $@" && rm -f $@ && $(LINK) -o $@ $^ $(TEST_LIBS))
 
 # A fuzz target has libFuzzer's main or, in any other variant, one that replays files.
 FUZZ_PARTS := $(if $(filter fuzz,$(VARIANT)),,$(B)/tests/fuzz/replay.o) $(B)/libfuzz-support.a
@@ -191,11 +208,6 @@ check-release-list: ## its steps, each with the commit on which it passed
 soak: deps-soak ## search for MINUTES=30 with fresh seeds, chaos and fuzzing, and list the findings
 	@tests/tools/check.sh soak $(CHOSEN_STEPS)
 
-# ONLY and EXCEPT are lists of globs. Each stands for the % in a goal's file names.
-matching = $(sort $(wildcard $(foreach glob,$(2),$(subst %,$(glob),$(1)))))
-chosen   = $(filter-out $(call matching,$(1),$(EXCEPT)),$(call matching,$(1),$(or $(ONLY),*)))
-
-UNIT_TESTS := $(patsubst %.c,$(B)/%,$(call chosen,tests/unit/test_%.c tests/crash/test_%.c))
 unit: $(UNIT_TESTS) ## unit and crash tests; ONLY='kv wal_*' chooses some, EXCEPT leaves some out
 	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(UNIT_TESTS) # they mostly wait
 
