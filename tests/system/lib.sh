@@ -97,14 +97,14 @@ below() {
 
 can_preload() { ldd "$consens" | grep -q libc.so; } # not into the static program
 
-now_ms() { echo $(($(date +%s%N) / 1000000)); }
+now_ms() { echo $((${EPOCHREALTIME//[^0-9]/} / 1000)); }
 
 # until_true SECONDS COMMAND...: waits for a condition, never longer.
 until_true() {
-    local deadline=$(($(now_ms) + $1 * 1000))
+    local deadline_us=$((${EPOCHREALTIME//[^0-9]/} + $1 * 1000000))
     shift
     until "$@"; do
-        [ "$(now_ms)" -ge $deadline ] && return 1
+        [ "${EPOCHREALTIME//[^0-9]/}" -ge $deadline_us ] && return 1
         read -rt 0.05 <> <(:) || true
     done
 }
@@ -172,16 +172,51 @@ put_until() { insist "$(url "$1")/$2" -XPUT -d "$3"; } # node, key, value
 get_until() { insist "$(url "$1")/$2"; }              # node, key
 
 code() { curl -sS -m 15 -o /dev/null -w '%{http_code}' "$@" 2>/dev/null; }
-field() { # node, name: a field of /-/status
-    curl -sS -m 5 "$(url "$1")/-/status" 2>/dev/null | /usr/bin/python3 -S -c '
+
+# poll_node NODE PATH SECONDS: prints the response to a GET, with its head. Starting curl costs more
+# than all the rest of a poll, so bash speaks plain HTTP on loopback itself, unless the script has
+# a `curl` of its own. Call it in a subshell, which SIGPIPE may end.
+poll_node() {
+    local base response=
+    base=$(url "$1")
+    if [[ $base != http://127.0.0.1:* ]] || declare -F curl >/dev/null; then
+        curl -si -m "$3" "$base$2"
+        return
+    fi
+    {
+        printf 'GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n' "$2" "${base#http://}" >&0
+        read -rN 1000000 -t "$3" response
+    } <>"/dev/tcp/127.0.0.1/${base##*:}"
+    printf %s "$response"
+} 2>/dev/null
+
+body_of() { # node, path: the body of poll_node's response
+    local response
+    response=$(poll_node "$1" "$2" 5)
+    printf %s "${response#*$'\r\n\r\n'}"
+}
+
+# field_of JSON NAME: the field as Python prints it, or `?`. Numbers and plain strings before the
+# first nested object need no Python.
+field_of() {
+    local scalar="[{,]\"$2\":(([0-9]+)|\"([^\"\\]*)\")[,}]"
+    if [[ $1 != '{'*'}'* ]]; then
+        echo '?'
+    elif [[ ${1%%?\{*} =~ $scalar ]]; then
+        echo "${BASH_REMATCH[2]}${BASH_REMATCH[3]}"
+    else
+        /usr/bin/python3 -S -c '
 import json, sys
 try:
     print(json.load(sys.stdin)[sys.argv[1]])
 except Exception:
-    print("?")' "$2"
+    print("?")' "$2" <<<"$1"
+    fi
 }
 
-is_ready() { [ "$(code "$(url "$1")/-/ready")" = 200 ]; }
+field() { field_of "$(body_of "$1" /-/status)" "$2"; } # node, name: a field of /-/status
+
+is_ready() { [[ $(poll_node "$1" /-/ready 15) == 'HTTP/1.1 200 '* ]]; }
 all_ready() {
     local i
     for i in "${!ports[@]}"; do is_ready "$i" || return 1; done
@@ -197,7 +232,7 @@ leader_index() { # prints the index of the leader, or nothing
 find_leader() { until_true 10 leader_index; } # the same, once there is one
 
 has_voters() { # node, COUNT: in its list of members
-    [ "$(curl -s -m 5 "$(url "$1")/-/members" | grep -oE '"membership": ?"voter"' | wc -l)" = "$2" ]
+    [ "$(body_of "$1" /-/members | grep -oE '"membership": ?"voter"' | wc -l)" = "$2" ]
 }
 
 same_digests() { # of three nodes

@@ -42,11 +42,4 @@ secure_etcd_cluster() { secure_init "$1" && with_etcd && start_all && until_true
 
 as_root() { curl -sS -m 10 --oauth2-bearer "$root_token" "$@" 2>&1; }
 
-field() { # node, name: a field of /-/status
-    as_root "$(url "$1")/-/status" | /usr/bin/python3 -S -c '
-import json, sys
-try:
-    print(json.load(sys.stdin)[sys.argv[1]])
-except Exception:
-    print("?")' "$2"
-}
+field() { field_of "$(as_root "$(url "$1")/-/status")" "$2"; } # node, name: a field of /-/status

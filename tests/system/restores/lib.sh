@@ -22,7 +22,7 @@ serves() { # WHAT
     until_true 30 all_ready
     is "$1" 0 $?
 }
-has_said() { curl -s -m 5 "$(url "$1")/-/$2" | grep -qE -- "$3"; }
+has_said() { grep -qE -- "$3" <<<"$(body_of "$1" "/-/$2")"; }
 says() { # WHAT, node index, PATTERN [PATH]: in the answer of /-/ready, or of /-/PATH
     until_true 20 has_said "$2" "${4:-ready}" "$3"
     like "$1" "$3" "$(curl -s -m 5 "$(url "$2")/-/${4:-ready}")"
