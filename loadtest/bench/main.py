@@ -30,7 +30,7 @@ from gray_faults import FAULTS
 from groups import BASE, GROUPS, OURS, Bench
 from load import BUILD
 
-LAST_RELEASE = "bb73c27"  # 0.6.0
+LAST_RELEASE = "f92b13d"  # 0.7.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 PROJECTION = "Calculated limits"
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(

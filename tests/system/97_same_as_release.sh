@@ -1,17 +1,24 @@
 #!/usr/bin/env bash
-# The same commands and requests go to releases 0.5.0 and 0.6.0 and to this build, and the earlier commands to this
-# build's nodes. Each difference in exit codes, statuses, fields or output must be listed in tests/released/same.
+# The same commands and requests go to the last release and to this build, and the earlier commands to this build's
+# nodes. Each difference in exit codes, statuses, fields or output must be listed in tests/released/same.
+# RELEASES names the releases to compare with, newest first.
 # needs: releases
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 same=$here/../released/same
-declare -A programs=([current]=$consens)
-programs[0.5.0]=$("$here/../released/build.sh" 4ccf815) || exit 1
-programs[0.6.0]=$("$here/../released/build.sh" bb73c27) || exit 1
+declare -A COMMITS=([0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
+read -ra releases <<<"${RELEASES:-0.7.0}"
+
 # The runs of each script. mixed-RELEASE has the commands of that release, and the nodes of this build.
-whole='0.5.0 0.6.0 current' mixed='mixed-0.5.0 mixed-0.6.0'
-declare -A runs=([commands]="$whole $mixed" [secure]="$whole $mixed" [cluster]="$whole $mixed" [offline]=$whole
-    [http]=$whole [etcd]=$whole [msgpack]=$whole [data]=$whole [added-in-0.6.0]='0.6.0 current mixed-0.6.0')
+declare -A programs=([current]=$consens) runs=()
+for release in "${releases[@]}"; do
+    programs[$release]=$("$here/../released/build.sh" "${COMMITS[$release]}") || exit 1
+    for script in offline http etcd msgpack data; do runs[$script]+="$release "; done
+    for script in commands secure cluster added-in-0.6.0 added-in-0.7.0; do
+        [[ $script == added-in-* && $release < ${script#added-in-} ]] || runs[$script]+="$release mixed-$release "
+    done
+done
+for script in "${!runs[@]}"; do runs[$script]+=current; done
 scripts=("${!runs[@]}")
 cd "$work" || exit 1
 free_ports $((5 * ${#scripts[@]}))
@@ -40,10 +47,12 @@ compare() { # WHAT LIST EARLIER CURRENT [OTHER-LIST...]
     "$same/compare.py" "${@:2}"
     is "$1: all differences are on the lists" 0 $?
 }
-compare 'since 0.6.0' "$same/since-0.6.0.txt" 0.6.0 current
-compare 'since 0.5.0' "$same/since-0.5.0.txt" 0.5.0 current "$same/since-0.6.0.txt"
-compare "0.6.0's commands" "$same/commands-of-0.6.0.txt" 0.6.0 mixed-0.6.0 "$same/since-0.6.0.txt"
-compare "0.5.0's commands" "$same/commands-of-0.5.0.txt" 0.5.0 mixed-0.5.0 "$same"/since-*.txt
+for release in "${releases[@]}"; do
+    lists=() # of this release, and of the later ones
+    for later in "${!COMMITS[@]}"; do [[ $later < $release ]] || lists+=("$same/since-$later.txt"); done
+    compare "since $release" "$same/since-$release.txt" "$release" current "${lists[@]}"
+    compare "$release's commands" "$same/commands-of-$release.txt" "$release" "mixed-$release" "${lists[@]}"
+done
 
 # Each command of the help, and each subcommand of its usage lines, such as `member rm|promote`.
 subcommands() { # program
@@ -53,7 +62,7 @@ subcommands() { # program
         "$1" help "$command" | grep -oP "^(usage:| {6}) consens $command \\K[a-z|]+" | tr '|' '\n' | sed "s/^/$command /"
     done
 }
-for release in 0.5.0 0.6.0; do
+for release in "${releases[@]}"; do
     subcommands "${programs[$release]}" >all
     like "$release has $(wc -l <all) commands and subcommands" '^member demote$' "$(<all)"
     is "... and each has run against this build's nodes, or needs none" '' "$(while read -r command; do
@@ -64,7 +73,8 @@ done
 # notices WHAT SCRIPT SED: the comparison fails once this edit is made to the results.
 notices() {
     rm -rf edited && cp -r current edited && sed -i "$3" "edited/$2"
-    like "the comparison notices $1" "^(changed|added) :: $2: " "$("$same/compare.py" "$same/since-0.6.0.txt" 0.6.0 edited)"
+    like "the comparison notices $1" "^(changed|added) :: $2: " \
+        "$("$same/compare.py" "$same/since-$release.txt" "$release" edited "${lists[@]}")"
 }
 notices 'another exit code' commands 's/"exit": 3/"exit": 4/'
 notices 'another escape in the output of watch' commands 's/a\\\\x20b/a b/'

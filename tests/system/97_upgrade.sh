@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A secure cluster of 0.6.0 is upgraded node by node and returns, while a client with a token writes, renews a lease of
+# A secure cluster of 0.7.0 is upgraded node by node and returns, while a client with a token writes, renews a lease of
 # etcd's API and holds a lock. The earlier release opens all that this one has written, as long as it has the cluster's
 # level. FROM=COMMIT chooses another release.
 # needs: releases
@@ -7,9 +7,9 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-earlier=$("$here/../released/build.sh" "${FROM:-bb73c27}") || exit 1
+earlier=$("$here/../released/build.sh" "${FROM:-f92b13d}") || exit 1
 release=$("$earlier" version | cut -d' ' -f2)
-declare -A LEVELS=([0.5.0]='5 5 5' [0.6.0]='6 6 6')
+declare -A LEVELS=([0.5.0]='5 5 5' [0.6.0]='6 6 6' [0.7.0]='6 6 6')
 current=$consens
 TTL=10
 cd "$work" || exit 1
