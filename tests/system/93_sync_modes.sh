@@ -21,3 +21,22 @@ deliver --mode 640
 is "with 640, so does the setgid directory's group, of which the owner is no member" 1- "$(readers)"
 deliver --mode 644
 is 'with 644, everybody does' 11 "$(readers)"
+
+said() { consens sync app/ "$1" --once --mode "$2" 2>&1 | paste -s; } # directory, mode
+can_read() { as 1002 2002 cat "$1/sub/a" 2>/dev/null || echo no; }
+mkdir -m 700 closed
+like 'a directory that excludes readers of --mode gets a warning' 'mode 700.*--mode 644.*chmod go\+rx' "$(said closed 644)"
+is '... only once, and stays closed' no "$(said closed 644)$(can_read closed)"
+chmod go+rx closed
+is '... until its advice is followed' 1 "$(said closed 644)$(can_read closed)"
+mkdir -m 750 later
+is 'no warning while the directory admits all readers' '' "$(said later 640)"
+like '... but one for a wider --mode' 'mode 750.*chmod o\+rx' "$(said later 644)"
+install -d -m 755 early early/d early/public && chgrp 2002 early && chmod g+s early
+like "a directory without its setgid parent's group gets a warning" 'keeps its group 0.*chgrp 2002' "$(said early/d 640)"
+chgrp 2002 early/d
+is '... whose advice helps' 1 "$(said early/d 640)$(can_read early/d)"
+is '... unless no reader depends on the group' 1 "$(said early/public 644)$(can_read early/public)"
+install -d -m 755 plain
+like "so does root's directory if the command has another group" 'chgrp 2002' \
+    "$(as 0 2002 ./program sync app/ plain --once --mode 640 2>&1)"

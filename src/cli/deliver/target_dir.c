@@ -311,6 +311,41 @@ report_repair(const struct target_dir *dir, uint64_t number, struct version_surv
     }
 }
 
+/* The administrator's permissions of DIR prevail, and may exclude readers that --mode admits. */
+static void warn_of_excluded(const struct target_dir *dir)
+{
+    struct stat own;
+    struct stat parent;
+    if (fstatat(dir->parent, dir->name, &own, 0) != 0 ||
+        fstat(dir->parent, &parent) != 0) {
+        return;
+    }
+    mode_t wanted = version_directory_mode(dir->file_mode);
+    mode_t missing = wanted & ~own.st_mode & (S_IXGRP | S_IXOTH);
+    if (missing != 0) {
+        report_line("sync",
+                    "warning: %s%s keeps its mode %o, which excludes readers that --mode "
+                    "%o admits; to admit them, run chmod %s+rx on it",
+                    dir->parent_path, dir->name, (unsigned)own.st_mode & 0777u,
+                    (unsigned)dir->file_mode,
+                    missing == S_IXGRP   ? "g"
+                    : missing == S_IXOTH ? "o"
+                                         : "go");
+    }
+    // Without a setgid parent, a group other than root's was probably chosen on purpose.
+    bool is_inherited = (parent.st_mode & S_ISGID) != 0;
+    gid_t group = is_inherited ? parent.st_gid : getegid();
+    if ((dir->file_mode & (S_IRGRP | S_IROTH)) == S_IRGRP && own.st_gid != group &&
+        (is_inherited || own.st_gid == 0)) {
+        report_line("sync",
+                    "warning: %s%s keeps its group %u, so --mode %o does not admit the "
+                    "group %u of %s; to admit it, run chgrp %u on the directory",
+                    dir->parent_path, dir->name, (unsigned)own.st_gid,
+                    (unsigned)dir->file_mode, (unsigned)group,
+                    is_inherited ? "the parent" : "this command", (unsigned)group);
+    }
+}
+
 /* Publishes a version, unless that of *number equals the tree. */
 static int make_equal(struct target_dir *dir,
                       const struct tree *tree,
@@ -330,6 +365,9 @@ static int make_equal(struct target_dir *dir,
     }
     if (error == 0 && present.number != 0) {
         report_repair(dir, present.number, present.survey);
+    }
+    if (error == 0 && is_outdated && present.base.is_model) {
+        warn_of_excluded(dir);
     }
     store_close_present(&present);
     return error;
