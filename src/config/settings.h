@@ -31,6 +31,7 @@ enum {
 #define SETTINGS_NAME_DEFAULT "n1" // of the node that CONSENS_HTTP alone describes
 
 struct as_etcd_given;
+struct error;
 struct fault_switch;
 struct keyring;
 struct takeover;
@@ -145,7 +146,10 @@ struct settings_source {
     bool is_offline; // only the node's directory is needed, which may then select it
     bool is_client;  // only addresses and the secret are needed: nothing is resolved
     char *const *variables; // like `environ`, for those of variables.h; or NULL
-    bool has_etcd_data;     // keys and values have the default limits of an etcd port
+    // Unless NULL, an invalid variable is skipped, and its error goes here. One that may name a
+    // cluster or its secret is never skipped.
+    struct error *out_skipped;
+    bool has_etcd_data; // keys and values have the default limits of an etcd port
     const struct as_etcd_given *as_etcd; // the node starts as etcd; or NULL
 };
 

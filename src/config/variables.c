@@ -70,6 +70,25 @@ static bool find(const struct settings_source *source,
     return out->value != NULL && !variables_is_of_service(out->name, out->value);
 }
 
+/*
+ * Without one of these variables, a command would turn to another node or stop encrypting. A path
+ * is no address, however: a script may keep the program's in CONSENS_CLIENT.
+ */
+static bool may_skip(const struct settings_source *source,
+                     const struct variable *variable,
+                     const struct error *error)
+{
+    const char *name = variable->name + strlen(PREFIX);
+    bool is_address = strcmp(name, "HTTP") == 0 || strcmp(name, "CLIENT") == 0 ||
+                      strcmp(name, "CLIENT_SECURE") == 0;
+    if (source->out_skipped == NULL || strcmp(name, "SECRET") == 0 ||
+        (is_address && variable->value[0] != '/')) {
+        return false;
+    }
+    *source->out_skipped = *error;
+    return true;
+}
+
 static bool take_switch(const struct settings_source *source,
                         const char *name,
                         bool *out_is_on,
@@ -100,7 +119,8 @@ bool variables_apply(const struct settings_source *source,
                         strcmp(key->path, "server/data") == 0);
         if (applies && find(source, key, &variable) &&
             !schema_apply_text(key->path, variable.value, variable.name, settings,
-                               out_error)) {
+                               out_error) &&
+            !may_skip(source, &variable, out_error)) {
             return false;
         }
     }
@@ -118,7 +138,8 @@ bool variables_apply_to_node(const struct settings_source *source,
         struct variable variable;
         if (schema_is_node_key(key) && find(source, key, &variable) &&
             !schema_apply_to_node(key->path, variable.value, variable.name, node,
-                                  out_error)) {
+                                  out_error) &&
+            !may_skip(source, &variable, out_error)) {
             return false;
         }
     }

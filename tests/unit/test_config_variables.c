@@ -259,6 +259,24 @@ static void a_single_node_does_not_depend_on_the_host_name(void **state)
     assert_refused(LOAD("HTTP=127.0.0.1:3000", "JOIN=1"), "unset CONSENS_JOIN");
 }
 
+static void a_command_skips_no_variable_that_may_name_its_cluster(void **state)
+{
+    (void)state;
+    struct error skipped = {0};
+    const struct settings_source command = {.is_client = true,
+                                            .is_any_node = true,
+                                            .out_skipped = &skipped};
+    assert_refused(LOAD_WITH(command, "HTTP=http://kv-0:3000"), "CONSENS_HTTP");
+    assert_refused(LOAD_WITH(command, "CLIENT=kv-0:23000"), "CONSENS_CLIENT");
+    assert_refused(LOAD_WITH(command, "CLIENT_SECURE=kv-0:23000"),
+                   "CONSENS_CLIENT_SECURE");
+    assert_string_equal(skipped.text, "");
+    assert_int_equal(
+        LOAD_WITH(command, THREE, "MAX_LEVEL=x", "CLIENT=/bin/consens", "ETCD=1"), 0);
+    assert_int_equal(settings.node_count, 3);
+    assert_non_null(strstr(skipped.text, "CONSENS_ETCD"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +292,7 @@ int main(void)
         cmocka_unit_test(an_unlisted_node_needs_join_and_never_has_the_first_seat),
         cmocka_unit_test(a_list_of_one_takes_the_variables_of_a_longer_one),
         cmocka_unit_test(a_single_node_does_not_depend_on_the_host_name),
+        cmocka_unit_test(a_command_skips_no_variable_that_may_name_its_cluster),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

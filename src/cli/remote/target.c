@@ -147,13 +147,13 @@ bool target_overrides_root(const struct target_options *options)
 /* ---- the settings ------------------------------------------------------------------ */
 
 /*
- * PORT and CLUSTER do not count: many applications have variables of these names. The server's
- * other variables count only if they are valid, because a script may use their names too.
- * CONSENS_SECRET always counts, so that a mistake never turns encryption off.
+ * PORT and CLUSTER do not count: many applications have variables of these names. A script may use
+ * the names of the server's other variables too, so invalid ones are skipped where that is safe.
  */
-static bool load_settings(const struct sources *sources,
-                          struct settings *out,
-                          struct error *out_error)
+static bool load_with_variables(const struct sources *sources,
+                                struct settings *out,
+                                struct error *out_skipped,
+                                struct error *out_error)
 {
     struct settings_environment environment = {0};
     struct settings_source server;
@@ -164,22 +164,43 @@ static bool load_settings(const struct sources *sources,
         .nodes = server.nodes,
         .secret = sources->is_secret_option ? sources->secret : NULL,
         .variables = server.variables,
+        .out_skipped = out_skipped,
         .is_any_node = true,
         .is_client = true};
-    const struct settings_source bare = {.file = sources->config,
-                                         .node =
-                                             sources->config != NULL ? server.node : NULL,
-                                         .secret = sources->secret,
-                                         .is_any_node = true,
-                                         .is_client = true};
+    return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
+}
+
+/*
+ * For a command that needs no variable to find its nodes, and so can do without them all.
+ * CONSENS_SECRET always counts, so that a mistake never turns encryption off.
+ */
+static bool load_settings(const struct sources *sources,
+                          struct settings *out,
+                          struct error *out_error)
+{
+    char node[ENVIRONMENT_TEXT_BYTES];
+    const struct settings_source bare = {
+        .file = sources->config,
+        .node = sources->config != NULL ? environment_read("CONSENS_NODE", node) : NULL,
+        .secret = sources->secret,
+        .is_any_node = true,
+        .is_client = true};
     struct error ignored = {0};
-    int code = settings_load(&source, out, out_error->text, sizeof out_error->text);
-    if (code != CLI_USAGE ||
-        settings_load(&bare, out, ignored.text, sizeof ignored.text) != 0) {
-        return code == 0;
+    return load_with_variables(sources, out, &ignored, out_error) ||
+           settings_load(&bare, out, ignored.text, sizeof ignored.text) == 0;
+}
+
+/* Only the variables can name the nodes. The default node may belong to another cluster. */
+static bool load_without_file(const struct sources *sources,
+                              struct settings *out,
+                              struct error *out_error)
+{
+    struct error skipped = {0};
+    if (!load_with_variables(sources, out, &skipped, out_error)) {
+        return false;
     }
-    if (sources->config == NULL && sources->endpoints == NULL) {
-        log_message("consens: ignoring the server's variables: %s", out_error->text);
+    if (skipped.text[0] != '\0') {
+        log_message("consens: ignoring an invalid variable: %s", skipped.text);
     }
     return true;
 }
@@ -433,7 +454,8 @@ static bool read_own_endpoints(const struct sources *sources,
                                struct error *out_error)
 {
     char list[ENDPOINTS_BYTES];
-    if (!load_settings(sources, out_settings, out_error)) {
+    if (sources->config != NULL ? !load_settings(sources, out_settings, out_error)
+                                : !load_without_file(sources, out_settings, out_error)) {
         return false;
     }
     if (!out_settings->is_file_cluster && sources->config != NULL) {
