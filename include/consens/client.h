@@ -223,6 +223,7 @@ struct consens_item {
     // In events, with consens_request_set_prev_item(): the key before the change. NULL: it did not
     // exist, or the change is part of a resync.
     const struct consens_item *previous;
+    uint64_t lease; // of etcd's API, in the results of a txn; 0: none, or not reported
 };
 
 struct consens_result { // of one operation of a txn

@@ -142,6 +142,8 @@ enum option_form { // in msgpack; in HTTP and on the command line
     X(HEARTBEAT, "heartbeat_ms", TAKES_SINCE, FORM_DURATION, CLIENT_HEARTBEAT_MIN_MS,    \
       CLIENT_HEARTBEAT_MAX_MS, NUMBER(watching.heartbeat_ms),                            \
       HTTP("heartbeat", NO_HEADER, 0), NO_CLI)                                           \
+    X(LEASES, "leases", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                      \
+      BOOL(wants_leases), NO_HTTP, NO_CLI)                                               \
     X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
 // clang-format on
 

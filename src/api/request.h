@@ -121,6 +121,7 @@ struct request {
     struct watching watching;
     // It comes from etcd's API: README.md lists the effects.
     bool is_etcd;
+    bool wants_leases; // the items of a list have their leases
     // The client takes long keys in responses. Otherwise the port sets the second flag.
     bool wants_long_keys;
     bool needs_short_keys;

@@ -492,17 +492,17 @@ static void refuse(struct calls *calls,
         refusal.answer.applied = CONSENS_APPLIED_NO;
         is_again = true;
     }
-    bool flips = tries_must_flip_long_keys(future, response->result.status);
-    call->flips_long_keys ^= flips;
-    if (response->result.status == CS_MALFORMED && !flips && !call->omits_preference &&
-        future->request->base.past.preferred != 0) {
+    bool is_amended = tries_amend(future, response->result.status);
+    if (response->result.status == CS_MALFORMED && !is_amended &&
+        !call->omits_preference && future->request->base.past.preferred != 0) {
         call->omits_preference = true; // a node before release 0.4.0
         outcome_fini(&refusal);
         schedule_retry(calls, call, now_ms);
         return;
     }
-    if (flips || (response->result.status == CS_TOO_LARGE && call->is_merged &&
-                  !request_is_write(future->request))) { // for the batch, but not alone
+    if (is_amended ||
+        (response->result.status == CS_TOO_LARGE && call->is_merged &&
+         !request_is_write(future->request))) { // for the batch, but not alone
         outcome_fini(&refusal);
         call->state = CALL_WAITING;
         call->due_ms = now_ms;

@@ -67,7 +67,8 @@ struct call { // the I/O thread's state of one request
     bool is_held;             // the node may hold the last try: cancel it if unneeded
     bool is_in_doubt;         // an earlier try may have been applied, or may still be
     bool omits_preference;    // a node has rejected prefer_revision
-    bool flips_long_keys;     // see tries_must_flip_long_keys()
+    bool omits_leases;        // a node before release 0.8.0 has rejected that option
+    bool flips_long_keys;     // see tries_amend()
     bool is_merged;           // the last try is in a batch
     struct outcome outcome;   // of the last refused try; once completed, of the call
 };

@@ -178,6 +178,7 @@ static struct consens_item keep_item(uint8_t **at, const struct response_item *i
         .ttl_ms = item->ttl_ms,
         .owner = keep_if_any(at, item->owner),
         .owner_bytes = item->owner.bytes,
+        .lease = item->lease,
     };
 }
 

@@ -198,12 +198,26 @@ static bool sends_long_keys(const struct consens_future *future)
            future->call.flips_long_keys == (op == OP_GET || op == OP_HEAD);
 }
 
-bool tries_must_flip_long_keys(const struct consens_future *future, enum cs_status status)
+static bool must_flip_long_keys(const struct consens_future *future,
+                                enum cs_status status)
 {
     return sends_long_keys(future)
                ? status == CS_MALFORMED
                : status == CS_KEY_TOO_LONG && !request_is_write(future->request) &&
                      request_may_get_long_keys(future->request);
+}
+
+bool tries_amend(struct consens_future *future, enum cs_status status)
+{
+    struct call *call = &future->call;
+    if (status == CS_MALFORMED && future->request->base.wants_leases &&
+        !call->omits_leases) {
+        call->omits_leases = true;
+        return true;
+    }
+    bool flips = must_flip_long_keys(future, status);
+    call->flips_long_keys ^= flips;
+    return flips;
 }
 
 void tries_describe(const struct tries *tries,
@@ -220,6 +234,7 @@ void tries_describe(const struct tries *tries,
     wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire->watching = call->position;
     wire->past.preferred = call->omits_preference ? 0 : wire->past.preferred;
+    wire->wants_leases &= !call->omits_leases;
     wire->wants_long_keys = sends_long_keys(future);
     if (request_needs_once(future->request)) {
         struct slot_key *once = &out_message->once;

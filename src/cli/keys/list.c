@@ -144,7 +144,8 @@ static void check_revision(struct list_output *listing, const struct consens_ans
     }
 }
 
-/* A page only says that some key has a lease, so each key is asked. Returns the exit code. */
+/* The page of a node before release 0.8.0 only says that some key has a lease, so each key is
+ * asked. Returns the exit code. */
 static int put_with_leases(struct list_output *listing,
                            const struct consens_answer *page,
                            uint32_t from)
@@ -193,15 +194,16 @@ static int print_count(void *context, const struct consens_answer *page)
 static int print_page(void *context, const struct consens_answer *page)
 {
     struct list_output *listing = context;
-    bool has_leases = listing->shows_leases && page->lease != 0;
+    bool lacks_leases = listing->shows_leases && page->lease != 0;
     int code = CLI_OK;
     check_revision(listing, page);
-    for (uint32_t i = 0; has_leases && i < page->item_count && code == CLI_OK;
+    for (uint32_t i = 0; lacks_leases && i < page->item_count && code == CLI_OK;
          i += HEADS_AT_ONCE) {
         code = put_with_leases(listing, page, i);
     }
-    for (uint32_t i = 0; !has_leases && i < page->item_count; i++) {
-        const struct response_item item = items_convert(page->items[i]);
+    for (uint32_t i = 0; !lacks_leases && i < page->item_count; i++) {
+        struct response_item item = items_convert(page->items[i]);
+        item.lease = page->items[i]->lease;
         put_item(listing, &item);
     }
     write_out(listing);
@@ -325,7 +327,7 @@ int cli_run_list(struct remote *remote)
 
 int cli_run_export(struct remote *remote)
 {
-    struct key_scan scan = {0};
+    struct key_scan scan = {.wants_leases = true};
     if (!cli_allow_arguments(remote->command, &remote->arguments, 1,
                              "it takes one prefix and writes to stdout")) {
         return CLI_USAGE;

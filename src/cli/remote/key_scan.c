@@ -1,6 +1,7 @@
 #include "cli/remote/key_scan.h"
 
 #include "cli/commands.h"
+#include "client/request.h"
 
 #include <string.h>
 
@@ -15,6 +16,9 @@ static consens_request_t *request_list(const struct remote *remote,
     consens_request_t *request = consens_request_list(prefix, strlen(prefix));
     if (scan->is_keys_only) {
         consens_request_set_keys_only(request);
+    }
+    if (scan->wants_leases) {
+        request_set_option(request, OPTION_LEASES, (struct option_value){0});
     }
     if (remote->values[OPTION_DELIMITER] != NULL && !remote->shows_sizes) {
         consens_request_set_delimiter(request, remote->values[OPTION_DELIMITER][0]);

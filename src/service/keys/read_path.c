@@ -26,6 +26,7 @@ static struct read read_of(const struct request *request)
                          .past = past,
                          .user = request->command.user,
                          .is_etcd = request->is_etcd,
+                         .wants_leases = request->wants_leases,
                          .page_bytes = request->caller.scan.page_bytes,
                          .scan_flags = request->caller.scan.flags};
 }

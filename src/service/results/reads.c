@@ -125,7 +125,7 @@ struct page_query read_query(const struct read *read)
             .range = {op->key, op->end},
             .listing = op->listing,
             .bytes_max = read->page_bytes != 0 ? read->page_bytes : LIMIT_LIST_BYTES,
-            .has_leases = read->is_etcd,
+            .has_leases = read->is_etcd || read->wants_leases,
             .wants_last = (read->scan_flags & SCAN_WANTS_LAST) != 0,
             .omits_values = (read->scan_flags & SCAN_OMITS_VALUES) != 0};
     }
@@ -155,7 +155,7 @@ struct response read_conclude(const struct replica *replica,
         response.has_more = page->has_more;
         response.result.value = items;
         response.page = &memory->page;
-        response.result.lease = page->lease;
+        response.result.lease = read->wants_leases ? 0 : page->lease;
         response.result.has_count = read->op.listing.counts;
         response.result.count = read->op.listing.counts ? page->count : 0;
     } else if (page->item_count == 0) {

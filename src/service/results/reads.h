@@ -17,6 +17,7 @@ struct read { // the part of a request that determines its result
     struct past past;
     uint64_t user;
     bool is_etcd;
+    bool wants_leases;
     uint32_t page_bytes; // these two: as in struct scan_step
     uint32_t scan_flags;
 };
