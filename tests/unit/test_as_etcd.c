@@ -266,7 +266,10 @@ static void variables_without_effect_are_named_without_their_values(void **state
     assert_string_equal(settings.nodes[0].name, "a");
     assert_logged("ETCD_VERSION=3.5 ETCD_ROOT_PASSWORD=hush",
                   "names=\"ETCD_VERSION,ETCD_ROOT_PASSWORD\"");
+    assert_has(run.err, "warn event=password_unused names=\"ETCD_ROOT_PASSWORD\" "
+                        "meaning=\"this variable protects nothing");
     assert_null(strstr(run.err, "hush"));
+    assert_logged("ETCD_ROOT_PASSWORD_FILE=/run/a", "warn event=password_unused");
     assert_logged(
         "ETCD_CLIENT_CERT_AUHT=1",
         "warn event=settings_misspelt names=\"ETCD_CLIENT_CERT_AUHT (client-cert-auth?)");

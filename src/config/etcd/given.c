@@ -349,6 +349,19 @@ read_variables(char *const *at, struct as_etcd_given *given, struct error *out_e
     return true;
 }
 
+// Bitnami's image reads these in its start script.
+static void note_passwords(char *const *at, struct as_etcd_given *given)
+{
+    for (; *at != NULL; at++) {
+        struct variable variable;
+        if (read_variable(*at, &variable) &&
+            (strcmp(variable.name, "ETCD_ROOT_PASSWORD") == 0 ||
+             strcmp(variable.name, "ETCD_ROOT_PASSWORD_FILE") == 0)) {
+            as_etcd_list_add(&given->passwords, variable.name);
+        }
+    }
+}
+
 /* ---- the file ---- */
 
 static const char *find_file(char *const *variables, const struct as_etcd_given *given)
@@ -424,6 +437,7 @@ bool as_etcd_gather(char *const *arguments,
     if (out_given->wants_help || out_given->wants_version) {
         return true;
     }
+    note_passwords(variables, out_given);
     const char *path = find_file(variables, out_given);
     if (path[0] == '\0') {
         return read_variables(variables, out_given, out_error);

@@ -31,10 +31,11 @@ struct as_etcd_given {
     uint32_t used_bytes;
     char texts[AS_ETCD_VALUES_BYTES];
     // For the log: names, separated by commas.
-    struct error unknown;  // variables and keys that are no settings
-    struct error misspelt; // those among them that resemble a protecting setting
-    struct error shadowed; // variables that a flag overrides
-    struct error dropped;  // flags and variables that the file replaces
+    struct error unknown;   // variables and keys that are no settings
+    struct error misspelt;  // those among them that resemble a protecting setting
+    struct error shadowed;  // variables that a flag overrides
+    struct error dropped;   // flags and variables that the file replaces
+    struct error passwords; // variables with which other images of etcd turn auth on
 };
 
 /* `arguments` and `variables` end with NULL. The first argument is a flag, not the program. */

@@ -169,6 +169,10 @@ void as_etcd_report_sources(const struct as_etcd_given *given)
     }
     report(LOG_LEVEL_INFO, "settings_unknown", &given->unknown,
            "etcd has no such settings, so they are ignored");
+    report(LOG_LEVEL_WARN, "password_unused", &given->passwords,
+           "this variable protects nothing: it sets no password, and every client has "
+           "all rights until auth is enabled. Add the user root with etcdctl, run "
+           "etcdctl auth enable, and remove the variable");
     report(LOG_LEVEL_WARN, "settings_misspelt", &given->misspelt,
            "these are ignored, and protect nothing; correct or remove them");
     report(LOG_LEVEL_WARN, "variables_overridden", &given->shadowed,
