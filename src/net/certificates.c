@@ -31,6 +31,7 @@ struct certificates {
     pthread_mutex_t lock;
     SSL_CTX *context;            // changes under the lock
     _Atomic uint64_t generation; // of `client_cas`; changes after `context`
+    atomic_bool has_kept_ca;     // in their last change; changes before `generation`
     // For the thread that refreshes:
     struct identity identity;
     STACK_OF(X509) * client_cas; // NULL: not set
@@ -122,6 +123,18 @@ static bool load_identity(struct certificates *all,
     return true;
 }
 
+static bool have_common_ca(const STACK_OF(X509) * left, const STACK_OF(X509) * right)
+{
+    for (int i = 0; i < sk_X509_num(left); i++) {
+        for (int k = 0; k < sk_X509_num(right); k++) {
+            if (X509_cmp(sk_X509_value(left, i), sk_X509_value(right, k)) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 // A blank file is valid, so that the last CA can be removed.
 static bool load_client_cas(struct certificates *all,
                             const struct pem_file *file,
@@ -142,6 +155,7 @@ static bool load_client_cas(struct certificates *all,
         all->crls = earlier_crls;
         return false;
     }
+    atomic_store(&all->has_kept_ca, have_common_ca(all->client_cas, client_cas));
     pem_free_crls(earlier_crls);
     pem_free_certificates(all->client_cas);
     all->client_cas = client_cas;
@@ -375,6 +389,8 @@ void certificates_verify(struct certificates *certificates,
         (verdict->generation == generation && now_s <= verdict->until_s)) {
         return;
     }
+    verdict->may_be_renewed =
+        verdict->generation == generation || atomic_load(&certificates->has_kept_ca);
     verdict->generation = generation;
     CHECK(pthread_mutex_lock(&certificates->lock) == 0);
     verdict->result =

@@ -40,6 +40,9 @@ struct verdict {         // on a client's certificate
     uint64_t generation; // of the CAs
     int64_t until_s;     // when to verify again
     int result;          // X509_V_OK or the reason; a failure is final
+    // After a failure: the client may already have a valid certificate for its next connection.
+    // False if the CAs were all withdrawn at once, which no certificate outlasts.
+    bool may_be_renewed;
 };
 
 /* Verifies the client's certificate again if the CAs have changed, or its time is up. */

@@ -303,8 +303,9 @@ bool tls_check_client(struct tls *tls, struct refusal *out_refusal)
     certificates_verify(tls->certificates, tls->ssl, clock_wall_s(), &tls->verdict);
     return tls->verdict.result == X509_V_OK ||
            refuse_and_close(
-               out_refusal, CS_UNAUTHORIZED,
-               "the client certificate is no longer valid: %s",
+               out_refusal, tls->verdict.may_be_renewed ? CS_TIMED_OUT : CS_UNAUTHORIZED,
+               "the client certificate is no longer valid: %s. "
+               "Connect again with a new one",
                tls_log_distrust(tls->verdict.result,
                                 certificates_settings(tls->certificates)->as_etcd.is_on));
 }

@@ -59,7 +59,10 @@ void tls_end(struct tls *tls);
  * certificate, or if a CN is no credential on this node, the view's data is NULL.
  */
 struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_BYTES]);
-/* False if the client has a certificate that is no longer valid. `tls` may be NULL. */
+/*
+ * False if the client has a certificate that is no longer valid. The refusal is retryable if the
+ * client may have renewed it, which its next handshake shows. `tls` may be NULL.
+ */
 bool tls_check_client(struct tls *tls, struct refusal *out_refusal);
 
 #endif

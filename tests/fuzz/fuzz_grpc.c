@@ -57,7 +57,8 @@ static void take_step(struct session *session, struct input *input, struct cs_bu
         session_drain(session, "drained");
         break;
     case 2:
-        session_distrust(session, "expired");
+        session_distrust(
+            session, &(struct refusal){.status = CS_UNAUTHORIZED, .detail = "withdrawn"});
         break;
     case 3:
         session_stop(session);

@@ -236,15 +236,41 @@ static void a_call_behind_goaway_does_not_run(void **state)
     put_call(3, "grpc-timeout=1S", 1);
     put_header(5, "/Watch", "");
     send_unread();
-    session_distrust(&session, "expired");
+    session_distrust(&session,
+                     &(struct refusal){.status = CS_UNAUTHORIZED, .detail = "withdrawn"});
     put_call(7, "", 1);
-    assert_string_equal(talk(), "5 goaway 0;5 fields 200 16 expired;5 reset 0;");
+    assert_string_equal(talk(), "5 goaway 0;5 fields 200 16 withdrawn;5 reset 0;");
     assert_int_equal(fake.request_count, 2);
     pass_time(1000);
     assert_string_equal(talk(), "3 fields 200 4 context deadline exceeded;");
     fake.is_held = false;
     assert_string_equal(talk(), "1 fields 200;1 data 8;1 fields 0;");
     assert_true(session_is_over(&session));
+}
+
+static void a_client_that_may_have_a_new_certificate_can_resume(void **state)
+{
+    (void)state;
+    start(false);
+    put_header(1, "/Watch", "");
+    send_unread();
+    session_distrust(&session,
+                     &(struct refusal){.status = CS_TIMED_OUT, .detail = "expired"});
+    assert_string_equal(talk(), "1 goaway 0;1 fields 200 14 expired;1 reset 0;");
+}
+
+static void a_node_that_stops_lets_the_client_repeat_a_login(void **state)
+{
+    (void)state;
+    start(false);
+    fake.is_held = true;
+    put_header(1, "/Login", "");
+    put_data(1, END, message_of(1, 1));
+    put_call(3, "", 1);
+    send_unread();
+    session_stop(&session);
+    assert_string_equal(
+        talk(), "3 goaway 0;1 reset 7;3 fields 200 14 etcdserver: request timed out;");
 }
 
 static void a_stranger_can_cancel_all_calls_but_not_endlessly(void **state)
@@ -457,6 +483,8 @@ int main(void)
         TEST(without_memory_a_stream_is_refused_and_a_call_is_served),
         TEST(a_stranger_has_little_time),
         TEST(a_call_behind_goaway_does_not_run),
+        TEST(a_client_that_may_have_a_new_certificate_can_resume),
+        TEST(a_node_that_stops_lets_the_client_repeat_a_login),
         TEST(a_stranger_can_cancel_all_calls_but_not_endlessly),
         TEST(the_largest_stranger_is_closed_at_their_limit_of_memory),
         TEST(the_threads_replace_strangers_drain_and_stop),

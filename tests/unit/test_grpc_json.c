@@ -214,7 +214,8 @@ static void a_lost_certificate_ends_all_but_a_running_request(void **state)
     put_request(5, "/echo", "", 0);
     put_header(7, "/echo", "content-type=a");
     send_unread();
-    session_distrust(&session, "expired");
+    session_distrust(&session,
+                     &(struct refusal){.status = CS_UNAUTHORIZED, .detail = "withdrawn"});
     assert_string_equal(
         talk(), "7 goaway 0;3 reset 2;7 fields 401;7 window 1073741824;1 data 5;");
     fake_json.is_held = false;

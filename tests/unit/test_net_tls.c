@@ -153,7 +153,7 @@ static const struct http_reply *respond(void *state)
     *reply =
         (struct http_reply){.status = 200, .content_fields = "", .body = request->body};
     if (request->refusal != NULL) {
-        reply->status = request->refusal->status == CS_UNAUTHORIZED ? 401 : 400;
+        reply->status = status_http(request->refusal->status);
         reply->body = view_of_text(request->refusal->detail);
     } else if (view_is_text(request->path, "/who")) {
         reply->body = request->client_name.data != NULL
@@ -501,9 +501,9 @@ static void removing_a_ca_ends_all_that_its_clients_have_open(void **state)
     await_count(&open_count, 0);
     expect_reply(waiting, "HTTP/1.1 200", ""); // its outcome, not a refusal
     send_text(kept, GET("/who"));
-    expect_reply(kept, "HTTP/1.1 401",
+    expect_reply(kept, "HTTP/1.1 503", // it may have one from the CA that remains
                  "the client certificate is no longer valid: no CA in "
-                 "server/tls/client-ca has issued it");
+                 "server/tls/client-ca has issued it. Connect again with a new one");
     expect_end(kept, 0);
     expect_end(prepare("alice"), SSL_R_TLSV1_ALERT_UNKNOWN_CA);
     expect_who(other, "bob");

@@ -181,9 +181,12 @@ static uint64_t count_waited_ms(const struct exchange *exchange)
     return exchange->stream->session->hub->now_ms - exchange->since_ms;
 }
 
-static bool refuse_distrusted(struct refusal *refusal)
+static bool refuse_distrusted(struct exchange *exchange)
 {
-    return refuse(refusal, CS_UNAUTHORIZED, "the client certificate is no longer valid");
+    return refuse(
+        &exchange->refusal,
+        exchange->stream->session->may_reconnect ? CS_TIMED_OUT : CS_UNAUTHORIZED,
+        "the client certificate is no longer valid. Connect again with a new one");
 }
 
 static bool plan(struct exchange *exchange)
@@ -303,7 +306,7 @@ static bool prepare(struct exchange *exchange)
     const struct session *session = exchange->stream->session;
     bool goes_on = false;
     if (session->is_distrusted) {
-        (void)refuse_distrusted(&exchange->refusal);
+        (void)refuse_distrusted(exchange);
     } else if (atomic_load(&session->hub->is_stopping)) {
         (void)refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
     } else if (exchange->phase == PLANNING) {
@@ -426,7 +429,7 @@ static bool read_source(struct exchange *exchange)
     struct stream *stream = exchange->stream;
     struct http_stream *source = exchange->source;
     if (stream->session->is_distrusted && exchange->refusal.status == CS_OK) {
-        (void)refuse_distrusted(&exchange->refusal);
+        (void)refuse_distrusted(exchange);
         source->refuse(source, &exchange->refusal);
     }
     if (!exchange->has_head) {

@@ -55,7 +55,7 @@ static void check_certificate(struct client *client)
 {
     struct refusal refusal = {0};
     if (!tls_check_client(client->channel->tls, &refusal)) {
-        session_distrust(&client->session, refusal_detail(&refusal));
+        session_distrust(&client->session, &refusal);
     }
 }
 

@@ -283,13 +283,15 @@ void session_drain(struct session *session, const char *reason)
     goaway_drain(session, reason);
 }
 
-void session_distrust(struct session *session, const char *reason)
+void session_distrust(struct session *session, const struct refusal *refusal)
 {
+    const char *reason = refusal_detail(refusal);
     struct stream *stream = NULL;
     if (session->is_distrusted) {
         return;
     }
     session->is_distrusted = true;
+    session->may_reconnect = status_is_retryable(refusal->status);
     goaway_log(session, NGHTTP2_NO_ERROR, reason);
     session_drain(session, reason);
     TAILQ_FOREACH(stream, &session->streams, siblings)
@@ -297,7 +299,9 @@ void session_distrust(struct session *session, const char *reason)
         if (stream->is_json) {
             state_wake(stream);
         } else if (!stream_is_undecided(stream)) {
-            (void)response_fail(stream, ETCD_UNAUTHENTICATED, "%s", reason);
+            (void)response_fail(
+                stream, session->may_reconnect ? ETCD_UNAVAILABLE : ETCD_UNAUTHENTICATED,
+                "%s", reason);
         }
     }
 }
@@ -313,8 +317,10 @@ void session_stop(struct session *session)
             state_wake(stream);
             continue;
         }
+        // A public method writes nothing. A login that times out ends its client's watches.
+        bool may_be_applied =
+            stream_is_undecided(stream) && !stream->fields.method->is_public;
         (void)response_fail(stream, ETCD_UNAVAILABLE, "etcdserver: %s",
-                            stream_is_undecided(stream) ? "request timed out"
-                                                        : "server stopped");
+                            may_be_applied ? "request timed out" : "server stopped");
     }
 }

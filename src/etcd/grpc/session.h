@@ -30,7 +30,7 @@ void session_tick(struct session *session);
 /* Sends GOAWAY: running calls go on, and the client repeats later ones on another connection. */
 void session_drain(struct session *session, const char *reason);
 /* Drains it, and ends all calls except those that await the outcome of a request. */
-void session_distrust(struct session *session, const char *reason);
+void session_distrust(struct session *session, const struct refusal *refusal);
 /* Drains it, and ends all calls. */
 void session_stop(struct session *session);
 

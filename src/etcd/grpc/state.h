@@ -150,6 +150,7 @@ struct session {
     bool is_asking;     // one of its requests counts in QUOTA_ASKING
     bool is_broken;     // it closes after one more attempt to send
     bool is_distrusted; // its certificate is no longer valid
+    bool may_reconnect; // ... but its client may have renewed it
     bool has_sent_data; // since the last tick
     bool has_drained;   // likewise: its full socket has taken more
     int32_t credit;
