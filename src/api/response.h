@@ -114,7 +114,7 @@ struct response {
     uint64_t term;        // rises with the leader's ballot
 
     // Only response_unpack() sets these, as a later release may send an unknown status.
-    bool is_retryable;
+    bool is_retryable; // but see response_asks_for_credential()
     enum cs_applied applied;
     struct cs_view word; // the status as it was sent; if unknown, CS_STATUS_COUNT above
     uint32_t result_count;
@@ -166,6 +166,15 @@ static inline bool response_proves_credential(enum cs_status status)
 {
     return response_is_result(status) || status == CS_FORBIDDEN ||
            status_applied(status) == CS_APPLIED_UNKNOWN;
+}
+
+/*
+ * True if the request was admitted, and has ended because users or keys have changed since. Its
+ * caller's credential may still be good, as at `auth enable`. A new request finds that out (U3).
+ */
+static inline bool response_asks_for_credential(const struct response *response)
+{
+    return response->result.status == CS_UNAUTHORIZED && response->is_retryable;
 }
 
 #endif

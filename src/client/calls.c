@@ -478,7 +478,10 @@ static void refuse(struct calls *calls,
     // In an expired session this try was not applied. Earlier tries may have been.
     bool is_unknown = response->applied != CS_APPLIED_NO && !is_expired &&
                       request_is_write(future->request);
-    bool may_repeat = is_unknown ? request_is_repeatable(future->request) : true;
+    // The next try may run as another user, who does not have the earlier tries' idempotency key.
+    bool may_repeat =
+        is_unknown ? request_is_repeatable(future->request)
+                   : !(call->is_in_doubt && response_asks_for_credential(response));
     bool is_again = (response->is_retryable ||
                      holds_may_move(call, response, calls->links.address_count)) &&
                     may_repeat && now_ms < future->deadline_ms;

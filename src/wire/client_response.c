@@ -335,8 +335,9 @@ static void put_error(struct writer_map *map, const struct response *response)
                                         : view_of_text(status_text(status)));
     put_text(map, "applied", view_of_text(is_unknown ? "unknown" : "no"));
     writer_put_key(map, "retryable");
-    (void)(status_is_retryable(status) ? msgpack_pack_true(&map->packer)
-                                       : msgpack_pack_false(&map->packer));
+    (void)(status_is_retryable(status) || response_asks_for_credential(response)
+               ? msgpack_pack_true(&map->packer)
+               : msgpack_pack_false(&map->packer));
     if (response->limit > 0) {
         writer_put_number(map, "limit", response->limit);
         writer_put_number(map, "actual", response->actual);

@@ -145,9 +145,8 @@ class Trial:
             drawer.granted = drawer.granted[-12:] + [(request.name, request.perm.key, request.perm.range_end)]
         elif method in ("AuthEnable", "AuthDisable"):
             drawer.is_enabled = method == "AuthEnable"
-        for login in drawer.logins:
-            login.is_outdated |= method == "AuthDisable"
         for login in drawer.logins + [owner for _, owner in self.watches if owner]:
+            login.is_outdated |= method == "AuthDisable"
             login.is_outdated |= method in ("UserDelete", "UserChangePassword") and login.name == request.name
 
     # ---- watches ----

@@ -92,7 +92,7 @@ def repeats_permission(trial, request):
 
 def ends_watch(trial, request, owner):
     """etcd checks a watch only at its start. Ours ends as soon as etcd would refuse its user a read of its range, and with that
-    user's password. It outlasts its login token."""
+    user's password or the login key. It outlasts the expiry of its login token."""
     if not trial.drawer.is_enabled:
         return False
     if owner is None or owner.is_outdated:

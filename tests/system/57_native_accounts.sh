@@ -10,10 +10,13 @@ free_ports 2
 at=http://127.0.0.1:${ports[1]} peer=http://127.0.0.1:$((ports[1] + 10000)) http=http://127.0.0.1:${ports[0]}
 client=tcp://127.0.0.1:$((ports[0] + 20000))
 export CONSENS_ENDPOINTS=$http
-CONSENS_HTTP=${http#*//} CONSENS_CLIENT=$client "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" \
-    --advertise-client-urls "$at" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" >node-0.log 2>&1 &
-pids[0]=$!
-until_true 30 curl -sf -o /dev/null "$http/-/ready"
+launch() {
+    CONSENS_HTTP=${http#*//} CONSENS_CLIENT=$client "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" \
+        --advertise-client-urls "$at" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" >>node-0.log 2>&1 &
+    pids[0]=$!
+    until_true 30 curl -sf -o /dev/null "$http/-/ready"
+}
+launch
 call() { curl -s -m 20 "$at/v3/auth/$1" -d "$2" ${3:+-H "Authorization: $3"}; } # PATH, JSON [TOKEN]
 log_in() { call authenticate "{\"name\": \"$1\", \"password\": \"$2\"}" | jq -r .token; }
 run() { timeout 20 "$consens" "$@" 2>&1 </dev/null; echo " exit $?"; }
@@ -78,6 +81,15 @@ is "a new password ends the command's watch" 6 $?
 until_true 20 grep -q unauthorized http.events
 is 'and that over HTTP' 0 $?
 is 'only the new one works' '401 200' "$(code -u "$app" "$http/app/k") $(code -u app:new "$http/app/k")"
+is_waiting() { [ "$(curl -s -u root:secret "$http/-/status" | jq .requests_waiting)" = 1 ]; }
+run put app/lock held --user app:new >out
+run lock app/lock --user app:new -- echo acquired >waiter &
+waiter=$! helpers+=($!)
+until_true 20 is_waiting && kill_nine 0 && launch && until_true 20 is_waiting
+call user/changepw '{"name": "app", "password": "new"}' "$root" >out
+run del app/lock --user app:new >out
+wait "$waiter"
+is 'a waiter outlasts a crash, and then the same password being set again' 'acquired exit 0' "$(xargs <waiter)"
 call disable '{}' "$root" >out
 is 'auth disable opens the ports again' '200 200' "$(code "$http/-/version") $(code -u "$app" "$http/app/k")"
 is 'no password is in the log' 0 "$(grep -cE 'secret"|b ü' node-0.log)"

@@ -184,6 +184,30 @@ static void a_wait_that_nobody_needs_is_ended_on_the_node(void **state)
     assert_true(client_hand_is_quiet(hand, 0));
 }
 
+static void revoke_at(struct client_hand *hand, uint32_t node)
+{
+    const struct response reply = {.id = client_hand_take(hand, node).ticket,
+                                   .word = view_of_text("unauthorized"),
+                                   .result.status = CS_UNAUTHORIZED,
+                                   .is_retryable = true};
+    client_hand_answer(hand, node, &reply);
+}
+
+static void a_revoked_wait_is_tried_again_unless_it_is_in_doubt(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = client_hand_send(hand, lock_request());
+    revoke_at(hand, 0);
+    struct request again = client_hand_take(hand, 1);
+    client_hand_say(hand, 1, &again, CS_UNAUTHORIZED);
+    assert_end(future, CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO);
+    future = client_hand_send(hand, lock_request());
+    (void)client_hand_take(hand, 1);
+    client_hand_cut(hand, 1);
+    revoke_at(hand, 0);
+    assert_end(future, CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN);
+}
+
 static void the_time_out_begins_when_the_wait_is_over(void **state)
 {
     struct client_hand *hand = *state;
@@ -278,6 +302,7 @@ int main(void)
         CLIENT_HAND_TEST(the_answer_to_its_own_cancel_does_not_end_a_waiting_read),
         CLIENT_HAND_TEST(a_refused_lock_has_no_fencing_token_whatever_the_node_says),
         CLIENT_HAND_TEST(a_wait_that_nobody_needs_is_ended_on_the_node),
+        CLIENT_HAND_TEST(a_revoked_wait_is_tried_again_unless_it_is_in_doubt),
         CLIENT_HAND_TEST(the_time_out_begins_when_the_wait_is_over),
         CLIENT_HAND_TEST(a_wait_at_most_once_has_one_node_only),
         CLIENT_HAND_TEST(each_write_is_made_safe_to_send_again),

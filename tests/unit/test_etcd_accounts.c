@@ -14,6 +14,7 @@
 #define BAD_TOKEN                   "error 16: etcdserver: invalid auth token"
 #define INVALID                     "error 3: etcdserver: invalid auth management"
 #define BAD_PASSWORD                "error 3: etcdserver: authentication failed, invalid*"
+#define LOG_IN_AGAIN                "error 14: consens: *log in again"
 #define REFUSED(text)               "error 9: etcdserver: " text
 
 static void be(const char *name)
@@ -108,6 +109,15 @@ static void logins_and_tokens_get_the_errors_that_clients_know(void **state)
     ASK("/kv/range", "'key':<a>", DENIED);
 }
 
+static struct etcd_rig_call *
+start(const char *path, const char *request, const char *pattern)
+{
+    struct etcd_rig_call *call = etcd_rig_open(path);
+    etcd_rig_send(call, request);
+    etcd_rig_expect(call, pattern);
+    return call;
+}
+
 static void keys_need_the_rights_that_they_need_in_etcd(void **state)
 {
     (void)state;
@@ -144,6 +154,46 @@ static void keys_need_the_rights_that_they_need_in_etcd(void **state)
         DENIED);
     ASK("/kv/txn", "'success':[{'request_range':{'key':<a>}}]", "r2 succeeded*");
     ASK("/kv/deleterange", "'key':<w>", "r3 deleted:1");
+}
+
+static void enable_ends_the_streams_of_strangers_with_a_retryable_error(void **state)
+{
+    (void)state;
+    ASK("/lease/grant", "'ID':5,'TTL':60", "r1 *");
+    ASK("/kv/put", "'key':<a/5>", "r2");
+    ASK("/auth/user/add", "'name':'root'", "r2");
+    ASK("/auth/user/grant", "'user':'root','role':'root'", "r2");
+    struct etcd_rig_call *watch =
+        start("/watch", "{'create_request':{'key':<a>}}", "r2 created");
+    struct etcd_rig_call *observer =
+        start("/election/observe", "{'name':<a>}", "r2 kv:*");
+    struct etcd_rig_call *keeper = start("/lease/keepalive", "{'ID':5}", "r2 *TTL:60");
+    struct etcd_rig_call *waiter = etcd_rig_open("/lock/lock");
+    etcd_rig_send(waiter, "{'name':<a>}");
+    etcd_rig_run(200);
+    ASK("/auth/enable", "", "r3");
+    etcd_rig_expect(watch, LOG_IN_AGAIN);
+    etcd_rig_expect(observer, LOG_IN_AGAIN);
+    etcd_rig_send(keeper, "{'ID':5}");
+    etcd_rig_expect(keeper, LOG_IN_AGAIN);
+    (void)start("/watch", "{'create_request':{'key':<a>}}",
+                "*canceled*user name is empty");
+    (void)start("/lease/keepalive", "{'ID':5}", NO_NAME);
+    etcd_rig_expect(waiter, NO_NAME); // Go's client then logs in, and repeats the call
+}
+
+static void a_login_without_a_quorum_gets_an_error_that_watchers_retry(void **state)
+{
+    (void)state;
+    enable();
+    nodes_kill(etcd_rig.nodes, (etcd_rig.seat + 1) % 3);
+    nodes_kill(etcd_rig.nodes, (etcd_rig.seat + 2) % 3);
+    etcd_rig_run(5000);
+    ASK("/auth/authenticate", "'name':'pg','password':'first'",
+        "error 14: consens: *cannot check the login*");
+    etcd_rig.caller.needs_leader = true;
+    ASK("/auth/authenticate", "'name':'pg','password':'first'",
+        "error 14: etcdserver: no leader");
 }
 
 static void maintenance_needs_the_role_root(void **state)
@@ -189,6 +239,8 @@ int main(void)
         ETCD_TEST(users_and_roles_are_listed_in_order),
         ETCD_TEST(logins_and_tokens_get_the_errors_that_clients_know),
         ETCD_TEST(keys_need_the_rights_that_they_need_in_etcd),
+        ETCD_TEST(enable_ends_the_streams_of_strangers_with_a_retryable_error),
+        ETCD_TEST(a_login_without_a_quorum_gets_an_error_that_watchers_retry),
         ETCD_TEST(maintenance_needs_the_role_root),
         ETCD_TEST(a_lease_is_shared_by_the_rights_to_its_keys),
     };

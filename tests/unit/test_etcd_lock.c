@@ -1,5 +1,6 @@
 /* Lasting calls of etcd's API at moments that tests/system/etcd_watch.py cannot choose. */
 #include "base/level.h"
+#include "base/memory.h"
 #include "service/state.h"
 #include "unit/support/etcd_rig.h"
 #include "unit/support/stalls.h"
@@ -322,6 +323,27 @@ static void beside_release_0_5_0_a_holder_has_written_its_key_twice(void **state
     expect_keys("*m/1=v@2/3/2+1 count:1");
 }
 
+static void a_watch_without_memory_for_a_large_revision_can_be_resumed(void **state)
+{
+    (void)state;
+    enum { VALUE_BYTES = 900 * 1000 };
+    static char put[VALUE_BYTES + 64];
+    uint64_t others_bytes = 0;
+    for (int i = 0; i < 6; i++) {
+        (void)snprintf(put, sizeof put, "{'key':<a%d>,'value':<%0*d>}", i, VALUE_BYTES,
+                       0);
+        etcd_rig_ask("/kv/put", put, "r*");
+    }
+    struct etcd_rig_call *watch =
+        start("/watch", "{'create_request':{'key':<a>,'range_end':<b>,'prev_kv':true}}");
+    memory_set_budget(UINT64_C(4) << 30);
+    memory_count(MEMORY_TRANSFERS, &others_bytes, memory_for_transfers() / 8 * 7);
+    etcd_rig_ask("/kv/deleterange", "{'key':<a>,'range_end':<b>}", "r8 deleted:6");
+    etcd_rig_expect(watch, "r7 created | error 14: consens: this node has no memory*");
+    memory_count(MEMORY_TRANSFERS, &others_bytes, 0);
+    memory_set_budget(0);
+}
+
 static void a_watch_batches_revisions_and_ends_without_a_quorum(void **state)
 {
     (void)state;
@@ -360,6 +382,7 @@ int main(void)
         ETCD_TEST(an_overloaded_node_removes_a_waiter_once_it_has_room),
         ETCD_TEST(a_refused_call_revokes_the_lease_that_it_has_granted),
         ETCD_TEST(beside_release_0_5_0_a_holder_has_written_its_key_twice),
+        ETCD_TEST(a_watch_without_memory_for_a_large_revision_can_be_resumed),
         ETCD_TEST(a_watch_batches_revisions_and_ends_without_a_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

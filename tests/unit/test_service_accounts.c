@@ -171,6 +171,21 @@ static void enable_ends_the_watches_of_strangers_only(void **state)
     assert_pending(kept);
 }
 
+static void a_new_login_key_ends_the_watches_of_the_old_one(void **state)
+{
+    (void)state;
+    uint64_t ended = secure_send(
+        secure.follower, accounts_request(accounts_log_in("pg", "pg"), OP_WATCH, "pg/"));
+    uint64_t kept = secure_send(secure.follower,
+                                accounts_request(certificate("pg"), OP_WATCH, "pg/"));
+    assert_pending(ended);
+    accounts_change(AUTH_DISABLE, NULL, NULL);
+    assert_pending(ended);
+    accounts_change(AUTH_ENABLE, NULL, NULL);
+    assert_true(accounts_await(ended, CS_UNAUTHORIZED, "revoked")->reply.is_retryable);
+    assert_pending(kept);
+}
+
 static void an_account_may_ask_only_about_itself(void **state)
 {
     (void)state;
@@ -249,6 +264,7 @@ int main(void)
         ACCOUNTS_TEST(an_unrelated_change_fails_no_request),
         ACCOUNTS_TEST(a_lost_right_ends_the_requests_that_need_it),
         ACCOUNTS_TEST(enable_ends_the_watches_of_strangers_only),
+        ACCOUNTS_TEST(a_new_login_key_ends_the_watches_of_the_old_one),
         ACCOUNTS_TEST(an_account_may_ask_only_about_itself),
         ACCOUNTS_TEST(tokens_work_beside_accounts_on_a_cluster_with_a_secret),
         ACCOUNTS_TEST(a_mixed_node_lets_no_stranger_make_an_admin),

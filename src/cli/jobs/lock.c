@@ -110,6 +110,15 @@ static void report(const struct lock *lock, const char *text)
 
 /* ---- acquiring --------------------------------------------------------------------- */
 
+/* The random id is needed because containers can share a host name and a pid. */
+static void name_holder(struct lock *lock)
+{
+    char host[HOST_BYTES] = "";
+    (void)gethostname(host, sizeof host - 1);
+    (void)snprintf(lock->holder, sizeof lock->holder, "%s, id %016llx, process %ld", host,
+                   (unsigned long long)entropy_draw_u64(), (long)getpid());
+}
+
 static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms)
 {
     consens_request_t *request = consens_request_put(lock->name, strlen(lock->name),
@@ -192,16 +201,19 @@ static int acquire(struct lock *lock, uint64_t end_ms)
         (void)await(lock, future, NULL);
         int number = lock->job.signal;
         const struct consens_answer *answer = consens_future_get(future);
-        bool is_held = answer->code == CONSENS_PRECONDITION_FAILED;
+        // An attempt with an unknown outcome is withdrawn below, so the wait can go on.
+        bool may_wait = answer->code == CONSENS_PRECONDITION_FAILED ||
+                        answer->code == CONSENS_OUTCOME_UNKNOWN;
         int code = number != 0 ? CLI_SIGNALED + number : CLI_OK;
         if (answer->code == CONSENS_CREATED) {
             lock->created = answer->created_revision;
         } else if (number == 0 && !answer->is_gone &&
-                   (!is_held || clock_boot_ms() >= end_ms)) {
+                   (!may_wait || clock_boot_ms() >= end_ms)) {
             code = report_failure(lock, answer);
         }
         if (answer->applied == CONSENS_APPLIED_UNKNOWN) {
             withdraw(lock);
+            name_holder(lock); // a late withdrawal must not match the next attempt
         }
         consens_future_destroy(&future);
         if (code != CLI_OK || lock->created != 0) {
@@ -539,15 +551,6 @@ static int run(struct lock *lock, uint64_t end_ms)
 }
 
 /* ---- arguments --------------------------------------------------------------------- */
-
-/* The random id is needed because containers can share a host name and a pid. */
-static void name_holder(struct lock *lock)
-{
-    char host[HOST_BYTES] = "";
-    (void)gethostname(host, sizeof host - 1);
-    (void)snprintf(lock->holder, sizeof lock->holder, "%s, id %016llx, process %ld", host,
-                   (unsigned long long)entropy_draw_u64(), (long)getpid());
-}
 
 const struct cli_option cli_lock_options[] = {
     {"ttl", "TIME", CLI_FIELD(struct remote, values[OPTION_TTL]),

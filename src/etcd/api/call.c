@@ -130,6 +130,7 @@ void call_end(struct etcd_call *call, struct failure failure)
             !failure_is_timeout(failure)) {
             failure = FAILURE_RESULTS_DROPPED;
         }
+        failure = call_is_grpc_login(call) ? call_soften_login(call, failure) : failure;
         call->has_ended = true;
         call->has_succeeded = failure.code == ETCD_OK;
         call->sink->end(call->sink, failure.code, failure.text);
@@ -157,13 +158,18 @@ struct failure call_failure_of(const struct etcd_call *call,
                                struct error *storage)
 {
     enum cs_status status = response->result.status;
+    // Only a new stream shows whether its client has a valid credential by now.
+    if (status == CS_UNAUTHORIZED && call->was_admitted && call->method->gives_stream) {
+        return FAILURE_LOG_IN_AGAIN;
+    }
     bool has_waited = status == CS_TIMED_OUT || status == CS_UNKNOWN ||
                       status == CS_STARTING || status == CS_NO_LEADER ||
                       status == CS_NO_QUORUM;
     bool is_late =
         has_waited && call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
     // Go's client gives up a stream at etcd's "no leader", although other nodes may serve.
-    if (!is_late && status == CS_NO_LEADER && call->method->gives_stream) {
+    if (!is_late && status == CS_NO_LEADER &&
+        (call->method->gives_stream || call_is_grpc_login(call))) {
         return FAILURE_CUT_OFF;
     }
     return is_late ? FAILURE_DEADLINE
@@ -341,6 +347,7 @@ void call_tell(struct etcd_call *call, struct request *request)
 static void trust(struct etcd_call *call)
 {
     call->is_trusted = true;
+    call->was_admitted = true;
     if (call->credential.kind == CREDENTIAL_LOGIN) {
         call->credential.kind = CREDENTIAL_KEPT_LOGIN;
     }
@@ -383,11 +390,11 @@ bool etcd_link_receive(struct etcd_link *link)
         if (call->sink->notice != NULL) {
             call->sink->notice(call->sink);
         }
-        if ((!call->is_trusted || call->credential.kind == CREDENTIAL_LOGIN) &&
-            op_row_of(pending.operation)->right != NEEDS_NOTHING &&
+        if (!call->was_admitted && op_row_of(pending.operation)->right != NEEDS_NOTHING &&
             response_proves_credential(response.result.status)) {
             trust(call);
         }
+        call->was_admitted |= response_asks_for_credential(&response);
         note_header(&call->header, &response);
         if (response.member_id != 0 && response.member_id != call->header.member_id) {
             call->etcd->member_id = call->header.member_id = response.member_id;

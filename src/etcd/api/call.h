@@ -76,6 +76,7 @@ struct etcd_call {
     bool has_request;
     bool has_begun; // its further requests are sequels (struct caller)
     bool is_trusted;
+    bool was_admitted; // the engine has accepted its credential, or has needed none
     bool is_released;
 };
 
@@ -151,5 +152,8 @@ struct failure call_read_credential(struct etcd_call *call,
                                     const struct etcd_caller *caller);
 /* The engine has refused the call's credential. True: its client should repeat the call. */
 bool call_awaits_new_login(struct etcd_call *call);
+bool call_is_grpc_login(const struct etcd_call *call);
+/* For such a call: replaces a temporary failure by one that its client retries. */
+struct failure call_soften_login(const struct etcd_call *call, struct failure failure);
 
 #endif

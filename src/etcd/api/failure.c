@@ -3,7 +3,7 @@
 bool failure_is_timeout(struct failure failure)
 {
     return failure.code == ETCD_DEADLINE_EXCEEDED ||
-           strcmp(failure.text, FAILURE_TIMED_OUT.text) == 0;
+           failure_is(failure, FAILURE_TIMED_OUT);
 }
 
 struct failure failure_of_verdict(enum auth_verdict verdict)

@@ -78,7 +78,12 @@ struct failure {
                 "Send fewer or smaller such requests")
 // Clients resume a watch after this code, and give it up after that of FAILURE_BAD_TOKEN.
 #define FAILURE_LOG_IN_AGAIN                                                             \
-    OWN_FAILURE(UNAVAILABLE, "the user has a new password, or was deleted: log in again")
+    OWN_FAILURE(UNAVAILABLE, "users, passwords or keys have changed since this stream "  \
+                             "began, and it is no longer authenticated: log in again")
+#define FAILURE_LOGIN_LATER                                                              \
+    OWN_FAILURE(UNAVAILABLE,                                                             \
+                "this node cannot check the login at present, because it is "            \
+                "busy or cannot reach the leader. Retry, or use another node")
 #define FAILURE_PLAIN_TOKEN                                                              \
     OWN_FAILURE(UNAUTHENTICATED,                                                         \
                 "the token was sent without TLS, where others may have "                 \
@@ -86,6 +91,11 @@ struct failure {
 
 /* FAILURE_NONE if etcd has no such error. */
 struct failure failure_of_verdict(enum auth_verdict verdict);
+
+static inline bool failure_is(struct failure failure, struct failure other)
+{
+    return strcmp(failure.text, other.text) == 0;
+}
 
 /* True for the errors after which a write may have been applied. */
 bool failure_is_timeout(struct failure failure);

@@ -103,6 +103,18 @@ static void forget(struct etcd_call *call, struct watch *watch)
 
 /* ---- responses ---- */
 
+/* Clients would give up their watches after call_hold()'s error. */
+static void hold(struct etcd_call *call)
+{
+    const struct stream *stream = call->state;
+    if (!call_try_hold(call, stream->held_bytes)) {
+        call_end(call,
+                 OWN_FAILURE(UNAVAILABLE,
+                             "this node has no memory for the events of this stream. "
+                             "Watch again from the last revision that you received"));
+    }
+}
+
 static void send_batch(struct etcd_call *call)
 {
     struct stream *stream = call->state;
@@ -118,7 +130,7 @@ static void send_batch(struct etcd_call *call)
         watch->sent_revision = revision;
         watch->sent_ms = clock_now_ms();
     }
-    (void)call_hold(call, stream->held_bytes);
+    hold(call);
 }
 
 /* Sends a response without events, after the events that precede it. */
@@ -140,7 +152,7 @@ respond(struct etcd_call *call, int64_t id, uint64_t revision, Pb__WatchResponse
     buffer_append(&stream->waiting, &waiting, sizeof waiting);
     buffer_append(&stream->waiting, reason, waiting.reason_bytes);
     stream->held_bytes += sizeof waiting + waiting.reason_bytes;
-    (void)call_hold(call, stream->held_bytes);
+    hold(call);
 }
 
 static void end_fragments(struct etcd_call *call)
@@ -241,7 +253,7 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
         stream->held_bytes -= bytes;
         watch_events_send_part(&watch->events, call, watch->id, response);
     }
-    (void)call_hold(call, stream->held_bytes);
+    hold(call);
 }
 
 /* With a configured interval, as in etcd: after each interval without events. */
@@ -295,11 +307,7 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
         respond(call, watch->id, (uint64_t)call->header.revision, reply);
     } else if (status == CS_FORBIDDEN) {
         send_refusal(call, DENIED);
-    } else if (status == CS_UNAUTHORIZED && watch->is_created &&
-               call->credential.kind == CREDENTIAL_KEPT_LOGIN) {
-        send_batch(call);
-        call_end(call, FAILURE_LOG_IN_AGAIN);
-    } else if (status == CS_UNAUTHORIZED && stream->count == 0 &&
+    } else if (status == CS_UNAUTHORIZED && !call->was_admitted &&
                call->etcd->security == SETTINGS_OPEN) {
         send_refusal(call, reason_of_stranger(call->credential.kind));
     } else if (status == CS_OVERLOADED && !watch->is_created) {

@@ -1,6 +1,7 @@
 #include "front/rest/serve.h"
 
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "front/rest/rest_session.h"
 
 bool serve_add_prefix(struct exchange *exchange)
@@ -161,6 +162,22 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
     return exchange->has_response || refuse_timeout(exchange, operation);
 }
 
+// A 401 is final for HTTP clients, so the request is sent again, for the rest of its wait. It may
+// then run as another user, who does not have its idempotency key.
+static bool maybe_call_again(struct exchange *exchange, struct request *request)
+{
+    const struct call *call = &exchange->call;
+    if (!response_asks_for_credential(&call->response) ||
+        request->command.once.bytes > 0) {
+        return false;
+    }
+    uint64_t late_ms = clock_now_ms() + exchange->options.request.timeout_ms;
+    request->wait_ms =
+        smaller(request->wait_ms, larger(call->deadline_ms, late_ms + 1) - late_ms);
+    begin_call(exchange, request);
+    return true;
+}
+
 bool serve_call(struct exchange *exchange,
                 struct request *request,
                 struct response *out_response)
@@ -169,7 +186,8 @@ bool serve_call(struct exchange *exchange,
         begin_call(exchange, request);
         return false;
     }
-    if (!end_call(exchange, request->command.op.number)) {
+    if (!end_call(exchange, request->command.op.number) ||
+        maybe_call_again(exchange, request)) {
         return false;
     }
     *out_response = exchange->call.response;

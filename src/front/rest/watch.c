@@ -55,12 +55,27 @@ static bool maybe_subscribe(struct watch *watch)
     return inproc_flush(watch->client);
 }
 
+// A 401 is final for HTTP clients, so the watch resumes here until its credential is refused.
+static bool maybe_resume(struct watch *watch)
+{
+    if (watch->response.event != WATCH_EVENT_NONE) {
+        watch->request.watching.has_since = true;
+        watch->request.watching.since = watch->response.revision;
+    }
+    if (!response_asks_for_credential(&watch->response)) {
+        return false;
+    }
+    (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){0});
+    return inproc_flush(watch->client);
+}
+
 static bool receive(struct watch *watch)
 {
     struct inproc_pending ignored;
-    watch->has_response =
-        watch->has_response ||
-        (watch->client != NULL && inproc_take(watch->client, &watch->response, &ignored));
+    while (!watch->has_response && watch->client != NULL &&
+           inproc_take(watch->client, &watch->response, &ignored)) {
+        watch->has_response = !maybe_resume(watch);
+    }
     return watch->has_response;
 }
 

@@ -51,6 +51,12 @@ void callers_set_account(const struct callers *callers,
     identity->checked = (uint32_t)kv_auth_changes(replica_state(callers->replica));
 }
 
+static uint32_t login_key_of(const struct kv *kv)
+{
+    const uint8_t *key = kv_login_key(kv);
+    return key != NULL ? load_u32(key) : 0;
+}
+
 static const struct user *find_account(struct callers *callers,
                                        const struct caller *caller,
                                        struct identity *out_identity)
@@ -76,6 +82,7 @@ static const struct user *find_account(struct callers *callers,
         return NULL;
     }
     callers_set_account(callers, account, generation, out_identity);
+    out_identity->login_key = login_key_of(kv);
     return account->user;
 }
 
@@ -138,8 +145,11 @@ static bool is_account_revoked(const struct callers *callers,
         return callers->settings->security != SERVICE_OPEN;
     }
     const struct account *account = kv_account_by_id(kv, identity->user);
-    return account == NULL || (identity->generation != GENERATION_ANY &&
-                               identity->generation != account->generation);
+    if (account == NULL || identity->generation == GENERATION_ANY) {
+        return account == NULL;
+    }
+    return identity->generation != account->generation ||
+           identity->login_key != login_key_of(kv);
 }
 
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity)
@@ -217,6 +227,7 @@ void identity_redact(const struct identity *identity, struct response *response)
         *response = (struct response){
             .id = response->id,
             .result.status = status,
+            .is_retryable = response->is_retryable,
             .detail = status == CS_UNAUTHORIZED ? response->detail : view_of(NULL, 0),
         };
     } else if (identity->sight != SEES_ALL && PLAIN_MESSAGES[status] != NULL) {

@@ -21,10 +21,11 @@ struct identity {        // stays with a request or a watch until it ends
     uint32_t root;       // the serial number of root's token; 0: not root
     uint32_t generation; // of an account, as in struct command; otherwise 0
     uint32_t
-        checked;   // kv_auth_changes() when that account's rights were found to suffice
-    uint16_t row;  // usage.h
-    uint8_t sight; // enum sight
-    bool is_etcd : 1;       // the request has that option
+        checked; // kv_auth_changes() when that account's rights were found to suffice
+    uint32_t login_key; // with a login token: the first bytes of the key that signed it
+    uint16_t row;       // usage.h
+    uint8_t sight;      // enum sight
+    bool is_etcd : 1;   // the request has that option
     bool awaits_leader : 1; // without a quorum the request waits, up to its deadline
     bool is_node : 1; // the service has made the request, so nobody gets the response
 };
@@ -102,7 +103,9 @@ uint64_t callers_generation(const struct callers *callers);
 /* Removes from a response what this caller may not see. */
 void identity_redact(const struct identity *identity, struct response *response);
 
-#define CALLER_REVOKED    "the token or the user has been revoked. Ask for a new token"
+#define CALLER_REVOKED                                                                   \
+    "the token or the login has been revoked, or auth has been enabled. Send the "       \
+    "request again with a valid credential"
 #define CALLER_RESTRICTED "the user has lost the right that this request needs"
 
 #endif

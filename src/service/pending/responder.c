@@ -157,6 +157,7 @@ bool responder_maybe_end_revoked(struct responder *responder, struct waiter *wai
     }
     struct response response = response_of(
         CS_UNAUTHORIZED, view_of_text(waiter->item != NULL ? OF_WRITE : CALLER_REVOKED));
+    response.is_retryable = true;
     responder->callers->denials[DENIAL_REVOKED]++;
     finish(responder, waiter, &response);
     return true;

@@ -316,8 +316,11 @@ bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher)
         return callers_must_check_again(callers, &watcher->identity) &&
                maybe_end_restricted(watches, watcher);
     }
+    struct response response = {.result.status = CS_UNAUTHORIZED,
+                                .detail = view_of_text(CALLER_REVOKED),
+                                .is_retryable = true};
     callers->denials[DENIAL_REVOKED]++;
-    watches_end(watches, watcher, CS_UNAUTHORIZED, CALLER_REVOKED);
+    finish(watches, watcher, &response);
     return true;
 }
 
