@@ -193,7 +193,9 @@ void clients_act(struct world *world, uint32_t client)
 {
     uint32_t count = world->history.count;
     uint32_t most = world->variant.operation_count;
-    bool is_over = (world->phase == PHASE_SETTLED && count >= world->operations_min) ||
+    // Tight sizes may not bear the load, and are only asked for eventual progress.
+    bool is_quiet = world->phase == PHASE_SETTLED || world->liveness.is_pending;
+    bool is_over = (is_quiet && count >= world->operations_min) ||
                    count >= (most == 0 ? OPERATIONS_MAX : most);
     if (world->clients[client].is_waiting || is_over) {
         return;

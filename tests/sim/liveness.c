@@ -2,7 +2,8 @@
  * liveness.c - the second phase: faults end for a chosen core, a quorum at least; the
  * rest stays down, cut off or half connected. Within LIVENESS_BOUND_US the core must
  * serve everybody (L1, L2), then agree on one state (L3) under one leader that does not
- * change (L4).
+ * change (L4). Without the server's sizes and timers it has EVENTUAL_US for all that, and its
+ * leader may change.
  */
 #include "sim/world.h"
 #include "support/kv_next.h"
@@ -25,7 +26,6 @@ enum {
     PULL_US = 1000 * 1000, // for a peer's snapshot, and the start with it
     THIN_PERMILLE = 250,
     ADMITTED_PERMILLE = 700,
-    JOIN_RING_ENTRIES_MIN = 16,
     BURDEN_PERMILLE = 300,
     BURDEN_SLOWNESS = 100
 };
@@ -154,9 +154,6 @@ static void draw_burden(struct world *world)
         logging_set_room(node, false);
     } else {
         logging_slow_down(world, node, BURDEN_SLOWNESS, THIN_US);
-        // Without a ring, a leader decides one window a sync. It may hand over only when the
-        // peaks of the other disks are forgotten (E6, E10).
-        liveness->bound_us += world->swarm.core.ring_bytes == 0 ? 10 * SECOND : 0;
     }
     world->stats->burdens[liveness->burden]++;
     TRACE(world, node, "stays burdened: %s disk (a sync took up to %u us)",
@@ -171,8 +168,7 @@ static void admit_lost(struct world *world, enum liveness_shape shape)
         node->halt_count = 0;
         bool is_admitted = atlas_has_forgotten(node) && shape != LIVENESS_REST_DOWN &&
                            random_permille(&world->fault_random, ADMITTED_PERMILLE);
-        // In a tiny ring, fetched entries often find no room, and catching up outlasts the run.
-        if (is_admitted && world->swarm.core.ring_entries >= JOIN_RING_ENTRIES_MIN) {
+        if (is_admitted) {
             shapes_join(world, i);
             world->liveness.must_join[i] = true;
             world->liveness.core_mask |= 1u << i; // it must serve, too
@@ -235,6 +231,7 @@ void liveness_begin(struct world *world)
     doubles_end(world);
     enum liveness_shape shape = draw_shape(world);
     world->liveness.bound_us = LIVENESS_BOUND_US;
+    world->liveness.patience_us = world->swarm.is_timed ? 0 : world->now_us + EVENTUAL_US;
     admit_lost(world, shape);
     world->stats->liveness_shapes[shape]++;
     world->liveness.is_borne =
@@ -256,7 +253,7 @@ void liveness_begin(struct world *world)
     if (shape < LIVENESS_STAR) {
         draw_burden(world);
     }
-    world->liveness.is_timed = is_ready && world->liveness.burden == BURDEN_NONE;
+    world->liveness.is_measured = is_ready && world->liveness.burden == BURDEN_NONE;
 }
 
 /*
@@ -275,7 +272,7 @@ void liveness_note_replaced(struct world *world, const struct node *node)
                                       atlas_same_id(fact->config.incarnation[node->seat],
                                                     world->nodes[DOUBLE].incarnation));
     }
-    if (world->phase == PHASE_LIVENESS && is_for_copy &&
+    if (world->phase != PHASE_SAFETY && is_for_copy &&
         (world->liveness.core_mask >> node->seat & 1)) {
         world->liveness.begins_again = true;
     }
@@ -285,7 +282,7 @@ void liveness_note(struct world *world)
 {
     struct stats *stats = world->stats;
     uint32_t count = 0;
-    if (!world->liveness.is_timed) {
+    if (!world->liveness.is_measured) {
         return;
     }
     (void)core_leader(world, &count);
@@ -300,7 +297,7 @@ void liveness_note(struct world *world)
         stats->leader_after_most_us = after_us;
         stats->leader_after_seed = world->seed;
     }
-    world->liveness.is_timed = false;
+    world->liveness.is_measured = false;
 }
 
 /* In a star of three a leaf may lead: the other leaf then cannot reach it, nor serve. */
@@ -324,19 +321,31 @@ static bool is_beyond(struct world *world)
     return world->atlas.went_beyond && !liveness->is_borne;
 }
 
+/* A goal is missed. True if its time is over; otherwise the judge looks again. */
+static bool is_overdue(struct world *world)
+{
+    world->liveness.is_pending = world->now_us < world->liveness.patience_us;
+    return !world->liveness.is_pending;
+}
+
+static unsigned long long count_calm_seconds(const struct world *world)
+{
+    return (world->now_us - world->network.calm_since_us) / SECOND;
+}
+
 /* More was lost than a cluster can bear: still everybody answers, or says why not. */
 static void judge_honesty(struct world *world)
 {
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         const struct node *node = &world->nodes[i];
         bool is_due = (world->liveness.core_mask >> i & 1) && node->halt_count == 0;
-        if (is_due && (!node->is_up || !world->liveness.probe_answered[i])) {
+        if (is_due && (!node->is_up || !world->liveness.probe_answered[i]) &&
+            is_overdue(world)) {
             report_fail(world, "L1", node, 0, NO_BALLOT,
                         "%s, though it has not halted and nothing is wrong with it",
                         node->is_up ? "does not answer" : "is not up");
         }
     }
-    world->liveness.is_judged = true;
 }
 
 static void judge_lost(struct world *world)
@@ -344,7 +353,8 @@ static void judge_lost(struct world *world)
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         if (world->liveness.must_join[i] && world->nodes[i].loss != LOSS_NONE &&
             (atlas_has_forgotten(&world->nodes[i]) ||
-             world->judge.settled.generation > 0)) {
+             world->judge.settled.generation > 0) &&
+            is_overdue(world)) {
             report_fail(world, "M2", &world->nodes[i], 0, NO_BALLOT,
                         "its disk was lost, the core hears it, and it is no member yet");
         }
@@ -356,7 +366,7 @@ static void judge_lost(struct world *world)
 static bool may_change(struct world *world)
 {
     return is_beyond(world) || world->liveness.is_leader_burdened ||
-           world->liveness.has_stalled || world->liveness.burden == BURDEN_FULL_DISK;
+           world->liveness.burden == BURDEN_FULL_DISK;
 }
 
 /*
@@ -396,35 +406,39 @@ static bool is_naming(const struct world *world)
     return is_found;
 }
 
-void liveness_judge(struct world *world)
+static void judge_service(struct world *world)
 {
     uint32_t leader_count = 0;
-    if (is_beyond(world)) {
-        judge_honesty(world);
-        return;
-    }
     judge_lost(world);
     const struct node *leader = core_leader(world, &leader_count);
     bool is_burdened = world->liveness.burden != BURDEN_NONE;
-    if (leader_count != 1 && !is_burdened && !is_naming(world)) {
+    if (leader_count != 1 && !is_burdened && !is_naming(world) && is_overdue(world)) {
         report_fail(world, "L1", NULL, 0, NO_BALLOT,
                     "%u leaders after %llu s without faults", leader_count,
-                    (unsigned long long)(world->liveness.bound_us / SECOND));
+                    count_calm_seconds(world));
     }
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         bool is_due = (world->liveness.core_mask >> i & 1) &&
                       can_reach(world, i, leader) &&
                       world->now_us >= world->liveness.due_us[i];
-        if (is_due && !world->liveness.probe_done[i] && !is_excused(world, i)) {
+        if (is_due && !world->liveness.probe_done[i] && !is_excused(world, i) &&
+            is_overdue(world)) {
             report_fail(world, "L1", &world->nodes[i], 0, NO_BALLOT,
                         "no fresh write succeeds here after %llu s without faults",
-                        (unsigned long long)(world->liveness.bound_us / SECOND));
+                        count_calm_seconds(world));
         }
     }
-    world->liveness.is_judged = true;
     world->liveness.leader = leader;
     world->liveness.is_leader_burdened =
         is_burdened && (leader_count != 1 || leader->seat == world->liveness.burdened);
+}
+
+bool liveness_judge(struct world *world)
+{
+    world->liveness.is_pending = false;
+    (is_beyond(world) ? judge_honesty : judge_service)(world);
+    world->liveness.is_judged = !world->liveness.is_pending;
+    return world->liveness.is_judged;
 }
 
 /* The leader admits or promotes a node that lost its seat, with a new ballot (Z4). */
@@ -453,20 +467,8 @@ void liveness_trace(struct world *world,
                 world->now_us + SETTLED_US * world->swarm.slowness;
         }
     }
-    // Each message takes a round trip, and the seed may allow only a few entries in one.
-    // On a thin link, a follower too may need longer for the bytes that it has missed.
-    if (trace->kind == PAXOS_TRACE_FETCHED && world->swarm.distance_us > 0 &&
-        (replica_view(node->replica)->role == PAXOS_PREPARING ||
-         world->swarm.link_bytes_per_s > 0)) {
-        world->liveness.fetch_until_us = world->now_us + LIVENESS_BOUND_US;
-    }
-    // Each reordered frame restarts a stream, which takes two round trips: a few stall a leader.
-    if (trace->kind == PAXOS_TRACE_HANDOVER && world->network.is_calm &&
-        !world->swarm.is_ordered && world->swarm.distance_us > 0) {
-        world->liveness.has_stalled = true;
-    }
     bool is_change = trace->kind == PAXOS_TRACE_TAKE_OVER || is_end;
-    if (world->liveness.is_judged && !may_change(world) &&
+    if (world->swarm.is_timed && world->liveness.is_judged && !may_change(world) &&
         (world->liveness.core_mask >> node->seat & 1) && is_change &&
         paxos_ballot_compare(trace->ballot, world->liveness.naming) != 0) {
         report_fail(world, "L4", node, 0, trace->ballot,
@@ -514,37 +516,9 @@ static bool is_pulling(const struct world *world, const struct node *node)
     return node->pulled_us > 0 && world->now_us < node->pulled_us + PULL_US;
 }
 
-bool liveness_has_backlog(struct world *world)
+static void judge_level(struct world *world, const struct node *leader)
 {
-    uint32_t leader_count = 0;
-    const struct node *leader = core_leader(world, &leader_count);
-    if (world->swarm.is_ordered || leader == NULL) {
-        return false;
-    }
-    const struct paxos_view *view = replica_view(leader->replica);
-    return view->length > view->decided + 1; // one may only let time pass (K2)
-}
-
-void liveness_end(struct world *world)
-{
-    uint32_t leader_count = 0;
-    struct node *leader = core_leader(world, &leader_count);
-    if (is_beyond(world) || (may_change(world) && leader_count != 1)) {
-        if (leader_count == 1) {
-            read_everything(world, leader);
-        }
-        return;
-    }
-    if (leader == NULL || leader_count != 1) {
-        report_fail(world, "L4", NULL, 0, NO_BALLOT, "%u leaders at the end",
-                    leader_count);
-        return;
-    }
     struct cs_digest digest = kv_digest(replica_state(leader->replica));
-    // Restarted streams can hold up the slot that expires a key.
-    const struct paxos_view *view = replica_view(leader->replica);
-    bool is_held_up = !world->swarm.is_ordered && view->length > view->decided;
-    times_judge(world, leader, world->liveness.burden == BURDEN_NONE && !is_held_up);
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         struct node *node = &world->nodes[i];
         if (!(world->liveness.core_mask >> i & 1)) {
@@ -554,7 +528,9 @@ void liveness_end(struct world *world)
             continue;
         }
         if (!node->is_up) {
-            report_fail(world, "L3", node, 0, NO_BALLOT, "is not up at the end");
+            if (is_overdue(world)) {
+                report_fail(world, "L3", node, 0, NO_BALLOT, "is not up at the end");
+            }
             return;
         }
         struct cs_digest own = kv_digest(replica_state(node->replica));
@@ -564,12 +540,35 @@ void liveness_end(struct world *world)
             continue; // it may lag, as long as nobody waits for it
         }
         if ((own.high != digest.high || own.low != digest.low) &&
-            !times_lacks_only_news(world, leader, node)) {
+            !times_lacks_only_news(world, leader, node) && is_overdue(world)) {
             report_fail(world, "L3", node, replica_applied(node->replica), NO_BALLOT,
                         "has applied %llu slots at the end, its leader n%u %llu",
                         (unsigned long long)replica_applied(node->replica), leader->seat,
                         (unsigned long long)replica_applied(leader->replica));
         }
     }
-    read_everything(world, leader);
+}
+
+bool liveness_end(struct world *world)
+{
+    struct liveness *liveness = &world->liveness;
+    uint32_t leader_count = 0;
+    struct node *leader = core_leader(world, &leader_count);
+    liveness->is_pending = false;
+    if (leader_count != 1) {
+        if (!may_change(world) && is_overdue(world)) {
+            report_fail(world, "L4", NULL, 0, NO_BALLOT, "%u leaders at the end",
+                        leader_count);
+        }
+        return !liveness->is_pending;
+    }
+    if (!is_beyond(world)) {
+        times_judge(world, leader,
+                    world->swarm.is_timed && liveness->burden == BURDEN_NONE);
+        judge_level(world, leader);
+    }
+    if (!liveness->is_pending) {
+        read_everything(world, leader);
+    }
+    return !liveness->is_pending;
 }

@@ -9,7 +9,6 @@
 #include <stdio.h>
 
 enum {
-
     SYNC_PERMILLE = 400, // of the turns in which the log's disk finishes a write
     FULL_COMMITS = 20,   // that fit in the segments of a full disk
     RING_ENTRIES = 64,
@@ -140,11 +139,17 @@ static void set_base(void *context, const struct wal_base *base)
     ((struct machine *)context)->next_base = *base;
 }
 
-static void answer(void *context, uint64_t client, struct response *reply)
+static bool tell(void *context, uint64_t client, const struct response *reply)
 {
     const struct machine *machine = context;
     (void)client;
     machine->machines->hooks.answer(machine->machines->hooks.context, machine, reply);
+    return true;
+}
+
+static void answer(void *context, uint64_t client, struct response *reply)
+{
+    (void)tell(context, client, reply);
 }
 
 static void trace(void *context, const struct paxos_trace *step)
@@ -159,8 +164,11 @@ static void make_service(struct machine *machine)
 {
     const struct service_settings settings = {
         .version = "simulated",
+        .etcd_url = machine->machines->etcd_url,
     };
-    const struct service_callbacks callbacks = {.context = machine, .respond = answer};
+    const struct service_callbacks callbacks = {.context = machine,
+                                                .respond = answer,
+                                                .send_event = tell};
     machine->service = service_new(machine->replica, &settings, &callbacks);
 }
 
@@ -202,6 +210,9 @@ struct replica_settings machine_draw_settings(struct machine *machine,
         .snapshot_slots = machines->snapshot_slots,
     };
     struct paxos_settings *core = &settings.core;
+    if (machines->are_servers) {
+        machines_size_server(&settings);
+    }
     core->nonce = random_draw(&machines->random) | 1;
     core->seed = random_draw(&machines->random);
     core->fresh_cluster_id = machines_draw_id(machines);
@@ -290,14 +301,15 @@ void machine_run(struct machine *machine,
 struct wal_settings machine_draw_log_settings(struct machine *machine)
 {
     struct machines *machines = machine->machines;
-    struct wal_settings settings = {.segment_bytes = machines->segment_bytes,
-                                    .ready_segments = 1,
-                                    .ring_entries = RING_ENTRIES,
-                                    .ring_bytes = PAYLOAD_BYTES,
-                                    .window_entries = machines->window_entries,
-                                    .is_alone = machines->count == 1 && !machine->joins,
-                                    .seat = machine->seat,
-                                    .name = card_name_digest(machine->name)};
+    struct wal_settings settings = {
+        .segment_bytes = machines->segment_bytes,
+        .ready_segments = 1,
+        .ring_entries = machines->are_servers ? LIMIT_RING_ENTRIES : RING_ENTRIES,
+        .ring_bytes = PAYLOAD_BYTES,
+        .window_entries = machines->window_entries,
+        .is_alone = machines->count == 1 && !machine->joins,
+        .seat = machine->seat,
+        .name = card_name_digest(machine->name)};
     settings.boot_step = random_between(&machines->random, 1, 1 << 24);
     settings.fresh_incarnation = machines_draw_id(machines);
     return settings;
@@ -499,7 +511,9 @@ static void run_disk(struct machine *machine)
 static void take_turn(struct machine *machine)
 {
     struct machines *machines = machine->machines;
-    if (machine->replica != NULL) {
+    if (machine->replica != NULL &&
+        (!machines->are_servers ||
+         service_next_tick_ms(machine->service) <= now_ms(machine))) {
         service_on_tick(machine->service, now_ms(machine));
     }
     wiring_deliver(machine);

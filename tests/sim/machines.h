@@ -84,6 +84,7 @@ struct machine {
 
 struct machine_hooks { // all but `answer` are optional
     void *context;
+    // Also gets the events of watches.
     void (*answer)(void *context,
                    const struct machine *machine,
                    const struct response *reply);
@@ -113,15 +114,17 @@ struct machine_hooks { // all but `answer` are optional
 struct machines {
     struct world *world; // for time, the transcript and violations
     struct random random;
-    uint32_t count; // of founders
-    bool is_calm;   // no frame is lost or late
-    bool is_quick;  // each frame and each commit takes one turn
+    uint32_t count;       // of founders
+    bool is_calm;         // no frame is lost or late
+    bool is_quick;        // each frame and each commit takes one turn
+    bool are_servers;     // they have the sizes and timers of server.h
+    const char *etcd_url; // NULL: they do not offer etcd's API
     uint32_t idle_heartbeat_ms;
     uint32_t patience_min_ms;
     uint64_t snapshot_slots;
     uint64_t segment_bytes;
     uint32_t eager_slots_max;
-    uint32_t window_entries; // at most 16
+    uint32_t window_entries; // at most 16, unless they are servers
     struct machine at[MACHINES_MAX];
     struct machine_hooks hooks;
 };
@@ -156,6 +159,12 @@ void machine_impair(struct machine *machine, enum machine_defect defect);
 
 /* Name, address and seat, for the transcript. Valid until two calls later. */
 const char *machine_label(const struct machine *machine);
+
+/* ---- server.c ---- */
+
+/* After machines_init(): sound disks and links, and the server's sizes and timers. */
+void machines_make_servers(struct machines *machines);
+void machines_size_server(struct replica_settings *settings);
 
 /* ---- wiring.c ---- */
 

@@ -6,6 +6,7 @@
 
 #include "sim/members.h"
 #include "sim/mtu.h"
+#include "sim/outages.h"
 #include "sim/patience.h"
 #include "sim/restores.h"
 #include "sim/shrink.h"
@@ -38,7 +39,23 @@ enum {
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
     SLOW_EVERY = 11,     // seeds: they run the world of slow disks after their own
     MTU_EVERY = 9,       // seeds: they run the world of wrong MTUs after their own
+    OUTAGES_EVERY = 4,   // seeds: they run the world of outages after their own
 };
+
+static const struct later_world {
+    const char *flag;
+    uint64_t every; // 0: only with its flag
+    bool (*run)(struct world *world, uint64_t seed, bool is_tracing);
+} LATER_WORLDS[] = {
+    {"--members", MEMBERS_EVERY, members_run},
+    {"--slow-disks", SLOW_EVERY, slow_disks_run},
+    {"--restores", RESTORES_EVERY, restores_run},
+    {"--mtu", MTU_EVERY, mtu_run},
+    {"--outages", OUTAGES_EVERY, outages_run},
+    {"--starts", 0, starts_run},
+};
+
+enum { LATER_WORLD_COUNT = sizeof LATER_WORLDS / sizeof LATER_WORLDS[0] };
 
 struct options {
     uint64_t first;
@@ -54,11 +71,7 @@ struct options {
     uint64_t shrink_seconds;
     struct variant variant;
     bool is_monitor_alone;
-    bool has_restores_alone;
-    bool has_members_alone;
-    bool has_slow_alone;
-    bool has_mtu_alone;
-    bool has_starts_alone;
+    const struct later_world *alone; // the only one that runs; or NULL
 };
 
 struct tally {
@@ -93,6 +106,7 @@ static const char usage[] =
     "  --members        only the world of changing members, in every seed\n"
     "  --slow-disks     only the world of slow disks, in every seed\n"
     "  --mtu            only the world of wrong MTUs, in every seed\n"
+    "  --outages        only the world of outages, in every seed\n"
     "  --starts         only the world of starts, which runs only with this flag\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
@@ -161,6 +175,12 @@ static bool parse_number(const char *text, uint64_t *out_number)
 
 static bool parse_flag(struct options *options, const char *name)
 {
+    for (size_t i = 0; i < LATER_WORLD_COUNT; i++) {
+        if (strcmp(name, LATER_WORLDS[i].flag) == 0) {
+            options->alone = &LATER_WORLDS[i];
+            return true;
+        }
+    }
     if (strcmp(name, "--trace") == 0) {
         options->is_tracing = true;
     } else if (strcmp(name, "--hash") == 0) {
@@ -179,16 +199,6 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.is_unswitched = true;
     } else if (strcmp(name, "--etcd") == 0) {
         options->swarm.has_etcd = true;
-    } else if (strcmp(name, "--restores") == 0) {
-        options->has_restores_alone = true;
-    } else if (strcmp(name, "--members") == 0) {
-        options->has_members_alone = true;
-    } else if (strcmp(name, "--slow-disks") == 0) {
-        options->has_slow_alone = true;
-    } else if (strcmp(name, "--mtu") == 0) {
-        options->has_mtu_alone = true;
-    } else if (strcmp(name, "--starts") == 0) {
-        options->has_starts_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
@@ -279,39 +289,14 @@ static void print_violation(const struct world *world)
                  world->swarm.has_etcd && !world->options.has_etcd ? " --etcd" : "");
 }
 
-static const struct {
-    uint64_t every;
-    bool (*run)(struct world *world, uint64_t seed, bool is_tracing);
-} LATER_WORLDS[] = {
-    {MEMBERS_EVERY, members_run},
-    {SLOW_EVERY, slow_disks_run},
-    {RESTORES_EVERY, restores_run},
-    {MTU_EVERY, mtu_run},
-};
-
 static bool run_worlds(struct world *world,
                        const struct options *options,
                        uint64_t seed,
                        bool is_tracing)
 {
-    if (options->has_restores_alone) {
-        return restores_run(world, seed, is_tracing);
-    }
-    if (options->has_slow_alone) {
+    if (options->alone != NULL) {
         world->stats->seeds++;
-        return slow_disks_run(world, seed, is_tracing);
-    }
-    if (options->has_starts_alone) {
-        world->stats->seeds++;
-        return starts_run(world, seed, is_tracing);
-    }
-    if (options->has_mtu_alone) {
-        world->stats->seeds++;
-        return mtu_run(world, seed, is_tracing);
-    }
-    if (options->has_members_alone) {
-        world->stats->seeds++;
-        return members_run(world, seed, is_tracing);
+        return options->alone->run(world, seed, is_tracing);
     }
     bool is_good = world_run(world, seed, is_tracing);
     bool goes_on = variant_is_whole(&options->variant) && !options->is_monitor_alone &&
@@ -326,8 +311,9 @@ static bool run_worlds(struct world *world,
         world->stats->seeds--; // it is the same one
         report_hash(world, hash);
     }
-    for (size_t i = 0; i < sizeof LATER_WORLDS / sizeof LATER_WORLDS[0]; i++) {
-        if (is_good && goes_on && seed % LATER_WORLDS[i].every == 0) {
+    for (size_t i = 0; i < LATER_WORLD_COUNT; i++) {
+        uint64_t every = LATER_WORLDS[i].every;
+        if (is_good && goes_on && every != 0 && seed % every == 0) {
             uint64_t hash = world->hash;
             is_good = LATER_WORLDS[i].run(world, seed, is_tracing);
             report_hash(world, hash);
@@ -379,7 +365,8 @@ static void print_end(const struct options *options,
     if (tally->shown_ms != 0) {
         (void)fprintf(stderr, "\r%60s\r", "");
     }
-    if (options->prints_stats && options->has_starts_alone) {
+    if (options->prints_stats && options->alone != NULL &&
+        options->alone->run == starts_run) {
         starts_print_counts();
     } else if (options->prints_stats) {
         stats_print(stats);
@@ -477,20 +464,8 @@ int main(int argument_count, char **arguments)
         return is_shrunk ? 0 : 1;
     }
     variant_print(&options.variant, &options.swarm, flags, sizeof flags);
-    if (options.has_restores_alone) {
-        (void)snprintf(flags, sizeof flags, " --restores");
-    }
-    if (options.has_members_alone) {
-        (void)snprintf(flags, sizeof flags, " --members");
-    }
-    if (options.has_slow_alone) {
-        (void)snprintf(flags, sizeof flags, " --slow-disks");
-    }
-    if (options.has_mtu_alone) {
-        (void)snprintf(flags, sizeof flags, " --mtu");
-    }
-    if (options.has_starts_alone) {
-        (void)snprintf(flags, sizeof flags, " --starts");
+    if (options.alone != NULL) {
+        (void)snprintf(flags, sizeof flags, " %s", options.alone->flag);
     }
     int code = run_seeds(world, &options);
     world_destroy(&world);

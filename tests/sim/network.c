@@ -258,7 +258,7 @@ send(const struct port_context *port, uint32_t to, bool is_urgent, struct cs_vie
     maybe_corrupt(world, frame);
     uint64_t left_us = occupy(world, link, bytes.bytes, is_urgent);
     uint64_t arrival = draw_arrival(world, link, left_us, trouble == TROUBLE_LATE);
-    if (world->swarm.is_ordered) {
+    if (world->swarm.is_ordered || network->is_calm) {
         uint64_t *last_us = &link->last_arrival_us[is_urgent];
         arrival = *last_us = arrival < *last_us ? *last_us : arrival;
     }

@@ -3,8 +3,7 @@
  *
  * A single request may fail on a sound cluster: its frame was lost, or its time was short. So the
  * judge looks at runs of failures without a success between them. It is lenient while the network
- * loses or reorders frames at random, or a clock is wrong: no node can know of that. Nor does it
- * judge a cluster that the seed's settings overload.
+ * loses or reorders frames at random, or a clock is wrong: no node can know of that.
  */
 #include "sim/world.h"
 
@@ -12,8 +11,6 @@ enum {
     FAILURES_MIN = 3,      // of a run
     TIMEOUT_MIN_MS = 1000, // of a request that counts
     STUCK_MS = 3000,       // of a sync (E10)
-    WINDOW_TINY = 2,       // slots in flight; a server has 512
-    SLOT_BYTES = 128,      // of a slot with one write
 };
 
 /* Frames that a partition dropped count once it has healed: from then on no node can notice it. */
@@ -32,22 +29,6 @@ static bool are_clocks_right(const struct world *world)
         are_right = are_right && clock->rate_ppm == clock->usual_ppm;
     }
     return are_right;
-}
-
-/*
- * Behind a slow disk, a tiny window decides a few slots a second, and requests expire in line. So
- * does a tiny ring, which limits how far decisions may run ahead of the leader's disk.
- */
-static bool is_throttled(const struct world *world)
-{
-    bool is_slow = false;
-    for (uint32_t i = 0; i < world->swarm.node_count; i++) {
-        is_slow = is_slow || world->nodes[i].log.slowness > 1;
-    }
-    const struct paxos_settings *core = &world->swarm.core;
-    return is_slow && (core->window_entries <= WINDOW_TINY ||
-                       core->window_bytes <= (uint64_t)WINDOW_TINY * SLOT_BYTES ||
-                       core->ring_bytes / SLOT_BYTES <= WINDOW_TINY);
 }
 
 /* Every quorum has a disk that is full, or slow but not stuck. Nodes then stay ready (H1, E10). */
@@ -76,8 +57,9 @@ void readiness_note_turn(struct world *world, struct node *node)
 {
     const struct readiness *readiness = &node->readiness;
     if (readiness->life != node->life || readiness->losses != count_losses(world) ||
-        !world->swarm.is_ordered || !are_clocks_right(world) || is_throttled(world) ||
-        waits_for_disks(world) || !health_is_ready(node->replica)) {
+        !world->swarm.is_timed || !(world->swarm.is_ordered || world->network.is_calm) ||
+        !are_clocks_right(world) || waits_for_disks(world) ||
+        !health_is_ready(node->replica)) {
         begin_anew(world, node);
     }
 }

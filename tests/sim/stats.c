@@ -1,3 +1,4 @@
+#include "sim/outages.h"
 #include "sim/world.h"
 
 #include <inttypes.h>
@@ -24,6 +25,7 @@ static void print_world(const struct stats *stats)
         (void)snprintf(name, sizeof name, "of %u nodes", i);
         row("seeds", name, stats->sizes[i]);
     }
+    print_ratio("seeds whose times are judged", stats->timed_worlds, stats->main_worlds);
     row("events", "all", stats->events);
     row("operations", "all", stats->operations);
     row("operations", "writes applied", stats->operations_written);
@@ -122,6 +124,18 @@ static void print_kinds(const struct stats *stats)
     }
 }
 
+static void print_outages(const struct stats *stats)
+{
+    for (uint32_t i = 0; outages_name(i) != NULL; i++) {
+        row("outage", outages_name(i), stats->outages[i]);
+    }
+    row("outage", "holders moved", stats->holders_moved);
+    row("outage", "holders stranded", stats->holders_stranded);
+    row("outage", "watchers moved", stats->watchers_moved);
+    row("outage", "slowest renewal, ms", stats->renewal_gap_most_us / MS);
+    row("outage", "slowest event, ms", stats->event_delay_most_us / MS);
+}
+
 /* The bucket within which `permille` of them lie. */
 static uint64_t leader_within_ms(const struct stats *stats, uint64_t permille)
 {
@@ -152,6 +166,7 @@ void stats_print(const struct stats *stats)
     print_parts(stats);
     print_snapshots(stats);
     print_kinds(stats);
+    print_outages(stats);
     print_leader_times(stats);
     (void)printf("  %u rows are 0: they never happened\n", never_count);
 }

@@ -29,6 +29,8 @@ enum {
 
 struct stats {
     uint64_t seeds;
+    uint64_t main_worlds;
+    uint64_t timed_worlds; // of these
     uint64_t simulated_us;
     uint64_t events;
     uint64_t operations;
@@ -47,6 +49,12 @@ struct stats {
     uint64_t etcd[ETCD_SIGHT_COUNT];
     uint64_t members[MEMBERS_SIGHT_COUNT];
     uint64_t change_pause_most_us; // the slowest write during a change without faults
+    uint64_t outages[STATS_FAULTS_MAX];
+    uint64_t holders_moved;    // to another node, after an error
+    uint64_t holders_stranded; // lost a lease on a machine that did not run
+    uint64_t watchers_moved;
+    uint64_t renewal_gap_most_us; // between two responses to a holder
+    uint64_t event_delay_most_us; // at a watcher that demands a leader
     uint64_t condition_held;
     uint64_t condition_failed;
     uint64_t frames_sent;

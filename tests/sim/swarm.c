@@ -3,13 +3,15 @@
  * how large the windows, rings, blocks and values are. A world with everything on finds
  * less than many with some things on (swarm testing, Groce et al. 2012).
  */
+#include "sim/server.h"
 #include "sim/world.h"
 
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "wal/thread.h"
 
-enum { FAR_MESSAGE_ENTRIES = 4, FAR_MESSAGE_BYTES = 2048 };
+enum { SERVER_PERMILLE = 600 };
 enum { BEYOND_PERMILLE = 50, DAMAGE_PERMILLE = 200, TROUBLE_PERMILLE = 250 };
 enum { TIGHT_PERMILLE = 250, DISTANT_PERMILLE = 125, TOKEN_PERMILLE = 125 };
 enum { SNAPSHOT_PERMILLE = 333, SNAPSHOT_SLOTS = 20, SNAPSHOT_SLOTS_MAX = 300 };
@@ -46,6 +48,32 @@ draw_upgrade(struct swarm *swarm, uint64_t seed, const struct swarm_options *opt
                                                             : 0;
 }
 
+/* Replaces the sizes and timers that were drawn. A thin link takes as long as its bytes do. */
+static void draw_server(struct swarm *swarm, uint64_t seed)
+{
+    struct random random;
+    random_init(&random, seed, 21);
+    if (!random_permille(&random, SERVER_PERMILLE)) {
+        return;
+    }
+    server_set_core(&swarm->core);
+    swarm->batch_commands_max = LIMIT_BATCH_COMMANDS;
+    swarm->batch_bytes_max = LIMIT_BATCH_BYTES;
+    swarm->requests_waiting_max = SERVER_REQUESTS_WAITING;
+    swarm->eager_slots_max = SERVER_EAGER_SLOTS;
+    swarm->turn_work = 0;
+    swarm->link_frames_max = LIMIT_PEER_QUEUE_MESSAGES;
+    swarm->seal_after_us = WAL_SEAL_AFTER_MS * MS;
+    // One record may hold the whole log of a seed, and must fit into half a segment.
+    uint64_t log_bytes =
+        (uint64_t)swarm->operation_target * (swarm->value_bytes_max + 200);
+    while (swarm->segment_bytes < 2 * log_bytes) {
+        swarm->segment_bytes *= 2;
+    }
+    swarm->block_bytes_max = (uint32_t)(swarm->segment_bytes / 4);
+    swarm->is_timed = swarm->link_bytes_per_s == 0;
+}
+
 void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
 {
     struct random random;
@@ -69,6 +97,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
         swarm->operation_target = (uint32_t)random_between(&random, 1100, 2000);
     }
     draw_upgrade(swarm, seed, options);
+    draw_server(swarm, seed);
     if (options->has_etcd) {
         draw_etcd(swarm, seed);
     }
@@ -166,12 +195,6 @@ static void draw_core(struct swarm *swarm, struct random *random)
     core->ring_bytes = smaller(core->ring_bytes, swarm->segment_bytes / 4);
     core->message_entries = (uint32_t)random_skewed(random, 1, 32);
     core->message_bytes = random_skewed(random, 64, 64 * 1024);
-    if (swarm->delay != DELAY_EVEN) {
-        // Fetched one slot a round trip of 40 ms, a log is never caught up with by who
-        // is behind: the others decide as many. Real messages hold more than a window.
-        core->message_entries = at_least(core->message_entries, FAR_MESSAGE_ENTRIES);
-        core->message_bytes = at_least((uint32_t)core->message_bytes, FAR_MESSAGE_BYTES);
-    }
     swarm->batch_commands_max = (uint32_t)random_skewed(random, 1, 64);
     swarm->batch_bytes_max = (uint32_t)random_skewed(random, 64, 16 * 1024);
     swarm->requests_waiting_max = (uint32_t)random_skewed(random, 2, 256);
@@ -305,12 +328,11 @@ static void draw_etcd(struct swarm *swarm, uint64_t seed)
     swarm->operation_target /= 8;
     swarm->operations_min = 0;
     swarm->requests_waiting_max = at_least(swarm->requests_waiting_max, 16);
-    // The clients send several commands in one round trip to a far node.
-    if (swarm->delay == DELAY_FAR_NODE) {
-        swarm->batch_commands_max = at_least(swarm->batch_commands_max, 4);
-    }
     uint64_t history_bytes = random_skewed(&random, 512, 32 * 1024);
     swarm->history_bytes = random_permille(&random, 700) ? history_bytes : 0;
     uint32_t turn_work = (uint32_t)random_skewed(&random, 1, 200);
-    swarm->turn_work = random_permille(&random, 500) ? turn_work : swarm->turn_work;
+    if (random_permille(&random, 500)) {
+        swarm->turn_work = turn_work;
+        swarm->is_timed = false;
+    }
 }

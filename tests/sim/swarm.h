@@ -119,7 +119,7 @@ struct swarm {
     uint32_t replay_permille; // again after seconds
     uint32_t corrupt_permille;
     enum trouble trouble[FRAME_TYPES];
-    bool is_ordered;          // each link keeps the order
+    bool is_ordered;          // each link keeps the order, even before the faults end
     uint32_t link_frames_max; // high-water mark
     // Disk.
     uint32_t sync_us; // usual time of a commit, at least
@@ -128,6 +128,7 @@ struct swarm {
     uint64_t seal_after_us; // without another commit
     bool is_buffered;       // no direct I/O: through the page cache
     // Core and replica.
+    bool is_timed; // the server's sizes and timers, and no thin links: times are judged
     struct paxos_settings core;
     uint32_t turn_work; // 0: the server's
     uint32_t batch_commands_max;

@@ -1,5 +1,6 @@
 #include "sim/tally.h"
 
+#include "sim/outages.h"
 #include "sim/world.h"
 
 #include "base/marks.h"
@@ -8,6 +9,7 @@
 #include <stdio.h>
 
 enum { CONDITION_PERCENT_MIN = 20, CONDITION_PERCENT_MAX = 80 };
+enum { TIMED_PERCENT_MIN = 50, TIMED_PERCENT_MAX = 65 }; // the others have tight sizes
 
 struct mark_text {
     const char *name;
@@ -126,6 +128,15 @@ static void print_shapes(const struct stats *stats)
     }
 }
 
+static void print_outages(const struct stats *stats)
+{
+    for (uint32_t i = 0; outages_name(i) != NULL; i++) {
+        line("outage", outages_name(i), stats->outages[i], "must", "strikes");
+    }
+    line("outage", "holder-moved", stats->holders_moved, "must", "its stream ended");
+    line("outage", "watcher-moved", stats->watchers_moved, "must", "its stream ended");
+}
+
 void tally_print(const struct stats *stats)
 {
     (void)printf("tally seeds %" PRIu64 "\n", stats->seeds);
@@ -150,7 +161,11 @@ void tally_print(const struct stats *stats)
     print_disks(stats);
     print_snapshots(stats);
     print_shapes(stats);
+    print_outages(stats);
     print_pairs(stats);
+    (void)printf("tally ratio timed-seeds %" PRIu64 " %" PRIu64 " %d %d\n",
+                 stats->timed_worlds, stats->main_worlds, TIMED_PERCENT_MIN,
+                 TIMED_PERCENT_MAX);
     (void)printf("tally ratio conditions-that-hold %" PRIu64 " %" PRIu64 " %d %d\n",
                  stats->condition_held, stats->condition_held + stats->condition_failed,
                  CONDITION_PERCENT_MIN, CONDITION_PERCENT_MAX);

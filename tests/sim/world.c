@@ -93,6 +93,8 @@ bool world_run(struct world *world, uint64_t seed, bool is_tracing)
     }
     end_processes(world);
     world->stats->seeds++;
+    world->stats->main_worlds += !world->swarm.has_etcd;
+    world->stats->timed_worlds += !world->swarm.has_etcd && world->swarm.is_timed;
     world->stats->simulated_us += world->now_us;
     world->stats->events += world->event_count;
     world->stats->sizes[world->swarm.node_count]++;
@@ -299,54 +301,53 @@ static void happen(struct world *world, const struct sim_event *event)
     }
 }
 
-/* The time until which the phase is postponed, or 0. */
-static uint64_t postpone_us(struct world *world, enum phase phase, bool is_thin)
+static void plan_phase(struct world *world, uint64_t after_us, enum phase phase)
+{
+    events_plan(&world->events, world->now_us + after_us * world->swarm.slowness,
+                SIM_PHASE, 0, phase);
+}
+
+/* Returns false if the seed needs another quiet second. */
+static bool end_seed(struct world *world)
 {
     struct liveness *liveness = &world->liveness;
-    uint64_t last_us = world->swarm.safety_us + THIN_US;
-    if (phase == PHASE_SETTLED && liveness->fetch_until_us < last_us) {
-        return liveness->fetch_until_us;
+    uint32_t count = world->history.count;
+    bool is_thin = count < world->operations_min;
+    if ((is_thin || liveness->was_thin) &&
+        world->now_us < world->swarm.safety_us + THIN_US) {
+        liveness->was_thin = is_thin; // clients that waited for nodes finish first
+        return false;
     }
-    if (phase == PHASE_END && world->now_us < last_us &&
-        (is_thin || liveness->was_thin || liveness_has_backlog(world))) {
-        // Clients that waited for nodes finish their operations, and a quiet second follows.
-        liveness->was_thin = is_thin;
-        return world->now_us + SETTLED_US * world->swarm.slowness;
+    if (!liveness_end(world)) {
+        return false;
     }
-    return 0;
+    judge_end(world);
+    // Where most have halted there is nobody to ask.
+    if (is_thin && !world->atlas.went_beyond) {
+        report_fail(world, "workload", NULL, 0, NO_BALLOT, "only %u operations", count);
+    }
+    if (!world->violation.is_found) {
+        history_judge(world);
+    }
+    return true;
 }
 
 static void enter_phase(struct world *world, enum phase phase)
 {
-    uint64_t now = world->now_us;
-    bool is_thin = world->history.count < world->operations_min;
-    uint64_t later_us = postpone_us(world, phase, is_thin);
-    if (later_us > now) {
-        events_plan(&world->events, later_us, SIM_PHASE, 0, phase);
-        return;
-    }
-    world->phase = world->liveness.begins_again ? PHASE_LIVENESS : phase;
-    if (world->phase == PHASE_LIVENESS) {
+    struct liveness *liveness = &world->liveness;
+    if (phase == PHASE_LIVENESS || liveness->begins_again) {
+        world->phase = PHASE_LIVENESS;
         liveness_begin(world);
-        events_plan(&world->events,
-                    now + world->liveness.bound_us * world->swarm.slowness, SIM_PHASE, 0,
-                    PHASE_SETTLED);
-    } else if (phase == PHASE_SETTLED) {
-        liveness_judge(world);
-        world->liveness.was_thin = is_thin; // clients go on: a quiet second must follow
-        events_plan(&world->events, now + SETTLED_US * world->swarm.slowness, SIM_PHASE,
-                    0, PHASE_END);
+        plan_phase(world, world->swarm.is_timed ? liveness->bound_us : 2 * SETTLED_US,
+                   PHASE_SETTLED);
+    } else if (phase == PHASE_SETTLED && liveness_judge(world)) {
+        world->phase = PHASE_SETTLED;
+        // If clients go on, a quiet second must follow.
+        liveness->was_thin = world->history.count < world->operations_min;
+        plan_phase(world, SETTLED_US, PHASE_END);
+    } else if (phase == PHASE_END && end_seed(world)) {
+        world->phase = PHASE_END;
     } else {
-        uint32_t count = world->history.count;
-        liveness_end(world);
-        judge_end(world);
-        // Where most have halted there is nobody to ask.
-        if (count < world->operations_min && !world->atlas.went_beyond) {
-            report_fail(world, "workload", NULL, 0, NO_BALLOT, "only %u operations",
-                        count);
-        }
-        if (!world->violation.is_found) {
-            history_judge(world);
-        }
+        plan_phase(world, SETTLED_US, phase);
     }
 }

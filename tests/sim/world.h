@@ -78,6 +78,7 @@ enum {
 #define LIVENESS_BOUND_US (5 * SECOND) // within it a core without faults serves everybody
 #define JOIN_BOUND_US     (10 * SECOND) // ... and guests: their seats must fall silent
 #define SETTLED_US        (1 * SECOND)  // then no leader changes for so long (L4)
+#define EVENTUAL_US       (60 * SECOND) // for all that, if times are not judged
 #define THIN_US           (26 * SECOND) // a thin seed goes on, but no longer than this
 
 enum phase { PHASE_SAFETY = 0, PHASE_LIVENESS, PHASE_SETTLED, PHASE_END };
@@ -246,7 +247,7 @@ struct network {
     uint64_t fault_number;  // of the shape in force
     uint64_t heal_count;    // of shapes that have ended
     uint32_t loss_permille; // now
-    bool is_calm;           // liveness: no loss, no delays out of the ordinary
+    bool is_calm;           // liveness: no loss, reordering or unusual delay
     uint64_t calm_since_us;
     uint32_t sender; // seat of the frame that a replica is handling
 };
@@ -293,16 +294,16 @@ enum burden {
 };
 
 struct liveness {
-    uint64_t bound_us;       // within it everybody is served
-    uint64_t fetch_until_us; // a distant node has lately fetched a part of the log
+    uint64_t bound_us;    // within it everybody is served
+    uint64_t patience_us; // until then, a goal that is missed is looked at again
+    bool is_pending;      // ... as one was at the last look
     enum burden burden;
     uint32_t burdened;        // seat
     cs_slot burdened_applied; // when the phase began
-    bool has_stalled;         // a leader resigned on long links that reorder frames (E6)
     bool is_leader_burdened;  // when judged
     uint32_t core_mask;
     bool is_borne;              // its disks have all that was chosen
-    bool is_timed;              // until it has a leader: nothing has to be mended first
+    bool is_measured;           // until it has a leader: nothing has to be mended first
     bool begins_again;          // an earlier fault has struck the core late
     bool is_judged;             // the bound is over
     struct paxos_ballot naming; // the last one that named a guest (M2)
@@ -551,10 +552,9 @@ void liveness_begin(struct world *world);
 void liveness_note_replaced(struct world *world, const struct node *node);
 /* After each turn: how long until there is a leader. */
 void liveness_note(struct world *world);
-void liveness_judge(struct world *world);
-/* Links that reorder frames restart streams, and the leader still decides earlier writes. */
-bool liveness_has_backlog(struct world *world);
-void liveness_end(struct world *world);
+/* These two return false if the seed's times are not judged, and a goal is not reached yet. */
+bool liveness_judge(struct world *world);
+bool liveness_end(struct world *world);
 void liveness_trace(struct world *world,
                     const struct node *node,
                     const struct paxos_trace *trace);

@@ -1,0 +1,76 @@
+/*
+ * connections.h - the machines' frames travel as a server's do (src/peers/README.md). Each pair has
+ * two TCP connections in each direction. A connection keeps its order, and retransmits across a
+ * short outage. After 1.5 s without an acknowledgement it closes, and loses its frames. Further
+ * frames are dropped until it has reconnected.
+ *
+ * Thread: any one at a time.
+ */
+#ifndef CONSENS_TESTS_SIM_CONNECTIONS_H
+#define CONSENS_TESTS_SIM_CONNECTIONS_H
+
+#include "sim/machines.h"
+
+enum {
+    MTU_BYTES = 1400,
+    RECONNECTED_MS = 2700, // from the end of an outage until all connections work
+};
+
+enum ways { WAY_OUT = 1, WAY_IN = 2, WAYS_BOTH = WAY_OUT | WAY_IN };
+
+struct outage { // from `begin_us` to `end_us`, for the first `down_us` of each period
+    uint64_t begin_us;
+    uint64_t end_us;
+    uint64_t period_us;
+    uint64_t down_us;
+    bool is_of_port; // a firewall's: the connections in the other direction still work
+};
+
+struct connection {
+    bool is_open;
+    bool is_blocked;   // no further frame arrives before it closes
+    uint64_t until_us; // it closes then, or tries to open; NEVER: it stays open
+    uint64_t busy_until_us;
+    uint64_t lives[2]; // of the processes at its ends
+};
+
+struct direction {
+    struct outage outage;
+    bool is_narrow;                   // it loses frames above MTU_BYTES
+    uint64_t bytes_per_s;             // of such frames; 0: no limit
+    struct connection connections[2]; // by is_urgent
+};
+
+struct connections {
+    struct machines *machines;
+    struct random random;
+    struct direction directions[NODES_MAX][NODES_MAX]; // from, to
+    bool closes_at_once; // after a large frame, so that hardly more is lost
+    bool skips_tests;    // a closed connection starts no test of its link (E11)
+    uint64_t lost_us;    // when the first large frame was lost; 0: none yet
+};
+
+void connections_init(struct connections *connections, struct machines *machines);
+/* For machine_hooks.transmit. */
+uint64_t connections_transmit(struct connections *connections,
+                              uint32_t from,
+                              uint32_t to,
+                              bool is_urgent,
+                              size_t bytes);
+/* Before each turn of the machines: closes and opens connections, and tells the replicas. */
+void connections_turn(struct connections *connections);
+
+/* These strike the links between a machine and those in the mask. */
+void connections_cut(struct connections *connections,
+                     uint32_t index,
+                     uint32_t others,
+                     enum ways ways,
+                     const struct outage *outage);
+void connections_narrow(struct connections *connections,
+                        uint32_t index,
+                        uint32_t others,
+                        enum ways ways);
+/* Ends all outages and limits. */
+void connections_heal(struct connections *connections);
+
+#endif

@@ -1,0 +1,41 @@
+#include "sim/server.h"
+
+#include "sim/machines.h"
+
+enum { SEGMENT_BYTES = 4 * 1024 * 1024 }; // half of it holds the whole log of a seed
+
+void server_set_core(struct paxos_settings *core)
+{
+    core->heartbeat_ms = 50;
+    core->tell_ms = 2;
+    core->read_widen_ms = 2;
+    core->idle_heartbeat_ms = 200;
+    core->patience_min_ms = 150;
+    core->resend_ms = 100;
+    core->stall_ms = 1000;
+    core->read_retry_ms = 150;
+    core->window_entries = LIMIT_WINDOW_ENTRIES;
+    core->window_bytes = LIMIT_WINDOW_BYTES;
+    core->ring_entries = LIMIT_RING_ENTRIES;
+    core->ring_bytes = LIMIT_RING_BYTES;
+    core->message_entries = LIMIT_MESSAGE_ENTRIES;
+    core->message_bytes = LIMIT_MESSAGE_BYTES;
+}
+
+void machines_make_servers(struct machines *machines)
+{
+    machines->are_servers = machines->is_calm = machines->is_quick = true;
+    machines->segment_bytes = SEGMENT_BYTES;
+    machines->window_entries = LIMIT_WINDOW_ENTRIES;
+}
+
+void machines_size_server(struct replica_settings *settings)
+{
+    server_set_core(&settings->core);
+    settings->requests_waiting_max = SERVER_REQUESTS_WAITING;
+    settings->request_bytes_waiting_max = LIMIT_REQUEST_BYTES_WAITING;
+    settings->batch_commands_max = LIMIT_BATCH_COMMANDS;
+    settings->batch_bytes_max = LIMIT_BATCH_BYTES;
+    settings->eager_slots_max = SERVER_EAGER_SLOTS;
+    settings->history_bytes = 0; // the default
+}
