@@ -6,8 +6,8 @@
  * and then markers alone. A connection keeps its order: if a later marker returns first, the large
  * frame was lost. No timeout decides that, and only one large frame is in flight.
  *
- * A lost large frame blocks the heartbeats until the connection closes. So a test, like a cut, takes
- * only links that the node can spare.
+ * A lost large frame blocks the heartbeats until the connection closes. So a test, like a cut,
+ * takes only links that the node can spare.
  */
 #include "replica/paths.h"
 
@@ -96,7 +96,7 @@ static bool is_quorum(const struct replica *replica, uint32_t seats)
 
 /*
  * True if nothing is decided, and the peer lacks more undecided entries than a small frame holds.
- * Every leader that counts this node's promise must adopt them (P2), so the others do better without.
+ * Every leader that counts this node's promise must adopt them (P2), so others do better alone.
  */
 static bool is_stuck_towards(const struct replica *replica, uint32_t seat)
 {
@@ -190,13 +190,18 @@ void paths_tick(struct replica *replica)
 
 /* ---- receiving ---- */
 
-/* Either end may be at fault, and idle links show nothing. So all nodes test theirs. */
-static void note_loss(struct replica *replica, struct path *path)
+/*
+ * Either end may be at fault, and idle links show nothing. So all nodes test theirs, unless a
+ * leader serves this node without the failed link: the tests would only disturb it.
+ */
+static void note_loss(struct replica *replica, uint32_t seat)
 {
+    struct path *path = &replica->paths[seat];
+    uint32_t leader = replica->view.leader_seat;
     path->losses++;
     path->spreads = false;
     path->next_ms = replica->now_ms + RECONNECT_MS;
-    if (path->losses == 1) {
+    if (path->losses == 1 && (leader == NO_SEAT || leader == seat)) {
         test_links(replica, ~paths_find_lossy(replica), true);
     }
     if (path->losses >= REPORTED_LOSSES) {
@@ -204,8 +209,9 @@ static void note_loss(struct replica *replica, struct path *path)
     }
 }
 
-static void take_response(struct replica *replica, struct path *path, uint64_t round)
+static void take_response(struct replica *replica, uint32_t seat, uint64_t round)
 {
+    struct path *path = &replica->paths[seat];
     if ((round & ~ROUND_OF_TEST) >> FLAG_BITS != path->attempt) {
         return;
     }
@@ -219,7 +225,7 @@ static void take_response(struct replica *replica, struct path *path, uint64_t r
         path->until_ms = replica->now_ms + TEST_MS;
     }
     if (path->stage == PATH_WAITING) {
-        note_loss(replica, path);
+        note_loss(replica, seat);
     }
     path->stage = PATH_PADDING;
     path->attempt++;
@@ -230,7 +236,7 @@ bool paths_admit(struct replica *replica, const struct paxos_message *message)
     if (message->from >= PAXOS_MEMBERS_MAX) {
         return true;
     }
-    struct path *path = &replica->paths[message->from];
+    const struct path *path = &replica->paths[message->from];
     bool is_tested = path->stage != PATH_IDLE && message->boot == path->boot;
     if (!paths_is_marker(message)) {
         return !is_tested || !is_cut(replica, message->from);
@@ -242,7 +248,7 @@ bool paths_admit(struct replica *replica, const struct paxos_message *message)
         return true; // even across a cut: the peer's test needs the response
     }
     if (is_tested) {
-        take_response(replica, path, round_of(message));
+        take_response(replica, message->from, round_of(message));
     }
     return false;
 }

@@ -2,8 +2,8 @@
  * paths.h - finds the links that carry small frames but lose large ones, as a wrong MTU does (E11).
  *
  * Heartbeats pass such a link, so the election would rely on it. Its messages are withheld from the
- * core instead, which already copes with a link that is cut. That is done only where it helps: small
- * writes still pass such a link, and all links may be like it.
+ * core instead, which already copes with a link that is cut. That is done only where it helps:
+ * small writes still pass such a link, and all links may be like it.
  *
  * Thread: engine only. No I/O.
  */
@@ -52,9 +52,9 @@ bool paths_is_losing(const struct replica *replica, uint32_t seat);
 uint32_t paths_find_lossy(const struct replica *replica);
 
 // For the log and the status. Arguments: the names of this node and of the peers.
-#define PATHS_WARNING                                                                     \
-    "the network between %s and %s carries small packets but loses large ones, so large " \
-    "writes may fail, and a leader that needs it may be replaced. Check the MTU of the "  \
-    "interfaces and tunnels on that path"
+#define PATHS_WARNING                                                                    \
+    "the network between %s and %s carries small packets but loses large ones, so "      \
+    "large writes may fail, and a leader that needs it may be replaced. Check the "      \
+    "MTU of the interfaces and tunnels on that path"
 
 #endif

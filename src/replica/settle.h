@@ -1,7 +1,7 @@
 /*
  * settle.h - tracks this node's writes in flight: those that it has proposed or forwarded. After a
- * change of leader or a lost frame it finds the writes that are certainly not applied, long before their deadlines.
- * settle.c has the rule and its proof.
+ * change of leader or a lost frame it finds the writes that are certainly not applied, long before
+ * their deadlines. settle.c has the rule and its proof.
  *
  * Thread: engine only.
  */
