@@ -12,7 +12,7 @@ printf 'server\n    log\n        segment = 64M\n' >"$work/64M.cfg"
 segment=40M
 
 clients() { python3 "$here/volumes.py" "$1" "${ports[$2]}" "${@:3}" 2>&1; }
-start_on() { start "$1" CONSENS_CONFIG="$work/$segment.cfg" CONSENS_DATA="$work/volume-$1/data"; }
+start_on() { start "$1" CONSENS_LOG_SEGMENT="$segment" CONSENS_CONFIG="$work/$segment.cfg" CONSENS_DATA="$work/volume-$1/data"; }
 metric() { get "$1" -/metrics | awk -v name="$2" '$1 == name { print $2 }'; }
 has_limit_below() { [ "$(field "$1" bytes_max)" -lt "$2" ] 2>/dev/null; }
 takes_values() { [[ $(code -XPUT "$(url "$1")/new" -d value) == 20? ]]; }

@@ -132,10 +132,11 @@ others() { # URLs of all nodes but $1
     echo "$list"
 }
 
+# A new node fills three segments with zeros, and all tests share one disk, so these are the smallest.
 start() { # node index [NAME=VALUE...]
     local i=$1
     shift
-    (cd "$work" && exec env CLUSTER="$(others "$i")" PORT="${ports[$i]}" \
+    (cd "$work" && exec env CLUSTER="$(others "$i")" PORT="${ports[$i]}" CONSENS_LOG_SEGMENT=40M \
         CONSENS_ETCD="$(etcd_address "$i")" "$@" "$consens" server) >>"$work/node-$i.log" 2>&1 &
     pids[i]=$!
 }

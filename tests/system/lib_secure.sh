@@ -29,8 +29,8 @@ PYTHON
 start() { # node index [OPTION...]
     local i=$1
     shift
-    (cd "$work" && CONSENS_ETCD="$(etcd_address "$i")" exec "$consens" server --config consens.cfg \
-        --node "n$((i + 1))" "$@") >>"$work/node-$i.log" 2>&1 &
+    (cd "$work" && CONSENS_ETCD="$(etcd_address "$i")" CONSENS_LOG_SEGMENT=40M exec "$consens" server \
+        --config consens.cfg --node "n$((i + 1))" "$@") >>"$work/node-$i.log" 2>&1 &
     pids[i]=$!
 }
 

@@ -5,7 +5,7 @@
 #
 # EACH_JOBS of them at a time (1): more only where they use neither the processor nor anything
 # else alone. TEST_TIMEOUT (300 s) ends one that hangs. The longest start first, by their last
-# times in build/times, so that none runs alone at the end. Before those come new ones, by size.
+# times in build/times or else by slowest.txt, so that none runs alone at the end.
 set -u
 tools=$(dirname "$0")
 limit_s=${TEST_TIMEOUT:-300}
@@ -40,7 +40,7 @@ run() {
         echo "it ran no test" >>"$log"
         failed=1
     fi
-    name=$(basename "$program" .sh)
+    name=${program##*/} name=${name%.sh}
     [[ $program == tests/system/*/* ]] && name=$(basename "${program%/*}")/$name
     echo $((SECONDS - started)) >"$times/${program//\//-}"
     if [ "$failed" -eq 0 ]; then
@@ -57,8 +57,10 @@ run() {
 
 times=$tools/../../build/times
 mkdir -p "$times"
+declare -A usual_s
+while read -r seconds name; do usual_s[$name]=$seconds; done < <(grep '^[0-9]' "$tools/slowest.txt")
 mapfile -t programs < <(ls -S -- "$@" | while read -r program; do
-    seconds=$limit_s
+    seconds=${usual_s[${program##*/}]:-0}
     [ -s "$times/${program//\//-}" ] && read -r seconds <"$times/${program//\//-}"
     echo "$seconds $program"
 done | sort -s -k1,1nr | cut -d ' ' -f 2-)
