@@ -209,7 +209,7 @@ soak: deps-soak ## search for MINUTES=30 with fresh seeds, chaos and fuzzing, an
 	@tests/tools/check.sh soak $(CHOSEN_STEPS)
 
 unit: $(UNIT_TESTS) ## unit and crash tests; ONLY='kv wal_*' chooses some, EXCEPT leaves some out
-	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(UNIT_TESTS) # they mostly wait
+	@EACH_JOBS=$$((4 * $(JOBS))) tests/tools/each.sh $(UNIT_TESTS) # they mostly wait
 
 TRANSCRIPTS := $(call chosen,tests/scenarios/%.txt)
 scenarios: $(SCENARIOS) ## replay the transcripts of tests/scenarios
@@ -260,15 +260,15 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 SYSTEM_NAMES := tests/system/%.sh tests/system/*/%.sh
 SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_*), \
     $(call chosen,$(SYSTEM_NAMES)))
-# A script with `# needs: root`, `tools` or `releases` in its first ten lines is for `make check-full`.
+# A script with `# needs: root`, `tools`, `releases` or `time` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
 FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
 system system-full: program $(CHAOS) $(SIM) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
 system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
-	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
+	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
 
-system-full: $(LIBCONSENS) released ## the system tests that need root, other tools or earlier releases
-	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
+system-full: $(LIBCONSENS) released ## the system tests that need root, other tools, earlier releases or much time
+	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(FULL_TESTS)
 
 ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=GLOB chooses files, NAMED=REGEX tests
 	@CONSENS=$(PROGRAM) tests/ui/run.sh test $(or $(call chosen,tests/ui/test_%.mjs),$(error no file matches ONLY))

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # n0 is behind a link of 1 MB/s. It needs a snapshot, and then a log that grows at half of that
 # rate all the time (A11, S11). Each part and each message takes longer than any timer.
+# needs: time; quicker: 76_snapshots.sh, and the thin links of the simulator
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_links.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `consens recover` reads the data directories of all released formats (tests/released), and gives their whole state.
+# These are the oldest and the newest; FORMATS=all takes those between them too.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 cd "$work" || exit 1
@@ -19,6 +20,7 @@ with open(sys.argv[1], "rb") as file:
 for archive in "$here"/../released/*/cluster.tar.xz; do
     folder=${archive%/*}
     commit=$(basename "$folder")
+    [[ ${FORMATS:-} == all || $commit == ab99a58 || $commit == 194b805 ]] || continue
     rm -rf cluster
     # Of the zeros that files are prepared with, none is written.
     # shellcheck disable=SC2016 # tar's shell expands it

@@ -51,7 +51,7 @@ tier_check_full() {
     step lincheck counts "${make[@]}" lincheck
     # The steps before `wait` mostly wait. Linters and compilers get the processor time that they leave,
     # so their time limit includes that of those steps.
-    limit_s=$((2 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 lint &
+    limit_s=$((2 * limit_s)) step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=0 shellcheck pyflakes ui-lint clang-tidy &
     limit_s=$((2 * limit_s)) step build-sanitized plain "${idle[@]}" "${make[@]}" "$exposed" sanitized &
     step system-full counts "${make[@]}" system-full
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
@@ -123,6 +123,8 @@ tier_check_release() {
     step upgrade-from-0.6.0 counts env FROM=bb73c27 bash tests/system/97_upgrade.sh
     step upgrade-from-0.5.0 counts env FROM=4ccf815 bash tests/system/97_upgrade.sh
     step same-as-older counts env RELEASES='0.6.0 0.5.0' bash tests/system/97_same_as_release.sh
+    step data-of-older counts env RELEASES=0.6.0 bash tests/system/96_pinned_data.sh
+    step recover-older counts env FORMATS=all bash tests/system/79_recover_released.sh
     step max-level counts env FAULTS=all bash tests/system/97_max_level.sh
     step restore-setting counts env FAULTS=all bash tests/system/79_restore_setting.sh
     step recover-setting counts env FAULTS=all bash tests/system/79_recover_setting.sh
@@ -152,6 +154,7 @@ tier_check_release() {
     step debian13-build counts tests/packages/debian13.sh tests/tools/check.sh check 'build*'
     step debian13-check counts tests/packages/debian13.sh make check
     step clang-tidy plain "${make[@]}" clang-tidy
+    step cppcheck plain "${make[@]}" cppcheck
 
     step unit-asan counts "${make[@]}" VARIANT=asan EXCEPT="$slow" unit
     step unit-asan-slow counts "${make[@]}" VARIANT=asan ONLY="$slow" unit
