@@ -2,27 +2,8 @@
 # needs: root
 # The path to or from the leader loses large packets, as behind a wrong MTU. The other nodes take
 # writes, the log and the status name the cause, and the node returns once the path heals (E11).
-[ -n "${is_inside:-}" ] || exec unshare --net env is_inside=1 bash "$0"
-# shellcheck source=tests/system/lib.sh
-. "$(dirname "$0")/../lib.sh"
-
-ip link set lo up mtu 1500
-ports=(3000 3001 3002)
-host() { echo "127.0.0.1$1"; } # of the node's peer port, and the source of its calls
-{
-    printf 'cluster\n    node\n'
-    for i in 0 1 2; do
-        printf '        n%s\n            http = "127.0.0.1:%s"\n' "$i" "${ports[i]}"
-        printf '            peer = "tcp://%s:13000"\n' "$(host "$i")"
-    done
-} >"$work/config"
-for i in 0 1 2; do
-    "$consens" server --config "$work/config" --node "n$i" --data "$work/data" >"$work/node-$i.log" 2>&1 &
-    pids[i]=$!
-done
-until_true 30 all_ready
-is "the cluster forms" 0 $?
-nft 'add table ip mtu; add chain ip mtu input { type filter hook input priority 0; }'
+# shellcheck source=tests/system/network/lib.sh
+. "$(dirname "$0")/lib.sh"
 
 head -c 4000 /dev/zero >"$work/value"
 takes_write() { [[ $(code -T "$work/value" "$(url "$1")/key?timeout=1s") = 20? ]]; }
@@ -33,7 +14,7 @@ for side in saddr daddr; do
     bad=$(find_leader)
     good=$(((bad + 1) % 3))
     sender=$good
-    nft "add rule ip mtu input ip $side $(host "$bad") meta length > 1400 drop"
+    nft "add rule ip links input ip $side $(host "$bad") meta length > 1400 drop"
     began=$(now_ms)
     [ $side = saddr ] && sender=$bad
     takes_write "$sender"
@@ -45,7 +26,7 @@ for side in saddr daddr; do
     until_true 10 grep -q 'event=peer_mtu .*MTU' "$work/node-$sender.log"
     is "$side: so does the log" 0 $?
 
-    nft flush chain ip mtu input
+    nft flush chain ip links input
     until_true 30 takes_write "$bad" && until_true 30 same_digests
     is "$side: the node serves again once the path has healed" 0 $?
     until_true 70 eval '! warns 0 && ! warns 1 && ! warns 2'
