@@ -116,6 +116,7 @@ struct http_reply {
     uint64_t more_bytes;        // of the body, to be fetched with read_more()
     struct http_stream *stream; // the server takes ownership, and replies through it
     bool must_close;
+    bool is_read; // the request had no effect, so HTTP/2 may drop it for lack of memory
     bool is_cacheable; // a cache may keep it, but must revalidate it before each use
     // The caller is not authenticated on a node that demands it. The server hands the reply to the
     // kernel without waiting, and closes the connection. A body above HTTP_STRANGER_BODY_BYTES_MAX

@@ -86,6 +86,7 @@ tier_check_release() {
     step judge-auth-newer counts env ETCD=testing SEED=2 REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
     step judge-newer counts env ETCD=testing SEED=2 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
     step judge-newer-more counts env ETCD=testing SEED=4 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
+    step newer-nghttp2 counts tests/tools/newer_nghttp2.sh
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step etcd-files counts build/release/tests/unit/test_etcdfile_writer 1 2000

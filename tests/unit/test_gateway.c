@@ -221,6 +221,7 @@ static void send_large_range(void)
     pair.value = (ProtobufCBinaryData){sizeof value, value};
     response.n_kvs = 1;
     response.kvs = pairs;
+    last_call.sink->is_read = true;
     last_call.sink->send(last_call.sink, &response.base);
     last_call.sink->end(last_call.sink, ETCD_OK, "");
 }

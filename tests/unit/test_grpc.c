@@ -42,11 +42,11 @@ static void a_bad_request_gets_only_trailers(void **state)
         size_t bytes;
         const char *fields;
     } CASES[] = {
-        {"/Nothing", "", "", 5, "200 12 unknown method /Nothing"},
+        {"/Nothing", "", "", 5, "200 identity 12 unknown method /Nothing"},
         {"/Put", ":method=GET", "", 5, "405 3 a gRPC call must be a POST"},
         {"/Put", "content-type=application/grpc-web", "", 5, "415 3 a gRPC call"},
         {"/Put", "grpc-timeout=123456789S", "", 5, "200 13 grpc-timeout is malformed"},
-        {"/Put", "", "\1", 5, "200 12 compressed messages"},
+        {"/Put", "", "\1", 5, "200 identity 12 compressed messages"},
         {"/Put", "", "\0\0\x20\0\1", 5,
          "200 8 grpc: received message larger than max (2097153 vs. 2097152)"},
         {"/Put", "", "\0\0\0\0\1\xff", 6, "200 13 grpc: error unmarshalling"},
@@ -423,6 +423,76 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     grpc_destroy(&grpc);
 }
 
+#define REFUSED "8 etcdserver: too many requests;"
+
+static void put_read(uint32_t id, int64_t bytes)
+{
+    put_header(id, "/Get", "");
+    put_data(id, END, message_of(1, bytes));
+}
+
+static void near_the_budget_a_burst_loses_only_large_reads(void **state)
+{
+    (void)state;
+    enum { READS = 8, LAST = 2 * READS + 1 };
+    start(false);
+    memory_set_budget(MEMORY_FIXED_BYTES + MEMORY_CLIENTS_MIN_BYTES);
+    uint64_t taken_bytes = 0;
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, memory_room(MEMORY_TRANSFERS) - MIB);
+    for (uint32_t id = 1; id < LAST; id += 2) {
+        put_read(id, MIB);
+    }
+    put_read(LAST, 1);
+    put_call(LAST + 2, "", MIB);
+    const char *said = talk();
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
+    memory_set_budget(0);
+    assert_non_null(strstr(said, "7 fields 200;9 fields 200 " REFUSED));
+    assert_non_null(
+        strstr(said, "15 fields 200 " REFUSED "17 fields 200;19 fields 200;"));
+}
+
+static void beyond_the_budget_a_connection_loses_its_reads_first(void **state)
+{
+    (void)state;
+    enum { READS = 12 };
+    static struct progress progress;
+    fake.is_secure = false;
+    descriptors_set_pool(LIMIT_OPEN_FILES);
+    memory_set_budget(MEMORY_FIXED_BYTES + MEMORY_CLIENTS_MIN_BYTES);
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
+                                                        .progress = &progress,
+                                                        .thread_count = 2});
+    assert_non_null(grpc);
+    put_header(1, "/Watch", "");
+    for (uint32_t i = 1; i <= READS; i++) {
+        put_read(1 + 2 * i, MIB);
+    }
+    put_call(3 + 2 * READS, "", MIB);
+    int client = connect_to(grpc);
+    for (int i = 0;
+         i < SOON_MS && memory_used(MEMORY_TRANSFERS) < (uint64_t)(READS + 1) * MIB;
+         i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    uint64_t taken_bytes = 0; // by another front
+    memory_count(MEMORY_TRANSFERS, &taken_bytes,
+                 memory_room(MEMORY_TRANSFERS) + 3 * MIB / 2);
+    for (int i = 0; i < SOON_MS && memory_excess() > 0; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
+    grpc_stop(grpc);
+    memory_set_budget(0);
+    const char *said = read_to_end(client);
+    grpc_destroy(&grpc);
+    assert_non_null(strstr(said, ";25 fields " REFUSED));
+    assert_non_null(strstr(said, ";23 fields " REFUSED));
+    assert_null(strstr(said, ";21 fields " REFUSED));
+    assert_null(strstr(said, ";27 fields " REFUSED));
+    assert_non_null(strstr(said, ";1 fields 200 14 etcdserver: server stopped;"));
+}
+
 static void
 a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway(void **state)
 {
@@ -487,6 +557,8 @@ int main(void)
         TEST(a_node_that_stops_lets_the_client_repeat_a_login),
         TEST(a_stranger_can_cancel_all_calls_but_not_endlessly),
         TEST(the_largest_stranger_is_closed_at_their_limit_of_memory),
+        TEST(near_the_budget_a_burst_loses_only_large_reads),
+        TEST(beyond_the_budget_a_connection_loses_its_reads_first),
         TEST(the_threads_replace_strangers_drain_and_stop),
         cmocka_unit_test(a_thread_may_fill_a_quota_but_yields_to_one_that_waits),
     };

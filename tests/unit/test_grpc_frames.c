@@ -97,6 +97,32 @@ static void a_call_beyond_the_limit_is_refused_alone(void **state)
     check_watch();
 }
 
+static void thousands_of_refused_calls_cost_no_watch(void **state)
+{
+    (void)state;
+    start(false);
+    open_watch();
+    for (uint32_t id = 3; id < 2 * 2 * LIMIT_GRPC_CALLS; id += 2) {
+        put_header(id, "/Put", "");
+    }
+    assert_null(strstr(talk(), "goaway"));
+    check_watch();
+}
+
+static void a_later_call_takes_turns_with_a_busy_watch(void **state)
+{
+    (void)state;
+    start(false);
+    put_header(1, "/Watch", "");
+    put_data(1, 0, message_of(1, MIB));
+    put_control(NGHTTP2_WINDOW_UPDATE, 1, 2 * MIB);
+    (void)talk(); // uses up the connection's window
+    put_call(3, "priority=u=7", 1);
+    (void)talk();
+    put_control(NGHTTP2_WINDOW_UPDATE, 0, 2 * DATA_BYTES);
+    assert_non_null(strstr(talk(), "3 data 8;3 fields 0;"));
+}
+
 static void data_beyond_the_window_resets_its_stream(void **state)
 {
     (void)state;
@@ -162,11 +188,18 @@ static void responses_share_the_windows_and_an_error_needs_none(void **state)
     put_control(NGHTTP2_WINDOW_UPDATE, 1, 6);
     assert_string_equal(talk(), "1 data 1;");
     put_frame(NGHTTP2_SETTINGS, 0, 0, BYTES("\0\4\0\1\0\0"));
-    assert_string_equal(talk(), "1 data 16384;3 data 16384;1 data 16384;3 data 16372;");
+    const char *turns = talk();
+    const bool is_older_first = turns[0] == '1'; // that depends on nghttp2's version
+    assert_string_equal(
+        turns, is_older_first ? "1 data 16384;3 data 16384;1 data 16384;3 data 16372;"
+                              : "3 data 16384;1 data 16384;3 data 16384;1 data 16372;");
     put_header(5, "/Nothing", "");
-    assert_string_equal(talk(), "5 fields 200 12 unknown method /Nothing;5 reset 0;");
+    assert_string_equal(talk(),
+                        "5 fields 200 identity 12 unknown method /Nothing;5 reset 0;");
     put_control(NGHTTP2_WINDOW_UPDATE, 0, MIB);
-    assert_string_equal(talk(), "3 data 7248;3 fields 0;1 data 7235;1 fields 0;");
+    assert_string_equal(talk(), is_older_first
+                                    ? "3 data 7248;3 fields 0;1 data 7235;1 fields 0;"
+                                    : "1 data 7247;1 fields 0;3 data 7236;3 fields 0;");
 }
 
 static void reconnect(void)
@@ -256,6 +289,8 @@ int main(void)
         TEST(ignored_data_is_returned_to_the_window),
         TEST(a_known_client_may_cancel_at_any_rate),
         TEST(a_call_beyond_the_limit_is_refused_alone),
+        TEST(thousands_of_refused_calls_cost_no_watch),
+        TEST(a_later_call_takes_turns_with_a_busy_watch),
         TEST(data_beyond_the_window_resets_its_stream),
         TEST(pings_are_answered_but_not_a_flood),
         TEST(a_request_may_be_padded_continued_and_cut_anywhere),

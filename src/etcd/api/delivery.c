@@ -89,7 +89,7 @@ send_rows(struct etcd_call *call, struct delivery *delivery, size_t first, size_
 
 /*
  * The engine admits only its own copy of a page, and JSON's stays until the client has read it.
- * gRPC closes connections instead. After a warning, the call may have reserved its memory.
+ * gRPC drops unsent reads instead. After a warning, the call may have reserved its memory.
  */
 static bool lacks_memory(const struct etcd_call *call,
                          const struct delivery *delivery,
@@ -310,6 +310,7 @@ void delivery_begin(struct etcd_call *call,
                     struct scan *scan,
                     ProtobufCMessage *message)
 {
+    call->sink->is_read = !call->has_written;
     if (scan->step.id == 0 && !call->method->gives_stream) {
         call_reply(call, message);
         return;

@@ -152,6 +152,8 @@ struct etcd_sink {
     void (*notice)(struct etcd_sink *sink);
     // Set by a lasting call: its only true error is `request timed out`, even for the transport.
     bool may_have_written;
+    // Set before the response of a read, which the transport may drop for lack of memory.
+    bool is_read;
 };
 
 /* The sink must outlive the call, and may be ended at once. */

@@ -58,10 +58,10 @@ static bool reserve(struct relay *relay, uint64_t bytes)
     return true;
 }
 
-// The engine has admitted only its own copy of a range. The result of a write is never refused.
+// The engine has admitted only its own copy of a read. The result of a write is never refused.
 static bool admit(struct relay *relay, const ProtobufCMessage *message)
 {
-    return message->descriptor != &pb__range_response__descriptor ||
+    return !relay->sink.is_read || relay->method->gives_stream ||
            reserve(relay, protobuf_c_message_get_packed_size(message) / 3 * 4); // base64
 }
 

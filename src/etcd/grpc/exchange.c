@@ -329,6 +329,7 @@ static void put_reply(struct exchange *exchange, const struct http_reply *reply)
     const struct render_options options = {.now_s = clock_wall_s(), .is_head = true};
     render_reply(&stream->message, reply, &options);
     exchange->has_head = true;
+    stream->sink.is_read = reply->is_read;
     if (!exchange->request.is_head) {
         buffer_append(&stream->output, reply->body.data, reply->body.bytes);
         exchange->more_bytes = reply->more_bytes;

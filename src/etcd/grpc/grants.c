@@ -77,6 +77,7 @@ void grants_announce(struct session *session)
 {
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, session->streams_max},
+        {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1}, // see take_turns() in session.c
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_GRPC_HEADER_BYTES}};
     CHECK(nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, settings,
                                   sizeof settings / sizeof settings[0]) == 0);

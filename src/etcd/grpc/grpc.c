@@ -15,6 +15,7 @@
 #include "base/spare.h"
 #include "etcd/grpc/hub.h"
 #include "etcd/grpc/loop.h"
+#include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/totals.h"
 
@@ -84,8 +85,14 @@ static void limit_memory(struct grpc *grpc)
     }
     // Watches and connections are shed first, which takes a few turns.
     while (has_excess(grpc) && !must_shed(grpc)) {
-        close_largest(grpc, victims_weigh_transfers,
-                      "gRPC clients use too much memory, and this one uses the most");
+        struct session *largest =
+            &victims_find_largest(&grpc->clients, victims_weigh_transfers)->session;
+        if (response_shed_reads(largest, memory_excess() + 1)) {
+            totals_publish(largest->hub);
+        } else {
+            close_largest(grpc, victims_weigh_transfers,
+                          "gRPC clients use too much memory, and this one uses the most");
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 #include "base/limits.h"
 #include "etcd/api/failure.h"
 #include "etcd/grpc/goaway.h"
+#include "etcd/grpc/totals.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,8 +13,9 @@ enum {
     KEPT_BYTES_MAX = 4096, // a larger buffer is freed once it is sent
     STREAM_BYTES = 1536,   // its own state, nghttp2's and the call's
     TEXT_BYTES = 512,
-    FIELDS_MAX = 4,
-    DISCARDED_BYTES = 1 << 30, // of a refused request
+    FIELDS_MAX = 5,
+    SMALL_READ_BYTES = 16 * 1024, // of a response that is never refused
+    DISCARDED_BYTES = 1 << 30,    // of a refused request
 };
 
 static size_t count_unsent(const struct stream *stream)
@@ -84,9 +86,23 @@ static void store_prefix(uint8_t *to, uint64_t bytes)
     }
 }
 
+// A burst of reads passes LIMIT_GRPC_UNSENT_BYTES whole, because that is checked before a call.
+static bool must_refuse(const struct stream *stream, const ProtobufCMessage *message)
+{
+    const struct hub *hub = stream->session->hub;
+    return stream->sink.is_read && !stream->fields.method->gives_stream &&
+           stream->session->unsent_bytes >= FULL_BYTES &&
+           memory_room(MEMORY_TRANSFERS) < state_share_bytes() &&
+           hub->memory_bytes + totals_of_others(hub, SUM_MEMORY) > state_share_bytes() &&
+           protobuf_c_message_get_packed_size(message) > SMALL_READ_BYTES;
+}
+
 static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message)
 {
     struct stream *stream = (struct stream *)sink;
+    if (must_refuse(stream, message)) {
+        sink->end(sink, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
+    }
     if (stream->has_ended) {
         return;
     }
@@ -184,6 +200,35 @@ void response_reset(struct stream *stream, nghttp2_error_code code)
     state_wake(stream);
 }
 
+// Clients discard a message that is cut short. JSON has no trailers for the error.
+void response_replace(struct stream *stream, enum etcd_code code, const char *text)
+{
+    if (stream->is_json) {
+        response_reset(stream, NGHTTP2_INTERNAL_ERROR);
+        return;
+    }
+    stream->has_ended = false; // an earlier status would hide the loss
+    stream->sent_bytes = 0;
+    stream->owed_bytes = 0;
+    buffer_fini(&stream->message);
+    buffer_fini(&stream->output);
+    (void)response_fail(stream, code, "%s", text);
+    response_count(stream);
+}
+
+bool response_shed_reads(struct session *session, uint64_t bytes)
+{
+    const size_t before_bytes = session->memory_bytes;
+    struct stream *stream = TAILQ_LAST(&session->streams, stream_queue);
+    for (; stream != NULL && before_bytes - session->memory_bytes < bytes;
+         stream = TAILQ_PREV(stream, stream_queue, siblings)) {
+        if (stream->sink.is_read && count_unsent(stream) > 0) {
+            response_replace(stream, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
+        }
+    }
+    return session->memory_bytes < before_bytes;
+}
+
 /* ---- to nghttp2 ---- */
 
 // nghttp2 copies the field, and puts its name in lower case.
@@ -211,7 +256,9 @@ static size_t put_header(const struct stream *stream, nghttp2_nv *out)
         (fields->is_post && fields->is_grpc) || fields->bytes > LIMIT_GRPC_HEADER_BYTES;
     out[0] = constant_of(":status", is_grpc ? "200" : fields->is_post ? "415" : "405");
     out[1] = constant_of("content-type", "application/grpc");
-    return 2;
+    // gRPC demands it with the refusal of a compressed message.
+    out[2] = constant_of("grpc-accept-encoding", "identity");
+    return stream->code == ETCD_UNIMPLEMENTED ? 3 : 2;
 }
 
 static size_t put_trailers(const struct stream *stream, nghttp2_nv *out)

@@ -16,7 +16,20 @@ enum {
     STRANGER_GRACE_MS = 2000, // from its GOAWAY until it is closed
 };
 
+// Only newer versions of nghttp2 have it, and the library may be newer than its header.
+__attribute__((weak)) void
+set_glitch_limit(nghttp2_option *option,
+                 uint64_t burst,
+                 uint64_t rate) __asm__("nghttp2_option_set_glitch_rate_limit");
+
 /* ---- nghttp2's callbacks ---- */
+
+// From 1.65 on, nghttp2 would send all output of an older stream first, such as a busy watch.
+static void take_turns(nghttp2_session *http2, int32_t id)
+{
+    const nghttp2_extpri priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+    CHECK(nghttp2_session_change_extpri_stream_priority(http2, id, &priority, 1) == 0);
+}
 
 static int
 on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
@@ -28,6 +41,7 @@ on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *conte
     }
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         int32_t id = frame->hd.stream_id;
+        take_turns(http2, id);
         buffer_fini(&session->kept);
         CHECK(nghttp2_session_set_stream_user_data(http2, id, stream_new(session, id)) ==
               0);
@@ -180,9 +194,12 @@ static void open_http2(struct session *session)
     nghttp2_option_set_no_http_messaging(option, 1);
     nghttp2_option_set_no_auto_window_update(option, 1);
     nghttp2_option_set_no_closed_streams(option, 1);
-    // The credit replaces its limits of resets and pings, which busy clients exceed.
+    // The credit replaces its limits of resets, pings and refused streams, which busy clients exceed.
     nghttp2_option_set_max_outbound_ack(option, SIZE_MAX);
     nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
+    if (set_glitch_limit != NULL) {
+        set_glitch_limit(option, UINT32_MAX, UINT32_MAX);
+    }
     CHECK(nghttp2_session_server_new3(&session->http2, callbacks, session, option,
                                       &memory) == 0);
     nghttp2_option_del(option);

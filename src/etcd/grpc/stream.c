@@ -415,22 +415,13 @@ static bool is_stalled(struct stream *stream)
            (stream->output.bytes >= STREAM_WINDOW_BYTES || stream->awaits_output);
 }
 
-// Clients discard the message that is cut short. The connection's other calls go on.
+// The connection's other calls go on.
 static void end_stalled(struct stream *stream)
 {
     starvation_log_ended(stream->is_json ? "http" : "grpc");
-    if (stream->is_json) {
-        response_reset(stream, NGHTTP2_INTERNAL_ERROR);
-        return;
-    }
-    stream->has_ended = false; // an earlier status would hide the loss
-    buffer_fini(&stream->message);
-    (void)response_fail(stream, ETCD_UNAVAILABLE,
-                        "consens: this stream was not read, and the node needs its "
-                        "memory. Watch again from the last revision that you received");
-    stream->sent_bytes = 0;
-    buffer_fini(&stream->output);
-    response_count(stream);
+    response_replace(stream, ETCD_UNAVAILABLE,
+                     "consens: this stream was not read, and the node needs its "
+                     "memory. Watch again from the last revision that you received");
 }
 
 void stream_tick(struct stream *stream)

@@ -3,7 +3,7 @@
  * etcd.h, so one file of a program includes it. They check the rules of that interface.
  *
  * Every method echoes its requests, one for each response of its link. A request's `lease` is the
- * size of the value in its echo, if not 0. The only valid token is "good".
+ * size of the value in its echo, if not 0. Only /Get is a read. The only valid token is "good".
  */
 #ifndef CONSENS_TESTS_GRPC_RIG_H
 #define CONSENS_TESTS_GRPC_RIG_H
@@ -60,6 +60,7 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
     static const struct etcd_method METHODS[] = {
         {"/etcdserverpb.KV/Put", .request = &pb__put_request__descriptor},
         {"/Put", .request = &pb__put_request__descriptor},
+        {"/Get", .request = &pb__put_request__descriptor},
         {"/Login", .request = &pb__put_request__descriptor, .is_public = true},
         {"/Renew", .request = &pb__put_request__descriptor, .takes_stream = true,
          .gives_stream = true},
@@ -143,6 +144,7 @@ static void fake_respond(struct etcd_call *call)
         echo.value = (ProtobufCBinaryData){call->value_bytes, zeros};
         call->request_count--;
         fake.echo_count++;
+        call->sink->is_read = strcmp(call->method->grpc_path, "/Get") == 0;
         call->sink->send(call->sink, &echo.base);
         if (!call->method->gives_stream) {
             fake_end(call, ETCD_OK, "");
