@@ -93,3 +93,11 @@ bool request_needs_client(const struct request *request)
            request->caller.undo_step == UNDO_NOTE ||
            (command->condition == COMMAND_IF_ABSENT && operation_is_leased(&command->op));
 }
+
+bool request_may_be_dropped(const struct request *request)
+{
+    uint32_t number = request->command.op.number;
+    // A late renewal does no harm, and may save its lease.
+    return number == OP_TXN ||
+           (request->is_etcd && op_is_write(number) && number != OP_LEASE_RENEW);
+}

@@ -148,6 +148,11 @@ bool command_is_valid(const struct command *command);
 
 /* True if the request blocks or takes a lock: it is cancelled when its client disconnects (K4). */
 bool request_needs_client(const struct request *request);
+/*
+ * True if its front must also pass on a cancel or a disconnect, which drops the request while it
+ * waits where later writes can pass it (Q5).
+ */
+bool request_may_be_dropped(const struct request *request);
 
 #define REQUEST_CLIENT_GONE                                                              \
     "the write was not applied: its client has cancelled it or closed the connection. "  \

@@ -9,7 +9,7 @@ bool txn_takes_lock(const struct branches *branches)
     for (uint32_t i = 0; i < branches->count; i++) {
         for (uint32_t k = 0; k < branches->sizes[i].operation_count; k++, operation++) {
             if (branches->sizes[i].condition_count > 0 &&
-                operation_is_leased(operation)) {
+                (operation_is_leased(operation) || operation->lease != 0)) {
                 return true;
             }
         }

@@ -95,7 +95,7 @@ struct branches_storage {
     struct operation operations[LIMIT_GUARDED_PARTS];
 };
 
-/* True if a branch with conditions writes a key with a TTL or an owner (K4). */
+/* True if a branch with conditions writes a key with a TTL, an owner or a lease (K4). */
 bool txn_takes_lock(const struct branches *branches);
 /* True if no branch of a decoded transaction has a write. */
 bool txn_only_reads(const struct branches *branches);

@@ -109,6 +109,12 @@ static bool is_congested(void *context, uint64_t client)
     return router_is_congested(engine->routers[router_number_of(client)], client);
 }
 
+static bool has_left(void *context, uint64_t client)
+{
+    const struct engine *engine = context;
+    return router_has_lost(engine->routers[router_number_of(client)], client);
+}
+
 static void revoked(void *context)
 {
     routers_note_revocation(context);
@@ -221,6 +227,7 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .send_event = send_event,
                                       .can_send = can_send,
                                       .is_congested = is_congested,
+                                      .has_left = has_left,
                                       .has_hung_up = has_hung_up,
                                       .revoked = revoked,
                                       .audit = audit,

@@ -72,6 +72,9 @@ static void command_applied(void *context,
     if (request_id == 0) {
         return; // another node responds
     }
+    if (service->responder.charges.orphans.bytes > 0) {
+        charges_note_applied(&service->responder.charges, request_id);
+    }
     if (service->undo.count > 0) {
         undo_note_applied(&service->undo, request_id, &response->result);
     }
@@ -272,6 +275,7 @@ void service_destroy(struct service **service_slot)
         responder_forget(&service->responder, waiter);
     }
     waiters_fini(waiters);
+    charges_fini(&service->responder.charges);
     postponed_fini(&service->postponed);
     logins_fini(&service->logins);
     password_callers_fini(&service->passwords);

@@ -34,6 +34,8 @@ struct service_callbacks {
     bool (*can_send)(void *context, uint64_t client);
     // True while the client's front is behind with large responses. NULL: never.
     bool (*is_congested)(void *context, uint64_t client);
+    // True if the front knows that the client has disconnected. NULL: it always sends a cancel.
+    bool (*has_left)(void *context, uint64_t client);
     // True if the request's connection is closed (base/socket.h). NULL: never.
     bool (*has_hung_up)(int descriptor);
     // A user or a root credential has been removed: service_identify() may no longer know a

@@ -71,11 +71,24 @@ static void a_fence_of_0_names_no_revision(void **state)
     close_and_expect_cancel(connection);
 }
 
+static void a_txn_without_a_lock_is_cancelled_too(void **state)
+{
+    (void)state;
+    uint32_t before = rig_seen_count(&rig);
+    int connection = rig_connect(&rig);
+    rig_send_text(connection,
+                  "POST /-/txn?timeout=60s HTTP/1.1\r\nHost: localhost\r\n"
+                  "Content-Length: 26\r\n\r\n{\"then\":[[\"put\",\"a\",\"1\"]]}");
+    await_seen(before + 1);
+    close_and_expect_cancel(connection);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_engine_learns_the_connection_of_a_wait),
         cmocka_unit_test(a_lock_without_wait_is_cancelled_too),
+        cmocka_unit_test(a_txn_without_a_lock_is_cancelled_too),
         cmocka_unit_test(a_fence_of_0_names_no_revision),
     };
     rig_start(&rig);

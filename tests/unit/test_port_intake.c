@@ -195,6 +195,24 @@ static void a_request_that_is_read_after_its_client_has_gone_does_not_wait(void 
     assert_int_equal(rig->traffic.answers[OP_GET][CS_TIMED_OUT], 1);
 }
 
+#define TXN "\x93\x01\xa3txn\x81\xa4then\x91\x93\xa3put\xa1k\xa1v"
+
+static void
+a_txn_can_be_cancelled_and_a_batch_shows_that_its_client_has_gone(void **state)
+{
+    struct port_rig *rig = *state;
+    void *client = port_rig_connect(rig, ZMQ_DEALER);
+    PORT_RIG_SEND(client, TXN);
+    PORT_RIG_SEND(client, CANCEL);
+    PORT_RIG_SEND(client, "\x92" TXN TXN);
+    port_rig_take(rig, 4);
+    assert_cancels(rig, 1, 0);
+    assert_false(router_has_lost(rig->port, rig->taken[3].client));
+    port_rig_close_clients(rig);
+    wait_for_connection(rig, false);
+    assert_true(router_has_lost(rig->port, rig->taken[3].client));
+}
+
 static void
 send_behind_proxy(void *proxy, const char *client, const char *request, size_t bytes)
 {
@@ -241,6 +259,7 @@ int main(void)
         PORT_RIG_TEST(what_the_log_cannot_hold_is_refused),
         PORT_RIG_TEST(a_client_that_goes_is_given_nothing_more),
         PORT_RIG_TEST(a_request_that_is_read_after_its_client_has_gone_does_not_wait),
+        PORT_RIG_TEST(a_txn_can_be_cancelled_and_a_batch_shows_that_its_client_has_gone),
         PORT_RIG_TEST(clients_behind_a_proxy_end_only_their_own_requests),
         PORT_RIG_TEST(watches_take_no_share_of_the_requests_that_wait),
     };

@@ -14,10 +14,12 @@ enum { NODES = 3, KEYS = 50000, TXNS = 60, FEW = 12, HEAVY = 1, OTHER = 2 };
 
 static struct nodes *nodes;
 static uint32_t leader;
+static uint64_t timeout_ms; // of the next txns
 
 static int start(void **state)
 {
     (void)state;
+    timeout_ms = ETCD_TIMEOUT_MS;
     nodes = nodes_new(NODES);
     leader = nodes_run_until_led(nodes);
     nodes_run(nodes, 500);
@@ -54,7 +56,7 @@ static uint64_t compare(uint32_t seat, uint32_t source, uint64_t version, uint32
     for (uint32_t i = 0; i < count; i++) {
         nodes_request(nodes, seat,
                       &(struct request){.ticket = ++nodes->last_ticket,
-                                        .timeout_ms = ETCD_TIMEOUT_MS,
+                                        .timeout_ms = timeout_ms,
                                         .is_etcd = true,
                                         .caller.source = source,
                                         .command = {.op.number = OP_TXN,
@@ -108,6 +110,129 @@ static void txns_without_an_outcome_do_not_block_later_ones(void **state)
     (void)await_revision(compare(leader, OTHER, 1, 1));
 }
 
+static uint32_t count_answers(uint64_t last, enum cs_status status)
+{
+    uint32_t count = 0;
+    for (uint64_t ticket = last; ticket > last - TXNS; ticket--) {
+        count += nodes_await(nodes, ticket, 5000)->reply.result.status == status;
+    }
+    return count;
+}
+
+/* The txns up to `last` were either applied and say so, or neither. */
+static void expect_most_dropped(uint64_t last, uint64_t before)
+{
+    const uint32_t applied_count = count_answers(last, CS_OK);
+    assert_in_range(applied_count, 1, FEW);
+    assert_int_equal(count_answers(last, CS_TIMED_OUT), TXNS - applied_count);
+    assert_int_equal(await_revision(compare(leader, HEAVY, 1, 1)),
+                     before + applied_count + 1);
+}
+
+static void a_cancel_drops_the_txns_that_wait_for_their_turn(void **state)
+{
+    (void)state;
+    const uint64_t before = await_revision(compare(leader, HEAVY, 1, 1));
+    const uint64_t last = compare(leader, HEAVY, 1, TXNS);
+    for (uint64_t ticket = last; ticket > last - TXNS; ticket--) {
+        nodes_request(
+            nodes, leader,
+            &(struct request){.ticket = ticket, .command.op.number = OP_CANCEL});
+    }
+    expect_most_dropped(last, before);
+}
+
+static bool always(void *context, uint64_t client)
+{
+    (void)context;
+    (void)client;
+    return true;
+}
+
+static void a_lost_connection_drops_them_without_a_cancel(void **state)
+{
+    (void)state;
+    const uint64_t before = await_revision(compare(leader, HEAVY, 1, 1));
+    nodes->node[leader].service->responder.callbacks.has_left = always;
+    expect_most_dropped(compare(leader, HEAVY, 1, TXNS), before);
+}
+
+static void hold_disks(bool is_held)
+{
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        nodes->node[seat].is_disk_held = is_held;
+    }
+}
+
+/* Each txn has more time than the one before, so any could take the place of one that times out. */
+static uint64_t time_out(uint32_t seat)
+{
+    uint64_t last = 0;
+    for (timeout_ms = 2; timeout_ms < 2 + TXNS; timeout_ms++) {
+        last = compare(seat, HEAVY, 1, 1);
+    }
+    timeout_ms = ETCD_TIMEOUT_MS;
+    assert_in_range(count_answers(last, CS_UNKNOWN), 1, FEW);
+    return compare(seat, OTHER, 1, 1);
+}
+
+static void expect_soon(uint64_t ticket, uint64_t ms)
+{
+    assert_int_equal(nodes_await(nodes, ticket, ms)->reply.result.status, CS_OK);
+}
+
+static void txns_that_time_out_count_exactly_until_they_are_applied(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 2; i++) {
+        const uint32_t seat = (leader + i) % NODES;
+        (void)await_revision(compare(seat, HEAVY, 1, 1));
+        hold_disks(true);
+        const uint64_t other = time_out(seat);
+        hold_disks(false);
+        expect_soon(other, 50);
+    }
+}
+
+static bool lose_forwards(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    return frame->kind != WIRE_FORWARD;
+}
+
+static uint64_t lose_and_time_out(uint32_t follower)
+{
+    (void)await_revision(compare(follower, HEAVY, 1, 1));
+    nodes->filter = lose_forwards;
+    const uint64_t other = time_out(follower);
+    nodes->filter = NULL;
+    return other;
+}
+
+static void lost_txns_count_until_a_later_write_is_applied(void **state)
+{
+    (void)state;
+    const uint32_t follower = (leader + 1) % NODES;
+    const uint64_t other = lose_and_time_out(follower);
+    (void)nodes_put(nodes, follower, "b", "");
+    expect_soon(other, 50);
+}
+
+static void lost_txns_count_until_their_leader_is_gone(void **state)
+{
+    (void)state;
+    const uint64_t other = lose_and_time_out((leader + 1) % NODES);
+    nodes_kill(nodes, leader);
+    (void)nodes_run_until_led(nodes);
+    expect_soon(other, 200);
+}
+
+static void lost_txns_count_no_longer_than_those_of_a_patient_client(void **state)
+{
+    (void)state;
+    expect_soon(lose_and_time_out((leader + 1) % NODES), CLIENT_TIMEOUT_DEFAULT_MS);
+}
+
 static void txns_that_prove_cheap_need_few_slots(void **state)
 {
     (void)state;
@@ -116,20 +241,18 @@ static void txns_that_prove_cheap_need_few_slots(void **state)
     assert_in_range(replica_applied(nodes->node[leader].replica), before, before + FEW);
 }
 
-static bool is_congested(void *context, uint64_t client)
-{
-    (void)context;
-    (void)client;
-    return true;
-}
-
 static void only_small_requests_pass_a_congested_front(void **state)
 {
     (void)state;
     struct service_callbacks *callbacks =
         &nodes->node[leader].service->responder.callbacks;
     (void)await_revision(compare(leader, HEAVY, 1, 1));
-    callbacks->is_congested = is_congested;
+    static char large[32 * 1024];
+    memset(large, 'x', sizeof large - 1);
+    (void)await_revision(nodes_put(nodes, leader, "large", large));
+    callbacks->is_congested = always;
+    const uint64_t get = nodes_get(nodes, leader, "large", REQUEST_LOCAL, 0);
+    assert_null(nodes_answer_to(nodes, get));
     const uint64_t txn = compare(leader, HEAVY, 1, 2);
     const uint64_t list = ++nodes->last_ticket;
     nodes_request(
@@ -156,6 +279,12 @@ int main(void)
         TEST(other_writes_pass_on_the_leader_and_on_a_follower),
         TEST(a_distant_quorum_gets_larger_batches),
         TEST(txns_without_an_outcome_do_not_block_later_ones),
+        TEST(a_cancel_drops_the_txns_that_wait_for_their_turn),
+        TEST(a_lost_connection_drops_them_without_a_cancel),
+        TEST(txns_that_time_out_count_exactly_until_they_are_applied),
+        TEST(lost_txns_count_until_a_later_write_is_applied),
+        TEST(lost_txns_count_until_their_leader_is_gone),
+        TEST(lost_txns_count_no_longer_than_those_of_a_patient_client),
         TEST(txns_that_prove_cheap_need_few_slots),
         TEST(only_small_requests_pass_a_congested_front),
     };

@@ -194,7 +194,7 @@ static void open_http2(struct session *session)
     nghttp2_option_set_no_http_messaging(option, 1);
     nghttp2_option_set_no_auto_window_update(option, 1);
     nghttp2_option_set_no_closed_streams(option, 1);
-    // The credit replaces its limits of resets, pings and refused streams, which busy clients exceed.
+    // The credit replaces its limits of resets, pings and refusals, which busy clients exceed.
     nghttp2_option_set_max_outbound_ack(option, SIZE_MAX);
     nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
     if (set_glitch_limit != NULL) {

@@ -126,7 +126,8 @@ bool rest_session_send(struct exchange *exchange, struct request *request)
         return refuse(&exchange->refusal, CS_TIMED_OUT, SERVE_TIMED_OUT);
     }
     call->is_open = true;
-    call->needs_client = request_needs_client(request);
+    call->is_cancellable =
+        request_needs_client(request) || request_may_be_dropped(request);
     call->is_long_poll = request->wait_ms > 0;
     call->is_cancelled = false;
     call->has_response = false;
@@ -140,11 +141,11 @@ bool rest_session_send(struct exchange *exchange, struct request *request)
     return true;
 }
 
-// Otherwise the request could acquire a lock that nobody knows of.
+// Otherwise the request could acquire a lock that nobody knows of, or follow a later write.
 static void cancel(struct exchange *exchange)
 {
     struct call *call = &exchange->call;
-    if (call->needs_client && !call->is_cancelled) {
+    if (call->is_cancellable && !call->is_cancelled) {
         call->is_cancelled = true;
         inproc_cancel(exchange->session->inproc, call->ticket);
         // At once, because the connection that the request names may close now.
@@ -165,7 +166,7 @@ bool rest_session_resume(struct exchange *exchange)
 {
     struct http_client *client = exchange->request->client;
     const struct call *call = &exchange->call;
-    if (call->ticket != 0 && call->needs_client &&
+    if (call->ticket != 0 && call->is_cancellable &&
         client->check(client, call->is_long_poll) == HTTP_GONE) {
         cancel(exchange);
     }

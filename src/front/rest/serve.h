@@ -40,7 +40,7 @@ enum trust {
 struct call {        // an exchange's request to the engine; see rest_session.h
     uint32_t ticket; // while it is pending; otherwise 0
     bool is_open;    // it was sent, and the endpoint has not taken its outcome
-    bool needs_client;
+    bool is_cancellable;
     bool is_long_poll;
     bool is_cancelled;
     bool has_response;

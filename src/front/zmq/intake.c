@@ -229,7 +229,8 @@ static void submit(struct router *router,
         responses_refuse(router, call, index, &refusal);
         return;
     }
-    if (may_wait && !call->is_batch) {
+    if (!call->is_batch &&
+        (may_wait || (request_may_be_dropped(request) && !part->is_read_txn))) {
         calls_note_waiting(call);
     }
     if (is_watch) { // the service limits them

@@ -483,6 +483,13 @@ bool router_is_congested(const struct router *router, uint64_t client)
            atomic_load(&call->client->unread->bytes) > LIMIT_LIST_BYTES;
 }
 
+bool router_has_lost(const struct router *router, uint64_t client)
+{
+    const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
+    CHECK(call != NULL);
+    return !router->settings.is_inner && !call->client->has_connection;
+}
+
 /* ---- refusals ---------------------------------------------------------------------- */
 
 static struct response response_of(const struct refusal *refusal)

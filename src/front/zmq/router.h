@@ -121,5 +121,7 @@ bool router_send_event(struct router *router,
 bool router_has_drained(const struct router *router, uint64_t client);
 /* True if the request came on a link that calls of etcd's API share, with over a page unread. */
 bool router_is_congested(const struct router *router, uint64_t client);
+/* True if the request came from a ZeroMQ client that has disconnected. */
+bool router_has_lost(const struct router *router, uint64_t client);
 
 #endif

@@ -4,51 +4,68 @@
 #include "base/work.h"
 #include "kv/pace.h"
 
-enum { DEBT_TURNS = 3, HALVINGS_MAX = 16, LOST_MS = 1000 };
+enum { DEBT_TURNS = 3, HALVINGS_MAX = 16 };
+
+static bool has_room(const struct responder *responder)
+{
+    const struct replica *replica = responder->replica;
+    return responder->charges.debt < DEBT_TURNS * (uint64_t)replica_turn_work(replica) +
+                                         replica_commit_ms(replica) * WORK_OF_MS;
+}
+
+static void submit(struct pacer *pacer, struct waiter *waiter, uint64_t work)
+{
+    struct responder *responder = pacer->responder;
+    charges_add(&responder->charges, waiter,
+                larger(work >> pacer->halvings[waiter->lane], WORK_OF_RANGE),
+                replica_now_ms(responder->replica));
+    replica_submit(responder->replica, waiter->item);
+}
 
 void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command *command)
 {
-    struct replica *replica = pacer->responder->replica;
-    if (waiter->operation != OP_TXN || waiter->identity.is_node ||
-        kv_estimate_reads(replica_state(replica), command) < WORK_OF_RANGE) {
-        replica_submit(replica, waiter->item);
+    struct responder *responder = pacer->responder;
+    uint64_t work = waiter->operation == OP_TXN && !waiter->identity.is_node
+                        ? kv_estimate_reads(replica_state(responder->replica), command)
+                        : 0;
+    if (work < WORK_OF_RANGE) {
+        replica_submit(responder->replica, waiter->item);
         return;
     }
     if (pacer->lanes.lists[waiter->lane].first == NULL) {
         pacer->halvings[waiter->lane] = 0;
     }
-    if (pacer->debt > 0 || pacer->lanes.has_waiters) {
-        responder_extend(pacer->responder, waiter);
+    if (!pacer->lanes.has_waiters && has_room(responder) &&
+        !responder_must_wait(responder, waiter->client, OP_TXN, command->op.key)) {
+        submit(pacer, waiter, work);
+    } else {
+        responder_extend(responder, waiter);
+        waiter_lanes_push(&pacer->lanes, waiter);
     }
-    waiter_lanes_push(&pacer->lanes, waiter);
+}
+
+/* No cancel reaches the parts of a batch, or a request that is read after its connection's end. */
+static bool has_left(const struct responder *responder, const struct waiter *waiter)
+{
+    const struct service_callbacks *callbacks = &responder->callbacks;
+    return callbacks->has_left != NULL &&
+           callbacks->has_left(callbacks->context, waiter->client);
 }
 
 void pacer_flush(struct pacer *pacer)
 {
-    if (pacer->debt == 0 && !pacer->lanes.has_waiters) {
-        return;
-    }
-    struct replica *replica = pacer->responder->replica;
-    const uint64_t now_ms = replica_now_ms(replica);
-    const uint64_t commit_ms = replica_commit_ms(replica);
-    const uint64_t debt_max =
-        DEBT_TURNS * (uint64_t)replica_turn_work(replica) + commit_ms * WORK_OF_MS;
+    struct responder *responder = pacer->responder;
     struct waiter *waiter = NULL;
-    if (replica_applied(replica) >= replica_view(replica)->decided &&
-        now_ms >= pacer->active_ms + LOST_MS + 2 * commit_ms) {
-        pacer->debt = 0;
-    }
-    while (pacer->debt < debt_max &&
-           (waiter = responder_take_next(pacer->responder, &pacer->lanes)) != NULL) {
-        if (responder_maybe_end_revoked(pacer->responder, waiter)) {
-            continue;
+    charges_review(&responder->charges, responder->replica);
+    while (pacer->lanes.has_waiters && has_room(responder) &&
+           (waiter = responder_take_next(responder, &pacer->lanes)) != NULL) {
+        if (has_left(responder, waiter)) {
+            responder_finish_text(responder, waiter, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
+        } else if (!responder_maybe_end_revoked(responder, waiter)) {
+            const struct command command = write_item_command(waiter->item);
+            submit(pacer, waiter,
+                   kv_estimate_reads(replica_state(responder->replica), &command));
         }
-        const struct command command = write_item_command(waiter->item);
-        uint64_t work = kv_estimate_reads(replica_state(replica), &command);
-        waiter->charge = larger(work >> pacer->halvings[waiter->lane], WORK_OF_RANGE);
-        pacer->debt += waiter->charge;
-        pacer->active_ms = now_ms;
-        replica_submit(replica, waiter->item);
     }
 }
 
@@ -64,6 +81,5 @@ void pacer_note_applied(struct pacer *pacer,
     } else if (waiter->charge > 0 && work > 2 * waiter->charge) {
         *halvings = 0;
     }
-    pacer->debt = minus(pacer->debt, waiter->charge);
-    waiter->charge = 0;
+    charges_end(&pacer->responder->charges, waiter);
 }

@@ -231,14 +231,16 @@ void read_path_finish(struct read_path *reads, struct waiter *waiter)
     begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
 }
 
-static bool may_begin(const struct read_path *reads, uint64_t client, uint32_t operation)
+static bool
+may_begin(const struct read_path *reads, uint64_t client, const struct operation *op)
 {
-    return reads->work > 0 && !responder_must_wait(reads->responder, client, operation);
+    return reads->work > 0 &&
+           !responder_must_wait(reads->responder, client, op->number, op->key);
 }
 
 void read_path_serve(struct read_path *reads, struct waiter *waiter)
 {
-    if (may_begin(reads, waiter->client, waiter->operation)) {
+    if (may_begin(reads, waiter->client, &waiter->read.op)) {
         read_path_finish(reads, waiter);
     } else {
         defer_to_lane(reads, waiter);
@@ -254,8 +256,8 @@ void read_path_add(struct read_path *reads,
     bool is_local = request->consistency == REQUEST_LOCAL;
     bool is_ready =
         is_local && kv_revision(replica_state(reads->replica)) >= request->min_revision;
-    if (is_ready && may_begin(reads, from->client, read.op.number) &&
-        is_readable(reads) && try_read(reads, &read, &response)) {
+    if (is_ready && may_begin(reads, from->client, &read.op) && is_readable(reads) &&
+        try_read(reads, &read, &response)) {
         complete(reads, &read, &response);
         usage_offer(&reads->responder->usage, &from->identity, &request->command,
                     &response);

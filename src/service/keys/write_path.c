@@ -339,7 +339,7 @@ void write_path_finish(struct write_path *writes,
     if (status == CS_PRECONDITION && maybe_hold(writes, waiter)) {
         return;
     }
-    if (response->is_replay && waiter->is_cancellable) { // it may have acquired a lock
+    if (response->is_replay && waiter->needs_client) { // it may have acquired a lock
         const struct command command = write_item_command(waiter->item);
         response->is_gone =
             kv_has_ended_lock(replica_state(writes->replica), &command, response);
@@ -505,6 +505,13 @@ void write_path_conclude(struct write_path *writes, struct waiter *waiter)
     }
 }
 
+/* No later write passes it, so it is still applied for a client that does not await responses. */
+static bool keeps_order(const struct write_path *writes, const struct waiter *waiter)
+{
+    bool is_in_lane = waiter->list != NULL;
+    return !is_in_lane && replica_view(writes->replica)->leader_seat != NO_SEAT;
+}
+
 void write_path_cancel(struct write_path *writes, struct waiter *waiter)
 {
     if (write_item_is_in_flight(waiter->item)) {
@@ -513,7 +520,7 @@ void write_path_cancel(struct write_path *writes, struct waiter *waiter)
         waiter_list_push(&writes->cancelled, waiter);
     } else if (waiter->state == WAITER_HELD && is_still_blocked(writes, waiter)) {
         finish_held(writes, waiter);
-    } else {
+    } else if (waiter->needs_client || !keeps_order(writes, waiter)) {
         refuse_disconnected(writes, waiter);
     }
 }

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+enum { LARGE_VALUE_BYTES = 16 * 1024 };
+
 static void deliver(struct responder *responder,
                     uint64_t client,
                     const struct identity *identity,
@@ -61,8 +63,20 @@ static bool is_anonymous(const struct waiter *waiter)
            op_row_of(waiter->operation)->right != NEEDS_NOTHING;
 }
 
+static void release_charge(struct responder *responder, struct waiter *waiter)
+{
+    if (write_item_is_in_flight(waiter->item)) {
+        charges_keep(&responder->charges, waiter, responder->waiters.last_id);
+    } else {
+        charges_end(&responder->charges, waiter);
+    }
+}
+
 void responder_forget(struct responder *responder, struct waiter *waiter)
 {
+    if (waiter->operation == OP_TXN && waiter->charge > 0) {
+        release_charge(responder, waiter);
+    }
     if (waiter->item != NULL) {
         replica_end_write(responder->replica, &waiter->item);
     }
@@ -348,14 +362,23 @@ void responder_finish_all(struct responder *responder)
     }
 }
 
+static bool has_large_value(const struct replica *replica, struct cs_view key)
+{
+    struct kv_item item;
+    return kv_get(replica_state(replica), key, &item) == CS_OK &&
+           item.value.bytes >= LARGE_VALUE_BYTES;
+}
+
 bool responder_must_wait(const struct responder *responder,
                          uint64_t client,
-                         uint32_t operation)
+                         uint32_t operation,
+                         struct cs_view key)
 {
     const struct service_callbacks *callbacks = &responder->callbacks;
-    return (operation == OP_LIST || operation == OP_TXN) &&
+    return (operation == OP_LIST || operation == OP_TXN || operation == OP_GET) &&
            callbacks->is_congested != NULL &&
-           callbacks->is_congested(callbacks->context, client);
+           callbacks->is_congested(callbacks->context, client) &&
+           (operation != OP_GET || has_large_value(responder->replica, key));
 }
 
 void responder_extend(struct responder *responder, struct waiter *waiter)
@@ -375,7 +398,8 @@ struct waiter *responder_take_next(const struct responder *responder,
     for (uint32_t i = 0; lanes->has_waiters && i < WAITER_LANES; i++) {
         struct waiter *waiter = lanes->lists[lanes->next++ % WAITER_LANES].first;
         if (waiter != NULL &&
-            !responder_must_wait(responder, waiter->client, waiter->operation)) {
+            !responder_must_wait(responder, waiter->client, waiter->operation,
+                                 waiter->read.op.key)) {
             waiter_list_remove(waiter);
             return waiter;
         }

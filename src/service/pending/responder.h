@@ -16,6 +16,7 @@
 #include "kv/store/list_page.h"
 #include "service/access/audit.h"
 #include "service/access/slow_log.h"
+#include "service/pending/charges.h"
 #include "service/pending/long_polls.h"
 #include "service/results/misses.h"
 #include "service/service.h"
@@ -50,6 +51,7 @@ struct responder {
     struct audit *audit;
     struct service_callbacks callbacks;
     struct waiters waiters;
+    struct charges charges;
     struct usage usage;
     struct slow_log slow;
     uint64_t refused_count;
@@ -118,7 +120,8 @@ enum cs_status responder_refusal(const struct responder *responder,
 /* True if the response may be large, and the client's front has yet to take earlier ones (Q6). */
 bool responder_must_wait(const struct responder *responder,
                          uint64_t client,
-                         uint32_t operation);
+                         uint32_t operation,
+                         struct cs_view key);
 /* A call of etcd's API that yields to others gets more time, unless its client has set less. */
 void responder_extend(struct responder *responder, struct waiter *waiter);
 /* Removes the first waiter of the next lane that need not wait. NULL: there is none. */

@@ -122,7 +122,8 @@ struct waiter *waiters_add(struct waiters *waiters,
     waiter->ticket = request->ticket;
     waiter->operation = operation;
     waiter->held_bytes = (uint32_t)held_bytes;
-    waiter->is_cancellable = request_needs_client(request);
+    waiter->is_cancellable =
+        request_needs_client(request) || request_may_be_dropped(request);
     // A transaction may be served as a read.
     waiter->is_plain_write =
         op_is_write(operation) && operation != OP_TXN && !waiter->is_cancellable;
@@ -133,6 +134,7 @@ struct waiter *waiters_add(struct waiters *waiters,
         waiter->lane = (request->connection + request->caller.source) % WAITER_LANES;
     }
     if (waiter->is_cancellable) {
+        waiter->needs_client = request_needs_client(request);
         waiter->wait_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms;
         waiter->descriptor = request->descriptor;
         waiter->has_unless_revision = request->has_unless_revision;

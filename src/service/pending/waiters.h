@@ -82,7 +82,7 @@ struct waiter {
     uint32_t held_bytes;
     bool is_in_order;    // its deadline is in the list, not in the heap
     bool is_plain_write; // a write of one operation that is not cancellable
-    bool is_cancellable; // request_needs_client(); only such a request can be held
+    bool is_cancellable; // request_needs_client() or request_may_be_dropped()
 
     // All but plain writes
     // Reads: the bytes of the views in `read`. Writes: the key of their queue. Changes: the
@@ -101,7 +101,8 @@ struct waiter {
     uint64_t offset;        // BACKUP: of the part
     uint32_t target;        // HANDOVER, changes: member index; NO_SEAT: not known
     uint32_t lane;          // of its connection
-    uint64_t charge;        // SUBMITTED: see keys/pacer.h
+    uint64_t charge;        // SUBMITTED: see charges.h
+    uint64_t charged_ms;
     struct read read;
     struct page_scan *scan; // READY reads; NULL: none is in progress
     uint64_t scan_revision;
@@ -114,10 +115,11 @@ struct waiter {
     struct subscription idempotency_key; // HELD writes
     struct group *group;                 // HELD writes: see queues.h
     RB_ENTRY(waiter) by_place;
-    uint64_t place;  // queue position; the lowest is served first
-    int descriptor;  // as in the request
-    bool is_untried; // writes: held without having been proposed
-    bool has_turn;   // writes: the queue of `key` waits for its outcome
+    uint64_t place;    // queue position; the lowest is served first
+    int descriptor;    // as in the request
+    bool needs_client; // only such a request can be held
+    bool is_untried;   // writes: held without having been proposed
+    bool has_turn;     // writes: the queue of `key` waits for its outcome
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;

@@ -1,0 +1,71 @@
+#include "service/pending/charges.h"
+
+struct orphan {
+    uint64_t request_id;
+    uint64_t last_id; // writes with larger ids were submitted after this one
+    uint64_t until_ms;
+    uint64_t work;
+};
+
+void charges_fini(struct charges *charges)
+{
+    buffer_fini(&charges->orphans);
+}
+
+void charges_add(struct charges *charges,
+                 struct waiter *waiter,
+                 uint64_t work,
+                 uint64_t now_ms)
+{
+    waiter->charge = work;
+    waiter->charged_ms = now_ms;
+    charges->debt += work;
+}
+
+void charges_end(struct charges *charges, struct waiter *waiter)
+{
+    charges->debt -= waiter->charge;
+    waiter->charge = 0;
+}
+
+void charges_keep(struct charges *charges, struct waiter *waiter, uint64_t last_id)
+{
+    const struct orphan orphan = {waiter->id, last_id,
+                                  waiter->charged_ms + CLIENT_TIMEOUT_DEFAULT_MS,
+                                  waiter->charge};
+    buffer_append(&charges->orphans, &orphan, sizeof orphan);
+    waiter->charge = 0;
+}
+
+/* Ends those that this applied write or this time settles. Either may be 0. */
+static void end_orphans(struct charges *charges, uint64_t applied_id, uint64_t now_ms)
+{
+    struct cs_buffer *orphans = &charges->orphans;
+    size_t kept_bytes = 0;
+    for (size_t at = 0; at < orphans->bytes; at += sizeof(struct orphan)) {
+        struct orphan orphan;
+        memcpy(&orphan, orphans->data + at, sizeof orphan);
+        if (applied_id == orphan.request_id || applied_id > orphan.last_id ||
+            now_ms >= orphan.until_ms) {
+            charges->debt -= orphan.work;
+        } else {
+            memcpy(orphans->data + kept_bytes, &orphan, sizeof orphan);
+            kept_bytes += sizeof orphan;
+        }
+    }
+    orphans->bytes = kept_bytes;
+}
+
+void charges_note_applied(struct charges *charges, uint64_t request_id)
+{
+    end_orphans(charges, request_id, 0);
+}
+
+void charges_review(struct charges *charges, const struct replica *replica)
+{
+    const struct paxos_view *view = replica_view(replica);
+    bool has_lost_leader = view->leader_seat == NO_SEAT ||
+                           paxos_ballot_compare(view->leader, charges->leader) != 0;
+    charges->leader = view->leader;
+    end_orphans(charges, 0, has_lost_leader ? UINT64_MAX : replica_now_ms(replica));
+}
