@@ -14,7 +14,6 @@
 
 enum {
     NODES = 5,
-    SEGMENT_BYTES = 4 * 1024 * 1024, // holds all blocks of a seed
     FAST_US = 1000,
     FAILOVER_SYNCS = 15,
     SILENCE_MS = 700,    // until an idle cluster has noticed a frozen leader
@@ -318,12 +317,7 @@ static void draw(struct slow *self)
     self->ramp_us = random_below(random, 2) * RAMP_MS * MS;
     self->slow_at_us = random_permille(random, 150) ? 0 : NEVER;
     machines_init(&self->machines, self->world, self->world->swarm.node_count);
-    self->machines.is_calm = self->machines.is_quick = true;
-    self->machines.idle_heartbeat_ms = 200;
-    self->machines.patience_min_ms = 150;
-    self->machines.segment_bytes = SEGMENT_BYTES;
-    self->machines.window_entries = 16;
-    self->machines.eager_slots_max = 1;
+    machines_make_servers(&self->machines);
     self->machines.hooks = (struct machine_hooks){.context = self,
                                                   .answer = take_answer,
                                                   .stepped = stepped,
