@@ -121,6 +121,7 @@ tier_check_release() {
     step waiting-nodes counts env FAULTS=all bash tests/system/79_recover_while_nodes_wait.sh
     step undo counts env KEYS=100000 bash tests/system/restores/undo.sh
     step rejoin counts env FAULTS=all bash tests/system/65_rejoin.sh
+    step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
     step upgrade-from-0.6.0 counts env FROM=bb73c27 bash tests/system/97_upgrade.sh
     step upgrade-from-0.5.0 counts env FROM=4ccf815 bash tests/system/97_upgrade.sh
     step same-as-older counts env RELEASES='0.6.0 0.5.0' bash tests/system/97_same_as_release.sh
