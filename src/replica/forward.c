@@ -47,7 +47,6 @@ static void send_frame(struct replica *replica, uint64_t sequence, struct cs_vie
     wire_pack_forward(&replica->output.frame, &forward);
     output_send_frame(replica, forward.to);
     forwarding->overdue_ms = replica->now_ms + replica->settings.core.resend_ms;
-    forwarding->check_ms = forwarding->overdue_ms;
 }
 
 /* Sends one frame with as much of the queue as fits. An empty queue makes an empty batch. */
@@ -92,19 +91,10 @@ void forward_queue(struct replica *replica)
     }
 }
 
-/* A marker must return first (A11): the link may be slow, or may still be down. */
-void forward_repeat_last(struct replica *replica)
+static void repeat_last(struct replica *replica)
 {
-    struct forwarding *forwarding = &replica->forwarding;
+    const struct forwarding *forwarding = &replica->forwarding;
     uint32_t leader = replica->view.leader_seat;
-    if (replica->settling.count == 0 || replica->now_ms < forwarding->check_ms ||
-        !may_forward(replica) || !paxos_member_of(replica->core, leader).is_answering) {
-        return;
-    }
-    forwarding->check_ms = replica->now_ms + replica->settings.core.resend_ms;
-    if (!output_is_overdue(replica, leader, forwarding->overdue_ms)) {
-        return;
-    }
     struct batch_builder *batch = &replica->writes.builder;
     struct repetition last =
         settle_pack_last(&replica->settling, replica->view.leader, batch);
@@ -113,6 +103,40 @@ void forward_repeat_last(struct replica *replica)
                      replica->paths[leader].passed_ms < forwarding->overdue_ms;
     if (last.sequence != 0 && !is_futile) {
         send_frame(replica, last.sequence, batch_seal(batch));
+    }
+}
+
+uint64_t forward_disconnected_ms(const struct replica *replica)
+{
+    const struct forwarding *forwarding = &replica->forwarding;
+    uint32_t leader = replica->view.leader_seat;
+    bool is_probed =
+        leader != NO_SEAT && ballot_is(forwarding->probed, replica->view.leader) &&
+        !paxos_is_drained(replica->core, leader, replica->paths[leader].closed_ms);
+    return is_probed ? forwarding->probed_ms : UINT64_MAX;
+}
+
+/* A marker must return before a frame is repeated (A11): the link may be slow, or still down. */
+void forward_check_link(struct replica *replica)
+{
+    struct forwarding *forwarding = &replica->forwarding;
+    uint32_t leader = replica->view.leader_seat;
+    if (replica->now_ms < forwarding->check_ms || !may_forward(replica) ||
+        !paxos_member_of(replica->core, leader).is_answering) {
+        return;
+    }
+    forwarding->check_ms = replica->now_ms + replica->settings.core.resend_ms;
+    if (!output_is_overdue(replica, leader, replica->paths[leader].closed_ms)) {
+        if (!ballot_is(forwarding->probed, replica->view.leader)) {
+            forwarding->probed = replica->view.leader;
+            forwarding->probed_ms = replica->now_ms;
+        }
+        return;
+    }
+    forwarding->probed = (struct paxos_ballot){0};
+    if (replica->settling.count > 0 &&
+        output_is_overdue(replica, leader, forwarding->overdue_ms)) {
+        repeat_last(replica);
     }
 }
 

@@ -103,9 +103,11 @@ enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_
 struct replica_liveness {
     uint64_t quorum_ms;   // when a quorum was last heard; the start counts, too
     uint64_t progress_ms; // when a slot was last decided, or none was waiting
-    uint32_t
-        missed_leader; // it serves other nodes, but not this one; PAXOS_MEMBERS_MAX: none
-    uint64_t missed_ms; // ... since then
+    uint64_t fed_ms;      // when an entry last arrived, or none was due
+    // A leader that has served other nodes but not this one since missed_ms (H4), or
+    // PAXOS_MEMBERS_MAX.
+    uint32_t missed_leader;
+    uint64_t missed_ms;
 };
 
 const struct replica_liveness *replica_liveness_of(const struct replica *replica);

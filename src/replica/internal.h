@@ -51,7 +51,9 @@ struct forwarding {
     struct paxos_ballot ballot; // named in that frame
     uint64_t hold_until_ms;     // the leader of that ballot refused; retry then
     uint64_t overdue_ms;        // the last frame may be lost if it is unanswered then
-    uint64_t check_ms;          // when to look for that next
+    uint64_t check_ms;          // of the next forward_check_link()
+    struct paxos_ballot probed; // the connection to its leader has closed, and has ...
+    uint64_t probed_ms;         // ... returned none of the markers since then
     // On a leader.
     struct origin_seen seen[PAXOS_MEMBERS_MAX];
     struct paxos_ballot taken_ballot;      // of the foreign items in the queue
@@ -61,8 +63,10 @@ struct forwarding {
 
 /* Sends the queue to the leader. While no leader is known, the queue waits. */
 void forward_queue(struct replica *replica);
-/* Sends the last unanswered frame again, if the link has delivered or lost it by now. */
-void forward_repeat_last(struct replica *replica);
+/* Since when no marker has returned over a connection to the leader that closed; or UINT64_MAX. */
+uint64_t forward_disconnected_ms(const struct replica *replica);
+/* Sends markers, and the last unanswered frame once the link has delivered or lost it. */
+void forward_check_link(struct replica *replica);
 /* Asks the leader for an empty slot. Returns false if no leader can be asked now. */
 bool forward_ask_slot(struct replica *replica);
 void forward_receive(struct replica *replica, const struct wire_forward *forward);

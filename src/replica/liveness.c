@@ -1,5 +1,8 @@
 /* liveness.c - whether a quorum and the leader are heard, and how old the state is. */
+#include "base/extremes.h"
 #include "replica/internal.h"
+
+enum { UNFED_STALLS = 2 }; // stall times without an entry: a large one may just be slow
 
 bool replica_hears_quorum(const struct replica *replica)
 {
@@ -17,8 +20,10 @@ bool replica_lacks_quorum(const struct replica *replica)
            replica->now_ms >= replica->liveness.quorum_ms + QUORUM_PATIENCE_MS;
 }
 
+/* Longer heartbeats also lengthen the time in which peers still follow a dead leader. */
 static bool has_missed_leader(const struct replica *replica, uint64_t patience_ms)
 {
+    patience_ms = larger(patience_ms, replica->settings.core.stall_ms);
     const struct replica_liveness *liveness = &replica->liveness;
     return liveness->missed_leader != NO_SEAT &&
            replica->now_ms >= liveness->missed_ms + patience_ms;
@@ -50,8 +55,8 @@ static bool awaits_entries(const struct replica *replica)
            view->lost_first == 0 && replica->has_space && !replica_is_receiving(replica);
 }
 
-/* Heartbeats have a connection of their own, so they may pass where entries do not. */
-static uint32_t find_missed_leader(const struct replica *replica, bool has_advanced)
+/* Heartbeats have a connection of their own, so they may pass where other frames do not. */
+static uint32_t find_missed_leader(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
     if (view->role != PAXOS_FOLLOWER) {
@@ -60,7 +65,11 @@ static uint32_t find_missed_leader(const struct replica *replica, bool has_advan
     if (view->leader_seat == NO_SEAT) {
         return paxos_leader_of_peers(replica->core);
     }
-    return !has_advanced && awaits_entries(replica) ? view->leader_seat : NO_SEAT;
+    bool is_unfed =
+        replica->now_ms >= replica->liveness.fed_ms +
+                               (uint64_t)UNFED_STALLS * replica->settings.core.stall_ms;
+    return is_unfed || forward_disconnected_ms(replica) != UINT64_MAX ? view->leader_seat
+                                                                      : NO_SEAT;
 }
 
 void liveness_note_step(struct replica *replica,
@@ -78,8 +87,13 @@ void liveness_note_step(struct replica *replica,
     if (liveness->missed_leader == NO_SEAT) {
         liveness->missed_ms = replica->now_ms;
     }
-    bool has_advanced = view->decided > decided_before || view->length > length_before;
-    liveness->missed_leader = find_missed_leader(replica, has_advanced);
+    if (view->decided > decided_before || view->length > length_before ||
+        !awaits_entries(replica)) {
+        liveness->fed_ms = replica->now_ms;
+    }
+    liveness->missed_leader = find_missed_leader(replica);
+    // On a flapping link that time runs on while the heartbeats fail too.
+    liveness->missed_ms = smaller(liveness->missed_ms, forward_disconnected_ms(replica));
 }
 
 void liveness_note_freshness(struct replica *replica)

@@ -278,6 +278,7 @@ void replica_flush_writes(struct replica *replica)
 {
     reach_first_level(replica);
     forward_refuse_orphans(replica);
+    forward_check_link(replica);
     enum cs_status refusal = replica_refusal(replica, QUORUM_PATIENCE_MS);
     if (refusal != CS_OK) {
         forward_refuse_all(replica);
@@ -301,6 +302,5 @@ void replica_flush_writes(struct replica *replica)
     } else {
         replica->settling.slot_seats = 0;
         forward_queue(replica);
-        forward_repeat_last(replica);
     }
 }

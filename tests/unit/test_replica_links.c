@@ -17,10 +17,19 @@ static struct {
     uint32_t other;
     bool is_cut;         // the link between the follower and the leader, both ways
     bool loses_forwards; // of the follower
+    bool loses_markers;  // which take the same connection
     size_t bytes_max;    // larger frames from and to the follower are lost; 0: no limit
     uint32_t large_forwards;
     struct cs_buffer lost; // the first FORWARD frame that was lost
 } rig;
+
+static bool is_marker(const struct nodes_frame *frame)
+{
+    static struct wire_frame unpacked;
+    return frame->kind == WIRE_CORE &&
+           wire_unpack(view_of_buffer(&frame->bytes), &unpacked) == WIRE_OK &&
+           unpacked.core.type == PAXOS_HEARTBEAT && !paxos_is_urgent(&unpacked.core);
+}
 
 static bool passes(void *context, const struct nodes_frame *frame)
 {
@@ -30,6 +39,7 @@ static bool passes(void *context, const struct nodes_frame *frame)
     bool is_forward = frame->kind == WIRE_FORWARD;
     bool is_lost =
         (rig.is_cut && is_follower && is_leader) || (rig.loses_forwards && is_forward) ||
+        (rig.loses_markers && is_marker(frame)) ||
         (rig.bytes_max > 0 && is_follower && frame->bytes.bytes > rig.bytes_max);
     rig.large_forwards += is_forward && frame->bytes.bytes > PACKET_BYTES;
     if (is_lost && is_forward && rig.lost.bytes == 0) {
@@ -123,17 +133,33 @@ static void a_follower_refuses_while_heartbeats_pass_but_no_entries(void **state
     rig.bytes_max = PACKET_BYTES;
     assert_int_equal(await(send_to(rig.leader, put_of(LARGE_BYTES)), 100), CS_CREATED);
     uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
-    assert_int_equal(await(get, 2000), CS_NO_LEADER);
+    nodes_run(rig.nodes, 2500); // the link may just be slow
+    assert_null(nodes_answer_to(rig.nodes, get));
+    assert_int_equal(await(get, 1000), CS_NO_LEADER);
     assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_seat,
                      rig.leader);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
+}
+
+static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void **state)
+{
+    (void)state;
+    rig.loses_forwards = rig.loses_markers = true;
+    uint64_t lost = send_to(rig.follower, put_of(1));
+    paths_note_closed(rig.nodes->node[rig.follower].replica, rig.leader);
+    nodes_run(rig.nodes, 1300);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
+
+    rig.loses_forwards = rig.loses_markers = false;
+    assert_int_equal(await(lost, 500), CS_CREATED);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_UPDATED);
 }
 
 static void a_follower_whose_disk_hangs_is_not_cut_off(void **state)
 {
     (void)state;
     rig.nodes->node[rig.follower].is_disk_held = true;
-    for (int i = 0; i < 100; i++) {
+    for (int i = 0; i < 120; i++) {
         (void)send_to(rig.leader, put_of(1));
         nodes_run(rig.nodes, 40);
         assert_false(replica_is_cut_off(rig.nodes->node[rig.follower].replica));
@@ -280,6 +306,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_follower_refuses_within_2_s_while_its_peer_has_the_leader),
         TEST(a_follower_refuses_while_heartbeats_pass_but_no_entries),
+        TEST(a_follower_refuses_while_only_its_heartbeats_have_reconnected),
         TEST(a_follower_whose_disk_hangs_is_not_cut_off),
         TEST(requests_wait_through_a_slow_failover),
         TEST(a_lone_lost_write_is_applied_once_when_the_link_returns),
