@@ -89,9 +89,9 @@ void tries_describe(const struct tries *tries,
 /*
  * Adapts the options of a refused call to an earlier release. True: repeat it at once.
  *
- * Nodes before release 0.6.0 reject `long_keys`, and with it a whole batch. So a get or a head sends
- * it only once it proves necessary, and other requests omit it once it is rejected. A list omits
- * `leases` first, which is newer.
+ * Nodes before release 0.6.0 reject `long_keys`, and with it a whole batch. So a get or a head
+ * sends it only once it proves necessary, and other requests omit it once it is rejected. A list
+ * omits `leases` first, which is newer.
  */
 bool tries_amend(struct consens_future *future, enum cs_status status);
 

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/remote/input.h"
+#include "cli/remote/sources.h"
 #include "cli/remote/url.h"
 #include "client/client.h"
 #include "client/request.h"
@@ -26,40 +27,6 @@ enum {
 _Static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path fits");
 
 /* ---- options and variables --------------------------------------------------------- */
-
-struct sources { // NULL: not given
-    const char *endpoints;
-    const char *config;
-    const char *secret; // the option or its variable
-    bool is_secret_option;
-    const char *token;
-    const struct account_text *account;
-    const char *ca;
-    bool is_token_blank; // CONSENS_TOKEN is set, but empty
-    char variables[5][ENVIRONMENT_TEXT_BYTES];
-};
-
-static void read_sources(const struct target_options *options, struct sources *out)
-{
-    bool is_given = options->endpoints != NULL || options->config != NULL;
-    out->endpoints = is_given ? options->endpoints
-                              : environment_read("CONSENS_ENDPOINTS", out->variables[0]);
-    out->config = is_given ? options->config
-                           : environment_read("CONSENS_CONFIG", out->variables[1]);
-    out->is_secret_option = options->secret != NULL;
-    out->secret = out->is_secret_option
-                      ? options->secret
-                      : environment_read("CONSENS_SECRET", out->variables[4]);
-    out->account = options->account.name[0] != '\0' ? &options->account : NULL;
-    out->token = options->token_file != NULL ? options->token
-                 : out->account != NULL
-                     ? NULL
-                     : environment_read("CONSENS_TOKEN", out->variables[2]);
-    // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    out->is_token_blank = out->token == NULL && getenv("CONSENS_TOKEN") != NULL;
-    out->ca = options->ca != NULL ? options->ca
-                                  : environment_read("CONSENS_CA", out->variables[3]);
-}
 
 static int fail(const char *command, int code, const struct error *error)
 {
@@ -120,7 +87,7 @@ void target_export(const struct target_options *options)
 bool target_has_file(const struct target_options *options)
 {
     struct sources sources = {0};
-    read_sources(options, &sources);
+    sources_read(options, &sources);
     return sources.config != NULL;
 }
 
@@ -140,70 +107,11 @@ bool target_overrides_cluster(const struct target_options *options)
 bool target_overrides_root(const struct target_options *options)
 {
     struct sources sources = {0};
-    read_sources(options, &sources);
+    sources_read(options, &sources);
     return sources.token != NULL && (sources.config != NULL || sources.secret != NULL);
 }
 
 /* ---- the settings ------------------------------------------------------------------ */
-
-/*
- * PORT and CLUSTER do not count: many applications have variables of these names. A script may use
- * the names of the server's other variables too, so invalid ones are skipped where that is safe.
- */
-static bool load_with_variables(const struct sources *sources,
-                                struct settings *out,
-                                struct error *out_skipped,
-                                struct error *out_error)
-{
-    struct settings_environment environment = {0};
-    struct settings_source server;
-    settings_source_from_environment(&environment, &server);
-    const struct settings_source source = {
-        .file = sources->config,
-        .node = server.node,
-        .nodes = server.nodes,
-        .secret = sources->is_secret_option ? sources->secret : NULL,
-        .variables = server.variables,
-        .out_skipped = out_skipped,
-        .is_any_node = true,
-        .is_client = true};
-    return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
-}
-
-/*
- * For a command that needs no variable to find its nodes, and so can do without them all.
- * CONSENS_SECRET always counts, so that a mistake never turns encryption off.
- */
-static bool load_settings(const struct sources *sources,
-                          struct settings *out,
-                          struct error *out_error)
-{
-    char node[ENVIRONMENT_TEXT_BYTES];
-    const struct settings_source bare = {
-        .file = sources->config,
-        .node = sources->config != NULL ? environment_read("CONSENS_NODE", node) : NULL,
-        .secret = sources->secret,
-        .is_any_node = true,
-        .is_client = true};
-    struct error ignored = {0};
-    return load_with_variables(sources, out, &ignored, out_error) ||
-           settings_load(&bare, out, ignored.text, sizeof ignored.text) == 0;
-}
-
-/* Only the variables can name the nodes. The default node may belong to another cluster. */
-static bool load_without_file(const struct sources *sources,
-                              struct settings *out,
-                              struct error *out_error)
-{
-    struct error skipped = {0};
-    if (!load_with_variables(sources, out, &skipped, out_error)) {
-        return false;
-    }
-    if (skipped.text[0] != '\0') {
-        log_message("consens: ignoring an invalid variable: %s", skipped.text);
-    }
-    return true;
-}
 
 static bool has_secure_port(const struct settings_node *node)
 {
@@ -269,9 +177,9 @@ int target_load_secrets(const char *command,
     struct error error = {
         "the secret is missing; pass --config FILE or --secret FILE, or set "
         "CONSENS_SECRET"};
-    read_sources(options, &sources);
+    sources_read(options, &sources);
     if ((sources.config == NULL && sources.secret == NULL) ||
-        !load_settings(&sources, &settings, &error)) {
+        !sources_load_settings(&sources, &settings, &error)) {
         return fail(command, CLI_USAGE, &error);
     }
     if (settings_security(&settings) == SETTINGS_OPEN) {
@@ -439,8 +347,8 @@ static bool read_named_endpoints(const struct sources *sources,
                                  struct endpoints *out_endpoints,
                                  struct error *out_error)
 {
-    if (!load_settings(sources, out_settings, out_error) && sources->secret != NULL &&
-        sources->token == NULL) {
+    if (!sources_load_settings(sources, out_settings, out_error) &&
+        sources->secret != NULL && sources->token == NULL) {
         return false;
     }
     return endpoints_parse_with(url_read_endpoint, sources->endpoints, out_endpoints,
@@ -454,8 +362,9 @@ static bool read_own_endpoints(const struct sources *sources,
                                struct error *out_error)
 {
     char list[ENDPOINTS_BYTES];
-    if (sources->config != NULL ? !load_settings(sources, out_settings, out_error)
-                                : !load_without_file(sources, out_settings, out_error)) {
+    if (sources->config != NULL
+            ? !sources_load_settings(sources, out_settings, out_error)
+            : !sources_load_variables(sources, out_settings, out_error)) {
         return false;
     }
     if (!out_settings->is_file_cluster && sources->config != NULL) {
@@ -484,7 +393,7 @@ find(const struct target_options *options, struct target *target, struct error *
 {
     struct sources sources = {0};
     struct settings settings = {0};
-    read_sources(options, &sources);
+    sources_read(options, &sources);
     bool is_found =
         sources.endpoints == NULL
             ? read_own_endpoints(&sources, options->needs_credential, &settings,

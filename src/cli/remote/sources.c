@@ -1,0 +1,81 @@
+#include "cli/remote/sources.h"
+
+#include "base/log.h"
+
+#include <stdlib.h>
+
+void sources_read(const struct target_options *options, struct sources *out)
+{
+    bool is_given = options->endpoints != NULL || options->config != NULL;
+    out->endpoints = is_given ? options->endpoints
+                              : environment_read("CONSENS_ENDPOINTS", out->variables[0]);
+    out->config = is_given ? options->config
+                           : environment_read("CONSENS_CONFIG", out->variables[1]);
+    out->is_secret_option = options->secret != NULL;
+    out->secret = out->is_secret_option
+                      ? options->secret
+                      : environment_read("CONSENS_SECRET", out->variables[4]);
+    out->account = options->account.name[0] != '\0' ? &options->account : NULL;
+    out->token = options->token_file != NULL ? options->token
+                 : out->account != NULL
+                     ? NULL
+                     : environment_read("CONSENS_TOKEN", out->variables[2]);
+    // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    out->is_token_blank = out->token == NULL && getenv("CONSENS_TOKEN") != NULL;
+    out->ca = options->ca != NULL ? options->ca
+                                  : environment_read("CONSENS_CA", out->variables[3]);
+}
+
+/*
+ * PORT and CLUSTER do not count: many applications have variables of these names. A script may use
+ * the names of the server's other variables too, so invalid ones are skipped where that is safe.
+ */
+static bool load_with_variables(const struct sources *sources,
+                                struct settings *out,
+                                struct error *out_skipped,
+                                struct error *out_error)
+{
+    struct settings_environment environment = {0};
+    struct settings_source server;
+    settings_source_from_environment(&environment, &server);
+    const struct settings_source source = {
+        .file = sources->config,
+        .node = server.node,
+        .nodes = server.nodes,
+        .secret = sources->is_secret_option ? sources->secret : NULL,
+        .variables = server.variables,
+        .out_skipped = out_skipped,
+        .is_any_node = true,
+        .is_client = true};
+    return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
+}
+
+bool sources_load_settings(const struct sources *sources,
+                           struct settings *out,
+                           struct error *out_error)
+{
+    char node[ENVIRONMENT_TEXT_BYTES];
+    const struct settings_source bare = {
+        .file = sources->config,
+        .node = sources->config != NULL ? environment_read("CONSENS_NODE", node) : NULL,
+        .secret = sources->secret,
+        .is_any_node = true,
+        .is_client = true};
+    struct error ignored = {0};
+    return load_with_variables(sources, out, &ignored, out_error) ||
+           settings_load(&bare, out, ignored.text, sizeof ignored.text) == 0;
+}
+
+bool sources_load_variables(const struct sources *sources,
+                            struct settings *out,
+                            struct error *out_error)
+{
+    struct error skipped = {0};
+    if (!load_with_variables(sources, out, &skipped, out_error)) {
+        return false;
+    }
+    if (skipped.text[0] != '\0') {
+        log_message("consens: ignoring an invalid variable: %s", skipped.text);
+    }
+    return true;
+}
