@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# etcd.sh: prints a directory with etcd, etcdctl and etcdutl of Debian testing, which are newer than those of Debian 12
-# and run on it. They are unpacked into build/etcd once, from the mirror that apt uses here. Nothing is installed.
+# etcd.sh [SUITE]: prints a directory with etcd, etcdctl and etcdutl of Debian testing or another suite, which are newer than those
+# of Debian 12 and run on it. They are unpacked into build/etcd[-SUITE] once, from the mirror that apt uses here. Nothing is installed.
 set -euo pipefail
-root=$(cd "$(dirname "$0")/../.." && pwd)/build/etcd
+root=$(cd "$(dirname "$0")/../.." && pwd)/build/etcd${1:+-$1}
 
 if [ ! -d "$root/unpacked" ]; then
     # shellcheck disable=SC2016 # a field of apt
@@ -12,7 +12,7 @@ if [ ! -d "$root/unpacked" ]; then
     mkdir -p "$root"/{lists,cache}
     cd "$root"
     touch status
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror testing main" >sources.list
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror ${1:-testing} main" >sources.list
     apt=(apt-get -qq -o "Dir::Etc::sourcelist=$root/sources.list" -o Dir::Etc::sourceparts=- -o "Dir::Cache=$root/cache"
         -o "Dir::State::lists=$root/lists" -o "Dir::State::status=$root/status" -o "APT::Sandbox::User=$(id -un)")
     "${apt[@]}" update >&2

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Watchers, lock waiters and lease holders run through the routine procedures of the manuals, on nodes that start as etcd
-# and on a secure cluster. etcdctl is that of tools/etcd.sh, because 3.4 never logs in again. CLUSTERS chooses one of the two.
+# and on a secure cluster. etcdctl is that of Debian 13, because 3.4 never logs in again. CLUSTERS chooses one of the two.
 # With FAULTS=all, every member leads and is replaced in turn, the nodes restart after each procedure, and the secure
 # cluster gets new certificates too.
 # needs: tools
@@ -8,7 +8,7 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/maintenance/lib.sh
 . "$here/maintenance/lib.sh"
-PATH=$("$here/../tools/etcd.sh"):$PATH || exit 1
+PATH=$("$here/../tools/etcd.sh" trixie):$PATH || exit 1
 earlier=$("$here/../released/build.sh" f92b13d) || exit 1
 export no_proxy='*' ETCDCTL_DIAL_TIMEOUT=30s ETCDCTL_COMMAND_TIMEOUT=30s
 like 'etcdctl is 3.5 or later' 'version: 3\.[5-9]' "$(etcdctl version)"
