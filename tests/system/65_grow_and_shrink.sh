@@ -79,9 +79,9 @@ like 'a directory that missed all of this is told so' 'have left the cluster' \
     "$(cd "$work" && PORT=${ports[4]} timeout 10 "$consens" server --data missed --join="$(url 7)" 2>&1)"
 
 leader=$(find_leader)
-for node in "$leader" 5 6 7; do
-    [ -n "${pids[node]}" ] || continue
-    if has_voters "$node" 1; then last=$node; else remove "$node" "$node"; fi
+last=$((leader == 7 ? 6 : 7))
+for node in "$leader" 5 6; do
+    [ -z "${pids[node]}" ] || [ "$node" = $last ] || remove "$node" "$node"
 done
 finish_step '3 -> 1, the leader first' "$last" 1
 like 'the last voter stays' 'only voter' \

@@ -121,3 +121,12 @@ is "and does not count" '1: 0 passed, 0 failed' "$verdict"
 run search_tier hunt 2 late
 is "unless it had found something" '1: 0 passed, 1 failed' "$verdict"
 is "findings outlast their run" "$listed" "$(head -n 9 build/hunt/findings)"
+
+# A script that ends midway still prints the counts of its earlier checks.
+# shellcheck disable=SC2016 # the text of a script
+for ending in 'true' 'false || exit 1' 'echo "$never_set"'; do
+    printf '. %q\nis first 1 1\n%s\n' "$here/lib.sh" "$ending" >ending.sh
+    endings+=("$("$here/../tools/each.sh" ending.sh | tail -n 1)")
+done
+is "a script that ends midway has failed" '1 passed, 0 failed|1 passed, 1 failed|1 passed, 1 failed' \
+    "$(IFS='|' && echo "${endings[*]}")"

@@ -35,6 +35,7 @@ is_own() {
 
 finish() {
     local pid
+    [[ $BASH_COMMAND != 'exit '[1-9]* ]] || is 'the script runs to its end' '' "$BASH_COMMAND"
     for pid in "${helpers[@]}" "${pids[@]}"; do
         [ -n "$pid" ] && is_own "$pid" && kill -KILL "$pid" 2>/dev/null
     done

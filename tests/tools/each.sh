@@ -33,7 +33,8 @@ run() {
     if [ "$passed" = - ]; then
         passed=$((code == 0)) failed=0
     fi
-    if [ $code -ne 0 ] && [ "$failed" -eq 0 ]; then
+    # An unset variable ends a script, which then still prints the counts of the checks before.
+    if [ "$failed" -eq 0 ] && { [ $code -ne 0 ] || grep -qa ': unbound variable$' "$log"; }; then
         failed=1
     fi
     if [ $((passed + failed)) -eq 0 ]; then
