@@ -72,6 +72,16 @@ static bool is_down(const struct outage *outage, uint64_t at_us)
            (at_us - outage->begin_us) % outage->period_us < outage->down_us;
 }
 
+static const struct outage *find_outage(const struct connections *connections,
+                                        uint32_t from,
+                                        uint32_t to,
+                                        bool is_urgent)
+{
+    static const struct outage NONE;
+    const struct outage *outage = &connections->directions[from][to].outage;
+    return is_urgent && outage->spares_heartbeats ? &NONE : outage;
+}
+
 /* The first transmission of a packet that finds the link up; NEVER: the connection closes first. */
 static uint64_t find_passage_us(const struct outage *outage, uint64_t sent_us)
 {
@@ -115,12 +125,13 @@ uint64_t connections_transmit(struct connections *connections,
         return block(connection,
                      sent_us + (connections->closes_at_once ? 1 : blocked_us));
     }
-    uint64_t left_us = find_passage_us(&direction->outage, sent_us);
+    uint64_t left_us =
+        find_passage_us(find_outage(connections, from, to, is_urgent), sent_us);
     if (left_us == NEVER) {
         return block(connection, sent_us + UNACKED_MS * MS);
     }
     // Without acknowledgements frames still arrive, but the sender cannot know that.
-    const struct outage *back = &connections->directions[to][from].outage;
+    const struct outage *back = find_outage(connections, to, from, is_urgent);
     if (!back->is_of_port && find_passage_us(back, left_us) == NEVER) {
         connection->until_us = smaller(connection->until_us, left_us + UNACKED_MS * MS);
     }
@@ -155,8 +166,8 @@ tend(struct connections *connections, uint32_t from, uint32_t to, bool is_urgent
     if (now_us < connection->until_us && !(connection->is_open && is_orphan)) {
         return false;
     }
-    const struct outage *back = &connections->directions[to][from].outage;
-    bool is_reached = !is_down(&direction->outage, now_us) &&
+    const struct outage *back = find_outage(connections, to, from, is_urgent);
+    bool is_reached = !is_down(find_outage(connections, from, to, is_urgent), now_us) &&
                       (back->is_of_port || !is_down(back, now_us));
     if (now_us < connection->until_us && !is_reached) {
         return false; // the reset does not arrive

@@ -24,6 +24,7 @@ struct outage { // from `begin_us` to `end_us`, for the first `down_us` of each 
     uint64_t period_us;
     uint64_t down_us;
     bool is_of_port; // a firewall's: the connections in the other direction still work
+    bool spares_heartbeats; // their connection takes another path
 };
 
 struct connection {

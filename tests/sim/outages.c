@@ -21,16 +21,17 @@ enum {
     SERVED_MS = 20000,     // for the clients, after the fault
     // For an event. A node notices a cut in a second, and keeps its watches for three more (K9).
     EVENT_MS = 6000,
-    SHAKY_EVENT_MS = 10000, // on a link that works in between, or for small frames
+    SHAKY_EVENT_MS = 10000, // on a link that works at times, or for some frames
     SMALL_BYTES = 80,
     LARGE_BYTES = 3000,
     BUSY_MS = 200, // between the puts at one node
 };
 
 enum fault {
-    CUT_LINK,      // between the leader and a follower
-    SHORT_OUTAGES, // of that link
-    FLAPPING,      // of that link, or of all links of a node
+    CUT_LINK,        // between the leader and a follower
+    ONLY_HEARTBEATS, // pass that link
+    SHORT_OUTAGES,   // of that link
+    FLAPPING,        // of that link, or of all links of a node
     ISOLATED_NODE,
     DEAF_LEADER,
     FROZEN_LEADER,
@@ -46,8 +47,9 @@ _Static_assert((int)FAULTS <= (int)STATS_FAULTS_MAX, "each one is counted");
 const char *outages_name(uint32_t fault)
 {
     static const char *const NAMES[FAULTS] = {
-        "cut-link",      "short-outages", "flapping",   "isolated-node", "deaf-leader",
-        "frozen-leader", "killed-leader", "leader-off", "narrow-links",  "all-narrow"};
+        "cut-link",      "only-heartbeats", "short-outages", "flapping",
+        "isolated-node", "deaf-leader",     "frozen-leader", "killed-leader",
+        "leader-off",    "narrow-links",    "all-narrow"};
     return fault < FAULTS ? NAMES[fault] : NULL;
 }
 
@@ -58,7 +60,8 @@ struct outages {
     struct connections connections;
     struct go_clients clients;
     enum fault fault;
-    uint32_t writers; // mask of the machines that get small puts
+    uint32_t follower; // that the fault strikes
+    uint32_t writers;  // mask of the machines that get small puts
     uint64_t write_us;
     uint64_t next_write_us[NODES_MAX];
     uint64_t next_large_us; // NEVER: none
@@ -102,11 +105,14 @@ static uint32_t find_leader(const struct outages *self)
     return self->machines.count;
 }
 
-/* With a large entry in the log and no link that carries it, no majority works: see mtu.c. */
+/*
+ * If all links are narrow, a large put can take its node out for good, as that cannot catch up. So
+ * a majority remains only if one follower gets them all. mtu.c judges a put at the leader.
+ */
 static void put_large(struct outages *self)
 {
     uint32_t node = self->fault == ALL_NARROW
-                        ? draw_other(self, find_leader(self))
+                        ? self->follower
                         : (uint32_t)random_below(&self->random, self->machines.count);
     TRACE(self->world, NULL, "a large put at n%u", node);
     go_clients_put(&self->clients, node, LARGE_BYTES);
@@ -156,6 +162,7 @@ static struct outage draw_outage(struct outages *self, uint64_t end_us)
         outage.period_us = outage.down_us + random_skewed(random, 100 * MS, 2 * SECOND);
     }
     outage.is_of_port = random_permille(random, 500) && self->fault != LEADER_OFF;
+    outage.spares_heartbeats = self->fault == ONLY_HEARTBEATS;
     return outage;
 }
 
@@ -165,6 +172,7 @@ static void strike(struct outages *self, uint32_t leader, uint64_t end_us)
     struct machine *machine = &self->machines.at[leader];
     uint64_t now_us = self->world->now_us;
     uint32_t follower = draw_other(self, leader);
+    self->follower = follower;
     uint32_t node = random_permille(&self->random, 500) ? leader : follower;
     uint32_t others =
         random_permille(&self->random, 500) ? UINT32_MAX : 1u << leader | 1u << follower;
@@ -176,7 +184,7 @@ static void strike(struct outages *self, uint32_t leader, uint64_t end_us)
           outages_name(self->fault), leader, follower, node, others, (int)ways,
           outage.is_of_port, (unsigned long long)(outage.down_us / MS),
           (unsigned long long)(outage.period_us / MS));
-    if (self->fault == CUT_LINK || self->fault == SHORT_OUTAGES) {
+    if (self->fault <= SHORT_OUTAGES) {
         connections_cut(connections, follower, 1u << leader, ways, &outage);
     } else if (self->fault == FLAPPING) {
         connections_cut(connections, node, others, ways, &outage);
@@ -281,7 +289,8 @@ static void play(struct outages *self)
     }
     uint64_t end_us =
         world->now_us + (self->fault == ALL_NARROW ? ALL_NARROW_MS : FAULT_MS) * MS;
-    bool is_shaky = self->fault == FLAPPING || self->fault >= NARROW_LINKS;
+    bool is_shaky = self->fault == ONLY_HEARTBEATS || self->fault == FLAPPING ||
+                    self->fault >= NARROW_LINKS;
     self->clients.fault = outages_name(self->fault);
     self->clients.event_us = (is_shaky ? SHAKY_EVENT_MS : EVENT_MS) * MS;
     world->stats->outages[self->fault]++;
