@@ -189,13 +189,24 @@ send(struct world *world, struct node *node, const struct sim_operation *drawn)
     }
 }
 
+/* Clients stop once the core has served. Tight sizes may not bear their load, and need not. */
+static bool is_quiet(const struct world *world)
+{
+    const struct liveness *liveness = &world->liveness;
+    bool has_served = world->phase == PHASE_LIVENESS &&
+                      world->now_us >= world->network.calm_since_us + 2 * SETTLED_US;
+    for (uint32_t i = 0; i < world->swarm.node_count; i++) {
+        has_served =
+            has_served && (liveness->probe_done[i] || !(liveness->core_mask >> i & 1));
+    }
+    return world->phase == PHASE_SETTLED || liveness->is_pending || has_served;
+}
+
 void clients_act(struct world *world, uint32_t client)
 {
     uint32_t count = world->history.count;
     uint32_t most = world->variant.operation_count;
-    // Tight sizes may not bear the load, and are only asked for eventual progress.
-    bool is_quiet = world->phase == PHASE_SETTLED || world->liveness.is_pending;
-    bool is_over = (is_quiet && count >= world->operations_min) ||
+    bool is_over = (is_quiet(world) && count >= world->operations_min) ||
                    count >= (most == 0 ? OPERATIONS_MAX : most);
     if (world->clients[client].is_waiting || is_over) {
         return;
