@@ -65,13 +65,16 @@ static void send_forward(struct replica *replica)
     send_frame(replica, forwarding->sequence, pack.payload);
 }
 
-/* Such a write would not arrive, and would block the connection for the small ones (E11). */
+/*
+ * A large write would not arrive, and would block the connection for the small ones (E11). Lost
+ * writes return together, so they would make a large frame too.
+ */
 static void refuse_large(struct replica *replica)
 {
     for (uint32_t left = replica->writes.own_count; left > 0; left--) {
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
-        if (item->command_bytes > PATHS_SMALL_BYTES) {
+        if (item->command_bytes > PATHS_SMALL_BYTES || item->is_repeated) {
             replica->observer.write_refused(replica->observer.context,
                                             item->origin.request_id, CS_NO_LEADER);
         } else {

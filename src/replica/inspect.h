@@ -92,7 +92,7 @@ bool replica_is_stopping(const struct replica *replica);
 bool replica_hears_quorum(const struct replica *replica);
 /* True after QUORUM_PATIENCE_MS without one: requests that need a quorum are refused. */
 bool replica_lacks_quorum(const struct replica *replica);
-/* True after QUORUM_PATIENCE_MS in which a leader has served other nodes, but not this one (H4). */
+/* True once a leader has served other nodes for a while, but not this one (H4). */
 bool replica_is_cut_off(const struct replica *replica);
 /*
  * The status for requests that need the leader, once the node has been cut off (CS_NO_LEADER) or

@@ -2,7 +2,10 @@
 #include "base/extremes.h"
 #include "replica/internal.h"
 
-enum { UNFED_STALLS = 2 }; // stall times without an entry: a large one may just be slow
+enum {
+    BRIDGED_MS = 300, // see has_missed_leader()
+    UNFED_STALLS = 2, // stall times without an entry: a large one may just be slow
+};
 
 bool replica_hears_quorum(const struct replica *replica)
 {
@@ -20,10 +23,14 @@ bool replica_lacks_quorum(const struct replica *replica)
            replica->now_ms >= replica->liveness.quorum_ms + QUORUM_PATIENCE_MS;
 }
 
-/* Longer heartbeats also lengthen the time in which peers still follow a dead leader. */
+/*
+ * TCP's third retransmission comes after 1.4 s, and the heartbeats miss a leader 0.15 s after the
+ * loss at the earliest. So clients notice no outage that TCP bridges. Longer heartbeats also
+ * lengthen the time in which peers still follow a dead leader.
+ */
 static bool has_missed_leader(const struct replica *replica, uint64_t patience_ms)
 {
-    patience_ms = larger(patience_ms, replica->settings.core.stall_ms);
+    patience_ms = larger(patience_ms, replica->settings.core.stall_ms) + BRIDGED_MS;
     const struct replica_liveness *liveness = &replica->liveness;
     return liveness->missed_leader != NO_SEAT &&
            replica->now_ms >= liveness->missed_ms + patience_ms;

@@ -446,7 +446,9 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
 {
     replica->now_ms = now_ms;
     if (!replica->has_ticked) {
-        replica->liveness.quorum_ms = now_ms; // the node was not listening during replay
+        // The node was not listening during replay.
+        replica->liveness.quorum_ms = replica->liveness.progress_ms = now_ms;
+        replica->liveness.fed_ms = now_ms;
     }
     if (!replica->has_ticked || now_ms >= replica->view.next_tick_ms) {
         replica->has_ticked = true;

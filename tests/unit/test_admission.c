@@ -171,7 +171,7 @@ static void a_node_that_hears_a_quorum_but_gets_no_writes_ends_its_watches(void 
     (void)state;
     const struct heard *heard = watch(follower, "", since(1));
     (void)put_past_follower();
-    assert_ends(heard, CS_STARTING, OBSTACLE_STALE_MS + ADMISSION_GRACE_MS + 500);
+    assert_ends(heard, CS_NO_LEADER, OBSTACLE_STALE_MS + ADMISSION_GRACE_MS + 500);
 }
 
 /* The follower frees one key in a turn, and each millisecond with turns lasts `step_ms`. */

@@ -357,7 +357,7 @@ static void a_watch_batches_revisions_and_ends_without_a_quorum(void **state)
     nodes_kill(etcd_rig.nodes, (etcd_rig.seat + 1) % 3);
     nodes_kill(etcd_rig.nodes, (etcd_rig.seat + 2) % 3);
     etcd_rig_run(5000);
-    etcd_rig_expect(strict, "* | error 14: etcdserver: no leader");
+    etcd_rig_expect(strict, "* | error 14: consens: no leader can be reached*");
     etcd_rig_expect(plain, "error 14: etcdserver: request timed out");
 }
 

@@ -127,6 +127,16 @@ static void a_follower_refuses_within_2_s_while_its_peer_has_the_leader(void **s
     assert_int_equal(count_writes(), 3);
 }
 
+static void requests_wait_through_an_outage_that_tcp_would_bridge(void **state)
+{
+    (void)state;
+    rig.is_cut = true;
+    uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
+    nodes_run(rig.nodes, 1250);
+    rig.is_cut = false;
+    assert_int_equal(await(get, 500), CS_NOT_FOUND);
+}
+
 static void a_follower_refuses_while_heartbeats_pass_but_no_entries(void **state)
 {
     (void)state;
@@ -135,7 +145,7 @@ static void a_follower_refuses_while_heartbeats_pass_but_no_entries(void **state
     uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
     nodes_run(rig.nodes, 2500); // the link may just be slow
     assert_null(nodes_answer_to(rig.nodes, get));
-    assert_int_equal(await(get, 1000), CS_NO_LEADER);
+    assert_int_equal(await(get, 1200), CS_NO_LEADER);
     assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_seat,
                      rig.leader);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
@@ -147,7 +157,7 @@ static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void *
     rig.loses_forwards = rig.loses_markers = true;
     uint64_t lost = send_to(rig.follower, put_of(1));
     paths_note_closed(rig.nodes->node[rig.follower].replica, rig.leader);
-    nodes_run(rig.nodes, 1300);
+    nodes_run(rig.nodes, 1600);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
 
     rig.loses_forwards = rig.loses_markers = false;
@@ -305,6 +315,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_follower_refuses_within_2_s_while_its_peer_has_the_leader),
+        TEST(requests_wait_through_an_outage_that_tcp_would_bridge),
         TEST(a_follower_refuses_while_heartbeats_pass_but_no_entries),
         TEST(a_follower_refuses_while_only_its_heartbeats_have_reconnected),
         TEST(a_follower_whose_disk_hangs_is_not_cut_off),

@@ -153,6 +153,19 @@ void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, 
     call_end(call, (struct failure){code, text});
 }
 
+/*
+ * Go's client passes etcd's "no leader" on to the program, although other nodes may serve. After
+ * these other errors it takes the next node by itself.
+ */
+static struct failure failure_if_cut_off(const struct etcd_call *call)
+{
+    if (call->method->gives_stream || call_is_grpc_login(call)) {
+        return FAILURE_CUT_OFF;
+    }
+    bool may_repeat = call->sink->format != PARTS_JSON && !call->needs_leader;
+    return may_repeat ? FAILURE_NO_CONNECTION : FAILURE_NO_LEADER;
+}
+
 struct failure call_failure_of(const struct etcd_call *call,
                                const struct response *response,
                                struct error *storage)
@@ -167,13 +180,11 @@ struct failure call_failure_of(const struct etcd_call *call,
                       status == CS_NO_QUORUM;
     bool is_late =
         has_waited && call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
-    // Go's client gives up a stream at etcd's "no leader", although other nodes may serve.
-    if (!is_late && status == CS_NO_LEADER &&
-        (call->method->gives_stream || call_is_grpc_login(call))) {
-        return FAILURE_CUT_OFF;
+    if (is_late) {
+        return FAILURE_DEADLINE;
     }
-    return is_late ? FAILURE_DEADLINE
-                   : failure_of(response, call->credential.kind, storage);
+    return status == CS_NO_LEADER ? failure_if_cut_off(call)
+                                  : failure_of(response, call->credential.kind, storage);
 }
 
 void call_refuse(struct etcd_call *call, const struct response *response)

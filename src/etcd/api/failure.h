@@ -49,6 +49,9 @@ struct failure {
 #define FAILURE_LEASE_EXISTS   FAILURE(FAILED_PRECONDITION, "lease already exists")
 #define FAILURE_CUT_OFF                                                                  \
     OWN_FAILURE(UNAVAILABLE, "no leader can be reached from this node; use another one")
+// Go's client repeats a write only after exactly this text, which means that nothing was applied.
+#define FAILURE_NO_CONNECTION                                                            \
+    ((struct failure){ETCD_UNAVAILABLE, "there is no connection available"})
 #define FAILURE_BAD_TRANSFEREE FAILURE(FAILED_PRECONDITION, "bad leader transferee")
 #define FAILURE_NO_LEARNER                                                               \
     FAILURE(FAILED_PRECONDITION, "can only promote a learner member")

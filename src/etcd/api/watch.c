@@ -186,6 +186,22 @@ static void send_refusal(struct etcd_call *call, const char *reason)
 }
 
 /*
+ * A node without a quorum cannot know whether the others serve. So it first lets the clients of its
+ * running streams look for one. They pick a node at random, and may come back here a few times.
+ */
+static bool may_resume(struct etcd_call *call)
+{
+    enum { RESUMING_MS = 1000 };
+    if (call->sink->format == PARTS_JSON) {
+        return false;
+    }
+    if (call->was_admitted) {
+        call->etcd->resuming_until_ms = clock_now_ms() + RESUMING_MS;
+    }
+    return clock_now_ms() < call->etcd->resuming_until_ms;
+}
+
+/*
  * Go's client resumes its watches on another node after any code 14 but "no leader", which it
  * passes on to the program. Only a stream with `hasleader` has asked for that.
  */
@@ -195,9 +211,10 @@ static void end_stream(struct etcd_call *call, const struct response *response)
     send_batch(call);
     if (status == CS_STOPPING || status == CS_NO_LEADER || !status_is_retryable(status)) {
         call_refuse(call, response);
+    } else if (status == CS_NO_QUORUM && call->needs_leader) {
+        call_end(call, may_resume(call) ? FAILURE_CUT_OFF : FAILURE_NO_LEADER);
     } else {
-        call_end(call, call->needs_leader && status == CS_NO_QUORUM ? FAILURE_NO_LEADER
-                                                                    : FAILURE_TIMED_OUT);
+        call_end(call, FAILURE_TIMED_OUT);
     }
 }
 

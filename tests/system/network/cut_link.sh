@@ -27,6 +27,10 @@ nft "flush chain ip links input
 like "a read is refused long before its deadline, with the link's two ends" \
     "link between n$follower and the leader n$leader .* use another node" "$(get $follower k '?timeout=60s')"
 like "so is a put of etcd's API" "etcdserver: no leader" "$(ask_etcd $follower kv/put '{"key":"aw=="}')"
+# It begins with the node whose connection is ready first.
+both=$(etcd_address $follower),$(etcd_address "$leader")
+is "etcdctl repeats its puts on the next node" OKOKOKOKOKOK \
+    "$(for _ in {1..6}; do etcdctl --endpoints "$both" put moved v 2>/dev/null; done | tr -d '\n')"
 is "a local read is served" v "$(get $follower k '?consistency=local')"
 is "the other follower serves" v "$(get_until $(((leader + 2) % 3)) k)"
 wait $watch
