@@ -27,9 +27,8 @@ struct etcd {
     _Atomic uint32_t scan_count; // of calls that read large ranges
     _Atomic uint64_t last_scan_id;
     _Atomic uint64_t last_undo_id;
-    _Atomic uint64_t foreign_token_ms; // when the first one was refused; 0: never
-    _Atomic uint64_t
-        resuming_until_ms; // of watch streams that have ended without a quorum
+    _Atomic uint64_t foreign_token_ms;  // when the first one was refused; 0: never
+    _Atomic uint64_t resuming_until_ms; // of the watch streams that this node has ended
     // The streams with more than their own share of renewals in flight, and those further renewals.
     _Atomic uint32_t renewing_count;
     _Atomic uint32_t renewal_count;

@@ -64,6 +64,7 @@ struct stream {
     const char *refusal;       // of the current request
     uint64_t held_bytes;       // by the events of all watches
     bool has_input_ended;
+    bool may_be_resumed; // its last watch came just after this node had ended a stream
 };
 
 static int compare(const struct watch *left, const struct watch *right)
@@ -186,33 +187,26 @@ static void send_refusal(struct etcd_call *call, const char *reason)
 }
 
 /*
- * A node without a quorum cannot know whether the others serve. So it first lets the clients of its
- * running streams look for one. They pick a node at random, and may come back here a few times.
- */
-static bool may_resume(struct etcd_call *call)
-{
-    enum { RESUMING_MS = 1000 };
-    if (call->sink->format == PARTS_JSON) {
-        return false;
-    }
-    if (call->was_admitted) {
-        call->etcd->resuming_until_ms = clock_now_ms() + RESUMING_MS;
-    }
-    return clock_now_ms() < call->etcd->resuming_until_ms;
-}
-
-/*
  * Go's client resumes its watches on another node after any code 14 but "no leader", which it
- * passes on to the program. Only a stream with `hasleader` has asked for that.
+ * passes on to the program. Only a stream with `hasleader` has asked for that. But a node
+ * without a quorum cannot know whether the others serve, so the client of a running stream first
+ * gets time to look for one. It picks a node at random, and may come back here a few times.
  */
 static void end_stream(struct etcd_call *call, const struct response *response)
 {
+    enum { RESUMING_MS = 1000 };
+    const struct stream *stream = call->state;
     enum cs_status status = response->result.status;
+    bool may_resume = call->sink->format != PARTS_JSON &&
+                      (call->was_admitted || stream->may_be_resumed);
+    if (call->was_admitted) {
+        call->etcd->resuming_until_ms = clock_now_ms() + RESUMING_MS;
+    }
     send_batch(call);
     if (status == CS_STOPPING || status == CS_NO_LEADER || !status_is_retryable(status)) {
         call_refuse(call, response);
     } else if (status == CS_NO_QUORUM && call->needs_leader) {
-        call_end(call, may_resume(call) ? FAILURE_CUT_OFF : FAILURE_NO_LEADER);
+        call_end(call, may_resume ? FAILURE_CUT_OFF : FAILURE_NO_LEADER);
     } else {
         call_end(call, FAILURE_TIMED_OUT);
     }
@@ -466,6 +460,8 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
     const Pb__WatchRequest *request = (const Pb__WatchRequest *)message;
     CHECK(!call->is_busy);
     if (request->kind_case == PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
+        ((struct stream *)call->state)->may_be_resumed =
+            clock_now_ms() < call->etcd->resuming_until_ms;
         create_watch(call, request->create_request);
     } else if (request->kind_case == PB__WATCH_REQUEST__KIND_CANCEL_REQUEST) {
         cancel_watch(call, request->cancel_request->watch_id);
