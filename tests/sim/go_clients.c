@@ -258,7 +258,7 @@ static uint64_t find_delay_us(const struct go_clients *clients,
                                     watcher->stream.stranded_us);
 }
 
-/* After "no leader" it is the program that watches again, otherwise the client. */
+/* The gRPC front ends a running watch so that its client resumes it, even without a quorum. */
 static void run_watcher(struct go_clients *clients, struct go_watcher *watcher)
 {
     struct go_stream *stream = &watcher->stream;
