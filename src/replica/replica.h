@@ -239,7 +239,7 @@ struct command write_item_command(const struct write_item *item);
 uint32_t write_item_bytes(const struct write_item *item);
 /* True if the write is proposed or forwarded: its outcome is unknown until it is applied. */
 bool write_item_is_in_flight(const struct write_item *item);
-/* The client has given up a write in flight: if its frame was lost, that is not repeated. */
+/* The client has given up the write: if its frame is lost, it is not sent again. */
 void write_item_cancel(struct write_item *item);
 
 /* ---- snapshots for backups ---- */

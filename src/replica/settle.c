@@ -148,7 +148,7 @@ static void requeue(struct settling *settling,
 {
     bool is_frame_lost = is_overtaken(settling, item);
     settle_forget(settling, item);
-    if (is_frame_lost && item->is_repeated) {
+    if (is_frame_lost && (item->is_repeated || item->is_cancelled)) {
         observer->write_refused(observer->context, item->origin.request_id, CS_NO_LEADER);
     } else {
         item->is_repeated = is_frame_lost;

@@ -51,7 +51,7 @@ void settle_note_step(struct settling *settling,
 void settle_note_applied(struct settling *settling, uint64_t request_id);
 /*
  * Call once all decided slots are applied. Requeues the writes that are certainly not applied, or
- * refuses them to the observer if they have been lost twice on the way to the leader.
+ * refuses them to the observer if their frame was lost, and they are cancelled or were lost before.
  */
 void settle_requeue(struct settling *settling,
                     struct write_queue *queue,

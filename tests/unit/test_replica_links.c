@@ -1,6 +1,7 @@
 /* A follower with a bad link to its leader: it serves its clients, or lets them go (H4). */
 #include "replica/internal.h"
 #include "unit/support/nodes.h"
+#include "wire/txn.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -310,6 +311,33 @@ static void a_cancelled_write_that_was_lost_stays_lost(void **state)
     assert_int_equal(count_writes(), 1);
 }
 
+/* It is still forwarded, in its order. A repetition would follow its client's later writes. */
+static void a_txn_that_is_cancelled_before_it_is_lost_stays_lost(void **state)
+{
+    (void)state;
+    struct cs_buffer steps = {0};
+    struct cs_buffer packed = {0};
+    const struct request put = put_of(1);
+    txn_operation_pack(&steps, &put.command.op);
+    txn_pack(&packed, &(struct txn_form){.operations = {1, view_of_buffer(&steps)}});
+    const struct request txn = {
+        .ticket = ++rig.nodes->last_ticket,
+        .timeout_ms = TIMEOUT_MS,
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)}};
+    rig.loses_forwards = true;
+    nodes_request(rig.nodes, rig.follower, &txn);
+    nodes_request(
+        rig.nodes, rig.follower,
+        &(struct request){.ticket = txn.ticket, .command.op.number = OP_CANCEL});
+    nodes_run(rig.nodes, 5);
+    assert_true(rig.lost.bytes > 0);
+    rig.loses_forwards = false;
+    assert_int_equal(await(send_to(rig.follower, put), 20), CS_CREATED);
+    assert_int_equal(count_writes(), 1);
+    buffer_fini(&steps);
+    buffer_fini(&packed);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -328,6 +356,7 @@ int main(void)
         TEST(a_large_write_is_repeated_again_once_its_link_passes_a_test),
         TEST(a_link_that_is_losing_large_frames_gets_only_small_writes),
         TEST(a_cancelled_write_that_was_lost_stays_lost),
+        TEST(a_txn_that_is_cancelled_before_it_is_lost_stays_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -514,8 +514,8 @@ static bool keeps_order(const struct write_path *writes, const struct waiter *wa
 
 void write_path_cancel(struct write_path *writes, struct waiter *waiter)
 {
+    write_item_cancel(waiter->item);
     if (write_item_is_in_flight(waiter->item)) {
-        write_item_cancel(waiter->item);
         waiter_list_remove(waiter);
         waiter_list_push(&writes->cancelled, waiter);
     } else if (waiter->state == WAITER_HELD && is_still_blocked(writes, waiter)) {
