@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A single node grows by --join=URL and shrinks again, without a secret and with one.
+# needs: time; quicker: 65_member_keep.sh and `sim --members`
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 free_ports 6

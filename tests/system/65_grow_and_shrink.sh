@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One node grows to five, shrinks to three, has every machine replaced, and shrinks to one, under a
 # checked load whose clients were given only the first node. Each step prints its longest write.
-# needs: time; quicker: 38_join.sh and 65_member_keep.sh
+# needs: time; quicker: 65_member_keep.sh and `sim --members`
 . "$(dirname "$0")/lib.sh"
 checked_load=${CHECKED_LOAD:-$PWD/build/release/checked-load}
 free_ports 8

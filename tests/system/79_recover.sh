@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Two of three disks are lost: the nodes name `consens recover`, and its report leads to a cluster with all writes (M7).
+# needs: time; quicker: 79_recover_while_nodes_wait.sh and `sim --restores`
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/restores/lib.sh"
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Locks of etcd's API on real nodes that stop or lose their quorum while a call is under way (K12, K13), and a native lock
 # whose response is replayed after it has expired (K5).
+# needs: time; quicker: test_etcd_lock.c and test_etcd_lock_orders.c
 . "$(dirname "$0")/lib.sh"
 
 etcd_cluster 3

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The command line of a client against three real nodes: bytes, exit codes, JSON, fail-over,
 # exactly once across a kill of the leader.
+# needs: time; quicker: 93_commands.sh, 93_client_library.sh and test_client_sessions.c
 . "$(dirname "$0")/lib.sh"
 unset CONSENS_ENDPOINTS
 free_ports 4
