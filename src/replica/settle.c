@@ -187,26 +187,37 @@ void settle_requeue(struct settling *settling,
     free(lost_ids);
 }
 
+/* Returns the number of the writes that are unanswered in the last such frame. */
+static uint32_t find_last_frame(struct settling *settling,
+                                struct paxos_ballot ballot,
+                                struct write_item *out_items[LIMIT_BATCH_COMMANDS])
+{
+    uint32_t count = 0;
+    uint64_t sequence = 0;
+    for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
+        struct write_item *item = NULL;
+        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        {
+            if (!is_sent_under(item, ballot) || item->is_cancelled ||
+                item->sequence < sequence) {
+                continue;
+            }
+            count = item->sequence > sequence ? 0 : count;
+            sequence = item->sequence;
+            CHECK(count < LIMIT_BATCH_COMMANDS);
+            out_items[count++] = item;
+        }
+    }
+    return count;
+}
+
 struct repetition settle_pack_last(struct settling *settling,
                                    struct paxos_ballot ballot,
                                    struct batch_builder *out_batch)
 {
     struct write_item *items[LIMIT_BATCH_COMMANDS];
-    uint32_t count = 0;
-    struct repetition last = {0};
-    for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
-        struct write_item *item = NULL;
-        LIST_FOREACH(item, &settling->buckets[i], in_flight)
-        {
-            if (is_sent_under(item, ballot) && !item->is_cancelled &&
-                item->sequence >= last.sequence) {
-                count = item->sequence > last.sequence ? 0 : count;
-                last.sequence = item->sequence;
-                CHECK(count < LIMIT_BATCH_COMMANDS);
-                items[count++] = item;
-            }
-        }
-    }
+    uint32_t count = find_last_frame(settling, ballot, items);
+    struct repetition last = {.sequence = count > 0 ? items[0]->sequence : 0};
     batch_start(out_batch);
     for (uint32_t i = 0; i < count; i++) {
         batch_append(out_batch, &items[i]->origin,
