@@ -261,14 +261,20 @@ SYSTEM_NAMES := tests/system/%.sh tests/system/*/%.sh
 SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_*), \
     $(call chosen,$(SYSTEM_NAMES)))
 # A script with `# needs: root`, `tools`, `releases` or `time` in its first ten lines is for `make check-full`.
+# One that needs `more time` is for `make check-release`.
 NEEDS := ^\# needs:
-FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
-system system-full: program $(CHAOS) $(SIM) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
+needing = $(shell awk 'FNR <= 10 && /$(NEEDS)$(1)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS) </dev/null)
+SLOW_TESTS = $(call needing, more time)
+FULL_TESTS = $(filter-out $(SLOW_TESTS),$(call needing))
+system system-full system-slow: program $(CHAOS) $(SIM) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
 system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
-	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
+	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(filter-out $(call needing),$(SYSTEM_TESTS))
 
 system-full: $(LIBCONSENS) released ## the system tests that need root, other tools, earlier releases or much time
 	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(FULL_TESTS)
+
+system-slow: ## the slow system tests whose behaviour quicker ones cover
+	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(SLOW_TESTS)
 
 ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=GLOB chooses files, NAMED=REGEX tests
 	@CONSENS=$(PROGRAM) tests/ui/run.sh test $(or $(call chosen,tests/ui/test_%.mjs),$(error no file matches ONLY))

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An empty store never stands in for real data: etcd's directory, unused data nearby, and settings
 # that would found a new cluster after the loss of the disk.
-# needs: time; quicker: test_neighbors.c and start/evidence.sh
+# needs: more time; quicker: test_neighbors.c and start/evidence.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 free_ports 3

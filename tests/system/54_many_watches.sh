@@ -2,7 +2,7 @@
 # Every front serves many connections with a watch each, at one open file for each. Thousands of open streams
 # do not hold up a put on their connection. CONNECTIONS=17500 needs 20,000 open files: one address
 # gets none of the reserve (B5).
-# needs: time; quicker: 54_watch.sh and 53_many_connections.sh
+# needs: more time; quicker: 54_watch.sh and 53_many_connections.sh
 . "$(dirname "$0")/lib.sh"
 
 etcd_cluster 1

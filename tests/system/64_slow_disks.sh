@@ -6,7 +6,7 @@
 #   SIGKILL    0.9     2.6     3.9     8.5  18
 #   SIGSTOP    1.3     3.1     6.7     9.2  20
 #   SIGTERM    0.9     2.0     5.0     9.1  24
-# needs: time; quicker: 66_unfit_voters.sh, and the slow disks of the simulator
+# needs: more time; quicker: 66_unfit_voters.sh, and the slow disks of the simulator
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 

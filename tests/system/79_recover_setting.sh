@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # server/recover acts once, only without a quorum, and deletes nothing (Z13).
 # FAULTS=all adds crashes, a later member, and the cases that wait for silent nodes.
-# needs: time; quicker: start/evidence.sh and `sim --starts`
+# needs: more time; quicker: start/evidence.sh and `sim --starts`
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/restores/lib.sh"
 

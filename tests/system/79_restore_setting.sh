@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # server/restore acts only when all founders are empty, and never lets an empty cluster form (C11).
 # FAULTS=all adds a later member, and crashes.
-# needs: time; quicker: 78_restore.sh and `sim --starts`
+# needs: more time; quicker: 78_restore.sh and `sim --starts`
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/restores/lib.sh"
 

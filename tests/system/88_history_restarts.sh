@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Watches resume and past revisions stay readable across backups and restarts (V4, S12).
-# needs: time; quicker: test_history_crash.c and test_kv_history.c
+# needs: more time; quicker: test_history_crash.c and test_kv_history.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 export no_proxy='*'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # No ZeroMQ client ends a node or fills its memory, with a token or without.
-# needs: time; quicker: test_handshake_inbox.c and test_port_envelope.c
+# needs: more time; quicker: test_handshake_inbox.c and test_port_envelope.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 

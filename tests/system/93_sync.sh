@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # consens sync with a real node: reloads, restarts, whole revisions, and an absent cluster.
 # tests/unit/test_cli_deliver.c has the names of keys and local edits.
-# needs: time; quicker: test_cli_deliver.c and deliver/check.sh
+# needs: more time; quicker: test_cli_deliver.c and deliver/check.sh
 # shellcheck disable=SC2016 # other shells expand these
 . "$(dirname "$0")/lib.sh"
 . "$here/lib_deliver.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Nodes that start as etcd: a move with the data, a recovery by the setting, and a data-dir that is one level off.
-# needs: time; quicker: test_as_etcd.c and start/evidence.sh
+# needs: more time; quicker: test_as_etcd.c and start/evidence.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
