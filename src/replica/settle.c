@@ -187,28 +187,18 @@ void settle_requeue(struct settling *settling,
     free(lost_ids);
 }
 
-/* Returns the number of the writes that are unanswered in the last such frame. */
-static uint32_t find_last_frame(struct settling *settling,
-                                struct paxos_ballot ballot,
-                                struct write_item *out_items[LIMIT_BATCH_COMMANDS])
+/* Keeps the writes of the latest frame among those seen so far. Returns their number. */
+static uint32_t keep_if_last(struct write_item *item,
+                             struct write_item *kept[LIMIT_BATCH_COMMANDS],
+                             uint32_t count)
 {
-    uint32_t count = 0;
-    uint64_t sequence = 0;
-    for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
-        struct write_item *item = NULL;
-        LIST_FOREACH(item, &settling->buckets[i], in_flight)
-        {
-            if (!is_sent_under(item, ballot) || item->is_cancelled ||
-                item->sequence < sequence) {
-                continue;
-            }
-            count = item->sequence > sequence ? 0 : count;
-            sequence = item->sequence;
-            CHECK(count < LIMIT_BATCH_COMMANDS);
-            out_items[count++] = item;
-        }
+    if (count > 0 && item->sequence < kept[0]->sequence) {
+        return count;
     }
-    return count;
+    count = count > 0 && item->sequence > kept[0]->sequence ? 0 : count;
+    CHECK(count < LIMIT_BATCH_COMMANDS);
+    kept[count] = item;
+    return count + 1;
 }
 
 struct repetition settle_pack_last(struct settling *settling,
@@ -216,7 +206,16 @@ struct repetition settle_pack_last(struct settling *settling,
                                    struct batch_builder *out_batch)
 {
     struct write_item *items[LIMIT_BATCH_COMMANDS];
-    uint32_t count = find_last_frame(settling, ballot, items);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
+        struct write_item *item = NULL;
+        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        {
+            if (is_sent_under(item, ballot) && !item->is_cancelled) {
+                count = keep_if_last(item, items, count);
+            }
+        }
+    }
     struct repetition last = {.sequence = count > 0 ? items[0]->sequence : 0};
     batch_start(out_batch);
     for (uint32_t i = 0; i < count; i++) {

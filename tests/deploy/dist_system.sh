@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# dist_system.sh system|system-full: runs that goal with the static program. A script that preloads a library is left out,
+# dist_system.sh system|system-full|system-slow: runs that goal with the static program. A script that preloads a library is left out,
 # unless it asks can_preload first.
 # shellcheck source=tests/deploy/lib_dist.sh
 . "$(dirname "$0")/lib_dist.sh"

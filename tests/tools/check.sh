@@ -147,6 +147,7 @@ tier_check_release() {
     step dist-speed counts "${with_dist[@]}" tests/deploy/dist_speed.sh
     step dist-system counts "${with_dist[@]}" tests/deploy/dist_system.sh system
     step dist-system-full counts "${with_dist[@]}" tests/deploy/dist_system.sh system-full
+    step dist-system-slow counts "${with_dist[@]}" tests/deploy/dist_system.sh system-slow
 
     step build-arm64 counts tests/tools/cross.sh
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
