@@ -64,10 +64,11 @@ static void draw_server(struct swarm *swarm, uint64_t seed)
     swarm->turn_work = 0;
     swarm->link_frames_max = LIMIT_PEER_QUEUE_MESSAGES;
     swarm->seal_after_us = WAL_SEAL_AFTER_MS * MS;
-    // One record may hold the whole log of a seed, and must fit into half a segment.
+    // One record may hold the whole log of a seed, and must fit into half a segment. Retries and
+    // empty slots can double the log.
     uint64_t log_bytes =
         (uint64_t)swarm->operation_target * (swarm->value_bytes_max + 200);
-    while (swarm->segment_bytes < 2 * log_bytes) {
+    while (swarm->segment_bytes < 4 * log_bytes) {
         swarm->segment_bytes *= 2;
     }
     swarm->block_bytes_max = (uint32_t)(swarm->segment_bytes / 4);
