@@ -17,10 +17,15 @@ bool replica_hears_quorum(const struct replica *replica)
     return view->quorum_heard || is_led || view->role == PAXOS_FORMING;
 }
 
-bool replica_lacks_quorum(const struct replica *replica)
+static bool has_missed_quorum(const struct replica *replica, uint64_t patience_ms)
 {
     return !replica_hears_quorum(replica) &&
-           replica->now_ms >= replica->liveness.quorum_ms + QUORUM_PATIENCE_MS;
+           replica->now_ms >= replica->liveness.quorum_ms + patience_ms;
+}
+
+bool replica_lacks_quorum(const struct replica *replica)
+{
+    return has_missed_quorum(replica, QUORUM_PATIENCE_MS);
 }
 
 /*
@@ -46,9 +51,7 @@ enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_
     if (has_missed_leader(replica, patience_ms)) {
         return CS_NO_LEADER;
     }
-    bool lacks_quorum = !replica_hears_quorum(replica) &&
-                        replica->now_ms >= replica->liveness.quorum_ms + patience_ms;
-    return lacks_quorum ? CS_NO_QUORUM : CS_OK;
+    return has_missed_quorum(replica, patience_ms) ? CS_NO_QUORUM : CS_OK;
 }
 
 /* True if the leader has decided further slots, and only the network keeps them from this node. */

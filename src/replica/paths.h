@@ -14,9 +14,8 @@
 
 struct replica;
 
-enum {
-    PATHS_SMALL_BYTES = 1000
-}; // with their frame they fit into a packet of any usual tunnel
+// So many bytes fit, with their frame, into a packet of any usual tunnel.
+enum { PATHS_SMALL_BYTES = 1000 };
 
 enum path_stage {
     PATH_IDLE = 0,

@@ -361,7 +361,7 @@ run(struct world *world, uint64_t seed, bool is_tracing, bool skips_tests)
     return outcome;
 }
 
-/* What a large entry in the log permits shows in the same seed without the tests of E11. */
+/* The same seed without the tests of E11 shows the harm of a large entry in the log. */
 bool mtu_run(struct world *world, uint64_t seed, bool is_tracing)
 {
     const struct outcome with = run(world, seed, is_tracing, false);

@@ -15,9 +15,8 @@
 #include "service/watch/watches.h"
 
 enum {
-    CHECK_MS = 10, // between checks of the pending watches
-    RETRY_MS =
-        200, // a node that is cut off holds a new watch of etcd's API for this long
+    CHECK_MS = 10,     // between checks of the pending watches
+    RETRY_MS = 200,    // before a cut-off node refuses a new watch of etcd's API
     TURN_ENDS = 256,   // watches ended per turn: about 1 ms
     TURN_STOPS = 4096, // the same on a node that stops
 };
