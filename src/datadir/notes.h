@@ -19,6 +19,8 @@
 #define NOTE_TWICE "recovered-twice"
 // The ids of the successors beside which the cluster has served (Z16).
 #define NOTE_STAYED "served-beside"
+// The id of the node's cluster, a space, and that of the successor at which it has stopped (Z16).
+#define NOTE_REPLACED "replaced"
 
 /* ENOENT: there is no such note. `out` is empty after any failure. */
 int note_read(const struct files *files, const char *name, struct error *out);

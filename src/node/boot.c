@@ -396,6 +396,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .rank = takeover_is_pending(engine->settings) ? &engine->settings->takeover->rank
                                                       : NULL,
         .expects_returning = engine->settings->is_rejoin,
+        .returning.is_replaced = starting_has(engine->starting, DISK_REPLACED),
         .is_unlisted = engine->settings->is_unlisted,
         // A recovery drops the entries of the members that are to join it.
         .needs_entry = engine->settings->as_etcd.is_on &&

@@ -37,6 +37,15 @@ static void take_usage(bool *facts, const struct files *files)
     facts[DISK_RESTORED] = origin_is_one(log.base.origin);
 }
 
+/* Release 0.7.0 leaves the note behind when it replaces the files, so the cluster must match. */
+static bool take_successor(struct findings *found, const char *note)
+{
+    const struct id_text own = field_format_id(found->stored_id);
+    const char *space = strchr(note, ' ');
+    (void)error_set(&found->successor, "%s", space != NULL ? space + 1 : "");
+    return strncmp(note, own.text, strlen(own.text)) == 0;
+}
+
 int findings_take_disk(struct findings *found, const struct files *files)
 {
     bool *facts = found->hearing.start.facts;
@@ -59,6 +68,8 @@ int findings_take_disk(struct findings *found, const struct files *files)
         has_note(files, RESTORED_NOTE_NAME, &found->restored, &error);
     facts[DISK_IMPORTING] = has_note(files, NOTE_IMPORTING, &note, &error);
     facts[DISK_TWICE] = has_note(files, NOTE_TWICE, &note, &error);
+    facts[DISK_REPLACED] =
+        has_note(files, NOTE_REPLACED, &note, &error) && take_successor(found, note.text);
     facts[WAS_OUTLIVED] |= has_note(files, NOTE_OUTLIVED, &note, &error) &&
                            strcmp(note.text, found->hearing.settings->recover) == 0;
     facts[WAS_FORCED] |= facts[SET_FORCE] && strcmp(note.text, FORCED) == 0;
@@ -69,10 +80,16 @@ int findings_take_disk(struct findings *found, const struct files *files)
 
 int findings_note(struct findings *found,
                   const struct files *files,
-                  enum start_action action)
+                  const struct start_plan *plan)
 {
     struct hearing *hearing = &found->hearing;
+    enum start_action action = plan->action;
     struct error note;
+    if (action == DO_YIELD && plan->reason == WHY_REPLACED) {
+        (void)error_set(&note, "%s %s", field_format_id(hearing->cluster_id).text,
+                        field_format_id(hearing->other).text);
+        return note_write(files, NOTE_REPLACED, note.text);
+    }
     if (action == DO_NOTE_OUTLIVED || action == DO_YIELD) {
         return note_write(files, action == DO_YIELD ? NOTE_TWICE : NOTE_OUTLIVED,
                           hearing->start.facts[SET_FORCE] ? FORCED
@@ -176,7 +193,8 @@ enum engine_exit findings_explain(const struct findings *found,
     const struct start_word words[] = {
         {"join", texts[0].text},
         {"cluster", cluster.text},
-        {"other", other.text},
+        {"other",
+         hearing->start.facts[DISK_REPLACED] ? found->successor.text : other.text},
         {"newer", format_names(book, hearing->newer, &texts[1])},
         {"unproven", format_names(book, hearing->unproven, &texts[2])},
         {"unwilling", format_names(book, hearing->unwilling, &texts[3])},

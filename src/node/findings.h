@@ -13,8 +13,9 @@ struct findings {
     struct hearing hearing;
     struct paxos_id stored_id; // the cluster in the superblock
     struct datadir_name kept;
-    struct error restored; // when, and from which backup
-    struct error detail;   // of a refusal
+    struct error restored;  // when, and from which backup
+    struct error successor; // its id, with DISK_REPLACED
+    struct error detail;    // of a refusal
     const char *former_name;
     struct error failure; // of a restore or recovery
 };
@@ -24,10 +25,10 @@ int findings_take_disk(struct findings *found, const struct files *files);
 /* The same by its path, and the facts of the files around it. It may be missing or in use. */
 enum engine_exit findings_take_paths(struct findings *found, struct error *out_error);
 
-/* Writes the note of such an action; any other needs none. Returns 0 or an errno. */
+/* Writes the note that the plan asks for, if any. Returns 0 or an errno. */
 int findings_note(struct findings *found,
                   const struct files *files,
-                  enum start_action action);
+                  const struct start_plan *plan);
 /* Removes the note for another value of server/recover. Returns 0 or an errno. */
 int findings_drop_outlived(const struct findings *found, const struct files *files);
 

@@ -337,7 +337,7 @@ static void notify(struct engine *engine, const struct start_plan *plan, uint64_
 static void act(struct engine *engine, const struct start_plan *plan)
 {
     struct starting *starting = engine->starting;
-    int error = findings_note(&starting->found, &engine->files, plan->action);
+    int error = findings_note(&starting->found, &engine->files, plan);
     if (error != 0) {
         log_line(LOG_LEVEL_WARN, "event=file_not_written reason=\"%s\"",
                  files_strerror(error).text);

@@ -80,6 +80,10 @@ bool returning_admits(struct returning *returning,
     if (returning->is_applying) {
         return admits_to_applicant(returning, message, now_ms);
     }
+    if (returning->is_replaced && message->type != PAXOS_ROSTER &&
+        message->type != PAXOS_HELLO && message->type != PAXOS_HELLO_REPLY) {
+        return false;
+    }
     if (message->type == PAXOS_ROSTER && paxos_config_of(core)->member_count > 0) {
         observe_as_member(returning, core, &message->roster, now_ms);
     }

@@ -12,7 +12,8 @@
 
 #include <consens/paxos.h>
 
-struct returning { // starts as zero, except for the first two fields
+struct returning {    // starts as zero, except for the first three fields
+    bool is_replaced; // the node has stopped at its successor, and must not vote again
     // The directory is empty, and stands in for one that was removed from the cluster `former`.
     bool is_applying;
     struct paxos_id former;  // none: that directory never had a Config

@@ -37,6 +37,7 @@ enum start_fact {
     DISK_HALTED,
     DISK_REMOVED,    // ... because its member was removed
     DISK_TWICE,      // it is the smaller of two recoveries
+    DISK_REPLACED,   // it has stopped at its successor
     DISK_STAYED,     // its cluster has served beside the successor that replies
     DISK_LOST,       // it is of the cluster that server/recover names
     DISK_RECOVERED,  // it is of that cluster's successor
@@ -105,6 +106,7 @@ enum start_fact {
 
     /* ---- the memory of the process ---- */
     WAS_RUN,       // this is a restart within the process
+    WAS_EMPTY,     // it began without data, and was free to found a cluster
     WAS_OUTLIVED,  // the cluster has had a quorum with this server/recover; also a note
     WAS_FORCED,    // likewise with force-new-cluster
     WAS_SUCCEEDED, // its successor was heard

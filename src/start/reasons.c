@@ -75,11 +75,11 @@ static const struct {
     "initial-cluster names no other member. To found a cluster, set the state to new. "
     "To join one, {join}"},
 [WHY_REPLACED] = {ENGINE_EXIT_DAMAGED,
-    "this node's cluster was recovered, and the new cluster {other} runs at a member's "
-    "address. This node does not serve beside it. Its files are unchanged, and may hold "
-    "writes that the new cluster lacks; consens recover FILE saves them. If the "
-    "recovery was a mistake, stop the new cluster's nodes, and restart this one. "
-    "Otherwise move {directory} aside, and {join}"},
+    "this node's cluster was recovered, and the new cluster {other} has replied at a "
+    "member's address. This node does not serve beside it. Each side may hold writes "
+    "that the other lacks; consens recover FILE saves them. If the recovery was a "
+    "mistake, stop the new cluster's nodes, delete {directory}/replaced on each old node "
+    "that has it, and restart those. Otherwise move {directory} aside, and {join}"},
 [WHY_BESIDE_SUCCESSOR] = {.text =
     "two clusters serve: this one, and its recovery {other} at a member's address. Both "
     "may have accepted writes. Stop the nodes of the one that you give up, and start "
@@ -167,10 +167,14 @@ static const struct {
 [WHY_FORCE_DIALED] = {.text =
     "force-new-cluster has no effect, because another member is running. To give up "
     "the others, stop them and restart this node"},
+[WHY_FORCE_EMPTY] = {.text =
+    "force-new-cluster has recovered nothing, because {data} held no data. If you "
+    "expected some, stop this node before clients write, and correct data-dir. Otherwise "
+    "remove the flag, and restart the node"},
 [WHY_FORCE_SPENT] = {.text =
     "force-new-cluster has no further effect: since it was set, the cluster has been "
-    "recovered or has had a quorum. Remove it. It acts again only after a start without "
-    "it"},
+    "recovered or has had a quorum. Remove it, and restart the node: it acts again only "
+    "after a start without it"},
 [WHY_FORCE_FAILED] = {.text =
     "force-new-cluster has failed on this node: {failure}"},
 [WHY_FORCE_NEWER] = {.text =

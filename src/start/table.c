@@ -65,6 +65,10 @@ static const struct row TABLE[] = {
     {IF(DISK_REMOVED), REFUSE(REMOVED)},
     {IF(DISK_HALTED), REFUSE(HALTED)},
     {IF(DISK_TWICE), REFUSE(SMALLER_RECOVERY)},
+    // A replaced member runs only if a setting can lead it into the successor (Z16).
+    {IF(DISK_REPLACED, -SET_REJOIN, -SET_RECOVER), REFUSE(REPLACED)},
+    {IF(DISK_REPLACED, SET_SURVIVOR), REFUSE(REPLACED)},
+    {IF(DISK_REPLACED, SET_FORCE), REFUSE(REPLACED)},
     {IF(WAS_RUN)},
     {IF(FILES_PENDING), DO_IMPORT},
     // The settings or the backup may have changed since the last process.
@@ -97,7 +101,7 @@ static const struct row TABLE[] = {
     {IF(SET_JOIN_ONLY)},
     {IF(DISK_KEPT)},
     {IF(SEAT_ALONE, -WAS_RUN, -PORT_ASKED), DO_ASK_PORT, .sets = PORT_ASKED},
-    {IF(-PORT_DIALED), DO_FOUND},
+    {IF(-PORT_DIALED), DO_FOUND, .sets = WAS_EMPTY},
 
 {.phase = START_RUNNING}, // Has the cluster been serving? (Z16)
     {IF(WAS_FROZEN), .wait = LISTEN, .sets = -WAS_FROZEN},
@@ -148,6 +152,9 @@ static const struct row TABLE[] = {
 {.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does force-new-cluster act? (Z18)
     {IF(-SET_FORCE)},
     {IF(FILES_PENDING, -DISK_CONFIG, -SEAT_ALONE), WARN(FORCE_DIALED)},
+    // As in etcd, the flag lets an empty directory found a cluster. The path may be wrong.
+    {IF(WAS_EMPTY, -DISK_STARTED), WARN(FORCE_EMPTY)},
+    {IF(WAS_EMPTY, WAS_FORCED), WARN(FORCE_EMPTY)},
     {IF(-DISK_STARTED)},
     {IF(WAS_FORCED), WARN(FORCE_SPENT)},
     {IF(PEERS_QUORUM), DO_NOTE_OUTLIVED, .sets = WAS_FORCED},
@@ -158,9 +165,12 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING, WARNING_OF_CLUSTERS}, // Does another cluster run? (Z16, Z17)
     {IF(-DISK_STARTED)},
+    // A replaced member exchanges no votes, but an only voter needs none to lead.
+    {IF(DISK_REPLACED, SEAT_FOLLOWS), REFUSE(REPLACED)},
+    {IF(DISK_REPLACED), WARN(REPLACED)},
     {IF(PEERS_REPLACED, -PEERS_QUORUM), WARN(REPLACED)},
     {IF(PEERS_REPLACED, DISK_STAYED), WARN(BESIDE_SUCCESSOR)},
-    {IF(PEERS_REPLACED, NOT_SERVING, PEERS_RETURNED), REFUSE(REPLACED)},
+    {IF(PEERS_REPLACED, NOT_SERVING, PEERS_RETURNED), DO_YIELD, WHY_REPLACED},
     {IF(PEERS_REPLACED, PEERS_LEADER, WAS_SERVING), DO_NOTE_STAYED, WHY_BESIDE_SUCCESSOR,
      MOMENT},
     {IF(PEERS_REPLACED), WARN(BESIDE_SUCCESSOR)},

@@ -45,7 +45,7 @@ enum start_action {
     // Notes in the directory:
     DO_NOTE_OUTLIVED,
     DO_NOTE_STAYED,
-    DO_YIELD, // note DISK_TWICE, and refuse
+    DO_YIELD, // note DISK_TWICE or DISK_REPLACED, as the reason says, and refuse
     // A running node first restarts within its process:
     DO_RESTART,
     DO_DISCARD,   // replace the files by nothing, and drop them

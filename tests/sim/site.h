@@ -61,12 +61,15 @@ struct site_server {
     // For the judges:
     struct site_cluster *cluster; // of its running directory, once that has START
     const struct site_cluster
-        *beside;       // a successor beside which the directory has served
+        *beside; // a successor beside which the directory has served
+    const struct site_cluster
+        *left;         // the directory has stopped at a successor of this one
     bool may_found;    // by the settings and the kept files of this run
     bool has_outlived; // it has acknowledged a write with the present server/recover
     bool is_copy;      // the directory was copied, and has not served since
     bool is_replacing;
-    struct write_set before; // these writes must survive the replacement
+    struct paxos_id incarnation; // before the replacement
+    struct write_set before;     // these writes must survive the replacement
     uint64_t served_since_us;
     uint64_t served_us;               // its last acknowledgment in this run; 0: none
     uint64_t apart_us[SITE_SERVERS];  // when it last did not reach each other server
@@ -81,6 +84,7 @@ struct site_counts {
     uint64_t forced;
     uint64_t by_evidence;
     uint64_t drills;
+    uint64_t undone;
     uint64_t acknowledged;
     uint64_t given_up;
 };
@@ -128,6 +132,26 @@ void site_note_plan(struct site *site,
 /* Starts the founders, acts among faults, and then applies remedies until one cluster serves. */
 void site_operate(struct site *site);
 
+#define EACH(server, site)                                                               \
+    for (struct site_server * (server) = site_next_used(site, (site)->servers);          \
+         (server) != NULL; (server) = site_next_used(site, (server) + 1))
+
+struct site_server *site_next_used(struct site *site, struct site_server *server);
+uint32_t site_bit_of(const struct site *site, const struct site_server *server);
+uint32_t site_mask_used(struct site *site);
+void site_pass(struct site *site, uint64_t time_us);
+void site_wipe(struct site *site, struct site_server *server);
+void site_set_recover(struct site *site, struct site_server *server, const char *value);
+void site_clear_settings(struct site *site, struct site_server *server);
+struct error site_name_survivor(const struct site_server *server, struct paxos_id id);
+void site_add_given_up(struct site *site, uint32_t names, struct error *value);
+
+/* ---- site_remedies.c ---- */
+
+/* The cluster in which most nodes serve, or NULL. */
+const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_serving);
+void site_remedy(struct site *site, struct site_server *unused);
+
 /* ---- site_process.c ---- */
 
 /* Puts the listed servers into its settings, with their present addresses. */
@@ -155,6 +179,8 @@ bool site_read(struct site *site, const struct site_server *server, struct survi
 /* Before a run, and after each of its turns. */
 void site_judge_run(struct site_server *server, const struct paxos_config *config);
 void site_judge_turn(struct site *site, struct site_server *server);
+/* After a start that the node has refused. */
+void site_judge_refusal(struct site *site, const struct site_server *server);
 /* Before a running node acts on its plan. */
 void site_judge_plan(struct site *site, struct site_server *server);
 /* Before the files are replaced; and once they are settled, which may take several processes. */

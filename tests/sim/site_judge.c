@@ -111,8 +111,18 @@ static bool is_readmitted(const struct site_server *server)
            atlas_same_id(old.config.cluster_id, staged.config.cluster_id);
 }
 
+static struct paxos_id read_incarnation(struct site *site,
+                                        const struct site_server *server)
+{
+    const struct files files = copy_disk(site, server);
+    struct superblock superblock;
+    (void)datadir_read_superblock(&files, &superblock);
+    return superblock.incarnation;
+}
+
 void site_judge_old_files(struct site *site, struct site_server *server)
 {
+    server->incarnation = read_incarnation(site, server);
     server->is_replacing = true;
     server->before = (struct write_set){0};
     if (!is_readmitted(server)) {
@@ -127,6 +137,9 @@ void site_judge_new_files(struct site *site, struct site_server *server)
         return;
     }
     server->is_replacing = false;
+    if (!atlas_same_id(server->incarnation, read_incarnation(site, server))) {
+        server->left = NULL;
+    }
     add_disk(site, server, &after);
     for (uint32_t i = 1; i <= site->write_count; i++) {
         if (server->before.has[i] && !after.has[i]) {
@@ -270,6 +283,10 @@ void site_take_answer(void *context,
     CHECK(server->cluster != NULL);
     TRACE(site->world, NULL, "%s acknowledges k%llu", label(server),
           (unsigned long long)reply->id);
+    if (server->cluster == server->left) {
+        SITE_FAIL(site, "replaced", "%s has stopped at its successor, and serves again",
+                  label(server));
+    }
     if (!site_is_serving(site, server)) {
         SITE_TRACE(site, server, "serves from k%llu on", (unsigned long long)reply->id);
         server->served_since_us = site->world->now_us;
@@ -397,7 +414,7 @@ static bool is_given_up(const struct site *site,
     const char *names = strchr(strchr(survivor->process.settings.recover, ':') + 1, ':');
     bool is_heard = has_reached(site, survivor, other) &&
                     has_reached(site, other, survivor) && !survivor->is_copy &&
-                    !other->is_copy;
+                    !other->is_copy && other->left != survivor->cluster;
     return !is_voter_for(survivor, other) ||
            (!is_heard && (names == NULL || strstr(names, other->machine->name) != NULL));
 }
@@ -487,15 +504,24 @@ static void judge_stop(struct site *site, const struct site_server *server)
     }
 }
 
+void site_judge_refusal(struct site *site, const struct site_server *server)
+{
+    if (server->process.plan.reason == WHY_REPLACED && server->left == NULL) {
+        SITE_FAIL(site, "stopped", "%s refuses files that no successor has stopped",
+                  label(server));
+    }
+}
+
 void site_judge_plan(struct site *site, struct site_server *server)
 {
     enum start_action action = server->process.plan.action;
+    enum start_reason reason = server->process.plan.reason;
     if (action == DO_RECOVER) {
         judge_survivor(site, server);
     } else if (action == DO_RESTORE) {
         judge_restore(site, server);
-    } else if (action !=
-               DO_YIELD) { // the smaller of two recoveries stops even if it serves (Z13)
+    } else if (reason != WHY_SMALLER_RECOVERY) { // that one stops even if it serves (Z13)
         judge_stop(site, server);
+        server->left = reason == WHY_REPLACED ? server->cluster : server->left;
     }
 }

@@ -4,34 +4,32 @@
  */
 #include "sim/site.h"
 
+#include "base/check.h"
+#include "datadir/notes.h"
 #include "paxos/member.h"
 
 #include <stdio.h>
 
 enum { ACTIONS = 8, REMEDIES = 8, TICK_MS = 100, WRITE_TICKS = 8 };
 
-#define EACH(server, site)                                                               \
-    for (struct site_server * (server) = next_used(site, (site)->servers);               \
-         (server) != NULL; (server) = next_used(site, (server) + 1))
-
 /* ---- time and chance ---- */
 
-static struct site_server *next_used(struct site *site, struct site_server *server)
+struct site_server *site_next_used(struct site *site, struct site_server *server)
 {
     return server < site->servers + SITE_NAMES && server->is_used ? server : NULL;
 }
 
-static uint32_t bit_of(const struct site *site, const struct site_server *server)
+uint32_t site_bit_of(const struct site *site, const struct site_server *server)
 {
     return 1u << (server - site->servers);
 }
 
-static uint32_t mask_used(struct site *site)
+uint32_t site_mask_used(struct site *site)
 {
     uint32_t mask = 0;
     EACH(server, site)
     {
-        mask |= bit_of(site, server);
+        mask |= site_bit_of(site, server);
     }
     return mask;
 }
@@ -43,7 +41,7 @@ static bool chance(struct site *site, uint32_t permille)
 
 static struct site_server *draw_server(struct site *site)
 {
-    return &site->servers[random_below(&site->random, mask_count(mask_used(site)))];
+    return &site->servers[random_below(&site->random, mask_count(site_mask_used(site)))];
 }
 
 /* Some pauses outlast the 15 seconds of Z13 and Z16. */
@@ -74,7 +72,7 @@ static void tick(struct site *site)
     site_judge_pairs(site);
 }
 
-static void pass(struct site *site, uint64_t time_us)
+void site_pass(struct site *site, uint64_t time_us)
 {
     uint64_t end_us = site->world->now_us + time_us;
     while (site->world->now_us < end_us && !site->world->violation.is_found) {
@@ -105,17 +103,17 @@ static void restart(struct site *site, struct site_server *server)
     machine_stop(server->machine, random_skewed(&site->random, 20 * MS, SECOND));
 }
 
-static void wipe(struct site *site, struct site_server *server)
+void site_wipe(struct site *site, struct site_server *server)
 {
     stop(site, server);
     SITE_TRACE(site, server, "%s", "is wiped");
     site_judge_disks(site, server);
     sim_disk_reset(server->machine->disk, random_draw(&site->random));
-    server->beside = server->cluster = NULL;
+    server->left = server->beside = server->cluster = NULL;
     server->is_replacing = server->is_copy = server->has_outlived = false;
 }
 
-static void set_recover(struct site *site, struct site_server *server, const char *value)
+void site_set_recover(struct site *site, struct site_server *server, const char *value)
 {
     stop(site, server);
     server->has_outlived &= strcmp(server->settings.recover, value) == 0;
@@ -124,13 +122,13 @@ static void set_recover(struct site *site, struct site_server *server, const cha
     restart(site, server);
 }
 
-static void clear_settings(struct site *site, struct site_server *server)
+void site_clear_settings(struct site *site, struct site_server *server)
 {
     server->settings.restore[0] = '\0';
-    set_recover(site, server, "");
+    site_set_recover(site, server, "");
 }
 
-static struct error name_survivor(const struct site_server *server, struct paxos_id id)
+struct error site_name_survivor(const struct site_server *server, struct paxos_id id)
 {
     struct error value;
     (void)error_set(&value, "%s:%016llx%016llx", server->machine->name,
@@ -138,13 +136,13 @@ static struct error name_survivor(const struct site_server *server, struct paxos
     return value;
 }
 
-static void add_given_up(struct site *site, uint32_t names, struct error *value)
+void site_add_given_up(struct site *site, uint32_t names, struct error *value)
 {
     const char *comma = "";
     error_add(value, ":");
     EACH(server, site)
     {
-        if ((names & bit_of(site, server)) != 0) {
+        if ((names & site_bit_of(site, server)) != 0) {
             error_add(value, "%s%s", comma, server->machine->name);
             comma = ",";
         }
@@ -161,8 +159,8 @@ static void split(struct site *site, uint32_t side)
 
 static void cut_off(struct site *site, struct site_server *server)
 {
-    split(site, bit_of(site, server) |
-                    (chance(site, 400) ? bit_of(site, draw_server(site)) : 0));
+    split(site, site_bit_of(site, server) |
+                    (chance(site, 400) ? site_bit_of(site, draw_server(site)) : 0));
 }
 
 static void heal(struct site *site, struct site_server *unused)
@@ -195,7 +193,7 @@ static void strike(struct site *site, struct site_server *server)
 
 static void lose_disk(struct site *site, struct site_server *server)
 {
-    wipe(site, server);
+    site_wipe(site, server);
     restart(site, server);
 }
 
@@ -211,7 +209,7 @@ static void lose_all(struct site *site, struct site_server *spared)
 
 static void join(struct site *site, struct site_server *known)
 {
-    uint32_t count = mask_count(mask_used(site));
+    uint32_t count = mask_count(site_mask_used(site));
     if (count < SITE_NAMES) {
         struct site_server *server = &site->servers[count];
         server->is_used = true;
@@ -237,7 +235,7 @@ static void remove_member(struct site *site, struct site_server *server)
          i++) {
         replica_set_time(via->machine->replica, site->world->now_us / MS);
         replica_change(via->machine->replica, &change);
-        pass(site, 200 * MS);
+        site_pass(site, 200 * MS);
     }
     if (chance(site, 800)) {
         restart(site, server);
@@ -278,7 +276,7 @@ static void restore(struct site *site, struct site_server *source)
     EACH(server, site)
     {
         if (chance(site, server->settings.is_unlisted ? 300 : 900)) {
-            wipe(site, server);
+            site_wipe(site, server);
         } else if (chance(site, 500)) {
             stop(site, server);
             continue;
@@ -291,7 +289,7 @@ static void restore(struct site *site, struct site_server *source)
         }
         restart(site, server);
     }
-    pass(site, random_between(&site->random, 3 * SECOND, 5 * SECOND));
+    site_pass(site, random_between(&site->random, 3 * SECOND, 5 * SECOND));
 }
 
 /* Some others fail, perhaps after writes that the survivor lacks. Returns those that stay down. */
@@ -300,7 +298,7 @@ static uint32_t lose_others(struct site *site, struct site_server *survivor)
     uint32_t down = 0;
     if (chance(site, 500)) {
         cut_off(site, survivor);
-        pass(site, 2 * SECOND);
+        site_pass(site, 2 * SECOND);
     }
     if (chance(site, 300)) {
         return 0; // the recovery is a mistake
@@ -312,7 +310,7 @@ static uint32_t lose_others(struct site *site, struct site_server *survivor)
             lose_disk(site, server);
         } else if (fate > 0) {
             stop(site, server);
-            down |= bit_of(site, server);
+            down |= site_bit_of(site, server);
         }
     }
     if (chance(site, 700)) {
@@ -338,33 +336,71 @@ static void recover_by_force(struct site *site, struct site_server *survivor)
     force(site, survivor);
 }
 
+static void delete_note(struct site *site, struct site_server *server)
+{
+    stop(site, server);
+    SITE_TRACE(site, server, "%s", "loses the note of its successor");
+    CHECK(note_remove(&server->machine->files, NOTE_REPLACED) == 0);
+    server->left = NULL;
+    site->counts->undone++;
+}
+
+/* The others return to a forced survivor. While it is away, a supervisor restarts them. */
+static void recover_after_outage(struct site *site, struct site_server *survivor)
+{
+    bool is_mistake = chance(site, 300);
+    EACH(server, site)
+    {
+        stop(site, server);
+    }
+    force(site, survivor);
+    site_pass(site, 2 * SECOND);
+    heal(site, NULL);
+    site_pass(site, 4 * SECOND);
+    stop(site, survivor);
+    EACH(server, site)
+    {
+        if (is_mistake && server->left != NULL) {
+            delete_note(site, server);
+        }
+        if (server != survivor) {
+            restart(site, server);
+        }
+    }
+    site_pass(site, draw_pause_us(site));
+    if (!is_mistake) {
+        restart(site, survivor);
+    }
+}
+
 static void recover_by_setting(struct site *site, struct site_server *survivor)
 {
     if (survivor->cluster == NULL) {
         return;
     }
-    struct error value = name_survivor(survivor, survivor->cluster->id);
+    struct error value = site_name_survivor(survivor, survivor->cluster->id);
     uint32_t down = lose_others(site, survivor);
     bool is_everywhere = chance(site, 800);
     if (chance(site, 500)) {
-        add_given_up(site, chance(site, 400) ? down : bit_of(site, draw_server(site)),
-                     &value);
+        site_add_given_up(site,
+                          chance(site, 400) ? down : site_bit_of(site, draw_server(site)),
+                          &value);
     }
     EACH(server, site)
     {
         if (is_everywhere || server == survivor) {
-            set_recover(site, server, value.text);
+            site_set_recover(site, server, value.text);
         }
-        if ((down & bit_of(site, server)) != 0) {
+        if ((down & site_bit_of(site, server)) != 0) {
             stop(site, server);
         }
     }
-    pass(site, chance(site, 700) ? 18 * SECOND : 3 * SECOND);
+    site_pass(site, chance(site, 700) ? 18 * SECOND : 3 * SECOND);
     // The setting stays in place during the next trouble.
     uint64_t sequel = random_below(&site->random, 6);
     if (sequel < 2) {
         (site->side != 0 || down != 0 ? heal : cut_off)(site, survivor);
-        pass(site, 17 * SECOND);
+        site_pass(site, 17 * SECOND);
     } else if (sequel < 4) {
         (sequel == 2 ? lose_all : force)(site, draw_server(site));
     }
@@ -378,6 +414,7 @@ static void drill(struct site *site, struct site_server *original)
         return;
     }
     copy->is_used = copy->is_copy = true;
+    copy->left = original->left;
     copy->listed = original->listed;
     memcpy(copy->machine->name, original->machine->name, sizeof copy->machine->name);
     sim_disk_keep_image(original->machine->disk);
@@ -387,7 +424,8 @@ static void drill(struct site *site, struct site_server *original)
     if (chance(site, 500)) {
         force(site, copy);
     } else {
-        set_recover(site, copy, name_survivor(copy, original->cluster->id).text);
+        site_set_recover(site, copy,
+                         site_name_survivor(copy, original->cluster->id).text);
     }
 }
 
@@ -396,113 +434,8 @@ static void tidy_up(struct site *site, struct site_server *unused)
     (void)unused;
     EACH(server, site)
     {
-        clear_settings(site, server);
-        pass(site, random_skewed(&site->random, 100 * MS, 3 * SECOND));
-    }
-}
-
-/* ---- remedies ---- */
-
-/* The cluster in which most nodes serve, or NULL. */
-static const struct site_cluster *find_winner(struct site *site, uint32_t *out_serving)
-{
-    const struct site_cluster *winner = NULL;
-    *out_serving = 0;
-    EACH(server, site)
-    {
-        uint32_t mask = 0;
-        EACH(other, site)
-        {
-            mask |= other->cluster == server->cluster && site_is_serving(site, other)
-                        ? bit_of(site, other)
-                        : 0;
-        }
-        if (mask_count(mask) > mask_count(*out_serving)) {
-            *out_serving = mask;
-            winner = server->cluster;
-        }
-    }
-    return winner;
-}
-
-/* A node of this cluster keeps its directory, unless its exit or its warning says otherwise. */
-static void
-lead_to(struct site *site, struct site_server *server, const struct site_cluster *cluster)
-{
-    if (server->has_exited || server->cluster != cluster ||
-        server->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_DROPPED_BY_COPY) {
-        wipe(site, server);
-    }
-    server->listed = mask_used(site);
-    server->settings.is_join = true;
-    server->settings.is_join_only = cluster != NULL;
-    clear_settings(site, server);
-}
-
-static struct site_server *find_survivor(struct site *site)
-{
-    struct site_server *best = NULL;
-    struct survivor_log newest = {0};
-    struct survivor found;
-    EACH(server, site)
-    {
-        if (server->has_exited || server->cluster == NULL ||
-            !site_read(site, server, &found)) {
-            continue;
-        }
-        const struct survivor_log log = {found.accepted, true, found.length,
-                                         found.decided};
-        if (best == NULL ||
-            (server->cluster == best->cluster && survivor_is_newer(&log, &newest))) {
-            best = server;
-            newest = log;
-        }
-        kv_destroy(&found.kv);
-    }
-    return best;
-}
-
-/* Recovers by evidence, and gives up the other nodes if that waits. Without data it founds. */
-static void begin_again(struct site *site)
-{
-    const struct site_server *survivor = find_survivor(site);
-    if (survivor == NULL) {
-        EACH(server, site)
-        {
-            wipe(site, server);
-            lead_to(site, server, NULL);
-        }
-        return;
-    }
-    const struct site_cluster *cluster = survivor->cluster;
-    struct error value = name_survivor(survivor, cluster->id);
-    bool waits =
-        survivor->process.plan.warnings[WARNING_OF_RECOVER] == WHY_RECOVER_NO_EVIDENCE;
-    add_given_up(site, waits ? ~bit_of(site, survivor) : 0, &value);
-    EACH(server, site)
-    {
-        lead_to(site, server, cluster);
-    }
-    pass(site, 2 * SECOND); // a start without the setting, in case it is outlived
-    EACH(server, site)
-    {
-        set_recover(site, server, value.text);
-    }
-}
-
-static void remedy(struct site *site, struct site_server *unused)
-{
-    (void)unused;
-    uint32_t serving = 0;
-    const struct site_cluster *winner = find_winner(site, &serving);
-    EACH(server, site)
-    {
-        if (winner != NULL && (serving & bit_of(site, server)) == 0) {
-            lead_to(site, server, winner);
-        }
-    }
-    if (winner == NULL) {
-        begin_again(site);
+        site_clear_settings(site, server);
+        site_pass(site, random_skewed(&site->random, 100 * MS, 3 * SECOND));
     }
 }
 
@@ -512,19 +445,20 @@ static void act(struct site *site)
 {
     // clang-format off
     static void (*const CHOICES[])(struct site *, struct site_server *) = {
-        heal, heal, heal, heal, remedy, remedy, tidy_up, cut_off, strike, strike, restart,
-        lose_disk, lose_all, join, join, remove_member, remove_member, move, save_backup,
-        restore, restore, recover_by_force, recover_by_force, recover_by_setting,
-        recover_by_setting, recover_by_setting, recover_by_setting, drill,
+        heal, heal, heal, heal, site_remedy, site_remedy, tidy_up, cut_off, strike,
+        strike, restart, lose_disk, lose_all, join, join, remove_member, remove_member,
+        move, save_backup, restore, restore, recover_by_force, recover_by_force,
+        recover_by_setting, recover_by_setting, recover_by_setting, recover_by_setting,
+        drill, recover_after_outage,
     };
     // clang-format on
     struct site_server *server = draw_server(site);
     CHOICES[random_below(&site->random, sizeof CHOICES / sizeof *CHOICES)](site, server);
     if (chance(site, 200)) {
-        pass(site, random_skewed(&site->random, 100 * MS, SECOND));
+        site_pass(site, random_skewed(&site->random, 100 * MS, SECOND));
         strike(site, draw_server(site));
     }
-    pass(site, draw_pause_us(site));
+    site_pass(site, draw_pause_us(site));
 }
 
 static void end_seed(struct site *site)
@@ -541,12 +475,12 @@ static void end_seed(struct site *site)
     for (uint32_t round = 0; round < REMEDIES && !site->world->violation.is_found;
          round++) {
         uint32_t serving = 0;
-        pass(site, 10 * SECOND);
-        if (find_winner(site, &serving) != NULL && serving == mask_used(site)) {
+        site_pass(site, 10 * SECOND);
+        if (site_find_winner(site, &serving) != NULL && serving == site_mask_used(site)) {
             site_judge_disks(site, NULL);
             return;
         }
-        remedy(site, NULL);
+        site_remedy(site, NULL);
         if (round == REMEDIES / 2) {
             tidy_up(site, NULL); // the settings of a serving node may have an old address
         }
@@ -558,7 +492,7 @@ static void end_seed(struct site *site)
 void site_operate(struct site *site)
 {
     heal(site, NULL);
-    pass(site, 2 * SECOND + draw_pause_us(site));
+    site_pass(site, 2 * SECOND + draw_pause_us(site));
     bool joins_only = chance(site, 200) && site->servers[0].settings.is_join;
     EACH(server, site)
     {

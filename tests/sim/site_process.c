@@ -308,6 +308,7 @@ static void run(struct site_server *server, const struct wal_recovery *recovery)
         origin_is_restored_cluster(recovery->core.config.cluster_id) &&
         recovery->base.slot > 0;
     memcpy(settings.core.names, seating->names, sizeof seating->names);
+    settings.returning.is_replaced = facts[DISK_REPLACED];
     if (facts[WAS_STAGED]) {
         settings.returning.is_applying = true;
         settings.returning.former = process->former;
@@ -363,7 +364,9 @@ void site_start(void *context, struct machine *machine)
     site_judge_new_files(site, server);
     if (is_prepared) {
         open_log(site, server);
-    } else if (!server->has_exited) {
+    } else if (server->has_exited) {
+        site_judge_refusal(site, server);
+    } else {
         SITE_FAIL(site, "mixed-files", "%s cannot prepare its directory",
                   machine_label(machine));
     }
@@ -419,7 +422,7 @@ static void take_step(struct site *site, struct site_server *server, uint64_t no
         facts[FILES_BAD] = site->backup_number == 0;
     }
     enum start_action action = step(site, server, START_RUNNING);
-    CHECK(findings_note(&process->found, &server->machine->files, action) == 0);
+    CHECK(findings_note(&process->found, &server->machine->files, &process->plan) == 0);
     if (server->has_exited || action >= DO_RESTART) {
         site_judge_plan(site, server);
         process->next = action;

@@ -70,6 +70,7 @@ void starts_print_counts(void)
     print_count("world", "crashes inside a replacement", counts.interrupted);
     print_count("world", "recoveries by --force", counts.forced);
     print_count("world", "recoveries by evidence", counts.by_evidence);
+    print_count("world", "notes of a successor deleted", counts.undone);
     print_count("world", "drills", counts.drills);
     print_count("world", "acknowledged writes", counts.acknowledged);
     print_count("world", "copies of writes that server/recover gave up", counts.given_up);

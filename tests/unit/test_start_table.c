@@ -228,18 +228,20 @@ static bool check_two_clusters(void)
         (is[PEERS_LEADER] && (is[WAS_SERVING] || (is[PEERS_ALL] && !is[WAS_FROZEN])));
     bool is_smaller =
         is[SET_RECOVER] && !is[DISK_LOST] && is[DISK_RECOVERED] && is[PEERS_LARGER];
-    assert_int_equal(plan.action == DO_YIELD, is_smaller && !is[DISK_GROWN]);
-    assert_false(plan.action == DO_REFUSE && is[DISK_CONFIG] &&
-                 (has_served || !is[PEERS_REPLACED]));
+    bool yields = plan.action == DO_YIELD;
+    assert_int_equal(yields && plan.reason == WHY_SMALLER_RECOVERY,
+                     is_smaller && !is[DISK_GROWN]);
+    assert_false(yields && plan.reason == WHY_REPLACED &&
+                 (has_served || !is[PEERS_REPLACED] || !is[PEERS_RETURNED]));
+    assert_false(plan.action == DO_REFUSE && is[DISK_CONFIG] && !is[DISK_REPLACED]);
     if (!is[DISK_STARTED] ||
         !(is[PEERS_REPLACED] || is[PEERS_OLD_LEADER] || is[PEERS_CALL])) {
         return false;
     }
     assert_int_not_equal(plan.warnings[WARNING_OF_CLUSTERS], WHY_NONE);
     if (is[PEERS_REPLACED] && is[PEERS_RETURNED] && !has_served && !is[WAS_SERVING] &&
-        !is[SET_FORCE]) {
-        assert_true(plan.action == DO_REFUSE || plan.action == DO_SET_ASIDE ||
-                    plan.action == DO_YIELD);
+        !is[SET_FORCE] && !is[DISK_REPLACED]) {
+        assert_true(yields || plan.action == DO_SET_ASIDE);
         assert_int_equal(waited_ms, 0);
     }
     return true;
@@ -252,6 +254,31 @@ static void a_cluster_that_returns_stops_and_one_that_serves_warns(void **state)
          DISK_LOST, DISK_RECOVERED, DISK_GROWN, SET_RECOVER, PEERS_LARGER, PEERS_REPLACED,
          PEERS_RETURNED, PEERS_STAY, PEERS_LEADER, PEERS_ALL, PEERS_CALL,
          PEERS_OLD_LEADER, WAS_SERVING);
+}
+
+static bool check_replaced_start(void)
+{
+    bool may_join =
+        (is[SET_REJOIN] || is[SET_RECOVER]) && !is[SET_SURVIVOR] && !is[SET_FORCE];
+    if (!is[DISK_HALTED] && !is[DISK_TWICE]) {
+        assert_int_equal(plan.action == DO_REFUSE, is[DISK_REPLACED] && !may_join);
+    }
+    return plan.reason == WHY_REPLACED;
+}
+
+static bool check_replaced_run(void)
+{
+    bool serves = is[DISK_REPLACED] && is[DISK_STARTED] && is[SEAT_FOLLOWS];
+    assert_false(serves && is_note(plan.action));
+    return serves;
+}
+
+static void a_replaced_member_runs_only_to_join_its_successor(void **state)
+{
+    (void)state;
+    EACH(START_LOCKED, check_replaced_start, DISK_REPLACED, SET_REJOIN, SET_RECOVER,
+         SET_SURVIVOR, SET_FORCE, WAS_RUN);
+    EACH(START_RUNNING, check_replaced_run, DISK_REPLACED, DISK_STARTED, SEAT_FOLLOWS);
 }
 
 static void a_survivor_that_serves_beside_a_successor_spends_its_setting(void **state)
@@ -315,7 +342,7 @@ static void a_rolling_restart_is_no_return(void **state)
 {
     (void)state;
     assert_int_equal(meet_successor_after(STEP_MS), DO_NOTHING);
-    assert_int_equal(meet_successor_after(START_SILENCE_MS + STEP_MS), DO_REFUSE);
+    assert_int_equal(meet_successor_after(START_SILENCE_MS + STEP_MS), DO_YIELD);
 }
 
 /* ---- refusals ---- */
@@ -406,6 +433,7 @@ int main(void)
         cmocka_unit_test(only_files_that_never_voted_are_dropped),
         cmocka_unit_test(a_recovery_needs_its_grounds),
         cmocka_unit_test(a_cluster_that_returns_stops_and_one_that_serves_warns),
+        cmocka_unit_test(a_replaced_member_runs_only_to_join_its_successor),
         cmocka_unit_test(a_survivor_that_serves_beside_a_successor_spends_its_setting),
         cmocka_unit_test(a_cluster_notes_that_it_stays_beside_its_successor),
         cmocka_unit_test(a_frozen_process_has_neither_listened_nor_served),

@@ -43,7 +43,12 @@ like '... and no write succeeds there' '^(000|50.) (000|50.)$' \
     "$(code -XPUT "$(url 1)/key?timeout=1s" -d lost) $(code -XPUT "$(url 2)/key?timeout=1s" -d lost)"
 is 'the successor serves' new "$(get_until 0 key)"
 end 0 1 2
+noted=$(dirname d/n?/replaced | head -n 1)
+timeout 20 "$consens" server --config c.cfg --data d --node "${noted#d/}" >out 2>&1
+is 'that node also exits while the successor is away' 65 $?
+like '... and names its note' "new cluster [0-9a-f]{32} .* delete $noted/replaced" "$(cat out)"
+rm d/n?/replaced
 begin 1
 begin 2
 until_true 30 is_ready 1
-is 'without it, the old cluster resumes' old "$(get_until 1 key)"
+is 'without the notes, the old cluster resumes' old "$(get_until 1 key)"

@@ -1,0 +1,104 @@
+/* site_remedies.c - the operator brings all nodes into one cluster that serves. */
+#include "sim/site.h"
+
+const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_serving)
+{
+    const struct site_cluster *winner = NULL;
+    *out_serving = 0;
+    EACH(server, site)
+    {
+        uint32_t mask = 0;
+        EACH(other, site)
+        {
+            mask |= other->cluster == server->cluster && site_is_serving(site, other)
+                        ? site_bit_of(site, other)
+                        : 0;
+        }
+        if (mask_count(mask) > mask_count(*out_serving)) {
+            *out_serving = mask;
+            winner = server->cluster;
+        }
+    }
+    return winner;
+}
+
+/* A node of this cluster keeps its directory, unless its exit or its warning says otherwise. */
+static void
+lead_to(struct site *site, struct site_server *server, const struct site_cluster *cluster)
+{
+    if (server->has_exited || server->cluster != cluster || server->left != NULL ||
+        server->process.plan.warnings[WARNING_OF_CLUSTERS] == WHY_DROPPED_BY_COPY) {
+        site_wipe(site, server);
+    }
+    server->listed = site_mask_used(site);
+    server->settings.is_join = true;
+    server->settings.is_join_only = cluster != NULL;
+    site_clear_settings(site, server);
+}
+
+static struct site_server *find_survivor(struct site *site)
+{
+    struct site_server *best = NULL;
+    struct survivor_log newest = {0};
+    struct survivor found;
+    EACH(server, site)
+    {
+        if (server->has_exited || server->cluster == NULL || server->left != NULL ||
+            !site_read(site, server, &found)) {
+            continue;
+        }
+        const struct survivor_log log = {found.accepted, true, found.length,
+                                         found.decided};
+        if (best == NULL ||
+            (server->cluster == best->cluster && survivor_is_newer(&log, &newest))) {
+            best = server;
+            newest = log;
+        }
+        kv_destroy(&found.kv);
+    }
+    return best;
+}
+
+/* Recovers by evidence, and gives up the other nodes if that waits. Without data it founds. */
+static void begin_again(struct site *site)
+{
+    const struct site_server *survivor = find_survivor(site);
+    if (survivor == NULL) {
+        EACH(server, site)
+        {
+            site_wipe(site, server);
+            lead_to(site, server, NULL);
+        }
+        return;
+    }
+    const struct site_cluster *cluster = survivor->cluster;
+    struct error value = site_name_survivor(survivor, cluster->id);
+    bool waits =
+        survivor->process.plan.warnings[WARNING_OF_RECOVER] == WHY_RECOVER_NO_EVIDENCE;
+    site_add_given_up(site, waits ? ~site_bit_of(site, survivor) : 0, &value);
+    EACH(server, site)
+    {
+        lead_to(site, server, cluster);
+    }
+    site_pass(site, 2 * SECOND); // a start without the setting, in case it is outlived
+    EACH(server, site)
+    {
+        site_set_recover(site, server, value.text);
+    }
+}
+
+void site_remedy(struct site *site, struct site_server *unused)
+{
+    (void)unused;
+    uint32_t serving = 0;
+    const struct site_cluster *winner = site_find_winner(site, &serving);
+    EACH(server, site)
+    {
+        if (winner != NULL && (serving & site_bit_of(site, server)) == 0) {
+            lead_to(site, server, winner);
+        }
+    }
+    if (winner == NULL) {
+        begin_again(site);
+    }
+}
