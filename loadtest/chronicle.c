@@ -1,11 +1,13 @@
 #include "loadtest/chronicle.h"
 
+#include "base/check.h"
 #include "lincheck/judge.h"
 #include "loadtest/message.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { FIELD_BYTES = 32, BUFFER_BYTES = 1 << 20 };
@@ -101,6 +103,9 @@ void chronicle_add(struct chronicle *history,
     bool has_revision =
         is_answer && operation->result != CS_DELETED && operation->result != CS_NOT_FOUND;
     bool has_version = has_revision && operation->version != UINT64_MAX;
+    if (is_answer) {
+        atomic_store_explicit(&history->has_answer, true, memory_order_relaxed);
+    }
     (void)fprintf(
         history->file, "%" PRIu32 " %" PRIu64 " %s %s %.*s %s %s %s %s %s%s%s\n",
         moment->client, moment->invoked_ns,
@@ -112,21 +117,47 @@ void chronicle_add(struct chronicle *history,
         has_version ? print_number(fields[5], true, operation->version) : "");
 }
 
-int chronicle_judge(struct chronicle *history)
+static enum chronicle_check judge(struct chronicle *history, FILE *out)
 {
     const struct judge_ways ways = {true, true, JUDGE_STEPS_DEFAULT};
-    bool is_written = fclose(history->file) == 0;
+    bool is_written = ferror(history->file) == 0;
+    is_written = fclose(history->file) == 0 && is_written;
     history->file = NULL;
     if (!is_written) {
         (void)fprintf(stderr, "loadtest: %s: the history could not be written\n",
                       history->path);
-        return 1;
+        return CHRONICLE_LOST;
     }
-    enum judge_verdict verdict = judge_file(history->path, &ways);
+    struct stat status;
+    if (history->has_answer && stat(history->path, &status) == 0 && status.st_size == 0) {
+        return CHRONICLE_LOST; // as with /dev/null; the checker would pass it
+    }
+    enum judge_verdict verdict =
+        history->has_answer ? judge_file(out, history->path, &ways) : JUDGE_GOOD;
     if (verdict == JUDGE_GOOD && history->is_temporary) {
         (void)unlink(history->path);
     } else {
-        (void)printf("the history is in %s\n", history->path);
+        (void)fprintf(out, "the history is in %s\n", history->path);
     }
-    return verdict == JUDGE_GOOD ? 0 : 1;
+    switch (verdict) {
+    case JUDGE_GOOD:
+        return history->has_answer ? CHRONICLE_PASSED : CHRONICLE_EMPTY;
+    case JUDGE_VIOLATED:
+        return CHRONICLE_VIOLATED;
+    case JUDGE_UNDECIDED:
+        return CHRONICLE_UNDECIDED;
+    case JUDGE_UNREAD:
+        break;
+    }
+    return CHRONICLE_LOST;
+}
+
+enum chronicle_check chronicle_judge(struct chronicle *history, char **out_details)
+{
+    size_t bytes = 0;
+    FILE *out = open_memstream(out_details, &bytes);
+    CHECK(out != NULL);
+    enum chronicle_check check = judge(history, out);
+    CHECK(fclose(out) == 0);
+    return check;
 }

@@ -8,13 +8,24 @@
 
 #include "loadtest/driver.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
+
+enum chronicle_check {
+    CHRONICLE_UNCHECKED,
+    CHRONICLE_PASSED,
+    CHRONICLE_VIOLATED,
+    CHRONICLE_UNDECIDED, // the search ran out of steps
+    CHRONICLE_LOST,      // the file could not be written or read
+    CHRONICLE_EMPTY,     // no operation succeeded, so a pass would mean nothing
+};
 
 struct chronicle {
     FILE *file;
     char path[256];
     bool is_temporary;
     const char *prefix;
+    atomic_bool has_answer;
 };
 
 /* False: errno says why. */
@@ -31,7 +42,8 @@ void chronicle_add(struct chronicle *history,
                    const struct driver_operation *operation,
                    const struct chronicle_moment *moment);
 
-/* Judges it, printing what was found; removes a temporary file of a good one. Exit code 0, 1. */
-int chronicle_judge(struct chronicle *history);
+/* Closes and checks the history. A temporary file stays only if it needs a look. The caller frees
+ * `out_details`, the checker's lines. */
+enum chronicle_check chronicle_judge(struct chronicle *history, char **out_details);
 
 #endif

@@ -132,8 +132,10 @@ bool cluster_restart(struct cluster *cluster, uint32_t node)
     pid_t pid = fork();
     if (pid < 0) {
         char words[WORDS_BYTES];
-        return fail(cluster, "cannot start node n%u: %s", node + 1,
-                    words_of(errno, words));
+        (void)fail(cluster, "cannot start node n%u: %s", node + 1,
+                   words_of(errno, words));
+        memcpy(cluster->nodes[node].failure, cluster->error, CLUSTER_ERROR_BYTES);
+        return false;
     }
     if (pid == 0) {
         become_node(cluster, node);
@@ -184,7 +186,7 @@ static void nap(void)
     (void)nanosleep(&moment, NULL);
 }
 
-static bool fail_with_last_words(struct cluster *cluster, uint32_t node)
+static void note_exit(struct cluster *cluster, uint32_t node, int how)
 {
     char path[PATH_BYTES];
     char words[160] = "";
@@ -196,20 +198,25 @@ static bool fail_with_last_words(struct cluster *cluster, uint32_t node)
         (void)fclose(log);
     }
     words[strcspn(words, "\n")] = '\0';
-    return fail(cluster, "node n%u exited before it was ready: %s", node + 1, words);
+    (void)fail(cluster, "node n%u exited with %s %d; its log ends: %s", node + 1,
+               WIFSIGNALED(how) ? "signal" : "code",
+               WIFSIGNALED(how) ? WTERMSIG(how) : WEXITSTATUS(how), words);
+    memcpy(cluster->nodes[node].failure, cluster->error, CLUSTER_ERROR_BYTES);
+    cluster->nodes[node].pid = 0;
 }
 
-/* A new cluster forms only with all its nodes. */
-static bool are_all_running(struct cluster *cluster)
+bool cluster_check_nodes(struct cluster *cluster)
 {
+    bool has_exit = false;
     for (uint32_t i = 0; i < cluster->count; i++) {
+        pid_t pid = cluster->nodes[i].pid;
         int how = 0;
-        if (waitpid(cluster->nodes[i].pid, &how, WNOHANG) == cluster->nodes[i].pid) {
-            cluster->nodes[i].pid = 0;
-            return fail_with_last_words(cluster, i);
+        if (pid > 0 && waitpid(pid, &how, WNOHANG) == pid) {
+            note_exit(cluster, i, how);
+            has_exit = true;
         }
     }
-    return true;
+    return !has_exit;
 }
 
 static bool wait_until_ready(struct cluster *cluster)
@@ -217,7 +224,7 @@ static bool wait_until_ready(struct cluster *cluster)
     uint64_t deadline = now_ns() + READY_S * NS_PER_S;
     for (uint32_t i = 0; i < cluster->count; i++) {
         while (!is_ready(cluster, &cluster->nodes[i])) {
-            if (!are_all_running(cluster)) {
+            if (!cluster_check_nodes(cluster)) { // it forms only with all its nodes
                 return false;
             }
             if (now_ns() > deadline) {

@@ -19,6 +19,8 @@ struct cluster_node {
     uint16_t http;
     uint16_t peer;
     uint16_t client;
+    char failure
+        [CLUSTER_ERROR_BYTES]; // "": it has never exited by itself, nor failed to start
 };
 
 struct cluster {
@@ -37,6 +39,9 @@ struct cluster {
  * endpoints. False: `error` says why. Either way cluster_stop(). */
 bool cluster_start(struct cluster *cluster, struct plan *plan);
 void cluster_stop(struct cluster *cluster);
+
+/* Sets the `failure` of nodes that have exited by themselves. Returns false if it finds one. */
+bool cluster_check_nodes(struct cluster *cluster);
 
 void cluster_kill(struct cluster *cluster, uint32_t node);
 bool cluster_restart(struct cluster *cluster, uint32_t node);

@@ -19,7 +19,6 @@ struct reading {
     const char *flag; // for error messages
     enum plan_protocol endpoints_speak;
     bool has_protocol;
-    bool has_prefix;
 };
 
 static bool refuse(const struct reading *reading, const char *value, const char *wanted)
@@ -240,7 +239,7 @@ static bool read_prefix(struct reading *reading, const char *value)
         return refuse(reading, value, "expected 1 to 31 letters, digits, - _ .");
     }
     memcpy(reading->plan->prefix, value, bytes + 1);
-    reading->has_prefix = true;
+    reading->plan->has_prefix = true;
     return true;
 }
 
@@ -314,7 +313,7 @@ static const struct flag flags[] = {
      FORM_SWITCH, AT(is_secure), 0, 0, NULL},
     {"program", "FILE", "the consens binary for --local [build/consens]",
      FORM_TEXT, AT(program), 0, 0, NULL},
-    {"nemesis", "LIST", "faults to inject with --local: kill, pause, partition",
+    {"nemesis", "LIST", "faults to inject in turn, with --local: kill, pause, partition",
      FORM_OWN, 0, 0, 0, read_faults},
     {"fault-every", "TIME", "pause from the end of one fault to the next [2s]",
      FORM_TIME, AT(fault_every_ms), 100, 3600 * UINT64_C(1000), NULL},
@@ -523,7 +522,7 @@ static bool finish_reading(struct reading *reading)
         plan->connections = plan->connections > most ? most : plan->connections;
     }
     // A history begins with keys that do not exist.
-    if (plan->must_check && !reading->has_prefix) {
+    if (plan->must_check && !plan->has_prefix) {
         (void)snprintf(plan->prefix, sizeof plan->prefix, "check-%016" PRIx64 "-",
                        entropy_draw_u64());
     }

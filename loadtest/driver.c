@@ -1,5 +1,7 @@
 #include "loadtest/driver.h"
 
+#include "loadtest/words.h"
+
 #include <stdio.h>
 
 enum { STAMP_DIGITS = 16 };
@@ -33,6 +35,51 @@ bool driver_result_is_refusal(uint32_t result)
 {
     return !driver_result_is_answer(result) && !driver_result_is_unknown(result) &&
            result != DRIVER_NOT_SENT;
+}
+
+bool driver_result_is_outage(uint32_t result)
+{
+    return result >= CS_STATUS_COUNT
+               ? result != DRIVER_GARBLED
+               : status_is_retryable((enum cs_status)result) && result != CS_DISK_FULL &&
+                     result != CS_MEMORY_FULL;
+}
+
+const char *driver_result_text(uint32_t result)
+{
+    switch (result) {
+    case DRIVER_TIMED_OUT:
+        return "no response within --timeout";
+    case DRIVER_DISCONNECTED:
+        return "the connection was closed";
+    case DRIVER_NOT_SENT:
+        return "no connection could be made";
+    case DRIVER_UNAVAILABLE:
+        return "the server is unavailable (503)";
+    case DRIVER_GARBLED:
+        return "the response does not fit the request";
+    case CS_UNAUTHORIZED:
+        return "the node needs a valid token; pass --token-file";
+    default:
+        return status_text((enum cs_status)result);
+    }
+}
+
+void driver_explain(const struct driver_setup *setup,
+                    uint32_t endpoint,
+                    struct cs_view text)
+{
+    char *to = setup->causes[endpoint].text;
+    for (size_t i = 0; i < text.bytes && i + 1 < DRIVER_CAUSE_BYTES; i++) {
+        *to++ = (char)(text.data[i] >= ' ' && text.data[i] <= '~' ? text.data[i] : '?');
+    }
+    *to = '\0';
+}
+
+void driver_explain_errno(const struct driver_setup *setup, uint32_t endpoint, int error)
+{
+    char words[WORDS_BYTES];
+    driver_explain(setup, endpoint, view_of_text(words_of(error, words)));
 }
 
 void driver_put_value(uint8_t *to, uint64_t value, uint32_t value_bytes)

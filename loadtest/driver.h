@@ -49,6 +49,13 @@ struct client { // operations of the plan's batch
     uint64_t started_ns; // when it was
     uint64_t idle_until_ns;
     bool is_busy;
+    uint32_t endpoint; // set by start(): where the message goes
+};
+
+enum { DRIVER_CAUSE_BYTES = 160 };
+
+struct driver_cause { // of an endpoint's last failure, where the result does not tell it
+    char text[DRIVER_CAUSE_BYTES];
 };
 
 struct driver_setup {
@@ -56,6 +63,7 @@ struct driver_setup {
     uint32_t thread;
     struct client *clients; // of this thread
     uint32_t client_count;
+    struct driver_cause *causes; // by endpoint
     void *context;
     void (*finish)(void *context, uint32_t client);
 };
@@ -79,6 +87,16 @@ bool driver_result_is_answer(uint32_t result);
 bool driver_result_is_unknown(uint32_t result);
 /* Did the server respond that it has not carried out the operation? */
 bool driver_result_is_refusal(uint32_t result);
+/* Is it a failure that a killed, paused or isolated node explains? */
+bool driver_result_is_outage(uint32_t result);
+/* A failure in words. */
+const char *driver_result_text(uint32_t result);
+
+/* Notes why an endpoint failed. Bytes other than printable ASCII become question marks. */
+void driver_explain(const struct driver_setup *setup,
+                    uint32_t endpoint,
+                    struct cs_view text);
+void driver_explain_errno(const struct driver_setup *setup, uint32_t endpoint, int error);
 
 /* A value: 16 hexadecimal digits that name it, then filling. And back. */
 void driver_put_value(uint8_t *to, uint64_t value, uint32_t value_bytes);

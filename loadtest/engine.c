@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-enum { TICK_MS = 50, PRELOAD_MS_MAX = 60 * 1000 };
+enum { PRELOAD_MS_MAX = 60 * 1000 };
 
 struct engine {
     struct worker *workers;
@@ -13,6 +13,15 @@ struct engine {
     uint64_t measure_ns;
     uint64_t end_ns;
 };
+
+static void add_endpoint(struct worker_endpoint *into, const struct worker_endpoint *from)
+{
+    into->ended += from->ended;
+    into->answered += from->answered;
+    worker_endpoint_note(into, from->failure);
+    into->failed += from->failed;
+    into->failed_by_outage += from->failed_by_outage;
+}
 
 static void add_counts(struct worker_counts *into, const struct worker_counts *from)
 {
@@ -29,6 +38,12 @@ static void add_counts(struct worker_counts *into, const struct worker_counts *f
     }
     for (uint32_t i = 0; i < DRIVER_RESULTS; i++) {
         into->results[i] += from->results[i];
+    }
+    for (uint32_t i = 0; i < PLAN_ENDPOINTS_MAX; i++) {
+        add_endpoint(&into->endpoints[i], &from->endpoints[i]);
+        if (from->causes[i].text[0] != '\0') {
+            into->causes[i] = from->causes[i];
+        }
     }
     into->answered_in_time += from->answered_in_time;
     into->unsent += from->unsent;
@@ -58,7 +73,7 @@ static void engine_fini(struct engine *engine)
 
 static void nap(void)
 {
-    const struct timespec tick = {.tv_nsec = (long)(TICK_MS * NS_PER_MS)};
+    const struct timespec tick = {.tv_nsec = (long)(ENGINE_TICK_MS * NS_PER_MS)};
     (void)nanosleep(&tick, NULL);
 }
 
@@ -85,13 +100,12 @@ static void carry_out(struct engine *engine, const struct engine_run *run)
     }
 }
 
-bool engine_preload(const struct engine_run *run)
+bool engine_preload(const struct engine_run *run, struct worker_counts *out_counts)
 {
     struct engine engine = {0};
-    uint64_t failed = 0;
-    uint64_t seen = 0;
     struct engine_run quiet = *run;
     quiet.tick = NULL;
+    worker_counts_init(out_counts, run->plan);
     engine_init(&engine, run);
     engine.end_ns = now_ns() + PRELOAD_MS_MAX * NS_PER_MS;
     engine.measure_ns = 0;
@@ -103,11 +117,11 @@ bool engine_preload(const struct engine_run *run)
     }
     carry_out(&engine, &quiet);
     for (uint32_t i = 0; i < engine.count; i++) {
-        failed += worker_counts_failed(&engine.workers[i].counts);
-        seen += atomic_load(&engine.workers[i].counts.seen);
+        add_counts(out_counts, &engine.workers[i].counts);
     }
     engine_fini(&engine);
-    return failed == 0 && seen >= run->plan->key_count;
+    return worker_counts_failed(out_counts) == 0 &&
+           out_counts->seen >= run->plan->key_count;
 }
 
 void engine_measure(const struct engine_run *run, struct worker_counts *out_counts)
@@ -116,7 +130,8 @@ void engine_measure(const struct engine_run *run, struct worker_counts *out_coun
     struct engine engine = {0};
     worker_counts_init(out_counts, plan);
     engine_init(&engine, run);
-    uint64_t start_ns = now_ns() + TICK_MS * NS_PER_MS; // the threads are there by then
+    uint64_t start_ns =
+        now_ns() + ENGINE_TICK_MS * NS_PER_MS; // the threads are there by then
     engine.measure_ns = start_ns + plan->warmup_ms * NS_PER_MS;
     engine.end_ns = engine.measure_ns + plan->duration_ms * NS_PER_MS;
     for (uint32_t i = 0; i < engine.count; i++) {

@@ -8,6 +8,8 @@
 
 #include "loadtest/worker.h"
 
+enum { ENGINE_TICK_MS = 50 };
+
 struct engine; // a run in progress
 
 struct engine_run {
@@ -18,8 +20,8 @@ struct engine_run {
 };
 
 /* Writes every key once. Returns false if a write failed or 60 s passed. */
-bool engine_preload(const struct engine_run *run);
-/* The measured run; out_counts is to be given to worker_counts_fini(). */
+bool engine_preload(const struct engine_run *run, struct worker_counts *out_counts);
+/* The measured run. After either, out_counts is to be given to worker_counts_fini(). */
 void engine_measure(const struct engine_run *run, struct worker_counts *out_counts);
 
 /* Of a run in progress. */

@@ -38,7 +38,8 @@ struct lane {
     int socket;
     SSL *tls;                       // NULL: plain
     enum tls_client_step handshake; // READY if plain
-    uint32_t endpoint;
+    uint32_t endpoint;              // of the last connection
+    uint32_t turn;                  // chooses the next one
     struct cs_buffer out;
 };
 
@@ -76,6 +77,11 @@ static void finish(struct grpc *grpc, uint32_t client, uint32_t result)
     operation->version = UINT64_MAX;
     grpc->streams[client].id = 0;
     grpc->setup.finish(grpc->setup.context, client);
+}
+
+static void explain(const struct lane *lane, struct cs_view cause)
+{
+    driver_explain(&lane->grpc->setup, lane->endpoint, cause);
 }
 
 static void count_event(struct grpc *grpc, uint64_t value)
@@ -156,7 +162,9 @@ static int take_header(nghttp2_session *session,
                        void *lane)
 {
     (void)flags;
-    (void)lane;
+    if (view_is_text(view_of(name, name_bytes), "grpc-message") && value_bytes > 0) {
+        explain(lane, view_of(value, value_bytes));
+    }
     if (view_is_text(view_of(name, name_bytes), "grpc-status")) {
         struct stream *stream =
             nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
@@ -232,9 +240,10 @@ static bool open_lane(struct lane *lane, const struct plan *plan)
     const int one = 1;
     struct address address = {0};
     struct sockaddr_storage to;
-    const struct plan_endpoint *endpoint =
-        &plan->endpoints[lane->endpoint++ % plan->endpoint_count];
+    lane->endpoint = lane->turn++ % plan->endpoint_count;
+    const struct plan_endpoint *endpoint = &plan->endpoints[lane->endpoint];
     if (!driver_resolve(endpoint, &address)) {
+        explain(lane, view_of_text("no such host"));
         return false;
     }
     socklen_t bytes = address_to_socket(&address, &to);
@@ -273,6 +282,16 @@ static void close_lane(struct lane *lane)
     }
 }
 
+/* After a call on the socket has failed. */
+static bool can_retry(const struct lane *lane)
+{
+    if (errno == EAGAIN || errno == EINTR) {
+        return true;
+    }
+    driver_explain_errno(&lane->grpc->setup, lane->endpoint, errno);
+    return false;
+}
+
 /* These three return false if the connection is lost. */
 static bool send_frames(struct lane *lane)
 {
@@ -291,7 +310,7 @@ static bool send_frames(struct lane *lane)
         lane->out.bytes -= (size_t)bytes;
         memmove(lane->out.data, lane->out.data + bytes, lane->out.bytes);
     }
-    return bytes >= 0 || errno == EAGAIN || errno == EINTR;
+    return bytes >= 0 || can_retry(lane);
 }
 
 static bool receive_frames(struct lane *lane)
@@ -302,7 +321,7 @@ static bool receive_frames(struct lane *lane)
                             ? tls_client_receive(lane->tls, frames, sizeof frames)
                             : recv(lane->socket, frames, sizeof frames, 0);
         if (bytes < 0) {
-            return errno == EAGAIN || errno == EINTR;
+            return can_retry(lane);
         }
         if (bytes == 0 ||
             nghttp2_session_mem_recv(lane->session, frames, (size_t)bytes) < 0) {
@@ -316,6 +335,9 @@ static bool serve_lane(struct lane *lane, int events)
 {
     if (lane->handshake != TLS_CLIENT_READY) {
         lane->handshake = tls_client_shake(lane->tls);
+        if (lane->handshake == TLS_CLIENT_FAILED) {
+            explain(lane, view_of_text("no TLS connection could be made"));
+        }
         return lane->handshake != TLS_CLIENT_FAILED;
     }
     return events == POLLOUT || receive_frames(lane);
@@ -377,7 +399,12 @@ static void grpc_start(void *state, uint32_t client)
         lane->session != NULL) {
         close_lane(lane);
     }
-    if (grpc->has_lost_watch || !start_stream(grpc, client)) {
+    bool is_sent = !grpc->has_lost_watch && start_stream(grpc, client);
+    grpc->setup.clients[client].endpoint = lane->endpoint;
+    if (grpc->has_lost_watch && grpc->setup.causes[lane->endpoint].text[0] == '\0') {
+        explain(lane, view_of_text("one of the watches was refused or has ended"));
+    }
+    if (!is_sent) {
         finish(grpc, client, DRIVER_NOT_SENT);
     }
 }
@@ -439,7 +466,7 @@ static void *grpc_open(const struct driver_setup *setup)
     CHECK(grpc->polled != NULL);
     for (uint32_t i = 0; i < grpc->lane_count; i++) {
         grpc->lanes[i].grpc = grpc;
-        grpc->lanes[i].endpoint = setup->thread + i * plan->threads;
+        grpc->lanes[i].turn = setup->thread + i * plan->threads;
     }
     start_watchers(grpc);
     return grpc;

@@ -171,6 +171,7 @@ static void http_start(void *state, uint32_t client)
     struct http *http = state;
     struct connection *connection = &http->connections[client];
     connection->is_waiting = true;
+    http->setup.clients[client].endpoint = connection->endpoint;
     connection->out.bytes = 0;
     connection->out_at = 0;
     connection->in.bytes = 0;
@@ -180,6 +181,7 @@ static void http_start(void *state, uint32_t client)
         insert_header(&connection->out, view_of_text(http->authorization));
     }
     if (connection->socket == CLOSED && !open_connection(http, connection)) {
+        driver_explain_errno(&http->setup, connection->endpoint, errno);
         fail(http, connection, DRIVER_NOT_SENT);
         return;
     }
@@ -198,6 +200,8 @@ static bool shake_hands(struct http *http, struct connection *connection)
     }
     enum tls_client_step step = tls_client_shake(connection->tls);
     if (step == TLS_CLIENT_FAILED) {
+        driver_explain(&http->setup, connection->endpoint,
+                       view_of_text("the TLS handshake failed"));
         fail(http, connection, DRIVER_NOT_SENT);
     } else if (step != TLS_CLIENT_READY) {
         watch(http, connection, EPOLL_CTL_MOD, step == TLS_CLIENT_WANTS_OUT);
@@ -211,6 +215,7 @@ static void settle_connect(struct http *http, struct connection *connection)
     socklen_t bytes = sizeof error;
     (void)getsockopt(connection->socket, SOL_SOCKET, SO_ERROR, &error, &bytes);
     if (error != 0) {
+        driver_explain_errno(&http->setup, connection->endpoint, error);
         fail(http, connection, DRIVER_NOT_SENT);
         return;
     }

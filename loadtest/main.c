@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -96,6 +97,7 @@ static void tick(void *context, const struct engine *engine, uint64_t now)
     uint64_t end_ns =
         engine_measure_from_ns(engine) + session->plan.duration_ms * NS_PER_MS;
     session->measure_ns = engine_measure_from_ns(engine);
+    (void)cluster_check_nodes(&session->cluster); // the report names them
     if (now >= session->measure_ns && now < end_ns) {
         nemesis_tick(&session->nemesis, now);
         if (now >= session->sample_ns) {
@@ -109,6 +111,11 @@ static void tick(void *context, const struct engine *engine, uint64_t now)
     }
 }
 
+static bool is_stdout(const char *path)
+{
+    return path != NULL && strcmp(path, "-") == 0;
+}
+
 /* True: written, or not asked for. */
 static bool write_report(const char *path,
                          const struct report *report,
@@ -117,7 +124,7 @@ static bool write_report(const char *path,
     if (path == NULL) {
         return true;
     }
-    bool is_standard = strcmp(path, "-") == 0;
+    bool is_standard = is_stdout(path);
     FILE *file = is_standard ? stdout : fopen(path, "w");
     bool is_written = file != NULL;
     if (is_written) {
@@ -139,6 +146,70 @@ static uint64_t wall_clock_s(void)
     return (uint64_t)now.tv_sec;
 }
 
+static bool preload(const struct engine_run *run)
+{
+    const struct plan *plan = run->plan;
+    struct worker_counts counts = {0};
+    bool is_loaded = engine_preload(run, &counts);
+    if (!is_loaded) {
+        (void)fprintf(stderr, "loadtest: could not preload all keys\n");
+    }
+    for (uint32_t i = 0; i < plan->endpoint_count && !is_loaded; i++) {
+        const char *cause = worker_counts_cause(&counts, i);
+        if (cause != NULL) {
+            (void)fprintf(stderr, "  %s:%u: %s\n", plan->endpoints[i].host,
+                          (unsigned)plan->endpoints[i].port, cause);
+        }
+    }
+    worker_counts_fini(&counts);
+    return is_loaded;
+}
+
+static enum chronicle_check check_history(struct session *session, char **out_details)
+{
+    if (!session->plan.must_check) {
+        return CHRONICLE_UNCHECKED;
+    }
+    if (!session->plan.is_quiet && isatty(STDERR_FILENO)) {
+        (void)fputs("checking the history\n", stderr);
+    }
+    return chronicle_judge(&session->history, out_details);
+}
+
+static bool has_failed(enum chronicle_check check)
+{
+    return check == CHRONICLE_VIOLATED || check == CHRONICLE_UNDECIDED ||
+           check == CHRONICLE_LOST;
+}
+
+/* After a failed preload there is nothing to report, but its writes can show a violation. */
+static int give_up(struct session *session)
+{
+    char *details = NULL;
+    bool is_violated = has_failed(check_history(session, &details));
+    if (is_violated) {
+        (void)fputs(details, stderr);
+    }
+    free(details);
+    return is_violated ? EXIT_VIOLATED : EXIT_NOTHING;
+}
+
+/* Writes the report in all its forms, and returns the exit code. */
+static int conclude(struct report *report)
+{
+    const struct plan *plan = report->plan;
+    FILE *text =
+        is_stdout(plan->json_path) || is_stdout(plan->html_path) ? stderr : stdout;
+    report->is_for_terminal = isatty(fileno(text)) != 0;
+    report_print_text(text, report);
+    bool is_written = write_report(plan->json_path, report, report_print_json);
+    is_written = write_report(plan->html_path, report, report_print_page) && is_written;
+    return has_failed(report->check)               ? EXIT_VIOLATED
+           : report->counts->answered_in_time == 0 ? EXIT_NOTHING
+           : is_written                            ? EXIT_DONE
+                                                   : EXIT_USAGE;
+}
+
 static int measure(struct session *session)
 {
     struct plan *plan = &session->plan;
@@ -150,30 +221,29 @@ static int measure(struct session *session)
     uint64_t started_s = wall_clock_s();
     session->server_count = plan->local_nodes > 0 ? plan->local_nodes : plan->pid_count;
     nemesis_init(&session->nemesis, &session->cluster, plan);
-    if (plan->must_preload && !engine_preload(&run)) {
-        (void)fprintf(stderr, "loadtest: could not preload all keys\n");
-        return EXIT_NOTHING;
+    if (plan->must_preload && !preload(&run)) {
+        return give_up(session);
     }
     engine_measure(&run, &counts);
     nemesis_stop(&session->nemesis, now_ns());
     if (!plan->is_quiet && isatty(STDERR_FILENO)) {
         (void)fputc('\n', stderr);
     }
-    const struct report report = {.plan = plan,
-                                  .counts = &counts,
-                                  .measure_ns = session->measure_ns,
-                                  .started_s = started_s,
-                                  .faults = session->nemesis.faults,
-                                  .fault_count = session->nemesis.count,
-                                  .servers = session->servers,
-                                  .server_count = session->server_count};
-    bool is_json_out = plan->json_path != NULL && strcmp(plan->json_path, "-") == 0;
-    report_print_text(is_json_out ? stderr : stdout, &report);
-    bool is_written = write_report(plan->json_path, &report, report_print_json) &&
-                      write_report(plan->html_path, &report, report_print_page);
-    int code = counts.answered_in_time == 0 ? EXIT_NOTHING
-               : is_written                 ? EXIT_DONE
-                                            : EXIT_USAGE;
+    char *details = NULL;
+    enum chronicle_check check = check_history(session, &details);
+    struct report report = {.plan = plan,
+                            .counts = &counts,
+                            .measure_ns = session->measure_ns,
+                            .started_s = started_s,
+                            .faults = session->nemesis.faults,
+                            .fault_count = session->nemesis.count,
+                            .servers = session->servers,
+                            .server_count = session->server_count,
+                            .nodes = session->cluster.nodes,
+                            .check = check,
+                            .check_details = details};
+    int code = conclude(&report);
+    free(details);
     worker_counts_fini(&counts);
     return code;
 }
@@ -196,10 +266,7 @@ static int carry_out(struct session *session)
                       words_of(errno, words));
         return EXIT_USAGE;
     }
-    int code = measure(session);
-    // A violation outweighs all else.
-    return plan->must_check && chronicle_judge(&session->history) != 0 ? EXIT_VIOLATED
-                                                                       : code;
+    return measure(session);
 }
 
 int main(int argument_count, char **arguments)

@@ -1,6 +1,6 @@
 /*
  * nemesis.h - faults of a local cluster while it is under load, one node at a time: killed
- * and started again, paused and resumed, cut off from the others and mended.
+ * and started again, paused and resumed, cut off from the others and mended. The kinds take turns.
  *
  * Thread: main.
  */
@@ -19,15 +19,25 @@ struct nemesis_fault {
     uint64_t to_ns; // UINT64_MAX: not yet mended
 };
 
+struct nemesis_pace {
+    uint64_t every_ms;
+    uint64_t hold_ms;
+};
+
 struct nemesis {
     struct cluster *cluster;
     const struct plan *plan;
     struct chance chance;
+    struct nemesis_pace pace;
+    uint32_t turn;    // chooses the next kind
     uint64_t next_ns; // 0: not yet begun
     bool is_active;   // the last of the faults
     struct nemesis_fault faults[NEMESIS_FAULTS_MAX];
     uint32_t count;
 };
+
+/* The plan's times, shortened if the run would otherwise end before each kind has had its turn. */
+struct nemesis_pace nemesis_pace_of(const struct plan *plan);
 
 void nemesis_init(struct nemesis *nemesis,
                   struct cluster *cluster,

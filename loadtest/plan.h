@@ -90,6 +90,7 @@ struct plan {
     uint32_t value_bytes_max;
     uint64_t key_count;
     char prefix[PLAN_PREFIX_BYTES]; // of all keys
+    bool has_prefix;                // the user chose it
     double zipf_exponent;           // 0: uniform
     uint64_t seed;
     bool must_preload; // every key is written once before the start

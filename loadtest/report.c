@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "loadtest/now.h"
+#include "loadtest/verdict.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -35,16 +36,44 @@ static double to_us(uint64_t ns)
  * --------------------------------------------------------------------------------
  */
 
-static void print_latencies(FILE *out, const char *name, const struct histogram *latency)
+static void print_verdict(FILE *out, const struct report *report)
+{
+    struct verdict verdict;
+    verdict_init(&verdict, report);
+    (void)fprintf(out, "linearizable: %s (%s)\n", verdict.answer, verdict.reason);
+    (void)fprintf(out, "ran as asked: %s\n", verdict.warning_count == 0 ? "yes" : "NO");
+    for (uint32_t i = 0; i < verdict.warning_count; i++) {
+        (void)fprintf(out, "  %s\n", verdict.warnings[i].text);
+    }
+}
+
+static void print_time(FILE *out, const struct report *report, uint64_t ns)
+{
+    if (!report->is_for_terminal) {
+        (void)fprintf(out, " %10.1f", to_us(ns));
+    } else if (ns < NS_PER_MS) {
+        (void)fprintf(out, " %7.0f us", to_us(ns));
+    } else if (ns < NS_PER_S) {
+        (void)fprintf(out, " %7.1f ms", (double)ns / (double)NS_PER_MS);
+    } else {
+        (void)fprintf(out, " %8.2f s", (double)ns / (double)NS_PER_S);
+    }
+}
+
+static void print_latencies(FILE *out,
+                            const struct report *report,
+                            const char *name,
+                            const struct histogram *latency)
 {
     if (latency == NULL || histogram_total(latency) == 0) {
         return;
     }
     (void)fprintf(out, "  %-7s %12" PRIu64, name, histogram_total(latency));
     for (size_t i = 0; i < PERCENT_COUNT; i++) {
-        (void)fprintf(out, " %10.1f", to_us(histogram_percentile(latency, percents[i])));
+        print_time(out, report, histogram_percentile(latency, percents[i]));
     }
-    (void)fprintf(out, " %10.1f\n", to_us(histogram_max(latency)));
+    print_time(out, report, histogram_max(latency));
+    (void)fputs("\n", out);
 }
 
 static void print_results(FILE *out, const struct worker_counts *counts)
@@ -59,12 +88,6 @@ static void print_results(FILE *out, const struct worker_counts *counts)
         }
     }
     (void)fputs("\n", out);
-    if (counts->unsent > 0) {
-        (void)fprintf(out,
-                      "  %" PRIu64 " operations were due and not sent when the run "
-                      "ended, the oldest for %.0f ms: the rate was not reached\n",
-                      counts->unsent, (double)counts->unsent_wait_ns / 1e6);
-    }
 }
 
 static void print_plan(FILE *out, const struct plan *plan)
@@ -146,15 +169,19 @@ static uint64_t count_events(const struct report *report)
     return report->counts->answered_in_time * report->plan->watchers;
 }
 
+/* A local cluster is deleted with its keys. */
+static bool leaves_keys(const struct report *report)
+{
+    const struct plan *plan = report->plan;
+    const _Atomic uint64_t *results = report->counts->results;
+    return plan->local_nodes == 0 &&
+           (plan->must_preload || results[CS_CREATED] + results[CS_UPDATED] > 0);
+}
+
 void report_print_text(FILE *out, const struct report *report)
 {
+    print_verdict(out, report);
     print_plan(out, report->plan);
-    if (report->counts->measured_ns < report->plan->duration_ms * NS_PER_MS) {
-        (void)fprintf(out,
-                      "  interrupted after %.2f s: the figures cover that time and "
-                      "exclude operations in flight\n",
-                      measured_seconds(report));
-    }
     (void)fprintf(out, "  %.0f operations/s, %" PRIu64 " failed\n",
                   report_throughput(report), worker_counts_failed(report->counts));
     if (report->plan->watchers > 0) {
@@ -162,14 +189,16 @@ void report_print_text(FILE *out, const struct report *report)
                       count_events(report),
                       report_throughput(report) * report->plan->watchers);
     }
-    (void)fputs(
-        "  latency        count     p50 us     p90 us     p99 us   p99.9 us  p99.99 "
-        "us     max us\n",
-        out);
+    (void)fputs(report->is_for_terminal
+                    ? "  latency        count        p50        p90        p99 "
+                      "     p99.9     p99.99        max\n"
+                    : "  latency        count     p50 us     p90 us     p99 us "
+                      "  p99.9 us  p99.99 us     max us\n",
+                out);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
-        print_latencies(out, operation_kind_name(i), report->counts->latency[i]);
+        print_latencies(out, report, operation_kind_name(i), report->counts->latency[i]);
     }
-    print_latencies(out, "refused", report->counts->refusals);
+    print_latencies(out, report, "refused", report->counts->refusals);
     print_results(out, report->counts);
     print_servers(out, report);
     for (uint32_t i = 0; i < report->fault_count; i++) {
@@ -178,6 +207,13 @@ void report_print_text(FILE *out, const struct report *report)
                       nemesis_fault_name(fault->kind), fault->node + 1,
                       fault_second(report, fault->from_ns),
                       fault_second(report, fault->to_ns));
+    }
+    if (leaves_keys(report)) {
+        (void)fprintf(out, "  the run's keys stay in the store, under the prefix %s\n",
+                      report->plan->prefix);
+    }
+    if (report->check_details != NULL) {
+        (void)fputs(report->check_details, out);
     }
 }
 
@@ -199,6 +235,29 @@ static void put_string(FILE *out, const char *text)
         }
     }
     (void)fputc('"', out);
+}
+
+static void put_verdict(FILE *out, const struct report *report)
+{
+    struct verdict verdict;
+    verdict_init(&verdict, report);
+    (void)fprintf(out, "\"verdict\":{\"linearizable\":%s,\"check\":\"%s\",\"reason\":",
+                  report->check == CHRONICLE_PASSED     ? "true"
+                  : report->check == CHRONICLE_VIOLATED ? "false"
+                                                        : "null",
+                  verdict.check);
+    put_string(out, verdict.reason);
+    (void)fprintf(out, ",\"ran_as_asked\":%s,\"warnings\":[",
+                  verdict.warning_count == 0 ? "true" : "false");
+    for (uint32_t i = 0; i < verdict.warning_count; i++) {
+        (void)fprintf(out, "%s{\"kind\":\"%s\",\"text\":", i > 0 ? "," : "",
+                      verdict.warnings[i].kind);
+        put_string(out, verdict.warnings[i].text);
+        (void)fputs("}", out);
+    }
+    (void)fputs("],\"details\":", out);
+    put_string(out, report->check_details == NULL ? "" : report->check_details);
+    (void)fputs("},", out);
 }
 
 static void put_plan(FILE *out, const struct report *report)
@@ -331,6 +390,7 @@ void report_print_json(FILE *out, const struct report *report)
 {
     const struct worker_counts *counts = report->counts;
     (void)fputs("{", out);
+    put_verdict(out, report);
     put_plan(out, report);
     (void)fprintf(out,
                   ",\"measured_ms\":%" PRIu64 ",\"throughput\":%.1f,\"failed\":%" PRIu64
@@ -342,6 +402,9 @@ void report_print_json(FILE *out, const struct report *report)
     put_latencies(out, counts);
     put_moments(out, counts);
     put_surroundings(out, report);
+    (void)fprintf(
+        out, ",\"leaves_keys\":%s,\"prefix\":", leaves_keys(report) ? "true" : "false");
+    put_string(out, report->plan->prefix);
     (void)fputs("}\n", out);
 }
 

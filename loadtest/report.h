@@ -1,5 +1,5 @@
 /*
- * report.h - what a run found, as text, as JSON and as a page.
+ * report.h - what a run found, as text, as JSON and as a page. Each begins with the verdict.
  *
  * Thread: main.
  */
@@ -21,6 +21,10 @@ struct report {
     uint32_t fault_count;
     const struct usage *servers;
     uint32_t server_count;
+    const struct cluster_node *nodes; // of a local cluster
+    enum chronicle_check check;
+    const char *check_details; // the checker's lines; NULL: none
+    bool is_for_terminal;      // latencies have units; scripts get microseconds
 };
 
 double report_throughput(const struct report *report);

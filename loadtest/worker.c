@@ -63,6 +63,28 @@ uint64_t worker_counts_failed(const struct worker_counts *counts)
     return failed;
 }
 
+static bool is_lasting(uint32_t failure)
+{
+    return failure != CS_OK && !driver_result_is_outage(failure);
+}
+
+const char *worker_counts_cause(const struct worker_counts *counts, uint32_t endpoint)
+{
+    uint32_t failure = counts->endpoints[endpoint].failure;
+    if (counts->causes[endpoint].text[0] != '\0' && !is_lasting(failure)) {
+        return counts->causes[endpoint].text;
+    }
+    return failure == CS_OK ? NULL : driver_result_text(failure);
+}
+
+void worker_endpoint_note(struct worker_endpoint *endpoint, uint32_t result)
+{
+    if (endpoint->failure == CS_OK ||
+        (is_lasting(result) && !is_lasting(endpoint->failure))) {
+        endpoint->failure = result;
+    }
+}
+
 static void push_idle(struct worker *worker, uint32_t client)
 {
     worker->idle[(worker->idle_from + worker->idle_count) % worker->client_count] =
@@ -253,6 +275,23 @@ static void add(_Atomic uint64_t *counter, uint32_t count)
                           memory_order_relaxed);
 }
 
+static void count_at_endpoint(struct worker *worker,
+                              const struct client *client,
+                              uint32_t result,
+                              uint32_t count,
+                              uint64_t now)
+{
+    struct worker_endpoint *endpoint = &worker->counts.endpoints[client->endpoint];
+    endpoint->ended += count;
+    if (driver_result_is_answer(result)) {
+        endpoint->answered += now >= worker->measure_ns ? count : 0;
+    } else if (!worker->is_cut) {
+        endpoint->failed += count;
+        endpoint->failed_by_outage += driver_result_is_outage(result) ? count : 0;
+        worker_endpoint_note(endpoint, result);
+    }
+}
+
 /* Counts `count` operations of the client's message that have the same kind and result. */
 static void count_results(struct worker *worker,
                           const struct client *client,
@@ -328,6 +367,7 @@ static void finish(void *context, uint32_t index)
             operation[1].result != operation->result) {
             has_failed = has_failed || !driver_result_is_answer(operation->result);
             count_results(worker, client, operation, i + 1 - counted, now);
+            count_at_endpoint(worker, client, operation->result, i + 1 - counted, now);
             counted = i + 1;
         }
         note_revision(worker, operation);
@@ -394,6 +434,7 @@ void *worker_run(void *argument)
                                        .thread = worker->index,
                                        .clients = worker->clients,
                                        .client_count = worker->client_count,
+                                       .causes = worker->counts.causes,
                                        .context = worker,
                                        .finish = finish};
     worker->state = worker->driver->open(&setup);

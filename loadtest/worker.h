@@ -23,6 +23,14 @@ struct worker_moment {         // one interval of the measurement
     _Atomic uint64_t failed;
 };
 
+struct worker_endpoint {       // counts operations
+    uint64_t ended;            // in any way and at any time
+    uint64_t answered;         // after the warm-up
+    uint64_t failed;           // at any time
+    uint64_t failed_by_outage; // of those
+    uint32_t failure;          // the most telling result among them; CS_OK: none
+};
+
 struct worker_counts {                          // of one thread, or of all together
     struct histogram *latency[OPERATION_KINDS]; // of responses; NULL: not in the mix
     struct histogram *all;
@@ -36,6 +44,8 @@ struct worker_counts {                          // of one thread, or of all toge
     uint64_t unsent;           // open loop: due before the end and not sent by then
     uint64_t unsent_wait_ns;   // of the oldest
     _Atomic uint64_t seen;     // answered or failed, warm-up included
+    struct worker_endpoint endpoints[PLAN_ENDPOINTS_MAX];
+    struct driver_cause causes[PLAN_ENDPOINTS_MAX];
 };
 
 struct worker {
@@ -84,6 +94,10 @@ void *worker_run(void *argument);
 void worker_counts_init(struct worker_counts *counts, const struct plan *plan);
 void worker_counts_fini(struct worker_counts *counts);
 uint64_t worker_counts_failed(const struct worker_counts *counts);
+/* Why the endpoint failed, or NULL if it never did. */
+const char *worker_counts_cause(const struct worker_counts *counts, uint32_t endpoint);
+/* Keeps the first failure, unless an outage explains that but not `result`. */
+void worker_endpoint_note(struct worker_endpoint *endpoint, uint32_t result);
 
 /* From any thread or signal handler: ends the run at once. */
 void worker_interrupt_all(void);

@@ -28,6 +28,7 @@ struct lane {
     void *socket;
     void *monitor; // tells when the connection breaks
     uint32_t endpoint;
+    bool has_handshake;
     uint64_t opened_ns;
     uint64_t heard_ns; // last answer, or when it was opened
 };
@@ -68,13 +69,15 @@ static void connect_lane(struct zeromq *zeromq, struct lane *lane)
     credential_apply(&zeromq->setup.plan->curve, 0, lane->socket);
     char monitor[48];
     (void)snprintf(monitor, sizeof monitor, "inproc://monitor-%p", lane->socket);
-    const int broken = ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED;
-    CHECK(zmq_socket_monitor(lane->socket, monitor, broken) == 0);
+    const int events = ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED |
+                       ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
+    CHECK(zmq_socket_monitor(lane->socket, monitor, events) == 0);
     lane->monitor = zmq_socket(zeromq->context, ZMQ_PAIR);
     CHECK(lane->monitor != NULL);
     CHECK(zmq_connect(lane->monitor, monitor) == 0);
     CHECK(zmq_connect(lane->socket, address) ==
           0); // command_line.c has checked the address
+    lane->has_handshake = false;
     lane->opened_ns = now_ns();
     lane->heard_ns = lane->opened_ns;
 }
@@ -138,6 +141,7 @@ static void zeromq_start(void *state, uint32_t client)
                             &zeromq->setup.clients[client].operations[i], plan->prefix);
     }
     zeromq->is_under_way[client] = true;
+    zeromq->setup.clients[client].endpoint = lane->endpoint;
     // Cannot fail but by interruption: there is no high-water mark.
     while (zmq_send(lane->socket, zeromq->bytes.data, zeromq->bytes.bytes, 0) < 0 &&
            zmq_errno() == EINTR) {
@@ -152,19 +156,41 @@ static void set_timer(const struct zeromq *zeromq, uint64_t until_ns)
     (void)timerfd_settime(zeromq->timer, TFD_TIMER_ABSTIME, &when, NULL);
 }
 
+/* libzmq does not reliably tell a missing token from a port of another protocol. */
+static const char *explain_disconnection(const struct plan *plan, const struct lane *lane)
+{
+    if (lane->has_handshake) {
+        return driver_result_text(DRIVER_DISCONNECTED);
+    }
+    return plan->token[0] == '\0'
+               ? "the handshake failed: the node needs a token (--token-file), "
+                 "or this is not its client port"
+               : "the handshake failed: the node refuses the token, "
+                 "or this is not its secure client port";
+}
+
 /* A refused connection is tried again by itself: no hurry to leave it. */
-static bool has_broken(const struct lane *lane)
+static bool has_broken(const struct zeromq *zeromq, struct lane *lane)
 {
     uint8_t event[64];
-    bool is_broken = false;
+    const char *cause = NULL;
     bool is_new = now_ns() - lane->opened_ns < RECONNECT_MS * NS_PER_MS;
-    while (zmq_recv(lane->monitor, event, sizeof event, ZMQ_DONTWAIT) >= 0) {
+    while (cause == NULL &&
+           zmq_recv(lane->monitor, event, sizeof event, ZMQ_DONTWAIT) >= 0) {
         uint16_t kind = 0; // of the first of two frames; the other is an address
         memcpy(&kind, event, sizeof kind);
-        is_broken = is_broken || kind == ZMQ_EVENT_DISCONNECTED ||
-                    (kind == ZMQ_EVENT_CONNECT_RETRIED && !is_new);
+        if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+            lane->has_handshake = true;
+        } else if (kind == ZMQ_EVENT_DISCONNECTED) {
+            cause = explain_disconnection(zeromq->setup.plan, lane);
+        } else if (kind == ZMQ_EVENT_CONNECT_RETRIED && !is_new) {
+            cause = "no connection could be made; check the host and the port";
+        }
     }
-    return is_broken;
+    if (cause != NULL) {
+        driver_explain(&zeromq->setup, lane->endpoint, view_of_text(cause));
+    }
+    return cause != NULL;
 }
 
 /* The client whose message the answers are of; UINT32_MAX: of none that is under way. */
@@ -259,7 +285,7 @@ static void zeromq_wait(void *state, uint64_t until_ns)
     }
     for (uint32_t i = 0; i < zeromq->lane_count; i++) {
         if (poll_set_is_ready(&zeromq->set, zeromq->lane_count + i) &&
-            has_broken(&zeromq->lanes[i])) {
+            has_broken(zeromq, &zeromq->lanes[i])) {
             reopen_lane(zeromq, &zeromq->lanes[i]);
             return; // the set is another one: what else is ready comes with the next wait
         }

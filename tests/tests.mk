@@ -276,7 +276,7 @@ system-full: $(LIBCONSENS) released ## the system tests that need root, other to
 system-slow: ## the slow system tests whose behaviour quicker ones cover
 	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(SLOW_TESTS)
 
-ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=GLOB chooses files, NAMED=REGEX tests
+ui: deps-ui program $(LOADTEST) ## the web page in Chromium, on real nodes; ONLY=GLOB chooses files, NAMED=REGEX tests
 	@CONSENS=$(PROGRAM) tests/ui/run.sh test $(or $(call chosen,tests/ui/test_%.mjs),$(error no file matches ONLY))
 
 FLOOD_SECONDS ?= 6

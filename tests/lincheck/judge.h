@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #define JUDGE_STEPS_DEFAULT UINT64_C(20000000) // of one key
 
@@ -24,7 +25,7 @@ struct judge_ways {
     uint64_t steps;
 };
 
-/* Prints to standard output; why a file cannot be read (lines.h has the format) to error. */
-enum judge_verdict judge_file(const char *path, const struct judge_ways *ways);
+/* Prints to `out`; why a file cannot be read (lines.h has the format) to standard error. */
+enum judge_verdict judge_file(FILE *out, const char *path, const struct judge_ways *ways);
 
 #endif
