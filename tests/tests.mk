@@ -385,9 +385,10 @@ circles: $(OBJECTS) ## do more than three files outside the core call each other
 purity: $(OBJECTS) ## does the core call anything but mem* and the CHECK handler?
 	@tests/tools/purity.sh $(filter $(B)/src/paxos/% $(B)/src/start/table.o,$(OBJECTS))
 
-tidy: ## sizes, banned calls, tabs, threads named, known rules, mutants that apply, ignored fields, docs
+tidy: ## sizes, banned calls, tabs, threads named, known rules, mutants that apply, ignored fields, docs, advice
 	@tests/tools/etcd_fields.py
 	@tests/tools/docs.py
+	@tests/tools/advice.py
 	@tests/tools/tidy.sh $(C_FILES); code=$$?; \
 	    awk -f tests/tools/plant.awk $(wildcard tests/mutants/*.txt) && exit $$code
 

@@ -284,7 +284,7 @@ static enum engine_exit handle_lost_snapshot(const struct engine *engine,
         bool is_missing = file->status == WAL_UNUSABLE;
         (void)error_set(out_error, "%s. %s%s", file->why.text,
                         is_missing ? "If it was moved, put it back. " : "",
-                        WAL_KEEP_DIRECTORY_ALONE);
+                        WAL_KEEP_DIRECTORY);
         return ENGINE_EXIT_DAMAGED;
     }
     log_line(LOG_LEVEL_WARN, "event=snapshot_lost slot=%llu text=\"%s\"",

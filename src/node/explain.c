@@ -72,10 +72,10 @@ void explain_unrepairable(const struct engine *engine, struct error *out)
     (void)error_set(
         out,
         "log-%010llu in %s is damaged at offset %llu: slots %llu to %llu are lost, and "
-        "this node has no peers to repair them from. %s",
+        "this node has no peers to repair them from. Keep its files, and " WAL_RESCUE,
         (unsigned long long)damages[0].segment, engine->settings->data_directory,
         (unsigned long long)damages[0].from_bytes, (unsigned long long)faults[0].first,
-        (unsigned long long)faults[0].last, WAL_KEEP_DIRECTORY_ALONE);
+        (unsigned long long)faults[0].last);
 }
 
 void explain_lost_in_replay(const struct engine *engine, cs_slot slot, struct error *out)
@@ -158,29 +158,28 @@ static const char *const HALTS[] = {
 [PAXOS_HALT_WIPED] =
     "the data directory of {node} ({directory}) is empty, but {peer} belongs to a "
     "cluster that exists already. Check that the disk is mounted and the path is "
-    "correct. If the data is lost, or the node is new, start {node} with {flag} to copy"
-    " it from the other nodes. Never put a backup there. The other nodes continue "
-    "without {node} as long as they have a quorum. If a majority of the disks are lost,"
-    " run consens recover on a node that still has its data",
+    "correct. If the data is lost, or the node is new, start {node} with {flag} to "
+    "copy it from the other nodes. Never put a backup there. The other nodes continue "
+    "without {node} as long as they have a quorum. If a majority of the disks are "
+    "lost, run consens recover FILE on each node that still has its data",
 [PAXOS_HALT_LOST] =
-    "slots {lost} of the log are damaged in the data directory of {node} ({directory}),"
-    " and no other node has a copy of them. Acknowledged writes may be lost, so {node} "
-    "stops. Keep the data directories of all nodes unchanged, and never replace one "
-    "with an older copy, which could lose more writes. To continue without these "
-    "writes, run consens recover --partial on each node: it writes a backup of the "
-    "remaining data",
+    "slots {lost} of the log are damaged in the data directory of {node} "
+    "({directory}), and no other node has a copy of them. Acknowledged writes may be "
+    "lost, so {node} stops. Keep the data directories of all nodes unchanged, and "
+    "never replace one with an older copy, which could lose more writes. To continue, "
+    "stop each node, and " WAL_RESCUE,
 [PAXOS_HALT_RESEATED] =
     "{node} restarts to join with the member index {seat}",
 [PAXOS_HALT_CALLED] =
     "{node} runs as a cluster of one, but nodes of another cluster know it as their "
-    "member: its data directory ({directory}) is an old copy, or was created after the "
-    "disk was lost. Writes that {node} has acknowledged since then exist only there; "
-    "consens recover saves them as a backup. To return to the cluster, move the "
-    "directory aside or delete the volume, which loses those writes, and start with "
-    "--join=URL or with CONSENS_JOIN=1 and all members in CONSENS_NODES. To stay alone,"
-    " first run consens member rm {node} in the other cluster. If this was its only "
-    "voter, put the original directory back, or run consens recover --force on a "
-    "learner or replica",
+    "member: it has taken that member's address, or its data directory ({directory}) "
+    "is an old copy or was created after the disk was lost. Its own writes exist only "
+    "there; consens recover FILE saves them. To stay alone, correct the address, or "
+    "run consens member rm {node} in the other cluster. To join that cluster, which "
+    "loses those writes, move the directory aside or delete the volume, and start with "
+    "--join=URL or with CONSENS_JOIN=1 and all members in CONSENS_NODES. If this was "
+    "its only voter, put the original directory back, or run consens recover FILE on "
+    "each learner and replica",
 [PAXOS_HALT_STATE] =
     "this node's state is corrupted in memory, which indicates faulty memory or a "
     "faulty processor. The corrupted state was not written to disk. Restart the node; "
@@ -192,13 +191,15 @@ static const char *const HALTS[] = {
     "then start {node} with --join on an empty data directory or a new volume. The "
     "other nodes have all acknowledged writes",
 [PAXOS_HALT_DIVERGED] =
-    "the decided logs of {node} and {peer} differ, which must never happen. {node} "
-    "stops to avoid serving wrong data. Keep the data directories of all nodes "
-    "unchanged and report this as a bug",
+    "the decided logs of {node} and {peer} differ, so {node} stops. Disks have lost "
+    "synced writes or were rolled back; if not, report this as a bug. Keep all data "
+    "directories, because each may have writes that the others lack. Stop all nodes, "
+    "run consens recover FILE on each, and compare the output of consens export --from "
+    "FILE",
 [PAXOS_HALT_REMOVED] = HALTED_REMOVED
-    "{node} is no longer a member of its cluster, and stops. Its data directory "
-    "{directory} is not needed any more. To join again, move it aside or delete the "
-    "volume, and start the node with --join=URL",
+    "{node} is no longer a member of its cluster, and stops. While that cluster "
+    "serves, the data directory {directory} is not needed. To join again, move it "
+    "aside or delete the volume, and start the node with --join=URL",
 [PAXOS_HALT_REPLACED] = STALE(
     "another directory has taken its place in the cluster. If this is the old machine "
     "of a node that was moved, shut it down"),

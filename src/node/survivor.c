@@ -169,7 +169,8 @@ int survivor_read_locked(const struct files *files,
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error,
                         "the data directory %s cannot be recovered: %s Use the "
-                        "directory of another node, or restore a backup%s",
+                        "directory of another node, or restore a backup, which loses "
+                        "the later writes%s",
                         directory, why.text,
                         code == ENGINE_EXIT_DAMAGED
                             ? ". A file snapshot-N in a data directory is a backup of "

@@ -3,6 +3,15 @@
 #include <string.h>
 
 // clang-format off
+// Neither of two clusters is the newer one, so only their keys can be compared.
+#define GIVE_UP                                                                          \
+    "Each may have writes that the other lacks: back up both, and compare the output "   \
+    "of consens export --from FILE. To give one up with its writes, stop its nodes, "    \
+    "move their directories aside, and join them to the other (recovery.md)"
+#define UNRELATED                                                                        \
+    "If the clusters are unrelated, an address was reused: correct it, and change no "   \
+    "data. Otherwise one has replaced the other. " GIVE_UP
+
 static const struct {
     enum engine_exit code;
     const char *text;
@@ -49,18 +58,18 @@ static const struct {
     "holds"},
 [WHY_SMALLER_RECOVERY] = {ENGINE_EXIT_DAMAGED,
     "server/recover has taken effect twice. The other recovered cluster has more "
-    "members, so this node serves no more. Its data is unchanged, and may hold writes "
-    "that the other cluster lacks; consens recover FILE saves it. To join that cluster, "
-    "start this node with an empty directory. To keep this one instead, stop the "
-    "other's nodes and delete {directory}/recovered-twice"},
+    "members, so this node serves no more. Each side may hold writes that the other "
+    "lacks; consens recover FILE saves them. To join that cluster, start this node "
+    "with an empty directory. To keep this one instead, stop the other's nodes and "
+    "delete {directory}/recovered-twice"},
 [WHY_RESTORED_JOINS] = {ENGINE_EXIT_DAMAGED,
     "the data directory {directory} holds a restored backup, which begins a new "
     "cluster. If that cluster already runs, join it with an empty directory. Otherwise "
     "omit --join"},
 [WHY_OTHER_CLUSTER] = {ENGINE_EXIT_DAMAGED,
-    "the data directory {directory} belongs to another cluster than {url}. To keep this "
-    "node in its cluster, omit --join. To join the other one, choose an empty directory "
-    "with --data, or move this one aside"},
+    "the data directory {directory} belongs to another cluster than {url}. To keep "
+    "this node in its cluster, omit --join. To join the other one without this data, "
+    "choose an empty directory with --data, or move this one aside"},
 [WHY_OUT_OF_TOUCH] = {ENGINE_EXIT_DAMAGED,
     "all members that the data directory {directory} knows have left the cluster at "
     "{url}, and the present ones do not call this address. If this node has moved, "
@@ -81,24 +90,20 @@ static const struct {
     "mistake, stop the new cluster's nodes, delete {directory}/replaced on each old node "
     "that has it, and restart those. Otherwise move {directory} aside, and {join}"},
 [WHY_BESIDE_SUCCESSOR] = {.text =
-    "two clusters serve: this one, and its recovery {other} at a member's address. Both "
-    "may have accepted writes. Stop the nodes of the one that you give up, and start "
-    "them with empty directories"},
+    "two clusters serve: this one, and its recovery {other} at a member's address. "
+    GIVE_UP},
 [WHY_BESIDE_PREDECESSOR] = {.text =
     "two clusters serve: this one, and the cluster {other} that it was recovered from. "
-    "Both may have accepted writes. Stop the nodes of the one that you give up, and "
-    "start them with empty directories"},
+    GIVE_UP},
 [WHY_BESIDE_OTHER] = {.text =
-    "another cluster ({other}) responds at a member's address. If it has replaced this "
-    "one, stop this one's nodes. Otherwise stop that node, or correct the address"},
+    "another cluster ({other}) responds at a member's address. " UNRELATED},
 [WHY_CALLED] = {.text =
-    "a member of another cluster ({other}) calls this node by its name, and may have "
-    "newer data. To go on with that data, stop the nodes of this cluster, move their "
-    "directories aside, and follow that member's status. Otherwise stop that member"},
+    "a member of another cluster ({other}) calls this node by its name. " UNRELATED},
 [WHY_DROPPED_BY_COPY] = {.text =
-    "the only voter runs on a copy of its directory, and has dropped this node, which it "
-    "did not hear at its start. If that copy is old, stop this node and save its data "
-    "with consens recover FILE. To return, move {directory} aside, and {join}"},
+    "the only voter runs on a copy of its directory, and has dropped this node, which "
+    "it did not hear at its start. This node may have writes that the copy lacks: stop "
+    "it, and save them with consens recover FILE. To return without them, move "
+    "{directory} aside, and {join}"},
 [WHY_EMPTY_ADOPTS] = {.text =
     "the data directory {directory} is empty, so there is nothing to adopt, and no "
     "cluster forms. Put the copy there and restart the node. To begin empty, restart it "
@@ -119,8 +124,7 @@ static const struct {
     "new cluster soon"},
 [WHY_RECOVER_BESIDE_QUORUM] = {.text =
     "server/recover = {recover} has begun a new cluster, although the old one has a "
-    "quorum, or has had one since. Both may have accepted writes. Stop the nodes of the "
-    "one that you give up, and start them with empty directories"},
+    "quorum, or has had one since. " GIVE_UP},
 [WHY_RECOVER_NO_MEMBER] = {.text =
     "server/recover = {recover} has no effect: no member is named {survivor}. Correct "
     "or remove the setting"},
@@ -148,8 +152,7 @@ static const struct {
     "server/recover = {recover} takes effect within 15 s, unless a quorum responds"},
 [WHY_RECOVER_TWICE] = {.text =
     "server/recover = {recover} has taken effect twice: a second recovered cluster "
-    "runs. Both may have accepted writes. Stop the nodes of the one that you give up, "
-    "and start them with empty directories"},
+    "runs. " GIVE_UP},
 [WHY_RECOVER_DONE] = {.text =
     "server/recover = {recover} has taken effect: this is the recovered cluster. Remove "
     "the setting (CONSENS_RECOVER)"},

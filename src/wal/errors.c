@@ -33,8 +33,5 @@ enum wal_status wal_fail(struct wal *wal, const char *action, const char *name, 
 
 const char *wal_advice(const struct wal *wal)
 {
-    if (wal->is_inspected) {
-        return "Nothing was changed.";
-    }
-    return wal_is_alone(wal) ? WAL_KEEP_DIRECTORY_ALONE : WAL_KEEP_DIRECTORY;
+    return wal->is_inspected ? "Nothing was changed." : WAL_KEEP_DIRECTORY;
 }

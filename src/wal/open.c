@@ -40,13 +40,9 @@ static enum wal_status check_no_gap(struct wal *wal, const struct catalog *catal
         wal, WAL_AMNESIA,
         "log-%010" PRIu64
         " is missing from the data directory, but later log files exist and all of "
-        "them are needed. Nothing was changed. Move the file back, or copy it from a "
-        "backup of this node that also has log-%010" PRIu64 ".%s",
-        missing, missing + 1,
-        wal_is_alone(wal) || wal->is_inspected
-            ? ""
-            : " If it is lost, keep this directory and start with --join on an empty "
-              "one.");
+        "them are needed. If you can, move the file back, or copy it from a "
+        "backup of this node that also has log-%010" PRIu64 ". %s",
+        missing, missing + 1, wal_advice(wal));
 }
 
 /* ---- the superblock ---------------------------------------------------------------- */

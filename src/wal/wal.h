@@ -58,17 +58,16 @@ struct wal_settings {
 
 /*
  * Advice appended to the messages that refuse a start. Following it must not lose data: an older
- * copy lacks the promises and acknowledgements that the node made since.
+ * copy lacks the promises and acknowledgements that the node made since. A damaged directory may
+ * not know its members, so one text serves single nodes and clusters.
  */
+#define WAL_RESCUE                                                                       \
+    "run consens recover FILE --partial to save what precedes the damage. "              \
+    "Later writes are lost"
 #define WAL_KEEP_DIRECTORY                                                               \
-    "Nothing was changed. Keep this directory, and never replace it with an older "      \
-    "copy: that could lose writes. To repair this node, start it with --join on an "     \
-    "empty directory: it then receives the data from a majority of the nodes."
-#define WAL_KEEP_DIRECTORY_ALONE                                                         \
-    "Nothing was changed. Keep this directory: it still holds the rest of the data. "    \
-    "To continue without it, move it aside and restore a backup (consens snapshot "      \
-    "restore); writes made after the backup will be missing. If other nodes have "       \
-    "joined since, use --join instead."
+    "Keep this directory, and never replace it with an older copy. If other nodes "      \
+    "still serve, start this one with --join=URL on an empty directory. "                \
+    "Otherwise, on each node, " WAL_RESCUE "."
 
 struct wal;
 

@@ -25,7 +25,7 @@ for i in "${lost[@]}"; do
     rm -r "d/n$i"
     begin "$i" --join
 done
-advice="too few voters.*consens recover FILE.* on n$kept:"
+advice="too few voters.*consens recover FILE.* on n$kept and"
 says "the survivor names the command" "$kept" "$advice"
 says "in its warnings, too" "$kept" "$advice" status
 says "so does a learner" "${lost[0]}" "$advice"

@@ -221,7 +221,7 @@ static void an_end_that_nobody_remembers_is_refused(void **state)
             assert_non_null(strstr(fixture->recovery.message, "log-0000000001"));
             assert_non_null(strstr(fixture->recovery.message, "offset 8192"));
             assert_non_null(strstr(fixture->recovery.message, "no other node"));
-            assert_non_null(strstr(fixture->recovery.message, "will be missing."));
+            assert_non_null(strstr(fixture->recovery.message, WAL_KEEP_DIRECTORY));
         }
         fixture->settings.is_alone = behind == 0;
         log_fixture_open(fixture);

@@ -140,7 +140,7 @@ static void an_only_voter_does_not_go_on_without_its_end(void **state)
     assert_true(sim_disk_remove(fixture->disk, "log-0000000002"));
     assert_int_equal(log_fixture_try_open(fixture), WAL_AMNESIA);
     assert_non_null(strstr(fixture->recovery.message, "in log-0000000002"));
-    assert_non_null(strstr(fixture->recovery.message, "use --join instead."));
+    assert_non_null(strstr(fixture->recovery.message, WAL_KEEP_DIRECTORY));
     fixture->settings.name =
         TWIN_FIRST_NAME; // a replica, even if its settings list no peer
     fixture->settings.is_alone = true;

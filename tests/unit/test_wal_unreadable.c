@@ -225,8 +225,7 @@ static void other_errors_are_refused_with_the_place(void **state)
     sim_disk_fail_next(fixture->disk, SIM_DISK_READ, 1, ENXIO); // 0: the superblock
     assert_int_equal(log_fixture_try_open(fixture), WAL_DAMAGED);
     assert_non_null(strstr(fixture->recovery.message, "log-0000000001 cannot be read"));
-    assert_non_null(strstr(fixture->recovery.message, "Keep this directory"));
-    assert_non_null(strstr(fixture->recovery.message, "the nodes.")); // to its end
+    assert_non_null(strstr(fixture->recovery.message, WAL_KEEP_DIRECTORY));
     assert_int_equal(assert_recovers(fixture), 0);
 }
 

@@ -398,7 +398,8 @@ static int check_damage(const struct recovery *recovery, struct error *out_error
     }
     (void)error_set(out_error,
                     "the log in %s is incomplete: %s. No file was written. Use the "
-                    "directory of another node, or restore a backup",
+                    "directory of another node, or restore a backup, which loses the "
+                    "later writes",
                     recovery->settings.data_directory, survivor->damage.text);
     if (has_slots) {
         error_add(out_error,

@@ -214,12 +214,13 @@ static void add_forming_steps(const struct replica *replica,
     }
     if (survey->is_begun) {
         error_add(out,
-                  ". It started to form with other directories. To start over, stop all "
-                  "nodes, move their data aside, and restore or start them");
+                  ". It started to form with other directories. To give up their data "
+                  "and start over, stop all nodes, move their data aside, and restore "
+                  "or start them");
         return;
     }
     if (survey->is_restored || survey->seats[RESTORED] != 0) {
-        advice_add_seats(replica, ". To continue, stop ",
+        advice_add_seats(replica, ". To give up later writes, stop ",
                          survey->is_restored ? mismatched : survey->own,
                          ", move the data aside and restore there", out);
     }
@@ -237,9 +238,9 @@ static bool add_waiting_founder(const struct replica *replica, struct error *out
         return false;
     }
     error_add(out,
-              "no cluster forms: all directories are empty, and %s is waiting to join an "
-              "earlier cluster. Restore all nodes from a backup, or restart %s without "
-              "--join to form an empty cluster",
+              "no cluster forms: all directories are empty, and %s is waiting to join "
+              "an earlier cluster. If no node has its data, restore all from a backup, "
+              "or restart %s without --join to form an empty cluster",
               replica_name(replica, 0), replica_name(replica, 0));
     return true;
 }
@@ -279,6 +280,13 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
               replica_own_name(replica), field_format_id(config->cluster_id).text);
 }
 
+static void add_restore_step(const struct survey *survey, struct error *out)
+{
+    if (survey->seats[RESTORED] != 0) {
+        error_add(out, ". To give up later writes, restore the other nodes too");
+    }
+}
+
 static void add_recovery_steps(const struct replica *replica,
                                const struct survey *survey,
                                struct error *out)
@@ -297,13 +305,11 @@ static void add_recovery_steps(const struct replica *replica,
                   "first start it once without it");
         return;
     }
-    if (survey->seats[RESTORED] != 0) {
-        error_add(out, ". To finish a restore, restore the other nodes too");
-    }
+    add_restore_step(survey, out);
     error_add(out, ". If the missing data is permanently lost, stop all nodes and run "
                    "`consens recover FILE --config CONFIG --node NAME`");
-    advice_add_seats(replica, " on ", survivors, "", out);
-    error_add(out, ": it writes a backup to restore");
+    advice_add_seats(replica, " on ", survivors, " and", out);
+    error_add(out, " on any other node with data");
 }
 
 /* The two sides of a cluster whose only voter has founded another one (Z8). */
@@ -313,10 +319,9 @@ static bool add_stranded(const struct replica *replica, struct error *out)
     if (stranded_is_own_state(replica)) {
         error_add(out, "%s holds the data of an earlier cluster, whose only voter", own);
         advice_add_seats(replica, " ", replica_view(replica)->voters,
-                         " now serves another. To join that one, delete this node's "
-                         "volume or directory, which loses the earlier data, and start "
-                         "it with --join. To save the data first, stop it and run "
-                         "`consens recover FILE`",
+                         " now serves another. Stop this node, and save its data with "
+                         "`consens recover FILE`. To join the other cluster without "
+                         "that data, start it with --join on an empty directory",
                          out);
         return true;
     }
@@ -325,9 +330,8 @@ static bool add_stranded(const struct replica *replica, struct error *out)
     }
     error_add(out,
               "nodes that hold the data of an earlier cluster call %s, which was their "
-              "only voter and has lost that data. They are no members, and wait. Delete "
-              "their volumes or directories to let them join; to save the earlier data "
-              "first, run `consens recover FILE` on one of them",
+              "only voter and has lost that data. They are no members, and wait. Their "
+              "status says how to save that data",
               own);
     return true;
 }
@@ -354,11 +358,11 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
     error_add(out, "not all nodes belong to the cluster of %s",
               replica_own_name(replica));
     add_findings(replica, survey, out);
-    advice_add_seats(replica, ". To keep this cluster, start ", foreign,
+    // A node of another cluster may be a stranger, or have writes of its own (Z16).
+    advice_add_seats(replica, ". To keep this cluster, start ",
+                     foreign & ~survey->seats[OTHER_CLUSTER],
                      " with --join on an empty directory", out);
-    if (survey->seats[RESTORED] != 0) {
-        error_add(out, ". To form a new cluster, restore the other nodes too");
-    }
+    add_restore_step(survey, out);
     return true;
 }
 

@@ -42,8 +42,7 @@ bool readmission_add(const struct replica *replica, struct error *out)
     error_add(out, "Another cluster responds at the members' addresses: its id is ");
     error_add(out, "%s, not %s", field_format_id(foreign).text,
               field_format_id(returning->former).text);
-    error_add(out, ". To join that one, stop this node, move its data directory aside or "
-                   "delete its volume, and start it with --join. If the members have "
-                   "lost their data, consens recover saves this node's");
+    error_add(out, ". Save this node's data with consens recover FILE. To join that "
+                   "cluster without it, start with --join on an empty directory");
     return true;
 }
