@@ -1,5 +1,6 @@
 #include "loadtest/driver.h"
 
+#include "base/text.h"
 #include "loadtest/words.h"
 
 #include <stdio.h>
@@ -69,11 +70,7 @@ void driver_explain(const struct driver_setup *setup,
                     uint32_t endpoint,
                     struct cs_view text)
 {
-    char *to = setup->causes[endpoint].text;
-    for (size_t i = 0; i < text.bytes && i + 1 < DRIVER_CAUSE_BYTES; i++) {
-        *to++ = (char)(text.data[i] >= ' ' && text.data[i] <= '~' ? text.data[i] : '?');
-    }
-    *to = '\0';
+    text_copy_printable(text, setup->causes[endpoint].text, DRIVER_CAUSE_BYTES);
 }
 
 void driver_explain_errno(const struct driver_setup *setup, uint32_t endpoint, int error)

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/plural.h"
+#include "base/text.h"
 #include "etcd/file/import.h"
 #include "etcd/file/native.h"
 #include "etcd/file/snapshot.h"
@@ -109,6 +110,22 @@ static bool open_etcd(const struct backup_source *source,
            (survey->has_hash || accept_database(source, bolt));
 }
 
+static void
+explain_unfit(const char *path, const struct survey *survey, struct error *out)
+{
+    const struct misfit *first = &survey->misfits[0];
+    (void)error_set(out, "%s cannot be restored: %s", path,
+                    plural_of(survey->misfit_count, "obstacle").text);
+    if (first->kind == MISFIT_KEY || first->kind == MISFIT_VALUE) {
+        char key[SURVEY_EXCERPT_BYTES + 1];
+        text_copy_printable(excerpt_view(&first->key), key, sizeof key);
+        error_add(out, "; the %s \"%s%s\" has %llu bytes, and the limit is %llu",
+                  first->kind == MISFIT_KEY ? "key" : "value of", key,
+                  first->key.bytes > SURVEY_EXCERPT_BYTES ? "..." : "",
+                  (unsigned long long)first->amount, (unsigned long long)first->limit);
+    }
+}
+
 static int close_etcd(const char *path,
                       const struct bolt *bolt,
                       struct backup *backup,
@@ -128,8 +145,7 @@ static int close_etcd(const char *path,
         return ENGINE_EXIT_DAMAGED;
     }
     if (backup->survey->misfit_count > 0) {
-        (void)error_set(out_error, "%s cannot be restored with these settings: %s", path,
-                        plural_of(backup->survey->misfit_count, "obstacle").text);
+        explain_unfit(path, backup->survey, out_error);
         return BACKUP_UNFIT;
     }
     return ENGINE_EXIT_OK;
