@@ -57,8 +57,8 @@ groups:
             {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
             cannot lose another node.
           description: >-
-            One more failure will make the cluster unavailable. Restart no healthy node; repair, replace or remove the
-            members that "consens status" lists as neither leader nor follower.
+            One more failure will make the cluster unavailable. Restart no healthy node; repair the members or links
+            that "consens status" names.
 
       - alert: ConsensPeerUnreachable
         expr: count by (namespace, job, cluster, peer) (consens_peer_heard == 0)
@@ -70,6 +70,29 @@ groups:
             cannot reach {{ $labels.peer }}.
           description: >-
             Check that the member runs, and that its peer port is open to all other nodes.
+
+      - alert: ConsensLinkFailed
+        expr: max by (namespace, job, cluster, member, peer) (consens_link_failed) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The link between {{ $labels.member }} and {{ $labels.peer }} of
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }} fails.
+          description: >-
+            Both members run. Check the addresses, firewalls and MTU between their peer ports, in both directions.
+
+      # A node that hears only one other cannot tell whose clock is wrong, so all nodes must agree.
+      - alert: ConsensClockOutOfSync
+        expr: min by (namespace, job, cluster, member) (consens_member_clock_skew_seconds) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The clock of {{ $labels.member }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            differs from the others by {{ $value | humanizeDuration }}.
+          description: >-
+            Logins and certificates may be refused. Check the time service (NTP) of that machine.
 
       # Only the leader's value is current, and only while it is in contact with the peer.
       - alert: ConsensPeerLagging
@@ -94,6 +117,18 @@ groups:
           summary: '{{ or $labels.pod $labels.instance }} reports a problem.'
           description: >-
             Run "consens status" for this node, or read its /-/status. Each warning says what to do.
+
+      # It adds the kind to ConsensWarnings, and also covers a member that Prometheus cannot scrape.
+      - alert: ConsensMemberWarns
+        expr: max by (namespace, job, cluster, member, kind) (consens_member_warning)
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: >-
+            {{ $labels.member }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            warns of: {{ $labels.kind }}.
+          description: >-
+            Run "consens status --node {{ $labels.member }}". Each warning says what to do.
 
   - name: consens-capacity
     rules:
@@ -167,6 +202,16 @@ groups:
           description: >-
             The label "code" of consens_requests_total and consens_http_refusals_total gives the cause. For
             "overloaded", reduce the number of concurrent requests; for the others, read the node's /-/status.
+
+      - alert: ConsensBrakeSet
+        expr: max by (namespace, job, cluster) (consens_brakes) > 0
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }} limits a caller's requests.
+          description: >-
+            "consens top" shows the brake, and "consens brake CALLER off" removes it.
 
   - name: consens-security
     rules:

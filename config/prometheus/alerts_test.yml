@@ -87,6 +87,28 @@ tests:
         exp_samples:
           - {labels: '{alertname="ConsensNoFailureTolerated", job="consens-a"}', value: 1}
 
+  - name: a failed link, a wrong clock, a member's warning and a brake alert once, whichever nodes report them
+    interval: 1m
+    input_series:
+      - {series: 'consens_link_failed{job="kv", instance="n1", member="n2", peer="n3"}', values: 1+0x15}
+      - {series: 'consens_link_failed{job="kv", instance="n2", member="n2", peer="n3"}', values: 1+0x15}
+      - {series: 'consens_link_failed{job="kv", instance="n1", member="n1", peer="n3"}', values: 0+0x15}
+      - {series: 'consens_member_clock_skew_seconds{job="kv", instance="n1", member="n1"}', values: 60+0x15}
+      - {series: 'consens_member_clock_skew_seconds{job="kv", instance="n1", member="n2"}', values: 0+0x15}
+      - {series: 'consens_member_clock_skew_seconds{job="kv", instance="n2", member="n1"}', values: 60+0x15}
+      - {series: 'consens_member_clock_skew_seconds{job="kv", instance="n2", member="n2"}', values: 60+0x15}
+      - {series: 'consens_member_warning{job="kv", instance="n1", member="n3", kind="secret"}', values: 1+0x15}
+      - {series: 'consens_brakes{job="kv", instance="n1"}', values: 1+0x15}
+      - {series: 'consens_brakes{job="other", instance="n1"}', values: 0+0x15}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConsensLinkFailed", job="kv", member="n2", peer="n3"}', value: 1}
+          - {labels: '{alertname="ConsensClockOutOfSync", job="kv", member="n1"}', value: 1}
+          - {labels: '{alertname="ConsensMemberWarns", job="kv", member="n3", kind="secret"}', value: 1}
+          - {labels: '{alertname="ConsensBrakeSet", job="kv"}', value: 1}
+
   - name: an unreachable peer alerts once, and not its namesake in another cluster
     interval: 1m
     input_series:

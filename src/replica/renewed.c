@@ -53,10 +53,15 @@ void renewed_maybe_send(struct replica *replica, const struct slot_run *run)
     buffer_fini(&result);
 }
 
+bool replica_can_send_note(const struct replica *replica, uint32_t seat)
+{
+    return replica->halt == PAXOS_HALT_NONE && mask_has(replica->view.peers, seat) &&
+           paxos_member_of(replica->core, seat).level >= LEVEL_RENEWED;
+}
+
 bool replica_send_note(struct replica *replica, const struct peer_note *note)
 {
-    if (!mask_has(replica->view.peers, note->seat) ||
-        paxos_member_of(replica->core, note->seat).level < LEVEL_RENEWED) {
+    if (!replica_can_send_note(replica, note->seat)) {
         return false;
     }
     const struct wire_renewed frame = {

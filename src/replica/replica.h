@@ -196,7 +196,8 @@ bool replica_flush_slots(struct replica *replica, uint64_t now_ms);
 void replica_ask_barrier(struct replica *replica);
 /* Proposes or forwards the submitted writes. Without a quorum it refuses them. */
 void replica_flush_writes(struct replica *replica);
-/* False: the peer is too old for the frame. Release 0.6.0 ignores a question. */
+/* False: the peer is too old for the frame. Release 0.6.0 takes a note, but ignores it. */
+bool replica_can_send_note(const struct replica *replica, uint32_t seat);
 bool replica_send_note(struct replica *replica, const struct peer_note *note);
 /* Transfers leadership, or asks the leader to. The request may be lost. */
 void replica_hand_over(struct replica *replica, uint32_t seat);

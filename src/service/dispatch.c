@@ -19,11 +19,33 @@ static void describe(const struct service *service, struct security_figures *out
     out->usage = &service->responder.usage;
 }
 
-uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out)
+static uint32_t collect_warnings(const struct service *service, struct cs_buffer *out)
 {
     struct security_figures figures = {0};
     describe(service, &figures);
     return warnings_collect(service->replica, &service->settings, &figures, out);
+}
+
+uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out)
+{
+    struct overview overview;
+    struct error clocks;
+    uint32_t count = collect_warnings(service, out);
+    overview_take(&service->peer_reports, (struct cs_view){0}, true, &overview);
+    if (!overview_explain_clocks(&overview, &clocks)) {
+        return count;
+    }
+    buffer_append(out, "clock", sizeof "clock");
+    buffer_append(out, clocks.text, strlen(clocks.text) + 1);
+    return count + 1;
+}
+
+void dispatch_report_to_peers(struct service *service)
+{
+    struct cs_buffer warnings = {0};
+    (void)collect_warnings(service, &warnings);
+    peer_reports_send(&service->peer_reports, view_of_buffer(&warnings));
+    buffer_fini(&warnings);
 }
 
 void service_blame(const struct service *service,
@@ -46,8 +68,16 @@ static void serve_local(struct service *service,
                         const struct request *request)
 {
     struct security_figures figures = {0};
+    const struct user *user = callers_user_of(&service->callers, &from->identity);
+    struct cs_buffer warnings = {0};
+    uint32_t warning_count = 0;
+    struct overview overview = {0};
     if (op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
         describe(service, &figures);
+        warning_count =
+            warnings_collect(service->replica, &service->settings, &figures, &warnings);
+        overview_take(&service->peer_reports, view_of_buffer(&warnings), user != NULL,
+                      &overview);
     }
     const struct status_facts facts = {
         .misses = &service->responder.misses,
@@ -55,7 +85,11 @@ static void serve_local(struct service *service,
         .settings = &service->settings,
         .figures = &figures,
         .callers = &service->callers,
-        .user = callers_user_of(&service->callers, &from->identity),
+        .user = user,
+        .overview = &overview,
+        .warnings = view_of_buffer(&warnings),
+        .warning_count = warning_count,
+        .brakes = service->brakes.count,
         .requests_waiting = service->responder.waiters.count,
         .watches = service->watches.count,
         .anonymous_open =
@@ -75,6 +109,7 @@ static void serve_local(struct service *service,
     struct response response = response_of(status, view_of_buffer(&text));
     responder_send(&service->responder, from, &response);
     buffer_fini(&text);
+    buffer_fini(&warnings);
 }
 
 static void serve_cluster(struct service *service, const struct requester *from)

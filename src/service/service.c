@@ -134,7 +134,12 @@ static void change_judged(void *context, const struct paxos_change *change)
 
 static void note_received(void *context, const struct peer_note *note)
 {
-    inquiries_receive(&((struct service *)context)->inquiries, note);
+    struct service *service = context;
+    if (note->is_answer && note->id == PEER_REPORTS_NOTE_ID) {
+        peer_reports_receive(&service->peer_reports, note);
+    } else {
+        inquiries_receive(&service->inquiries, note);
+    }
 }
 
 /* ---- start and end ---- */
@@ -248,6 +253,9 @@ struct service *service_new(struct replica *replica,
     service->inquiries.responder = &service->responder;
     service->inquiries.brakes = &service->brakes;
     service->inquiries.last_id = service->responder.waiters.last_id;
+    service->peer_reports.replica = replica;
+    service->peer_reports.settings = &service->settings;
+    service->peer_reports.wall_us = callbacks->wall_us;
     connect_parts(service);
     const struct replica_observer observer = {
         .context = service,
@@ -451,6 +459,9 @@ void service_flush(struct service *service, uint64_t now_ms)
     handover_flush(&service->handovers);
     member_changes_flush(&service->changes);
     replica_flush_background(replica, is_busy(service));
+    if (peer_reports_is_due(&service->peer_reports)) {
+        dispatch_report_to_peers(service);
+    }
     if (is_revision_complete(replica)) {
         watches_flush(&service->watches);
         bursts_flush(&service->watches);
@@ -476,6 +487,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = smaller(next_ms, announcer_next_ms(&service->announcer));
     next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));
     next_ms = smaller(next_ms, member_changes_next_ms(&service->changes));
+    next_ms = smaller(next_ms, peer_reports_next_ms(&service->peer_reports));
     next_ms = smaller(next_ms, undo_next_ms(&service->undo));
     next_ms = smaller(next_ms, long_polls_next_ms(&service->polls));
     next_ms = smaller(next_ms, waiters_next_deadline(waiters));

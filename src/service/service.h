@@ -159,7 +159,10 @@ bool service_serves_etcd(const struct service *service);
 /* The last slot that this or an earlier run can have shown to etcd's clients; 0: unknown. */
 cs_slot service_shown_slot(const struct service *service);
 
-/* Appends the name and the text of each warning of the status, with NULs. Returns their number. */
+/*
+ * For the log: appends the name and the text of each warning of the status, and of its finding on
+ * clocks, with NULs. Returns their number.
+ */
 uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out);
 /* If callers can cause the warning of this name, appends a log field with the likeliest one. */
 void service_blame(const struct service *service,

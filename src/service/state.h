@@ -18,6 +18,7 @@
 #include "service/keys/undo.h"
 #include "service/keys/write_path.h"
 #include "service/password_callers.h"
+#include "service/reports/peer_reports.h"
 #include "service/revocation.h"
 #include "service/watch/admission.h"
 #include "service/watch/watches.h"
@@ -40,6 +41,7 @@ struct service {
     struct backups backups;
     struct brakes brakes;
     struct inquiries inquiries;
+    struct peer_reports peer_reports;
     struct watches watches;
     struct admission admission;
     struct postponed postponed;
@@ -54,6 +56,8 @@ struct service {
 
 /* ---- dispatch.c ---- */
 
+/* Collects the warnings for peer_reports_send(). */
+void dispatch_report_to_peers(struct service *service);
 /* End of a turn: serves or refuses the postponed requests that need not wait any longer. */
 void dispatch_serve_postponed(struct service *service, uint64_t now_ms);
 /* Ends them all, because this node will apply nothing more. */

@@ -78,7 +78,9 @@ function fact(label, value, format, note) {
 /** @param {Status | null} status */
 function headline(status) {
   const isKnown = status && !monitor.isStale;
-  const tone = isKnown ? HEALTH_TONES[status.health] : 'neutral';
+  // `health` is this node's, while the headline speaks of all.
+  const health = status?.health === 'ok' && status.findings?.length ? 'degraded' : status?.health;
+  const tone = isKnown && health ? HEALTH_TONES[health] : 'neutral';
   const unknown = monitor.isStale ? 'The state of the cluster is unknown.' : 'Loading…';
   return [
     h('span', { class: `health-icon ${tone}` }, icon(tone === 'neutral' ? 'clock' : tone)),
@@ -102,6 +104,16 @@ function totals(status) {
   ];
 }
 
+/**
+ * @param {Member} member
+ * @returns {[text: string, tone?: string]}
+ */
+function describeState({ report, role }) {
+  if (!report) return ['Unknown', role === 'unheard' ? 'error' : 'warning'];
+  if (!report.serves) return ['Cannot serve', 'error'];
+  return report.warnings.length > 0 ? [`Warns of: ${report.warnings.join(', ')}`, 'warning'] : ['Serves'];
+}
+
 /** @param {Member} member */
 function nodeCard(member) {
   const kind = WITHOUT_VOTE[member.membership];
@@ -110,10 +122,11 @@ function nodeCard(member) {
   const isOwn = member.name === monitor.status?.node;
   const isAway = member.role === 'unheard';
   // A node that cannot serve does not know how far the others have got.
-  const isDown = isOwn && monitor.status?.health === 'down';
+  const isDown = member.report?.serves === false;
+  const [state, stateTone] = describeState(member);
   const page = isOwn || isAway ? null : pageOf(member);
   const address = visible(member.url?.replace(/^\w+:\/\//, '') ?? '');
-  return h('li', { class: `card node ${isDown ? 'error' : tone}`, 'aria-label': member.name },
+  return h('li', { class: `card node ${stateTone ?? tone}`, 'aria-label': member.name },
     h('div', { class: 'row' },
       h('h3', {}, visible(member.name)),
       h('span', { class: 'hint spacer' }, isOwn && 'this node'),
@@ -121,11 +134,12 @@ function nodeCard(member) {
       h('span', { class: 'badge' }, role)),
     h('p', { class: 'address mono' }, page ? h('a', { href: page }, address) : address),
     h('dl', { class: 'number' },
-      fact('Lag', isAway || isDown ? null : member.behind, (slots) => (slots ? plural(slots, 'slot') : 'None')),
+      fact('Lag', isAway || (isOwn && isDown) ? null : member.behind, (slots) => (slots ? plural(slots, 'slot') : 'None')),
       isAway
         ? fact('Silent for', member.unheard_ms, formatDuration)
         : fact('Round trip', member.round_trip_ms, (ms) => (ms === 0 ? '< 1 ms' : formatDuration(ms))),
-      fact('Release', member.version, visible)));
+      fact('Release', member.report?.release ?? 'Unknown', visible),
+      fact('State', state, visible)));
 }
 
 /**
@@ -160,8 +174,9 @@ export function mount(root, { rights }) {
     const { status, members, points, isStale } = monitor;
     patch(health, ...headline(status));
     patch(figures, ...totals(status));
-    patch(warnings, ...(status?.warnings ?? []).map((text) => notice('warning', visible(explain(text)))));
-    warnings.hidden = !status?.warnings.length;
+    const texts = [...(status?.warnings ?? []), ...(status?.findings ?? [])];
+    patch(warnings, ...texts.map((text) => notice('warning', visible(explain(text)))));
+    warnings.hidden = texts.length === 0;
     // A starting node reports no members, and those from before its restart are stale.
     patch(nodes, ...(status?.quorum === undefined ? [] : members.map(nodeCard)));
     patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` on ${visible(status.node)}`));

@@ -10,6 +10,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {'ok' | 'degraded' | 'down'} health
  * @property {string} summary
  * @property {string[]} warnings
+ * @property {string[]} [findings]
  * @property {string} [name]
  * @property {string} [security]
  * @property {number} [quorum]
@@ -28,7 +29,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {number | null} behind
  * @property {number | null} unheard_ms
  * @property {number | null} round_trip_ms
- * @property {string | null} version
+ * @property {{release: string, serves: boolean, warnings: string[]} | null} report
  * @property {string | null} url
  */
 

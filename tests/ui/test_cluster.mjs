@@ -49,13 +49,17 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     await heading(page, /^All 3 nodes/);
     assert.equal(await tolerated(), '1');
     assert.equal(await page.getByText('Leader', { exact: true }).count(), 1);
-    await card(page, n1).getByText((await n1.must('GET', '/-/version')).json().version).waitFor();
+    const { version } = (await n1.must('GET', '/-/version')).json();
+    for (const node of [n1, n2, n3]) await card(page, node).getByText(version).waitFor();
 
     await n2.kill();
     await heading(page, /^n2 is unreachable/);
     await card(page, n2).getByText('Unreachable').waitFor();
     await page.getByRole('region', { name: 'Warnings' }).getByText('n2').first().waitFor();
     assert.equal(await tolerated(), '0');
+    assert.equal(await card(page, n2).getByText('Unknown').count(), 2);
+    await card(page, n3).getByText(/^Warns of: unreachable/).waitFor();
+    await page.getByRole('region', { name: 'Warnings' }).getByText('n3 warns of: unreachable').waitFor();
     await screenshot(page, 'cluster-degraded');
 
     await n1.kill();

@@ -296,7 +296,7 @@ static void a_small_cluster_is_healthy_only_without_warnings(void **state)
     nodes_run(nodes, 500);
     EXPECT_SUMMARY(nodes, 0, "degraded",
                    "Both nodes are up, and the cluster cannot lose either; "
-                   "1 warning needs attention.\"");
+                   "1 warning needs attention; n2 has a warning.\"");
     nodes_free(&nodes);
 }
 

@@ -206,7 +206,10 @@ static bool drops_results;
 static bool note_result(void *context, const struct nodes_frame *frame)
 {
     (void)context;
-    if (frame->kind != WIRE_RENEWED) {
+    static struct wire_frame contents;
+    if (frame->kind != WIRE_RENEWED ||
+        wire_unpack(view_of_buffer(&frame->bytes), &contents) != WIRE_OK ||
+        contents.renewed.boot == 0) {
         return true;
     }
     last_result.bytes = 0;

@@ -2,8 +2,10 @@
  * status.c - `consens status`: all fields for a pipe, and one screen for a terminal.
  */
 #include "base/escape.h"
+#include "base/log.h"
 #include "base/text.h"
 #include "cli/admin/member_rows.h"
+#include "cli/admin/named_node.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
@@ -19,6 +21,8 @@
 const struct cli_option cli_status_options[] = {
     {"all", NULL, CLI_FIELD(struct remote, shows_all),
      .help = "on a terminal, show all warnings and fields"},
+    {"node", "NAME", CLI_FIELD(struct remote, node),
+     .help = "show the status of this member"},
     {0},
 };
 
@@ -128,10 +132,9 @@ static void lay_out_status(const struct consens_answer *answer, struct cs_buffer
     end_line(&layout);
 }
 
-static void print_status(const struct remote *remote, const struct consens_answer *answer)
+static void print_status(const struct consens_answer *answer)
 {
     struct cs_buffer lines = {0};
-    (void)remote;
     lay_out_status(answer, &lines);
     console_write(lines.data, lines.bytes);
     buffer_fini(&lines);
@@ -148,6 +151,7 @@ struct screen {
     struct cs_buffer lines;
     size_t columns;
     size_t rows;
+    bool has_warning;
 };
 
 static struct screen measure_screen(void)
@@ -207,17 +211,19 @@ static bool put_table(consens_client_t *client, struct screen *screen)
 }
 
 /* Returns the number of warnings that do not fit. The first one is always shown. */
-static size_t put_warnings(const json_t *warnings, struct screen *screen)
+static size_t
+put_warnings(const char *label, const json_t *warnings, struct screen *screen)
 {
     size_t count = 0;
     for (; count < json_array_size(warnings); count++) {
         size_t bytes = screen->lines.bytes;
-        put_text("warning: ", json_array_get(warnings, count), &screen->lines);
+        put_text(label, json_array_get(warnings, count), &screen->lines);
         text_append(&screen->lines, "\n");
-        if (count > 0 && rows_used(screen) + FOOTER_ROWS > screen->rows) {
+        if (screen->has_warning && rows_used(screen) + FOOTER_ROWS > screen->rows) {
             screen->lines.bytes = bytes;
             break;
         }
+        screen->has_warning = true;
     }
     text_append(&screen->lines, count > 0 ? "\n" : "");
     return json_array_size(warnings) - count;
@@ -274,7 +280,7 @@ static void print_overview(const struct remote *remote,
 {
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     const json_t *summary = json_object_get(status, "summary");
-    const char *omitted[4] = {"summary: ", "warnings: "};
+    const char *omitted[5] = {"summary: ", "warnings: ", "findings: "};
     struct screen screen = measure_screen();
     // Earlier releases send no summary.
     bool is_short = json_is_string(summary) && !remote->shows_all;
@@ -286,9 +292,11 @@ static void print_overview(const struct remote *remote,
         text_append(&screen.lines, "\n\n");
     }
     if (put_table(client, &screen)) {
-        omitted[2] = "members: ";
+        omitted[3] = "members: ";
     }
-    size_t hidden = put_warnings(json_object_get(status, "warnings"), &screen);
+    size_t hidden =
+        put_warnings("warning: ", json_object_get(status, "warnings"), &screen);
+    hidden += put_warnings("finding: ", json_object_get(status, "findings"), &screen);
     console_write(screen.lines.data, screen.lines.bytes);
     if (is_short) {
         print_footer(status, hidden);
@@ -299,29 +307,55 @@ static void print_overview(const struct remote *remote,
     json_decref(status);
 }
 
-/* Both requests use one client, so that the table is from the same node. */
-static int run_overview(const struct remote *remote, consens_request_t *request)
+/* From another machine or network, an advertised address may lead to another node. */
+static bool is_from_named(const struct remote *remote,
+                          const struct consens_answer *answer)
 {
-    consens_client_t *client = NULL;
-    consens_future_t *future = NULL;
-    int code = remote_call(remote, request, &client, &future);
-    if (code != CLI_OK) {
-        return code;
+    json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
+    bool is_named =
+        view_is_text(in_json_view(json_object_get(status, "node")), remote->node);
+    json_decref(status);
+    if (!is_named) {
+        log_message("consens status: another node responds at the address that %s "
+                    "advertises. Give its address with --endpoints, and omit --node",
+                    remote->node);
     }
-    code = remote_check(remote, consens_future_get(future));
-    if (code == CLI_OK) {
-        print_overview(remote, client, consens_future_get(future));
-        code = console_flush(code);
-    }
-    consens_future_destroy(&future);
-    consens_client_destroy(&client);
-    return code;
+    return is_named;
 }
 
+static int print(const struct remote *remote,
+                 consens_client_t *client,
+                 const struct consens_answer *answer)
+{
+    if (remote->node != NULL && !is_from_named(remote, answer)) {
+        return CLI_NOT_APPLIED;
+    }
+    if (remote->is_json) {
+        remote_print_line(remote, answer);
+    } else if (isatty(STDOUT_FILENO) != 0) {
+        print_overview(remote, client, answer);
+    } else {
+        print_status(answer);
+    }
+    return console_flush(CLI_OK);
+}
+
+/* A terminal's table is requested with the same client, so that it is from the same node. */
 int cli_run_status(struct remote *remote)
 {
-    return !remote->is_json && isatty(STDOUT_FILENO) != 0
-               ? run_overview(remote, consens_request_status())
-               : remote_run(remote, consens_request_status(), print_status,
-                            remote_print_line);
+    consens_client_t *client = NULL;
+    consens_request_t *request = consens_request_status();
+    int code = !remote_set_options(remote, request) ? CLI_USAGE
+               : remote->node != NULL               ? named_node_connect(remote, &client)
+                                                    : remote_connect(remote, &client);
+    if (code == CLI_OK) {
+        consens_future_t *future = consens_send(client, request);
+        const struct consens_answer *answer = consens_future_get(future);
+        code = remote_check(remote, answer);
+        code = code == CLI_OK ? print(remote, client, answer) : code;
+        consens_future_destroy(&future);
+        consens_client_destroy(&client);
+    }
+    consens_request_destroy(&request);
+    return code;
 }

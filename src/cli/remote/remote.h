@@ -70,6 +70,7 @@ struct remote {
     struct delivery_options delivery;
     struct tls_options tls;
     const char *duration; // brake --for
+    const char *node;     // status --node
     bool shows_all;       // status --all
     bool shows_sizes;     // ls --sizes
     bool keeps_leases;    // import --keep-leases

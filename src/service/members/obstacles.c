@@ -119,6 +119,15 @@ uint32_t obstacles_find(const struct replica *replica, uint32_t among)
     return find(replica, among);
 }
 
+const char *obstacles_describe(const struct replica *replica)
+{
+    // A learner's own state comes first here, and a silent quorum counts at once.
+    uint32_t among = (OBSTACLES_UNREADY & ~OBSTACLE_NO_QUORUM) | OBSTACLE_QUORUM_SILENT;
+    return obstacles_find(replica, OBSTACLES_UNREADY) != 0
+               ? obstacles_text(obstacles_find(replica, among))
+               : "";
+}
+
 /* A node that needs a peer's snapshot serves only local reads of its old state; watches wait. */
 uint32_t obstacles_of_request(const struct replica *replica,
                               const struct request *request)

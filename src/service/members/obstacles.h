@@ -57,5 +57,7 @@ uint32_t obstacles_of_request(const struct replica *replica,
 enum cs_status obstacles_status(uint32_t obstacles);
 /* The text for operators, which follows the node's name. There must be an obstacle. */
 const char *obstacles_text(uint32_t obstacles);
+/* That text for the reason why this node is not ready; "" if it is. */
+const char *obstacles_describe(const struct replica *replica);
 
 #endif

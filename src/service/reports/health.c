@@ -1,5 +1,4 @@
 #include "service/reports/health.h"
-#include "paxos/fitness.h"
 #include "paxos/member.h"
 #include "replica/whereabouts.h"
 #include "service/members/obstacles.h"
@@ -75,12 +74,6 @@ enum cs_status health_probe(const struct replica *replica, struct error *out)
 bool health_is_ready(const struct replica *replica)
 {
     return obstacles_find(replica, OBSTACLES_UNREADY) == 0;
-}
-
-uint32_t health_count_tolerated(const struct replica *replica)
-{
-    const struct paxos_view *view = replica_view(replica);
-    return paxos_count_tolerated(replica_core(replica), view->voters, view->voter_mask);
 }
 
 bool health_add_delay(const struct replica *replica, struct error *out)

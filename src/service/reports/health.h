@@ -18,14 +18,6 @@ enum cs_status health_probe(const struct replica *replica, struct error *out);
 bool health_is_ready(const struct replica *replica);
 /* Explains why a node with a leader is not ready. Returns false if it is ready or has no leader. */
 bool health_add_delay(const struct replica *replica, struct error *out);
-/* The number of additional voters that can fail. */
-uint32_t health_count_tolerated(const struct replica *replica);
-
-/* ---- summary.c ---- */
-
-/* Sets `out` to one sentence about the cluster. Returns "ok", "degraded" or "down" (not ready). */
-const char *
-summary_write(const struct replica *replica, uint32_t warning_count, struct error *out);
 
 /* ---- warnings.c ---- */
 

@@ -143,8 +143,9 @@ static bool is_heard(const struct replica *replica, uint32_t seat)
            (replica_view(replica)->heard_mask & (1u << seat)) != 0;
 }
 
-static void write_members(const struct replica *replica, struct json *json)
+static void write_members(const struct overview *overview, struct json *json)
 {
+    const struct replica *replica = overview->replica;
     uint32_t own = replica_settings_of(replica)->core.seat;
     json_put_text(json, "membership", seats_membership_word(replica, own));
     json_put_u64(json, "generation", generation_of(replica));
@@ -159,24 +160,21 @@ static void write_members(const struct replica *replica, struct json *json)
     json_close_array(json);
     json_put_u64(json, "quorum",
                  paxos_quorum_accept(mask_count(replica_view(replica)->voters)));
-    json_put_u64(json, "failures_tolerated", health_count_tolerated(replica));
+    json_put_u64(json, "failures_tolerated", overview->tolerated);
 }
 
 static void write_warnings(const struct status_facts *facts, struct json *json)
 {
-    struct cs_buffer texts = {0};
-    uint32_t count =
-        warnings_collect(facts->replica, facts->settings, facts->figures, &texts);
-    const char *text = (const char *)texts.data;
+    uint32_t count = facts->warning_count;
+    const char *text = (const char *)facts->warnings.data;
     json_open_array(json, "warnings");
     for (uint32_t i = 0; i < count; i++, text += strlen(text) + 1) {
         text += strlen(text) + 1; // its name
         json_put_text(json, NULL, text);
     }
     json_close_array(json);
-    buffer_fini(&texts);
     struct error summary = {0};
-    json_put_text(json, "health", summary_write(facts->replica, count, &summary));
+    json_put_text(json, "health", summary_write(facts->overview, count, &summary));
     json_put_text(json, "summary", summary.text);
 }
 
@@ -192,8 +190,9 @@ static enum cs_status respond_status(const struct status_facts *facts,
     write_disk(facts, &json);
     misses_write_status(facts->misses, facts->replica, &json);
     memory_report_write_status(&json);
-    write_members(facts->replica, &json);
+    write_members(facts->overview, &json);
     write_warnings(facts, &json);
+    overview_write_status(facts->overview, &json);
     json_close_object(&json);
     return CS_OK;
 }
@@ -223,15 +222,16 @@ static const char *member_role(const struct replica *replica,
     return member->abstains ? "abstaining" : member->is_gated ? "gated" : "follower";
 }
 
-/* A peer reports only its level, so its version is that of the first release with this level. */
+/* Without a report, a peer's version is that of the first release with its level. */
 static void write_version(const struct status_facts *facts,
                           uint32_t seat,
                           uint32_t level,
                           struct json *json)
 {
-    bool is_own = seat == replica_settings_of(facts->replica)->core.seat;
+    const struct overview *overview = facts->overview;
     json_put_text(json, "version",
-                  is_own ? facts->settings->version : level_first_release(level));
+                  mask_has(overview->known, seat) ? overview->reports[seat].release
+                                                  : level_first_release(level));
 }
 
 static void write_address(struct json *json, const char *field, const char *address)
@@ -269,6 +269,7 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
     write_address(json, "client_secure", card->secure);
     write_address(json, "peer", replica_peer_address(replica, seat));
     json_put_text(json, "membership", seats_membership_word(replica, seat));
+    overview_write_member(facts->overview, seat, json);
     json_close_object(json);
 }
 
@@ -301,17 +302,16 @@ static enum cs_status respond_members(const struct status_facts *facts,
 
 static void write_health(const struct status_facts *facts, struct cs_buffer *out)
 {
-    struct cs_buffer texts = {0};
     metric_write_gauge(out, "consens_ready",
                        "1 if this node can serve writes and linearizable reads.",
                        health_is_ready(facts->replica));
-    metric_write_gauge(
-        out, "consens_warnings", "Number of warnings in /-/status.",
-        warnings_collect(facts->replica, facts->settings, facts->figures, &texts));
+    metric_write_gauge(out, "consens_warnings", "Number of warnings in /-/status.",
+                       facts->warning_count);
     metric_write_gauge(out, "consens_failures_tolerated",
                        "Number of additional voters that can fail before writes stop.",
-                       health_count_tolerated(facts->replica));
-    buffer_fini(&texts);
+                       facts->overview->tolerated);
+    metric_write_gauge(out, "consens_brakes", "Number of brakes on callers.",
+                       facts->brakes);
 }
 
 static void write_state(const struct status_facts *facts, struct cs_buffer *out)
@@ -477,6 +477,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     misses_write_metrics(facts->misses, replica, out);
     write_lag(replica, out);
     write_memberships(replica, out);
+    overview_write_metrics(facts->overview, out);
     write_peers(replica, out);
     write_peers_lag(replica, out);
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);

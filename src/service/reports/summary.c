@@ -1,10 +1,21 @@
 /* summary.c - the state of the cluster in one word and one sentence, as this node sees it. */
 #include "paxos/fitness.h"
-#include "service/members/obstacles.h"
+#include "paxos/member.h"
 #include "service/members/seats.h"
 #include "service/members/troubles.h"
 #include "service/pending/cluster.h"
-#include "service/reports/health.h"
+#include "service/reports/overview.h"
+
+/* Appends "n2" or "n2, n3 and n4". */
+static void add_names(const struct replica *replica, uint32_t seats, struct error *out)
+{
+    const char *separator = "";
+    for (uint32_t left = seats; left != 0; left &= left - 1) {
+        error_add(out, "%s%s", separator,
+                  replica_name(replica, (uint32_t)__builtin_ctz(left)));
+        separator = mask_count(left) == 2 ? " and " : ", ";
+    }
+}
 
 /* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
 static void add_clause(const struct replica *replica,
@@ -13,20 +24,17 @@ static void add_clause(const struct replica *replica,
                        const char *of_several,
                        struct error *out)
 {
-    const char *separator = out->text[0] != '\0' ? ", and " : "";
-    for (uint32_t left = seats; left != 0; left &= left - 1) {
-        error_add(out, "%s%s", separator,
-                  replica_name(replica, (uint32_t)__builtin_ctz(left)));
-        separator = mask_count(left) == 2 ? " and " : ", ";
-    }
     if (seats != 0) {
+        error_add(out, "%s", out->text[0] != '\0' ? ", and " : "");
+        add_names(replica, seats, out);
         error_add(out, " %s", mask_count(seats) == 1 ? of_one : of_several);
     }
 }
 
 /* Names the members that are unreachable, and the voters that do not count. */
-static struct error list_faults(const struct replica *replica)
+static struct error list_faults(const struct overview *overview)
 {
+    const struct replica *replica = overview->replica;
     const struct paxos_view *view = replica_view(replica);
     const struct paxos_core *core = replica_core(replica);
     uint32_t all = seats_of_members(replica);
@@ -42,19 +50,24 @@ static struct error list_faults(const struct replica *replica)
     add_clause(replica, stuck, "has stopped storing writes",
                "have stopped storing writes", &faults);
     // The rest of the sentence covers this node.
-    SEATS_FOREACH(seat, view->voter_mask & ~own & ~stuck & ~paxos_fit_members(core))
+    // Without a quorum or a leader, the peers cannot serve either; that is no cause.
+    uint32_t unready = (overview->unready & own) == 0 ? overview->unready : 0;
+    uint32_t unfit = ~paxos_fit_members(core);
+    SEATS_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
     {
-        const char *state = troubles_words_of(paxos_trouble_of(core, seat))->state;
+        const char *state = mask_has(unfit, seat)
+                                ? troubles_words_of(paxos_trouble_of(core, seat))->state
+                                : overview_obstacle(overview, seat);
         add_clause(replica, 1u << seat, state, state, &faults);
     }
     return faults;
 }
 
 static void
-add_faulty(const struct replica *replica, const char *faults, struct error *out)
+add_faulty(const struct overview *overview, const char *faults, struct error *out)
 {
-    const struct paxos_view *view = replica_view(replica);
-    uint32_t tolerated = health_count_tolerated(replica);
+    const struct paxos_view *view = replica_view(overview->replica);
+    uint32_t tolerated = overview->tolerated;
     if (tolerated == 0) {
         error_add(out, "%s: the cluster works, but cannot lose another %s", faults,
                   view->voters == view->members ? "node" : "voter");
@@ -64,8 +77,9 @@ add_faulty(const struct replica *replica, const char *faults, struct error *out)
 }
 
 static void
-add_complete(const struct replica *replica, const char *state, struct error *out)
+add_complete(const struct overview *overview, const char *state, struct error *out)
 {
+    const struct replica *replica = overview->replica;
     const struct paxos_view *view = replica_view(replica);
     uint32_t count = mask_count(view->voters);
     uint32_t others = seats_of_members(replica) & ~view->voters;
@@ -75,9 +89,12 @@ add_complete(const struct replica *replica, const char *state, struct error *out
     } else if (count == 2) {
         error_add(out, "Both %ss are %s, and the cluster cannot lose either", noun,
                   state);
+    } else if (overview->tolerated == 0) {
+        error_add(out, "All %u %ss are %s, but one failure could cause an outage", count,
+                  noun, state);
     } else {
         error_add(out, "All %u %ss are %s, and the cluster can lose %u", count, noun,
-                  state, health_count_tolerated(replica));
+                  state, overview->tolerated);
     }
     uint32_t replicas = others & paxos_latest_of(replica_core(replica))->replicas;
     struct error rest = {0};
@@ -88,35 +105,84 @@ add_complete(const struct replica *replica, const char *state, struct error *out
     error_add(out, "%s%s", others != 0 ? "; " : "", rest.text);
 }
 
-const char *
-summary_write(const struct replica *replica, uint32_t warning_count, struct error *out)
+/* Names the failed links and the wrong clocks. Each clause begins with a semicolon. */
+static struct error list_links_and_clocks(const struct overview *overview)
 {
+    const struct replica *replica = overview->replica;
+    struct error text = {0};
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        uint32_t count = mask_count(overview->cuts[seat]);
+        if (count > 0) {
+            error_add(&text,
+                      count == 1 ? "; the link between %s and " : "; the links of %s to ",
+                      replica_name(replica, seat));
+            add_names(replica, overview->cuts[seat], &text);
+            error_add(&text, count == 1 ? " fails" : " fail");
+        }
+    }
+    uint32_t clock_count = mask_count(overview->out_of_sync);
+    if (clock_count > 0) {
+        error_add(&text, "; the %s of ", clock_count == 1 ? "clock" : "clocks");
+        add_names(replica, overview->out_of_sync, &text);
+        error_add(&text, " %s out of sync", clock_count == 1 ? "is" : "are");
+    }
+    return text;
+}
+
+/* Names the peers that cannot be called healthy, although the cluster has all its votes. */
+static struct error list_doubts(const struct overview *overview)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t peers = replica_view(replica)->peers;
+    uint32_t others = peers & ~overview->unready;
+    struct error text = {0};
+    add_clause(replica, peers & overview->unready, "cannot serve", "cannot serve", &text);
+    add_clause(replica, others & overview->warning, "has a warning", "have warnings",
+               &text);
+    add_clause(replica, others & overview->unknown, "is in an unknown state",
+               "are in an unknown state", &text);
+    return text;
+}
+
+const char *
+summary_write(const struct overview *overview, uint32_t warning_count, struct error *out)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t seat = replica_settings_of(replica)->core.seat;
     const char *own = replica_own_name(replica);
-    const struct error faults = list_faults(replica);
+    const struct error faults = list_faults(overview);
+    const struct error remarks = list_links_and_clocks(overview);
     bool has_faults = faults.text[0] != '\0';
-    if (!health_is_ready(replica)) {
-        // A learner's own state comes first here, and a silent quorum counts at once.
-        uint32_t among =
-            (OBSTACLES_UNREADY & ~OBSTACLE_NO_QUORUM) | OBSTACLE_QUORUM_SILENT;
-        (void)error_set(out, "%s %s%s%s.", own,
-                        obstacles_text(obstacles_find(replica, among)),
-                        has_faults ? ": " : "", faults.text);
+    if (mask_has(overview->unready, seat)) {
+        (void)error_set(out, "%s %s%s%s%s.", own, overview_obstacle(overview, seat),
+                        has_faults ? ": " : "", faults.text, remarks.text);
         return "down";
     }
+    // Balancers act on the word, so the peers' warnings, links and clocks change only the
+    // sentence, unless they cost a tolerated failure.
+    uint32_t count = mask_count(replica_view(replica)->voters);
     bool is_full = cluster_is_full(replica);
-    bool is_well = !has_faults && !is_full && warning_count == 0;
+    bool is_ok = !has_faults && !is_full && warning_count == 0 &&
+                 overview->tolerated == count - paxos_quorum_accept(count);
+    const struct error doubts = list_doubts(overview);
+    bool is_healthy = is_ok && remarks.text[0] == '\0' && doubts.text[0] == '\0';
     out->text[0] = '\0';
     if (has_faults) {
-        add_faulty(replica, faults.text, out);
+        add_faulty(overview, faults.text, out);
     } else {
-        add_complete(replica, is_well ? "healthy" : "up", out);
+        add_complete(overview, is_healthy ? "healthy" : "up", out);
     }
+    error_add(out, "%s", remarks.text);
     if (is_full) {
         error_add(out, "; %s rejects new values for lack of space", own);
     } else if (!has_faults && warning_count > 0) {
         error_add(out, "; %u %s attention", warning_count,
                   warning_count == 1 ? "warning needs" : "warnings need");
     }
+    if (!has_faults && doubts.text[0] != '\0') { // beside a fault, every peer warns of it
+        error_add(out, "; %s", doubts.text);
+    }
     error_add(out, ".");
-    return is_well ? "ok" : "degraded";
+    return is_ok ? "ok" : "degraded";
 }

@@ -27,7 +27,9 @@ static void add_keep_advice(const struct replica *replica, struct error *out)
     const struct paxos_view *view = replica_view(replica);
     uint32_t unheard = seats_of_unheard(replica);
     if (!view->is_switched || (unheard & view->voters) == 0 ||
-        !health_is_ready(replica) || health_count_tolerated(replica) > 0) {
+        !health_is_ready(replica) ||
+        paxos_count_tolerated(replica_core(replica), view->voters, view->voter_mask) >
+            0) {
         return;
     }
     error_add(out, ". The cluster cannot lose another voter; if it is meant to be "

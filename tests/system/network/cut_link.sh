@@ -36,6 +36,11 @@ is "the other follower serves" v "$(get_until $(((leader + 2) % 3)) k)"
 wait $watch
 like "a watch that demands a leader ends with an error after which Go's client resumes it" \
     '"consens: no leader can be reached' "$(cat "$work/watch")"
+third=$(((leader + 2) % 3))
+names_link() { field $third summary | grep "the link between"; }
+like "the third node names the follower, and both ends of the link" \
+    "^n$follower .*the link between n[$leader$follower] and n[$leader$follower] fails" "$(until_true 10 names_link)"
+is "it counts the follower as failed" "0 degraded" "$(field $third failures_tolerated) $(field $third health)"
 kill -0 $increment
 is "a write that was forwarded into the cut still waits" 0 $?
 

@@ -1,0 +1,120 @@
+#include "service/reports/overview.h"
+
+#include "paxos/fitness.h"
+#include "paxos/member.h"
+#include "service/members/seats.h"
+
+#include <stdlib.h>
+
+/* A leader needs a link to each voter of its quorum. They need none among themselves. */
+static bool can_elect(uint32_t voters, uint32_t quorum, const uint32_t *cuts)
+{
+    SEATS_FOREACH(seat, voters)
+    {
+        if (mask_count(voters & ~cuts[seat]) >= quorum) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* One less than the size of the smallest set of voters whose loss stops the cluster (H6). */
+static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unready)
+{
+    const struct paxos_view *view = replica_view(reports->replica);
+    uint32_t quorum = paxos_quorum_accept(mask_count(view->voters));
+    uint32_t sound =
+        view->voter_mask & paxos_fit_members(replica_core(reports->replica)) & ~unready;
+    uint32_t cuts[PAXOS_MEMBERS_MAX];
+    uint32_t current = peer_reports_find_current(reports);
+    // After a break in their contact, this node needs seconds to see that a peer's log stands still.
+    SEATS_FOREACH(seat, current)
+    {
+        sound &= ~((uint32_t)!reports->kept[seat].report.is_fit << seat);
+    }
+    peer_reports_find_cuts(reports, current, cuts);
+    // Behind a wrong MTU a follower may be ready, but the next large write does not reach it.
+    sound &= view->leader_seat != NO_SEAT ? ~cuts[view->leader_seat] : UINT32_MAX;
+    uint32_t fatal_count = PAXOS_MEMBERS_MAX;
+    for (uint32_t lost = 0; lost <= sound; lost++) {
+        if (mask_count(lost) < fatal_count && !can_elect(sound & ~lost, quorum, cuts)) {
+            fatal_count = mask_count(lost);
+        }
+    }
+    return fatal_count > 0 ? fatal_count - 1 : 0;
+}
+
+static void find_lasting_cuts(const struct peer_reports *reports, struct overview *out)
+{
+    uint32_t own = replica_settings_of(reports->replica)->core.seat;
+    uint32_t cuts[PAXOS_MEMBERS_MAX];
+    peer_reports_find_cuts(reports, out->known & ~(1u << own), cuts);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        SEATS_FOREACH(other, cuts[seat])
+        {
+            uint64_t since_ms = reports->cut_ms[seat][other];
+            if (other > seat && since_ms != 0 &&
+                replica_now_ms(reports->replica) >= since_ms + PEER_REPORTS_CUT_MS) {
+                out->cuts[seat] |= 1u << other;
+            }
+        }
+    }
+}
+
+uint64_t
+overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other)
+{
+    return (uint64_t)llabs(overview->clock_offset_ms[seat] -
+                           overview->clock_offset_ms[other]);
+}
+
+/* No node knows the true time, so the majority counts as right. Without one, all are named. */
+static bool is_out_of_sync(const struct overview *overview, uint32_t seat)
+{
+    uint32_t agreeing_count = 0;
+    SEATS_FOREACH(other, overview->known)
+    {
+        agreeing_count +=
+            overview_clock_gap_ms(overview, seat, other) <= OVERVIEW_CLOCK_MS;
+    }
+    return 2 * agreeing_count <= mask_count(overview->known);
+}
+
+void overview_take(const struct peer_reports *reports,
+                   struct cs_view warnings,
+                   bool has_credential,
+                   struct overview *out)
+{
+    const struct replica *replica = reports->replica;
+    uint32_t own = replica_settings_of(replica)->core.seat;
+    uint32_t heard = seats_of_members(replica) & ~seats_of_unheard(replica);
+    *out = (struct overview){.replica = replica, .known = 1u << own};
+    out->reports[own] = peer_reports_describe(reports, warnings);
+    out->unready = (uint32_t)(out->reports[own].obstacle[0] != '\0') << own;
+    uint32_t current = peer_reports_find_current(reports);
+    SEATS_FOREACH(seat, current & heard)
+    {
+        const struct kept_report *kept = &reports->kept[seat];
+        out->unready |= (uint32_t)(kept->report.obstacle[0] != '\0') << seat;
+        if (has_credential || !kept->report.is_private) {
+            out->known |= 1u << seat;
+            out->reports[seat] = kept->report;
+            out->clock_offset_ms[seat] =
+                (int64_t)kept->lead_ms - (int64_t)kept->report.lead_ms;
+        }
+    }
+    SEATS_FOREACH(seat, out->known)
+    {
+        out->warning |= (uint32_t)(out->reports[seat].warnings[0] != '\0') << seat;
+        out->out_of_sync |= (uint32_t)is_out_of_sync(out, seat) << seat;
+    }
+    out->unknown = heard & ~out->known;
+    out->tolerated = count_tolerated(reports, out->unready);
+    find_lasting_cuts(reports, out);
+}
+
+const char *overview_obstacle(const struct overview *overview, uint32_t seat)
+{
+    return mask_has(overview->known, seat) ? overview->reports[seat].obstacle
+                                           : "cannot serve";
+}

@@ -1,0 +1,58 @@
+/*
+ * overview.h - the state of all members, from this node's view and its peers' reports, as far as one
+ * caller may see it (H5, H6).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_OVERVIEW_H
+#define CONSENS_SERVICE_OVERVIEW_H
+
+#include "base/error.h"
+#include "base/json.h"
+#include "service/reports/peer_reports.h"
+
+enum { OVERVIEW_CLOCK_MS = 1000 }; // clocks that differ by more are out of sync
+
+struct overview { // the masks and arrays go by seat, and include this node
+    const struct replica *replica;
+    uint32_t known;   // the members whose report the caller sees
+    uint32_t unknown; // the other members that are heard
+    uint32_t unready; // these cannot serve; as in /-/ready, every caller may know that
+    uint32_t warning;
+    uint32_t out_of_sync; // their clocks disagree with at least half of the known ones
+    uint32_t tolerated;   // the number of further voters that can fail
+    struct node_report reports[PAXOS_MEMBERS_MAX]; // zero unless known
+    int64_t clock_offset_ms[PAXOS_MEMBERS_MAX];    // ahead of this node's clock
+    uint32_t cuts[PAXOS_MEMBERS_MAX]; // lasting failures of links to higher seats
+};
+
+/* ---- overview.c ---- */
+
+/* `warnings` is this node's list, from warnings_collect(). */
+void overview_take(const struct peer_reports *reports,
+                   struct cs_view warnings,
+                   bool has_credential,
+                   struct overview *out);
+/* Why an unready member cannot serve. The text follows its name. */
+const char *overview_obstacle(const struct overview *overview, uint32_t seat);
+uint64_t
+overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t other);
+
+/* ---- overview_output.c ---- */
+
+/* The fields of /-/status, and those of one member in /-/members. */
+void overview_write_status(const struct overview *overview, struct json *json);
+void overview_write_member(const struct overview *overview,
+                           uint32_t seat,
+                           struct json *json);
+void overview_write_metrics(const struct overview *overview, struct cs_buffer *out);
+/* Sets `out` to a message on all clocks that are out of sync. False: there are none. */
+bool overview_explain_clocks(const struct overview *overview, struct error *out);
+
+/* ---- summary.c ---- */
+
+/* Sets `out` to one sentence about the cluster. Returns "ok", "degraded" or "down" (not ready). */
+const char *
+summary_write(const struct overview *overview, uint32_t warning_count, struct error *out);
+
+#endif

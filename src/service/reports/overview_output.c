@@ -1,0 +1,219 @@
+/* overview_output.c - the overview in /-/status, /-/members and /-/metrics. */
+#include "base/text.h"
+#include "paxos/member.h"
+#include "service/members/seats.h"
+#include "service/reports/overview.h"
+#include "wire/exposition.h"
+
+#include <stdio.h>
+
+/* Takes the next kind from the warnings of a report. False: there is none. */
+static bool take_kind(struct cs_view *rest, struct cs_view *out_kind)
+{
+    return text_take_part(rest, ' ', out_kind) && out_kind->bytes > 0;
+}
+
+/* The member to compare a clock with: the most distant one among those that are in sync, if any. */
+static uint32_t find_reference(const struct overview *overview, uint32_t seat)
+{
+    uint32_t in_sync = overview->known & ~overview->out_of_sync;
+    uint32_t farthest = seat;
+    SEATS_FOREACH(other, in_sync != 0 ? in_sync : overview->known)
+    {
+        if (overview_clock_gap_ms(overview, seat, other) >
+            overview_clock_gap_ms(overview, seat, farthest)) {
+            farthest = other;
+        }
+    }
+    return farthest;
+}
+
+/* ---- /-/status ---- */
+
+bool overview_explain_clocks(const struct overview *overview, struct error *out)
+{
+    out->text[0] = '\0';
+    SEATS_FOREACH(seat, overview->out_of_sync)
+    {
+        uint32_t other = find_reference(overview, seat);
+        bool is_ahead =
+            overview->clock_offset_ms[seat] > overview->clock_offset_ms[other];
+        error_add(
+            out, "%sthe clock of %s is %.1f s %s that of %s",
+            out->text[0] != '\0' ? ", and " : "", replica_name(overview->replica, seat),
+            (double)overview_clock_gap_ms(overview, seat, other) / 1000,
+            is_ahead ? "ahead of" : "behind", replica_name(overview->replica, other));
+    }
+    error_add(out, ". Data and TTLs do not depend on it, but logins and certificates do. "
+                   "Check the time service (NTP) there");
+    return overview->out_of_sync != 0;
+}
+
+/* A report has only the kinds, so the advice is to ask that node. */
+static void
+explain_trouble(const struct overview *overview, uint32_t seat, struct error *out)
+{
+    const char *name = replica_name(overview->replica, seat);
+    const char *separator = " warns of: ";
+    (void)error_set(out, "%s", name);
+    if (mask_has(overview->unready, seat)) {
+        error_add(out, " %s", overview_obstacle(overview, seat));
+        separator = ". It warns of: ";
+    }
+    struct cs_view rest = view_of_text(overview->reports[seat].warnings);
+    for (struct cs_view kind; take_kind(&rest, &kind); separator = ", ") {
+        error_add(out, "%s%.*s", separator, (int)kind.bytes, (const char *)kind.data);
+    }
+    error_add(out, ". Read its log");
+    if (replica_card(overview->replica, seat)->client[0] != '\0') {
+        error_add(out, ", or run `consens status --node %s`", name);
+    }
+}
+
+static void write_peer(const struct overview *overview, uint32_t seat, struct json *json)
+{
+    const struct replica *replica = overview->replica;
+    const char *release = overview->reports[seat].release;
+    const char *own = overview->reports[replica_settings_of(replica)->core.seat].release;
+    struct error text;
+    if (mask_has(overview->unready | overview->warning, seat)) {
+        explain_trouble(overview, seat, &text);
+        json_put_text(json, NULL, text.text);
+    } else if (mask_has(overview->unknown, seat)) {
+        (void)error_set(
+            &text,
+            "the state of %s is unknown: its release is older than 0.8.0, its "
+            "reports are late, or it shows them only with a credential",
+            replica_name(replica, seat));
+        json_put_text(json, NULL, text.text);
+    }
+    if (mask_has(overview->known, seat) && strcmp(release, own) != 0) {
+        (void)error_set(&text, "%s runs release %s, and %s runs %s",
+                        replica_name(replica, seat), release, replica_own_name(replica),
+                        own);
+        json_put_text(json, NULL, text.text);
+    }
+}
+
+void overview_write_status(const struct overview *overview, struct json *json)
+{
+    const struct replica *replica = overview->replica;
+    uint32_t members = seats_of_members(replica);
+    struct error text;
+    json_open_array(json, "findings");
+    SEATS_FOREACH(seat, members)
+    {
+        SEATS_FOREACH(other, overview->cuts[seat])
+        {
+            (void)error_set(&text,
+                            "the link between %s and %s fails, although both run. Check "
+                            "the addresses, firewalls and MTU between their peer ports, "
+                            "in both directions",
+                            replica_name(replica, seat), replica_name(replica, other));
+            json_put_text(json, NULL, text.text);
+        }
+    }
+    if (overview_explain_clocks(overview, &text)) {
+        json_put_text(json, NULL, text.text);
+    }
+    SEATS_FOREACH(seat, members & replica_view(replica)->peers)
+    {
+        write_peer(overview, seat, json);
+    }
+    json_close_array(json);
+}
+
+/* ---- /-/members ---- */
+
+void overview_write_member(const struct overview *overview,
+                           uint32_t seat,
+                           struct json *json)
+{
+    const struct node_report *report = &overview->reports[seat];
+    if (!mask_has(overview->known, seat)) {
+        json_put_null(json, "report");
+        return;
+    }
+    json_open_object(json, "report");
+    json_put_text(json, "release", report->release);
+    json_put_bool(json, "serves", !mask_has(overview->unready, seat));
+    json_open_array(json, "warnings");
+    struct cs_view rest = view_of_text(report->warnings);
+    for (struct cs_view kind; take_kind(&rest, &kind);) {
+        json_put_string(json, NULL, kind);
+    }
+    json_close_array(json);
+    json_open_array(json, "hears");
+    SEATS_FOREACH(other, report->links & seats_of_members(overview->replica))
+    {
+        json_put_text(json, NULL, replica_name(overview->replica, other));
+    }
+    json_close_array(json);
+    json_put_i64(json, "clock_offset_ms", overview->clock_offset_ms[seat]);
+    json_close_object(json);
+}
+
+/* ---- /-/metrics ---- */
+
+static void write_warning_metric(const struct overview *overview, struct cs_buffer *out)
+{
+    struct metric metric = metric_of(out, "gauge", "consens_member_warning",
+                                     "1 for each kind of warning that a member reports.");
+    SEATS_FOREACH(seat, overview->warning)
+    {
+        char text[sizeof overview->reports[seat].warnings];
+        const struct metric_label labels[] = {
+            {"member", replica_name(overview->replica, seat)},
+            {"kind", text},
+            {0}};
+        struct cs_view rest = view_of_text(overview->reports[seat].warnings);
+        for (struct cs_view kind; take_kind(&rest, &kind);) {
+            (void)snprintf(text, sizeof text, "%.*s", (int)kind.bytes,
+                           (const char *)kind.data);
+            metric_add(&metric, labels, 1);
+        }
+    }
+}
+
+static void write_link_metric(const struct overview *overview, struct cs_buffer *out)
+{
+    const struct replica *replica = overview->replica;
+    struct metric metric = metric_of(out, "gauge", "consens_link_failed",
+                                     "1 if both members run, but their link fails.");
+    uint32_t members = seats_of_members(replica);
+    SEATS_FOREACH(seat, members)
+    {
+        SEATS_FOREACH(other, members & UINT32_MAX << (seat + 1))
+        {
+            const struct metric_label ends[] = {{"member", replica_name(replica, seat)},
+                                                {"peer", replica_name(replica, other)},
+                                                {0}};
+            metric_add(&metric, ends, mask_has(overview->cuts[seat], other));
+        }
+    }
+}
+
+void overview_write_metrics(const struct overview *overview, struct cs_buffer *out)
+{
+    struct metric serves =
+        metric_of(out, "gauge", "consens_member_serves",
+                  "1 if the member reports that it serves. Absent without a report.");
+    struct metric skew = metric_of(
+        out, "gauge", "consens_member_clock_skew_seconds",
+        "Distance of the member's clock from the others; 0 while it agrees with most.");
+    struct metric_label member[] = {{"member", NULL}, {0}};
+    SEATS_FOREACH(seat, overview->known)
+    {
+        member[0].value = replica_name(overview->replica, seat);
+        metric_add(&serves, member, !mask_has(overview->unready, seat));
+    }
+    SEATS_FOREACH(seat, overview->known)
+    {
+        uint32_t other =
+            mask_has(overview->out_of_sync, seat) ? find_reference(overview, seat) : seat;
+        member[0].value = replica_name(overview->replica, seat);
+        metric_add_us(&skew, member, overview_clock_gap_ms(overview, seat, other) * 1000);
+    }
+    write_warning_metric(overview, out);
+    write_link_metric(overview, out);
+}

@@ -1,0 +1,259 @@
+#include "service/reports/peer_reports.h"
+
+#include "base/extremes.h"
+#include "kv/auth/accounts.h"
+#include "paxos/fitness.h"
+#include "paxos/member.h"
+#include "replica/paths.h"
+#include "service/members/obstacles.h"
+#include "service/members/seats.h"
+
+#include <stdio.h>
+
+enum {
+    LOOK_MS = 200,    // collecting the warnings is too costly for each turn
+    CHANGES_MAX = 32, // reports in one period, however often the state flaps
+};
+
+static uint64_t wall_ms(const struct peer_reports *reports)
+{
+    return reports->wall_us != NULL
+               ? smaller(reports->wall_us() / 1000, NODE_REPORT_MS_MAX)
+               : 0;
+}
+
+/* The peers that respond to heartbeats. heard_mask alone drops a busy one after a few rounds. */
+static uint32_t find_responding(const struct replica *replica)
+{
+    uint32_t own = replica_settings_of(replica)->core.seat;
+    return (replica_view(replica)->heard_mask |
+            paxos_answering_of(replica_core(replica), own)) &
+           replica_view(replica)->peers;
+}
+
+/* ---- the peers' reports ---- */
+
+void peer_reports_receive(struct peer_reports *reports, const struct peer_note *note)
+{
+    struct kept_report *kept = &reports->kept[note->seat];
+    struct node_report report;
+    if (!node_report_unpack(note->body, &report) ||
+        report.boot < paxos_member_of(replica_core(reports->replica), note->seat).boot) {
+        return;
+    }
+    if (report.boot != kept->report.boot) {
+        reports->told &= ~(1u << note->seat); // a new process knows nothing of this one
+    }
+    // A delay only makes the sender's clock look late. So each side measures only a lead.
+    uint64_t now_wall_ms = wall_ms(reports);
+    *kept = (struct kept_report){
+        .report = report,
+        .arrival_ms = replica_now_ms(reports->replica),
+        .lead_ms =
+            now_wall_ms != 0 ? larger(report.wall_ms, now_wall_ms) - now_wall_ms : 0,
+    };
+}
+
+/* The responding peers whose present process has reported within `age_ms`. */
+static uint32_t find_reported(const struct peer_reports *reports, uint64_t age_ms)
+{
+    const struct replica *replica = reports->replica;
+    uint32_t mask = 0;
+    uint32_t responding = find_responding(replica);
+    SEATS_FOREACH(seat, responding)
+    {
+        const struct kept_report *kept = &reports->kept[seat];
+        if (kept->report.boot != 0 &&
+            kept->report.boot == paxos_member_of(replica_core(replica), seat).boot &&
+            replica_now_ms(replica) - kept->arrival_ms <= age_ms) {
+            mask |= 1u << seat;
+        }
+    }
+    return mask;
+}
+
+uint32_t peer_reports_find_current(const struct peer_reports *reports)
+{
+    return find_reported(reports, PEER_REPORTS_STALE_MS);
+}
+
+/* ---- links ---- */
+
+/*
+ * Heartbeats have a connection of their own, while reports share that of the log's entries. So a
+ * link also fails if the reports of a peer are missing, unless its release may send none.
+ */
+static uint32_t find_links(const struct peer_reports *reports)
+{
+    uint32_t current = peer_reports_find_current(reports);
+    uint32_t expected = find_reported(reports, UINT64_MAX);
+    SEATS_FOREACH(seat, current)
+    {
+        expected |= reports->kept[seat].report.reporters;
+    }
+    return find_responding(reports->replica) & ~paths_find_lossy(reports->replica) &
+           (current | ~expected);
+}
+
+void peer_reports_find_cuts(const struct peer_reports *reports,
+                            uint32_t reporters,
+                            uint32_t out_cuts[PAXOS_MEMBERS_MAX])
+{
+    uint32_t own = replica_settings_of(reports->replica)->core.seat;
+    uint32_t running = 1u << own | find_responding(reports->replica);
+    SEATS_FOREACH(seat, reporters)
+    {
+        running |= reports->kept[seat].report.links;
+    }
+    running &= seats_of_members(reports->replica);
+    memset(out_cuts, 0, PAXOS_MEMBERS_MAX * sizeof *out_cuts);
+    SEATS_FOREACH(seat, running & (reporters | 1u << own))
+    {
+        uint32_t links =
+            seat == own ? find_links(reports) : reports->kept[seat].report.links;
+        SEATS_FOREACH(other, running & ~links & ~(1u << seat))
+        {
+            out_cuts[seat] |= 1u << other;
+            out_cuts[other] |= 1u << seat;
+        }
+    }
+}
+
+static void time_cuts(struct peer_reports *reports)
+{
+    uint32_t cuts[PAXOS_MEMBERS_MAX];
+    peer_reports_find_cuts(reports, peer_reports_find_current(reports), cuts);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        for (uint32_t other = 0; other < PAXOS_MEMBERS_MAX; other++) {
+            uint64_t *since_ms = &reports->cut_ms[seat][other];
+            if (!mask_has(cuts[seat], other)) {
+                *since_ms = 0;
+            } else if (*since_ms == 0) {
+                *since_ms = replica_now_ms(reports->replica);
+            }
+        }
+    }
+}
+
+/* ---- this node's report ---- */
+
+/* Kinds that do not fit are left out; the report still shows that the node warns. */
+static void list_kinds(struct cs_view warnings, struct node_report *out)
+{
+    size_t used = 0;
+    for (size_t at = 0; at < warnings.bytes;) {
+        const char *kind = (const char *)warnings.data + at;
+        size_t bytes = strlen(kind) + 1;
+        if (used + bytes < sizeof out->warnings) {
+            used += (size_t)snprintf(out->warnings + used, bytes + 1, "%s ", kind);
+        }
+        at += bytes + strlen(kind + bytes) + 1;
+    }
+}
+
+struct node_report peer_reports_describe(const struct peer_reports *reports,
+                                         struct cs_view warnings)
+{
+    const struct replica *replica = reports->replica;
+    struct node_report report = {
+        .boot = replica_settings_of(replica)->core.boot,
+        .links = find_links(reports),
+        .reporters = peer_reports_find_current(reports),
+        .is_fit = mask_has(paxos_fit_members(replica_core(replica)),
+                           replica_settings_of(replica)->core.seat),
+        .is_private = reports->settings->security == SERVICE_SECURE ||
+                      kv_auth_is_enabled(replica_state(replica)),
+    };
+    (void)snprintf(report.release, sizeof report.release, "%s",
+                   reports->settings->version);
+    (void)snprintf(report.obstacle, sizeof report.obstacle, "%s",
+                   obstacles_describe(replica));
+    list_kinds(warnings, &report);
+    return report;
+}
+
+/* The responding peers that can take the last report, and have not been sent it. */
+static uint32_t find_untold(const struct peer_reports *reports)
+{
+    uint32_t mask = 0;
+    uint32_t responding = find_responding(reports->replica);
+    SEATS_FOREACH(seat, responding & ~reports->told)
+    {
+        mask |= (uint32_t)replica_can_send_note(reports->replica, seat) << seat;
+    }
+    return mask;
+}
+
+/*
+ * A recovery is reported in its own turn. Otherwise a script that has waited for all nodes to be
+ * ready could still read that one of them cannot serve. A sound cluster skips that work.
+ */
+bool peer_reports_is_due(const struct peer_reports *reports)
+{
+    const struct replica *replica = reports->replica;
+    const struct node_report *sent = &reports->sent;
+    uint32_t peers = replica_view(replica)->peers;
+    if (peers == 0 || replica_now_ms(replica) >= reports->look_ms) {
+        return peers != 0;
+    }
+    bool was_serving = sent->obstacle[0] == '\0';
+    if ((was_serving && (sent->links & reports->told) == peers) ||
+        reports->changes_count >= CHANGES_MAX) {
+        return false;
+    }
+    return (!was_serving && obstacles_find(replica, OBSTACLES_UNREADY) == 0) ||
+           find_links(reports) != sent->links || find_untold(reports) != 0;
+}
+
+static bool differ(const struct node_report *one, const struct node_report *other)
+{
+    return one->links != other->links || one->reporters != other->reporters ||
+           one->is_fit != other->is_fit || one->is_private != other->is_private ||
+           strcmp(one->obstacle, other->obstacle) != 0 ||
+           strcmp(one->warnings, other->warnings) != 0;
+}
+
+static void tell(struct peer_reports *reports, uint32_t seat)
+{
+    struct node_report report = reports->sent;
+    struct cs_buffer body = {0};
+    report.wall_ms = wall_ms(reports);
+    report.lead_ms = mask_has(report.reporters, seat) ? reports->kept[seat].lead_ms : 0;
+    node_report_pack(&body, &report);
+    const struct peer_note note = {.seat = seat,
+                                   .id = PEER_REPORTS_NOTE_ID,
+                                   .is_answer = true,
+                                   .body = view_of_buffer(&body)};
+    reports->told |= (uint32_t)replica_send_note(reports->replica, &note) << seat;
+    buffer_fini(&body);
+}
+
+void peer_reports_send(struct peer_reports *reports, struct cs_view warnings)
+{
+    uint64_t now_ms = replica_now_ms(reports->replica);
+    if (now_ms >= reports->repeat_ms) {
+        reports->repeat_ms = now_ms + PEER_REPORTS_EVERY_MS;
+        reports->changes_count = reports->told = 0;
+    }
+    reports->look_ms = smaller(now_ms + LOOK_MS, reports->repeat_ms);
+    time_cuts(reports);
+    if (reports->changes_count >= CHANGES_MAX) {
+        return;
+    }
+    const struct node_report report = peer_reports_describe(reports, warnings);
+    if (differ(&report, &reports->sent)) {
+        reports->told = 0;
+    }
+    reports->sent = report;
+    uint32_t untold = find_untold(reports);
+    reports->changes_count += untold != 0;
+    SEATS_FOREACH(seat, untold)
+    {
+        tell(reports, seat);
+    }
+}
+
+uint64_t peer_reports_next_ms(const struct peer_reports *reports)
+{
+    return replica_view(reports->replica)->peers != 0 ? reports->repeat_ms : UINT64_MAX;
+}

@@ -1,0 +1,61 @@
+/*
+ * peer_reports.h - sends this node's state to its peers, and keeps theirs (H5). So a status can
+ * describe the whole cluster without waiting for another node.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_PEER_REPORTS_H
+#define CONSENS_SERVICE_PEER_REPORTS_H
+
+#include "service/service.h"
+#include "wire/node_report.h"
+
+enum {
+    // A report travels as the answer to a question that nobody asks. Earlier releases drop those.
+    PEER_REPORTS_NOTE_ID = 0,
+    PEER_REPORTS_EVERY_MS = 2000, // without a change
+    PEER_REPORTS_STALE_MS = 7000, // three in a row were lost
+    // Nodes notice a peer's stop and its return at different times. That is no fault of a link.
+    PEER_REPORTS_CUT_MS = 3000,
+};
+
+struct kept_report {
+    struct node_report report; // boot 0: none
+    uint64_t arrival_ms;
+    uint64_t lead_ms; // the peer's clock is ahead of this node's by at least this much
+};
+
+struct peer_reports { // the owner sets the first three fields, and zeroes the rest
+    struct replica *replica;
+    const struct service_settings *settings;
+    uint64_t (*wall_us)(void); // NULL: no clock
+    struct kept_report kept[PAXOS_MEMBERS_MAX];
+    struct node_report sent;
+    uint32_t told;          // mask of the peers that were sent it
+    uint32_t changes_count; // reports since the last periodic one
+    uint64_t repeat_ms;     // when the next periodic one is due
+    uint64_t look_ms;       // when the warnings are compared next
+    uint64_t cut_ms[PAXOS_MEMBERS_MAX][PAXOS_MEMBERS_MAX]; // since when; 0: not cut
+};
+
+/* Call it at the end of each turn. True: call peer_reports_send() now. */
+bool peer_reports_is_due(const struct peer_reports *reports);
+/* `warnings` is the list of warnings_collect(). Sends only if it has news, or the period is over. */
+void peer_reports_send(struct peer_reports *reports, struct cs_view warnings);
+uint64_t peer_reports_next_ms(const struct peer_reports *reports);
+void peer_reports_receive(struct peer_reports *reports, const struct peer_note *note);
+
+/* This node's present state, without its clock. */
+struct node_report peer_reports_describe(const struct peer_reports *reports,
+                                         struct cs_view warnings);
+/* The mask of the peers whose kept report is recent, and from the process that is heard now. */
+uint32_t peer_reports_find_current(const struct peer_reports *reports);
+/*
+ * For each seat, the mask of the members to which its link fails, although some node reaches both.
+ * It follows from this node's links and from those of `reporters`, which must be current.
+ */
+void peer_reports_find_cuts(const struct peer_reports *reports,
+                            uint32_t reporters,
+                            uint32_t out_cuts[PAXOS_MEMBERS_MAX]);
+
+#endif

@@ -1,0 +1,383 @@
+/* Any node tells the state of all (H5), and counts only the failures that it survives (H6). */
+#include "paxos/member.h"
+#include "service/state.h"
+#include "unit/support/nodes.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define HOUR_MS ((int64_t)3600 * 1000)
+#define HEALTHY                                                                          \
+    "\"ok\",\"summary\":\"All 3 nodes are healthy, and the cluster can lose 1.\",\"findings\":[]"
+
+static struct rig {
+    struct nodes *nodes;
+    uint32_t cut;        // mask of the two ends of a link that loses all frames
+    uint32_t mute;       // mask of the nodes whose reports are lost
+    uint32_t starved;    // mask of the nodes that get no entries
+    uint32_t sent_count; // reports from n1 to n2
+    struct cs_buffer last_sent;
+    int64_t clock_ms[3]; // added to the true time
+} rig;
+
+static uint64_t wall_us_of(uint32_t seat)
+{
+    return (uint64_t)(1000 * HOUR_MS + (int64_t)rig.nodes->now_ms + rig.clock_ms[seat]) *
+           1000;
+}
+
+static uint64_t wall_us_of_n1(void)
+{
+    return wall_us_of(0);
+}
+
+static uint64_t wall_us_of_n2(void)
+{
+    return wall_us_of(1);
+}
+
+static uint64_t wall_us_of_n3(void)
+{
+    return wall_us_of(2);
+}
+
+static bool filter(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    static struct wire_frame contents;
+    if (mask_has(rig.starved, frame->to) && frame->kind == WIRE_CORE) {
+        assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &contents), WIRE_OK);
+        return contents.core.entry_count == 0;
+    }
+    bool is_report = frame->kind == WIRE_RENEWED;
+    if (is_report && frame->from == 0 && frame->to == 1) {
+        rig.sent_count++;
+        rig.last_sent.bytes = 0;
+        buffer_append(&rig.last_sent, frame->bytes.data, frame->bytes.bytes);
+    }
+    return (1u << frame->from | 1u << frame->to) != rig.cut &&
+           !(is_report && mask_has(rig.mute, frame->from));
+}
+
+static struct service *service_of(uint32_t seat)
+{
+    return rig.nodes->node[seat].service;
+}
+
+/* The last node leads. */
+static void start(uint32_t count)
+{
+    rig.nodes = nodes_new(count);
+    rig.nodes->filter = filter;
+    service_of(0)->peer_reports.wall_us = wall_us_of_n1;
+    service_of(1)->peer_reports.wall_us = wall_us_of_n2;
+    service_of(2)->peer_reports.wall_us = wall_us_of_n3;
+    (void)nodes_run_until_led(rig.nodes);
+    nodes_run(rig.nodes, 500);
+    const struct request lead = {
+        .ticket = ++rig.nodes->last_ticket,
+        .command.op = {.number = OP_LEADER,
+                       .key = view_of_text(count == 3 ? "n3" : "n5")},
+        .timeout_ms = 3000};
+    nodes_request(rig.nodes, 0, &lead);
+    assert_int_equal(nodes_await(rig.nodes, lead.ticket, 3000)->reply.result.status,
+                     CS_OK);
+    nodes_run(rig.nodes, 1000);
+    assert_int_equal(nodes_run_until_led(rig.nodes), count - 1);
+}
+
+static int end(void **state)
+{
+    (void)state;
+    nodes_free(&rig.nodes);
+    buffer_fini(&rig.last_sent);
+    rig = (struct rig){0};
+    return 0;
+}
+
+/* No time passes, so the response cannot have waited for a peer. */
+static const char *page(uint32_t seat, uint32_t operation)
+{
+    const struct nodes_answer *answer =
+        nodes_answer_to(rig.nodes, nodes_ask(rig.nodes, seat, operation));
+    assert_non_null(answer);
+    assert_int_equal(answer->reply.result.status, CS_OK);
+    return (const char *)answer->value.data;
+}
+
+static void expect(uint32_t seat, uint32_t operation, const char *text)
+{
+    const char *got = page(seat, operation);
+    if (strstr(got, text) == NULL) {
+        fail_msg("%s is not in %s", text,
+                 operation == OP_STATUS ? strstr(got, "\"quorum") : got);
+    }
+}
+
+static void a_peers_warning_is_named_and_changes_no_health(void **state)
+{
+    (void)state;
+    start(3);
+    expect(0, OP_STATUS, HEALTHY);
+    service_of(1)->settings.durability = WAL_SYNC + 1;
+    nodes_run(rig.nodes, 300);
+    expect(
+        0, OP_STATUS,
+        "\"failures_tolerated\":1,\"warnings\":[],\"health\":\"ok\",\"summary\":\"All 3 "
+        "nodes are up, and the cluster can lose 1; n2 has a warning.\",\"findings\":[\"n2 "
+        "warns of: durability.");
+    expect(0, OP_MEMBERS,
+           "{\"release\":\"0.0-test\",\"serves\":true,\"warnings\":[\"durability\"],"
+           "\"hears\":[\"n1\",\"n3\"],\"clock_offset_ms\":0}");
+    expect(0, OP_METRICS, "consens_member_warning{member=\"n2\",kind=\"durability\"} 1");
+    expect(0, OP_METRICS, "\nconsens_warnings 0");
+    expect(0, OP_READY, "");
+    service_of(1)->settings.durability = WAL_SYNC;
+    nodes_run(rig.nodes, 300);
+    expect(0, OP_STATUS, HEALTHY);
+}
+
+static void another_release_is_named(void **state)
+{
+    (void)state;
+    start(3);
+    service_of(1)->settings.version = "9.1.0";
+    nodes_run(rig.nodes, PEER_REPORTS_EVERY_MS);
+    expect(0, OP_STATUS, "n2 runs release 9.1.0, and n1 runs 0.0-test");
+    expect(0, OP_MEMBERS, "\"version\":\"9.1.0\"");
+}
+
+static void a_voter_that_cannot_serve_counts_as_failed(void **state)
+{
+    (void)state;
+    start(3);
+    rig.starved = 2;
+    (void)nodes_put(rig.nodes, 2, "k", "v");
+    nodes_run(rig.nodes, 1500);
+    expect(
+        0, OP_STATUS,
+        "\"failures_tolerated\":0,\"warnings\":[],\"health\":\"degraded\",\"summary\":\"n2 is catching up");
+}
+
+static void every_node_names_a_cut_link_to_the_leader(void **state)
+{
+    (void)state;
+    start(3);
+    rig.cut = 6;
+    nodes_run(rig.nodes, 5000);
+    expect(
+        0, OP_STATUS,
+        "\"failures_tolerated\":0,\"warnings\":[],\"health\":\"degraded\",\"summary\":\"n2 "
+        "is cut off from the leader and cannot serve: the cluster works, but cannot lose "
+        "another node; the link between n2 and n3 fails.");
+    expect(0, OP_METRICS, "consens_member_serves{member=\"n2\"} 0");
+    expect(0, OP_READY, "");
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect(seat, OP_METRICS, "consens_link_failed{member=\"n2\",peer=\"n3\"} 1");
+        expect(seat, OP_METRICS, "consens_link_failed{member=\"n1\",peer=\"n2\"} 0");
+    }
+    rig.cut = 0;
+    while (!health_is_ready(rig.nodes->node[1].replica) && rig.nodes->now_ms < 20000) {
+        nodes_run(rig.nodes, 1);
+    }
+    nodes_run(rig.nodes, 2);
+    expect(0, OP_METRICS, "consens_member_serves{member=\"n2\"} 1");
+    nodes_run(rig.nodes, 500);
+    expect(0, OP_STATUS, HEALTHY);
+}
+
+static void three_nodes_cannot_lose_the_one_between_two_followers(void **state)
+{
+    (void)state;
+    start(3);
+    rig.cut = 3;
+    nodes_run(rig.nodes, 5000);
+    expect(
+        2, OP_STATUS,
+        "\"failures_tolerated\":0,\"warnings\":[],\"health\":\"degraded\",\"summary\":\"All "
+        "3 nodes are up, but one failure could cause an outage; the link between n1 and n2 fails;");
+}
+
+static void five_nodes_can_spare_a_link_between_followers(void **state)
+{
+    (void)state;
+    start(5);
+    rig.cut = 3;
+    nodes_run(rig.nodes, 5000);
+    expect(
+        2, OP_STATUS,
+        "\"ok\",\"summary\":\"All 5 nodes are up, and the cluster can lose 2; the link "
+        "between n1 and n2 fails;");
+    rig.cut = 1 | 16; // but n1 serves nobody without its link to the leader
+    nodes_run(rig.nodes, 5000);
+    expect(2, OP_STATUS, "\"failures_tolerated\":1,");
+}
+
+static void a_stopped_node_is_unknown_and_blames_no_link(void **state)
+{
+    (void)state;
+    start(3);
+    nodes_kill(rig.nodes, 1);
+    for (int i = 0; i < 100; i++) {
+        nodes_run(rig.nodes, 50);
+        assert_null(strstr(page(0, OP_STATUS), "the link"));
+    }
+    expect(0, OP_MEMBERS, "\"report\":null");
+}
+
+static void a_release_without_reports_is_unknown_but_counts(void **state)
+{
+    (void)state;
+    rig.mute = 2;
+    start(3);
+    nodes_run(rig.nodes, 2 * (uint64_t)PEER_REPORTS_STALE_MS);
+    expect(
+        0, OP_STATUS,
+        "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster can lose 1; n2 is in an "
+        "unknown state.\"");
+    expect(0, OP_MEMBERS, "\"version\":\"0.6.0\"");
+    assert_null(strstr(page(0, OP_METRICS), "consens_member_serves{member=\"n2\"}"));
+}
+
+static void a_stale_report_is_unknown_and_does_not_count(void **state)
+{
+    (void)state;
+    start(3);
+    rig.mute = 2;
+    nodes_run(rig.nodes, PEER_REPORTS_STALE_MS + 300);
+    expect(0, OP_STATUS,
+           "but one failure could cause an outage; n2 is in an unknown state.");
+    expect(0, OP_MEMBERS, "\"report\":null");
+}
+
+static void a_secure_peer_shows_nothing_to_a_caller_without_a_credential(void **state)
+{
+    (void)state;
+    start(3);
+    service_of(1)->settings.security = SERVICE_SECURE;
+    service_of(1)->settings.durability = WAL_SYNC + 1;
+    service_of(1)->settings.version = "9.1.0";
+    rig.clock_ms[1] = HOUR_MS;
+    rig.cut = 6;
+    nodes_run(rig.nodes, 5000);
+    expect(0, OP_STATUS, "\"summary\":\"n2 cannot serve: the cluster works");
+    assert_null(strstr(page(0, OP_STATUS), "clock"));
+    assert_null(strstr(page(0, OP_STATUS), "9.1.0"));
+    assert_null(strstr(strstr(page(0, OP_STATUS), "findings"), "durability"));
+    assert_null(strstr(page(0, OP_MEMBERS), "9.1.0"));
+    assert_null(strstr(page(0, OP_METRICS), "durability"));
+}
+
+static void every_node_names_the_clock_that_is_off(void **state)
+{
+    (void)state;
+    start(3);
+    for (int sign = -1; sign <= 1; sign += 2) {
+        rig.clock_ms[1] = sign * HOUR_MS;
+        nodes_run(rig.nodes, 2 * PEER_REPORTS_EVERY_MS + 10);
+        for (uint32_t seat = 0; seat < 3; seat++) {
+            expect(
+                seat, OP_STATUS,
+                "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster can lose 1; the "
+                "clock of n2 is out of sync.");
+            expect(seat, OP_STATUS,
+                   sign < 0 ? "n2 is 3600.0 s behind" : "n2 is 3600.0 s ahead");
+        }
+    }
+    nodes_kill(rig.nodes, 0);
+    nodes_run(rig.nodes, 2000);
+    expect(2, OP_STATUS, "the clocks of n2 and n3 are out of sync");
+    rig.clock_ms[1] = 900;
+    nodes_run(rig.nodes, 2 * PEER_REPORTS_EVERY_MS + 10);
+    assert_null(strstr(page(2, OP_STATUS), "clock"));
+}
+
+static void a_late_report_is_no_wrong_clock(void **state)
+{
+    (void)state;
+    start(3);
+    struct cs_buffer late = rig.last_sent;
+    rig.last_sent = (struct cs_buffer){0};
+    nodes_run(rig.nodes, 5000);
+    nodes_deliver(rig.nodes, 1, view_of_buffer(&late));
+    expect(1, OP_STATUS, HEALTHY);
+    buffer_fini(&late);
+}
+
+static void an_unchanged_state_is_sent_once_in_a_period(void **state)
+{
+    (void)state;
+    start(3);
+    rig.sent_count = 0;
+    nodes_run(rig.nodes, 5 * (uint64_t)PEER_REPORTS_EVERY_MS);
+    assert_int_equal(rig.sent_count, 5);
+}
+
+static void the_largest_report_fits_a_small_frame(void **state)
+{
+    (void)state;
+    struct node_report report;
+    memset(&report, 'x', sizeof report);
+    report.wall_ms = report.lead_ms = NODE_REPORT_MS_MAX;
+    report.is_fit = report.is_private = 1;
+    report.release[sizeof report.release - 1] = '\0';
+    report.obstacle[sizeof report.obstacle - 1] = '\0';
+    report.warnings[sizeof report.warnings - 1] = '\0';
+    struct cs_buffer body = {0};
+    struct cs_buffer frame = {0};
+    node_report_pack(&body, &report);
+    wire_pack_renewed(&frame,
+                      &(struct wire_renewed){.cluster_id = {UINT64_MAX, UINT64_MAX},
+                                             .branch = 1,
+                                             .result = view_of_buffer(&body)});
+    assert_in_range(frame.bytes, body.bytes, NODE_REPORT_FRAME_BYTES_MAX);
+    assert_false(node_report_unpack(view_of(body.data, body.bytes - 1), &report));
+    buffer_append(&body, "\1", 1); // as from a later release
+    assert_true(node_report_unpack(view_of_buffer(&body), &report));
+    body.data[body.bytes - 2] = '\033';
+    assert_false(node_report_unpack(view_of_buffer(&body), &report));
+    buffer_fini(&body);
+    buffer_fini(&frame);
+}
+
+static void too_many_warnings_are_cut_between_kinds(void **state)
+{
+    (void)state;
+    start(3);
+    static const char WARNING[] = "certificate\0it expires";
+    struct cs_buffer warnings = {0};
+    for (int i = 0; i < 40; i++) {
+        buffer_append(&warnings, WARNING, sizeof WARNING);
+    }
+    const struct node_report report =
+        peer_reports_describe(&service_of(0)->peer_reports, view_of_buffer(&warnings));
+    assert_int_equal(strlen(report.warnings), 21 * strlen("certificate "));
+    buffer_fini(&warnings);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_peers_warning_is_named_and_changes_no_health, end),
+        cmocka_unit_test_teardown(every_node_names_a_cut_link_to_the_leader, end),
+        cmocka_unit_test_teardown(another_release_is_named, end),
+        cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),
+        cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,
+                                  end),
+        cmocka_unit_test_teardown(five_nodes_can_spare_a_link_between_followers, end),
+        cmocka_unit_test_teardown(a_stopped_node_is_unknown_and_blames_no_link, end),
+        cmocka_unit_test_teardown(a_release_without_reports_is_unknown_but_counts, end),
+        cmocka_unit_test_teardown(a_stale_report_is_unknown_and_does_not_count, end),
+        cmocka_unit_test_teardown(
+            a_secure_peer_shows_nothing_to_a_caller_without_a_credential, end),
+        cmocka_unit_test_teardown(every_node_names_the_clock_that_is_off, end),
+        cmocka_unit_test_teardown(a_late_report_is_no_wrong_clock, end),
+        cmocka_unit_test_teardown(an_unchanged_state_is_sent_once_in_a_period, end),
+        cmocka_unit_test(the_largest_report_fits_a_small_frame),
+        cmocka_unit_test_teardown(too_many_warnings_are_cut_between_kinds, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
