@@ -40,6 +40,7 @@ enum {
     SLOW_EVERY = 11,     // seeds: they run the world of slow disks after their own
     MTU_EVERY = 9,       // seeds: they run the world of wrong MTUs after their own
     OUTAGES_EVERY = 4,   // seeds: they run the world of outages after their own
+    TOLERANCE_EVERY = 3, // seeds: they test the claims of the status after their own
 };
 
 static const struct later_world {
@@ -52,6 +53,7 @@ static const struct later_world {
     {"--restores", RESTORES_EVERY, restores_run},
     {"--mtu", MTU_EVERY, mtu_run},
     {"--outages", OUTAGES_EVERY, outages_run},
+    {"--tolerance", TOLERANCE_EVERY, tolerance_run},
     {"--starts", 0, starts_run},
 };
 
@@ -107,6 +109,7 @@ static const char usage[] =
     "  --slow-disks     only the world of slow disks, in every seed\n"
     "  --mtu            only the world of wrong MTUs, in every seed\n"
     "  --outages        only the world of outages, in every seed\n"
+    "  --tolerance      only the world that tests the status, in every seed\n"
     "  --starts         only the world of starts, which runs only with this flag\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"

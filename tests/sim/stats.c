@@ -134,6 +134,10 @@ static void print_outages(const struct stats *stats)
     row("outage", "watchers moved", stats->watchers_moved);
     row("outage", "slowest renewal, ms", stats->renewal_gap_most_us / MS);
     row("outage", "slowest event, ms", stats->event_delay_most_us / MS);
+#define X(NAME, name, words)                                                             \
+    row("tolerance", name, stats->tolerance[TOLERANCE_SAW_##NAME]);
+    TOLERANCE_SIGHTS(X)
+#undef X
 }
 
 /* The bucket within which `permille` of them lie. */

@@ -11,6 +11,7 @@
 #include "sim/etcd.h"
 #include "sim/members.h"
 #include "sim/swarm.h"
+#include "sim/tolerance.h"
 #include "sim/workload.h"
 
 #include <consens/paxos.h>
@@ -49,6 +50,7 @@ struct stats {
     uint64_t etcd[ETCD_SIGHT_COUNT];
     uint64_t members[MEMBERS_SIGHT_COUNT];
     uint64_t change_pause_most_us; // the slowest write during a change without faults
+    uint64_t tolerance[TOLERANCE_SIGHT_COUNT];
     uint64_t outages[STATS_FAULTS_MAX];
     uint64_t holders_moved;    // to another node, after an error
     uint64_t holders_stranded; // lost a lease on a machine that did not run

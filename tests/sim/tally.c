@@ -158,6 +158,10 @@ void tally_print(const struct stats *stats)
     line("members", name, stats->members[MEMBERS_SAW_##NAME], need, words);
     MEMBERS_SIGHTS(X)
 #undef X
+#define X(NAME, name, words)                                                             \
+    line("tolerance", name, stats->tolerance[TOLERANCE_SAW_##NAME], "must", words);
+    TOLERANCE_SIGHTS(X)
+#undef X
     print_disks(stats);
     print_snapshots(stats);
     print_shapes(stats);
