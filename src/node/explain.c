@@ -217,7 +217,8 @@ static const char *const HALTS_AS_ETCD[sizeof HALTS / sizeof *HALTS] = {
     "path and the disk. " WAY_BACK,
 [PAXOS_HALT_CALLED] =
     "{node} has founded a cluster of one in {data}, but is a member of another cluster. "
-    "Writes since then exist only there. " WAY_BACK,
+    "Writes since then exist only there; consens recover FILE --data-dir {data} saves "
+    "them. " WAY_BACK,
 };
 // clang-format on
 

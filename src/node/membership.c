@@ -199,8 +199,9 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
                   PAXOS_MEMBERS_MAX);
     } else if (obstacle == PAXOS_OBSTACLE_NAME) {
         error_add(out,
-                  "a running member has this name. Choose another name, or stop that "
-                  "member to replace it");
+                  "a running member has this name. Choose another name. Or, if the "
+                  "cluster has a quorum without it, stop that member to replace it, and "
+                  "start this node again");
     } else if (obstacle == PAXOS_OBSTACLE_UNREACHED && engine->settings->as_etcd.is_on) {
         error_add(
             out,
