@@ -3,7 +3,7 @@
  *
  *   boot wall_ms lead_ms links reporters is_fit is_private release obstacle warnings ...
  *
- * These are msgpack values in their shortest form: seven integers and three bins. A report is valid if
+ * These are seven integers and three bins, in the shortest msgpack. A report is valid if
  * each value fits its field, and the bins are printable ASCII. Later releases may append values.
  *
  * Thread: any.

@@ -11,7 +11,8 @@
 
 #define HOUR_MS ((int64_t)3600 * 1000)
 #define HEALTHY                                                                          \
-    "\"ok\",\"summary\":\"All 3 nodes are healthy, and the cluster can lose 1.\",\"findings\":[]"
+    "\"ok\",\"summary\":\"All 3 nodes are healthy, and the "                             \
+    "cluster can lose 1.\",\"findings\":[]"
 
 static struct rig {
     struct nodes *nodes;
@@ -127,7 +128,8 @@ static void a_peers_warning_is_named_and_changes_no_health(void **state)
     expect(
         0, OP_STATUS,
         "\"failures_tolerated\":1,\"warnings\":[],\"health\":\"ok\",\"summary\":\"All 3 "
-        "nodes are up, and the cluster can lose 1; n2 has a warning.\",\"findings\":[\"n2 "
+        "nodes are up, and the cluster can lose 1; n2 has a "
+        "warning.\",\"findings\":[\"n2 "
         "warns of: durability.");
     expect(0, OP_MEMBERS,
            "{\"release\":\"0.0-test\",\"serves\":true,\"warnings\":[\"durability\"],"
@@ -157,9 +159,9 @@ static void a_voter_that_cannot_serve_counts_as_failed(void **state)
     rig.starved = 2;
     (void)nodes_put(rig.nodes, 2, "k", "v");
     nodes_run(rig.nodes, 1500);
-    expect(
-        0, OP_STATUS,
-        "\"failures_tolerated\":0,\"warnings\":[],\"health\":\"degraded\",\"summary\":\"n2 is catching up");
+    expect(0, OP_STATUS,
+           "\"failures_tolerated\":0,\"warnings\":[],"
+           "\"health\":\"degraded\",\"summary\":\"n2 is catching up");
 }
 
 static void every_node_names_a_cut_link_to_the_leader(void **state)
@@ -170,7 +172,8 @@ static void every_node_names_a_cut_link_to_the_leader(void **state)
     nodes_run(rig.nodes, 5000);
     expect(
         0, OP_STATUS,
-        "\"failures_tolerated\":0,\"warnings\":[],\"health\":\"degraded\",\"summary\":\"n2 "
+        "\"failures_tolerated\":0,\"warnings\":[],"
+        "\"health\":\"degraded\",\"summary\":\"n2 "
         "is cut off from the leader and cannot serve: the cluster works, but cannot lose "
         "another node; the link between n2 and n3 fails.");
     expect(0, OP_METRICS, "consens_member_serves{member=\"n2\"} 0");
@@ -195,10 +198,11 @@ static void three_nodes_cannot_lose_the_one_between_two_followers(void **state)
     start(3);
     rig.cut = 3;
     nodes_run(rig.nodes, 5000);
-    expect(
-        2, OP_STATUS,
-        "\"failures_tolerated\":0,\"warnings\":[],\"health\":\"degraded\",\"summary\":\"All "
-        "3 nodes are up, but one failure could cause an outage; the link between n1 and n2 fails;");
+    expect(2, OP_STATUS,
+           "\"failures_tolerated\":0,\"warnings\":[],"
+           "\"health\":\"degraded\",\"summary\":\"All "
+           "3 nodes are up, but one failure could cause an outage; "
+           "the link between n1 and n2 fails;");
 }
 
 static void five_nodes_can_spare_a_link_between_followers(void **state)
@@ -234,10 +238,10 @@ static void a_release_without_reports_is_unknown_but_counts(void **state)
     rig.mute = 2;
     start(3);
     nodes_run(rig.nodes, 2 * (uint64_t)PEER_REPORTS_STALE_MS);
-    expect(
-        0, OP_STATUS,
-        "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster can lose 1; n2 is in an "
-        "unknown state.\"");
+    expect(0, OP_STATUS,
+           "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster "
+           "can lose 1; n2 is in an "
+           "unknown state.\"");
     expect(0, OP_MEMBERS, "\"version\":\"0.6.0\"");
     assert_null(strstr(page(0, OP_METRICS), "consens_member_serves{member=\"n2\"}"));
 }
@@ -279,10 +283,10 @@ static void every_node_names_the_clock_that_is_off(void **state)
         rig.clock_ms[1] = sign * HOUR_MS;
         nodes_run(rig.nodes, 2 * PEER_REPORTS_EVERY_MS + 10);
         for (uint32_t seat = 0; seat < 3; seat++) {
-            expect(
-                seat, OP_STATUS,
-                "\"ok\",\"summary\":\"All 3 nodes are up, and the cluster can lose 1; the "
-                "clock of n2 is out of sync.");
+            expect(seat, OP_STATUS,
+                   "\"ok\",\"summary\":\"All 3 nodes are up, and the "
+                   "cluster can lose 1; the "
+                   "clock of n2 is out of sync.");
             expect(seat, OP_STATUS,
                    sign < 0 ? "n2 is 3600.0 s behind" : "n2 is 3600.0 s ahead");
         }

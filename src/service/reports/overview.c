@@ -27,7 +27,7 @@ static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unr
         view->voter_mask & paxos_fit_members(replica_core(reports->replica)) & ~unready;
     uint32_t cuts[PAXOS_MEMBERS_MAX];
     uint32_t current = peer_reports_find_current(reports);
-    // After a break in their contact, this node needs seconds to see that a peer's log stands still.
+    // After a break in contact, this node needs seconds to see that a peer's log stands still.
     SEATS_FOREACH(seat, current)
     {
         sound &= ~((uint32_t)!reports->kept[seat].report.is_fit << seat);

@@ -1,6 +1,6 @@
 /*
- * overview.h - the state of all members, from this node's view and its peers' reports, as far as one
- * caller may see it (H5, H6).
+ * overview.h - the state of all members, from this node's view and its peers' reports, as far as
+ * one caller may see it (H5, H6).
  *
  * Thread: engine only.
  */

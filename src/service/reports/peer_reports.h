@@ -40,7 +40,7 @@ struct peer_reports { // the owner sets the first three fields, and zeroes the r
 
 /* Call it at the end of each turn. True: call peer_reports_send() now. */
 bool peer_reports_is_due(const struct peer_reports *reports);
-/* `warnings` is the list of warnings_collect(). Sends only if it has news, or the period is over. */
+/* `warnings` is the list of warnings_collect(). Sends only news, and once in a period. */
 void peer_reports_send(struct peer_reports *reports, struct cs_view warnings);
 uint64_t peer_reports_next_ms(const struct peer_reports *reports);
 void peer_reports_receive(struct peer_reports *reports, const struct peer_note *note);
