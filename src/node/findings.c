@@ -188,7 +188,7 @@ enum engine_exit findings_explain(const struct findings *found,
     const struct settings *settings = hearing->settings;
     const struct id_text cluster = field_format_id(hearing->cluster_id);
     const struct id_text other = field_format_id(hearing->other);
-    struct error texts[4] = {0};
+    struct error texts[8] = {0};
     findings_add_way_in(settings, &texts[0]);
     const struct start_word words[] = {
         {"join", texts[0].text},
@@ -198,6 +198,13 @@ enum engine_exit findings_explain(const struct findings *found,
         {"newer", format_names(book, hearing->newer, &texts[1])},
         {"unproven", format_names(book, hearing->unproven, &texts[2])},
         {"unwilling", format_names(book, hearing->unwilling, &texts[3])},
+        {"unranked", format_names(book, hearing->swap.unranked, &texts[4])},
+        {"silent", format_names(book, hearing->swap.silent, &texts[5])},
+        {"formed", hearing->swap.formed != 0
+                       ? format_names(book, hearing->swap.formed, &texts[6])
+                       : "other members"},
+        {"best", format_names(book, 1u << hearing->swap.best, &texts[7])},
+        {"found", hearing->swap.data.text},
         {"later", hearing->later.text},
         {"node", settings->nodes[settings->node_index].name},
         {"directory", settings->data_directory},

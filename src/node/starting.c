@@ -137,6 +137,14 @@ enum engine_exit starting_look(struct starting *starting,
         starting->next == DO_COMMIT
             ? commit_stage(starting, settings->data_directory, out_error)
             : ENGINE_EXIT_OK;
+    starting->is_renamed = starting->next == DO_RECOVER &&
+                           starting_has(starting, SET_FORCE) &&
+                           starting_has(starting, SET_NAME);
+    if (starting->is_renamed) {
+        starting->renamed = *settings;
+        takeover_rename(&starting->renamed);
+    }
+    settings = starting->renamed.node_count > 0 ? &starting->renamed : settings;
     hearing_take_settings(&found->hearing, settings);
     code = code == ENGINE_EXIT_OK ? findings_take_paths(found, out_error) : code;
     if (step(starting, START_LOOKED, &code, out_error) == DO_STAGE) {
@@ -158,20 +166,24 @@ enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
     enum engine_exit code = read_disk(engine, out_error);
+    facts_of(starting)[SET_NAME] = takeover_has_other_name(engine->settings);
     facts_of(starting)[FILES_PENDING] = takeover_is_pending(engine->settings);
     enum start_action action = step(starting, START_LOCKED, &code, out_error);
     starting->next = action != DO_NOTHING ? action : starting->next;
     return code;
 }
 
-/* A directory that cannot be recovered stays as it is, and the node runs on it. */
+/* A directory that cannot be recovered stays as it is. The node runs on it, if it has its name. */
 static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
     struct survivor survivor = {0};
     struct recover_job job = {engine->settings, &engine->files, &survivor,
                               .chance = recover_draw_chance()};
     log_line(LOG_LEVEL_INFO, "event=recovery_begins");
-    int code = recover_read(&job, out_error);
+    bool is_renamed = engine->starting->is_renamed;
+    int code = is_renamed ? survivor_read_locked(job.files, job.settings->data_directory,
+                                                 &survivor, out_error)
+                          : recover_read(&job, out_error);
     if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
         (void)error_set(out_error,
                         "its log is incomplete: %s. Choose another survivor, restore a "
@@ -183,7 +195,7 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
         engine->starting->found.failure = *out_error;
         facts_of(engine->starting)[WAS_FAILURE] = true;
         kv_destroy(&survivor.kv);
-        return ENGINE_EXIT_OK;
+        return is_renamed ? (enum engine_exit)code : ENGINE_EXIT_OK;
     }
     code = recover_write(&job, out_error);
     if (code == ENGINE_EXIT_OK) {
@@ -237,8 +249,8 @@ replace_files(struct engine *engine, enum start_action action, struct error *out
         return restoring_write(&starting->restoring, &starting->found, &engine->files,
                                out_error);
     }
-    if (action == DO_IMPORT || action == DO_REIMPORT) {
-        return takeover_import(engine, action == DO_IMPORT, out_error);
+    if (action == DO_IMPORT) {
+        return takeover_import(engine, out_error);
     }
     return action == DO_SET_ASIDE ? set_aside(engine, out_error)
            : action == DO_RECOVER ? recover(engine, out_error)
@@ -325,7 +337,9 @@ static void notify(struct engine *engine, const struct start_plan *plan, uint64_
         if (strcmp(text.text, notice->shown.text) != 0) {
             *notice = (struct start_notice){.shown = text, .changed_ms = now_ms};
         }
-        if (!notice->is_logged && now_ms >= notice->changed_ms + STABLE_MS) {
+        // The advice of a swap is logged like any other (operator_log.c).
+        if (i != WARNING_OF_SWAP && !notice->is_logged &&
+            now_ms >= notice->changed_ms + STABLE_MS) {
             notice->is_logged = true;
             log_line(LOG_LEVEL_WARN, "event=%s", EVENTS[i]);
             log_text(LOG_LEVEL_WARN, "%s", text.text);

@@ -22,7 +22,9 @@ struct starting { // begins as zero, and lasts as long as the process
     struct findings found;
     enum start_action next; // is done before the log is opened
     bool may_found;
-    bool is_reseated; // the next run takes the own seat of `book` (Z6)
+    bool is_renamed;         // for the recovery of this run (Z18)
+    struct settings renamed; // from then on; before, it has no nodes
+    bool is_reseated;        // the next run takes the own seat of `book` (Z6)
     struct address_book book;
     struct restoring restoring;
     struct start_notice notices[START_WARNINGS];

@@ -33,14 +33,34 @@ bool takeover_is_pending(const struct settings *settings)
 static void set_name(struct settings *settings, const char *name)
 {
     struct settings_node *own = &settings->nodes[settings->node_index];
-    if (strcmp(own->name, name) != 0) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=name_ignored meaning=\"the setting name is %s, but the data "
-                 "directory is that of the member %s, which keeps its name\"",
-                 own->name, name);
-    }
     (void)snprintf(own->name, sizeof own->name, "%.*s", SETTINGS_NAME_BYTES - 1, name);
     memcpy(settings->own_written.name, own->name, sizeof own->name);
+    if (strcmp(settings->takeover->given_name, name) != 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=name_ignored meaning=\"the setting name is %s, but the data "
+                 "directory is that of the member %s, which keeps its name in this "
+                 "cluster\"",
+                 settings->takeover->given_name, name);
+    }
+}
+
+/* An operator who omits the setting in an emergency wants no other name. */
+static bool is_name_given(const struct takeover *takeover)
+{
+    return takeover != NULL && strcmp(takeover->given_name, "default") != 0;
+}
+
+bool takeover_has_other_name(const struct settings *settings)
+{
+    return is_name_given(settings->takeover) &&
+           strcmp(settings->takeover->given_name,
+                  settings->nodes[settings->node_index].name) != 0;
+}
+
+void takeover_rename(struct settings *settings)
+{
+    set_name(settings, settings->takeover->given_name);
+    log_set_name(settings->takeover->given_name);
 }
 
 static void set_advertised(struct settings *settings, const char *address)
@@ -170,6 +190,12 @@ static bool list_founders(struct settings *settings, struct error *out_error)
     name_founders(&etcd->members);
     if (!check_members(etcd, out_error)) {
         return false;
+    }
+    // A new cluster of one takes the name of the settings, by which installers look for it.
+    if (etcd->members.count == 1 && is_name_given(settings->takeover) &&
+        (settings->as_etcd.forces_new_cluster || !etcd->log.has_run)) {
+        memcpy(etcd->members.items[0].name, settings->takeover->given_name,
+               SETTINGS_NAME_BYTES);
     }
     for (uint32_t i = 0; i < etcd->members.count; i++) {
         const struct etcd_member *member = &etcd->members.items[i];
@@ -335,6 +361,8 @@ int takeover_prepare(struct settings *settings, struct error *out_error)
     static struct takeover takeover;
     struct member_files files;
     takeover = (struct takeover){0};
+    memcpy(takeover.given_name, settings->nodes[settings->node_index].name,
+           SETTINGS_NAME_BYTES);
     settings->takeover = &takeover;
     set_paths(&settings->as_etcd, &takeover);
     int error = takeover_files_look(takeover.member, &files);

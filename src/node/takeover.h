@@ -11,6 +11,7 @@
 #include "config/settings.h"
 #include "etcd/file/directory.h"
 #include "node/engine.h"
+#include "node/takeover_log.h"
 #include "wire/peer_message.h"
 
 #define TAKEOVER_UNCHANGED ". etcd's files are unchanged"
@@ -28,6 +29,9 @@ struct takeover { // lasts as long as the process
     struct etcd_directory etcd;            // open while it is pending
     struct wire_rank rank;                 // of that log, after the import
     struct cs_digest data;                 // likewise, of its data
+    struct takeover_alarm corrupt;         // likewise
+    char given_name
+        [SETTINGS_NAME_BYTES]; // of the settings; a stored name replaces it there
     // The advertised peer address of the settings, if etcd's data has another; or "-".
     char outdated_url[SETTINGS_TEXT_BYTES];
 };
@@ -37,5 +41,10 @@ int takeover_prepare(struct settings *settings, struct error *out_error);
 
 /* True until the cluster has formed from etcd's files. The node is not ready meanwhile. */
 bool takeover_is_pending(const struct settings *settings);
+
+/* True if the node runs under its stored name, and was started with another. */
+bool takeover_has_other_name(const struct settings *settings);
+/* Between two runs: the node takes that other name, for a new cluster. */
+void takeover_rename(struct settings *settings);
 
 #endif

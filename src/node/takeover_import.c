@@ -11,7 +11,7 @@
 #include "node/restore.h"
 #include "node/takeover.h"
 #include "node/takeover_files.h"
-#include "node/takeover_log.h"
+#include "node/takeover_rank.h"
 #include "replica/ranks.h"
 #include "wal/restored.h"
 
@@ -69,9 +69,12 @@ static bool execute_log(const struct settings *settings,
                         struct error *out_why)
 {
     struct etcd_directory *etcd = &settings->takeover->etcd;
-    const struct takeover_state state = {backup->kv, &etcd->bolt, backup->survey,
+    const struct takeover_state state = {backup->kv,
+                                         &etcd->bolt,
+                                         backup->survey,
                                          backup_limits_of(settings),
-                                         settings->as_etcd.lease_min_s};
+                                         settings->as_etcd.lease_min_s,
+                                         &settings->takeover->corrupt};
     uint64_t index = 0;
     const char *why = takeover_log_execute(&etcd->log, &state, &index);
     if (etcd->bolt.has_failed) {
@@ -86,33 +89,6 @@ static bool execute_log(const struct settings *settings,
                "and swap again",
                etcd->database_path, (unsigned long long)etcd->log.applied_index,
                (unsigned long long)index, why);
-}
-
-static struct cs_digest digest_group(const struct etcd_directory *etcd)
-{
-    struct cs_digest sum = digest_words(&etcd->log.cluster_id, 1);
-    for (uint32_t i = 0; i < etcd->members.count; i++) {
-        const struct etcd_member *member = &etcd->members.items[i];
-        uint64_t seed = digest_64(member->name, strlen(member->name),
-                                  member->id + member->is_learner);
-        digest_add(&sum, digest_128(member->peer_urls, strlen(member->peer_urls), seed));
-    }
-    return sum;
-}
-
-static void describe(struct takeover *takeover, struct kv *kv, bool is_whole)
-{
-    const struct raft_log *log = &takeover->etcd.log;
-    const uint64_t own[] = {log->member_id, log->last_term, log->last_index};
-    takeover->data = digest_group(&takeover->etcd);
-    takeover->rank = (struct wire_rank){.group = takeover->data.low,
-                                        .term = log->has_run ? log->last_term : 0,
-                                        .index = log->last_index,
-                                        .current_term = log->current_term,
-                                        .is_whole = is_whole};
-    // No other member may seem to have the same data as an incomplete state.
-    digest_add(&takeover->data,
-               is_whole ? kv_import_digest_data(kv) : digest_words(own, 3));
 }
 
 static bool
@@ -178,22 +154,6 @@ static bool fill_stage(const struct files *stage, void *context, struct error *o
             error_set(out_why, "%s", files_strerror(ENOSPC).text));
 }
 
-/* Own data stays valid while it is the same, and a peer's while the own log is. */
-static struct error format_note(const struct takeover *takeover, bool is_fetched)
-{
-    struct error note;
-    (void)error_set(&note, "member %llx, data %016llx%016llx\n",
-                    (unsigned long long)takeover->etcd.log.member_id,
-                    (unsigned long long)takeover->data.high,
-                    (unsigned long long)takeover->data.low);
-    if (is_fetched) {
-        error_add(&note, "replaced at term %llu, index %llu\n",
-                  (unsigned long long)takeover->rank.term,
-                  (unsigned long long)takeover->rank.index);
-    }
-    return note;
-}
-
 static enum engine_exit
 write_state(struct engine *engine, struct backup *backup, struct error *out_error)
 {
@@ -221,48 +181,35 @@ write_state(struct engine *engine, struct backup *backup, struct error *out_erro
                : code;
     return code != ENGINE_EXIT_OK
                ? code
-               : directory_check(directory,
-                                 note_write(&engine->files, NOTE_IMPORTING,
-                                            format_note(takeover, false).text),
-                                 out_error);
+               : directory_check(
+                     directory,
+                     note_write(&engine->files, NOTE_IMPORTING,
+                                takeover_rank_format_note(takeover, false).text),
+                     out_error);
 }
 
-/*
- * A directory with a Config and the same data stays, because a peer may have START. One with other
- * data is replaced even if it has START: etcd has run since, and the directory has never voted.
- */
-static bool has_import(const struct engine *engine)
-{
-    const struct takeover *takeover = engine->settings->takeover;
-    struct wal_recovery log = {0};
-    struct error note;
-    (void)note_read(&engine->files, NOTE_IMPORTING, &note);
-    return (strcmp(note.text, format_note(takeover, false).text) == 0 ||
-            strcmp(note.text, format_note(takeover, true).text) == 0) &&
-           (datadir_find_usage(&engine->files, &log) == USAGE_STARTED ||
-            log.core.config.member_count > 0);
-}
-
-static enum engine_exit import(struct engine *engine,
-                               bool may_keep,
-                               struct backup *backup,
-                               struct error *out_error)
+static enum engine_exit
+import(struct engine *engine, struct backup *backup, struct error *out_error)
 {
     const struct settings *settings = engine->settings;
     enum engine_exit code = read_database(settings, backup, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    // An entry that cannot be executed matters only if no peer has a better log.
-    bool is_whole = execute_log(settings, backup, &engine->starting->found.failure);
+    struct findings *found = &engine->starting->found;
+    bool is_whole = execute_log(settings, backup, &found->failure);
     if (settings->node_count > 1) {
         kv_import_align(backup->kv, ETCD_IMPORT_TIME_MS);
-    } else if (!is_whole) {
-        *out_error = engine->starting->found.failure;
-        return ENGINE_EXIT_DAMAGED;
     }
-    describe(settings->takeover, backup->kv, is_whole);
-    if (!may_keep || !has_import(engine)) {
+    takeover_rank_describe(settings->takeover, backup->kv, is_whole);
+    takeover_rank_take_facts(settings->takeover, &engine->files,
+                             found->hearing.start.facts);
+    found->hearing.start.facts[SEAT_ALONE] = settings->node_count == 1;
+    const struct start_plan plan = start_step(&found->hearing.start, START_READ, 0);
+    if (plan.action == DO_REFUSE) {
+        return findings_explain(found, plan.reason, NULL, out_error);
+    }
+    if (plan.action == DO_IMPORT) {
         code = write_state(engine, backup, out_error);
     }
     if (code == ENGINE_EXIT_OK) {
@@ -271,11 +218,10 @@ static enum engine_exit import(struct engine *engine,
     return code;
 }
 
-enum engine_exit
-takeover_import(struct engine *engine, bool may_keep, struct error *out_error)
+enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
 {
     struct backup backup = {0};
-    enum engine_exit code = import(engine, may_keep, &backup, out_error);
+    enum engine_exit code = import(engine, &backup, out_error);
     backup_fini(&backup);
     if (code != ENGINE_EXIT_OK) {
         error_add(out_error, TAKEOVER_UNCHANGED);
@@ -291,8 +237,9 @@ bool takeover_import_adopt(struct engine *engine)
              "the best log of etcd\"",
              replica_name(engine->replica, replica_ranks(engine->replica)->best));
     struct error why;
-    int error = note_write(&engine->files, NOTE_IMPORTING,
-                           format_note(engine->settings->takeover, true).text);
+    int error =
+        note_write(&engine->files, NOTE_IMPORTING,
+                   takeover_rank_format_note(engine->settings->takeover, true).text);
     error = error != 0
                 ? error
                 : restored_change_origin(&engine->files, origin, directory_draw_id());

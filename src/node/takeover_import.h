@@ -12,9 +12,8 @@
 
 #include "node/engine.h"
 
-/* Before the log is opened. `may_keep`: a directory with the same data stays. */
-enum engine_exit
-takeover_import(struct engine *engine, bool may_keep, struct error *out_error);
+/* Before the log is opened. It takes the step START_READ. */
+enum engine_exit takeover_import(struct engine *engine, struct error *out_error);
 
 /* Once the log is closed: switches to the snapshot that it has fetched (C14), or logs why not. */
 bool takeover_import_adopt(struct engine *engine);

@@ -49,10 +49,7 @@ enum { ALARM_NOSPACE = 1, ALARM_CORRUPT, ALARM_KINDS, MS_PER_S = 1000 };
 struct execution {
     const struct takeover_state *state;
     struct kv *kv;
-    struct alarm {
-        uint64_t members[ETCD_MEMBERS_MAX];
-        uint32_t count;
-    } alarms[ALARM_KINDS];
+    struct takeover_alarm alarms[ALARM_KINDS]; // those that etcd obeys
     // Of the current entry:
     struct arena arena;
     const struct account *account; // NULL: there is none, or authentication is off
@@ -61,19 +58,29 @@ struct execution {
 
 /* ---- alarms ---- */
 
-/* etcd lifts both kinds with the last alarm of either. */
-static void set_alarm(struct execution *run, uint64_t member, uint64_t kind, bool is_on)
+/* Returns true if that has ended the alarm for its last member. */
+static bool change_alarm(struct takeover_alarm *alarm, uint64_t member, bool is_on)
 {
-    struct alarm *alarm = &run->alarms[kind < ALARM_KINDS ? kind : 0];
     uint32_t at = 0;
     while (at < alarm->count && alarm->members[at] != member) {
         at++;
     }
     if (is_on && at == alarm->count && at < ETCD_MEMBERS_MAX) {
         alarm->members[alarm->count++] = member;
-    } else if (!is_on && at < alarm->count && alarm->count > 1) {
-        alarm->members[at] = alarm->members[--alarm->count];
     } else if (!is_on && at < alarm->count) {
+        alarm->members[at] = alarm->members[--alarm->count];
+        return alarm->count == 0;
+    }
+    return false;
+}
+
+/* etcd lifts both kinds with the last alarm of either, but still lists the other. */
+static void set_alarm(struct execution *run, uint64_t member, uint64_t kind, bool is_on)
+{
+    if (kind == ALARM_CORRUPT) {
+        (void)change_alarm(run->state->out_corrupt, member, is_on);
+    }
+    if (change_alarm(&run->alarms[kind < ALARM_KINDS ? kind : 0], member, is_on)) {
         memset(run->alarms, 0, sizeof run->alarms);
     }
 }
@@ -389,6 +396,7 @@ const char *takeover_log_execute(const struct raft_log *log,
     struct execution run = {.state = state, .kv = state->kv};
     const char *why = log->missing_index != 0 ? "is too far ahead of the database" : NULL;
     *out_index = log->missing_index;
+    state->out_corrupt->count = 0;
     read_alarms(&run);
     for (size_t i = 0; why == NULL && i < raft_log_count(log); i++) {
         const struct raft_entry entry = raft_log_entry(log, i);

@@ -11,14 +11,21 @@
 #define CONSENS_NODE_TAKEOVER_LOG_H
 
 #include "etcd/file/import.h"
+#include "etcd/file/members.h"
 #include "etcd/file/raft_log.h"
+
+struct takeover_alarm { // the ids for which it is raised; 0 stands for an unknown member
+    uint64_t members[ETCD_MEMBERS_MAX];
+    uint32_t count;
+};
 
 struct takeover_state { // an imported database
     struct kv *kv;
     struct bolt *bolt;
     const struct survey *survey;
     struct etcd_limits limits;
-    int64_t lease_min_s; // etcd raises a shorter TTL to this one
+    int64_t lease_min_s;                // etcd raises a shorter TTL to this one
+    struct takeover_alarm *out_corrupt; // as etcd would list it afterwards
 };
 
 /*

@@ -56,6 +56,7 @@ struct replica_settings {
     uint64_t quota_bytes;      // etcd's limit, which excludes kv_surplus_bytes(); 0: none
     uint32_t checkpoint_slots; // between comparisons of states; 0: CHECKPOINT_SLOTS
     const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
+    const char *swap_advice;      // why that waits, or ""; the node keeps it current
     struct returning returning;   // the replica updates its copy
     bool expects_returning; // server/rejoin: former members may start on old volumes
     bool is_unlisted;       // the list of founders omits this node; for messages only

@@ -1,6 +1,6 @@
 /*
- * ranks.h - the founders of a takeover compare the logs of etcd that they have imported. One whose
- * data differs from the best one's fetches that snapshot, before the cluster forms (C14).
+ * ranks.h - the founders of a takeover tell each other which logs of etcd they have imported. One
+ * may fetch another's snapshot before the cluster forms (C14). start/table.c decides that.
  *
  * Thread: engine only. No I/O.
  */
@@ -11,30 +11,18 @@
 
 struct replica;
 
-enum rank_verdict {
-    RANK_OPEN,     // not all founders are heard
-    RANK_OWN,      // this node has the best log
-    RANK_PEER,     // another one has
-    RANK_UNUSABLE, // the owner of the best log could not execute it
-    RANK_CONFLICT, // the logs are not those of one cluster
-};
-
 struct ranks {
-    struct wire_rank heard[PAXOS_MEMBERS_MAX];
-    uint64_t until_ms[PAXOS_MEMBERS_MAX];
-    enum rank_verdict verdict;
-    uint32_t best;          // its seat
+    struct wire_rank heard[PAXOS_MEMBERS_MAX]; // with this node's own
+    uint64_t until_ms[PAXOS_MEMBERS_MAX];      // each is outdated from then on
+    uint32_t best;                             // the seat that was chosen last
+    struct paxos_id chosen;                    // its origin, or none
     struct paxos_id wanted; // the origin that this node is fetching, or none
     bool has_fetched;       // in this run, so its own snapshot may be overwritten
 };
 
-/* `all` has the ranks of the seats below `count`. */
-enum rank_verdict ranks_judge(const struct wire_rank *all,
-                              uint32_t count,
-                              uint32_t own,
-                              uint32_t *out_best);
-
 const struct ranks *replica_ranks(const struct replica *replica);
+/* From its next tick on, the replica fetches the snapshot of this founder. NULL: of none. */
+void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank);
 
 /* ---- for the replica itself ---- */
 

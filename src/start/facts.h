@@ -18,6 +18,7 @@ enum start_fact {
     SET_REJOIN,
     SET_ADOPT,
     SET_FORCE,     // etcd's force-new-cluster
+    SET_NAME,      // etcd's name, if the directory has another
     SET_RESTORE,
     SET_RECOVER,
     SET_SURVIVOR,  // server/recover names this node
@@ -33,6 +34,7 @@ enum start_fact {
     DISK_RESTORED,   // it began with a backup or an import
     DISK_BY_SETTING, // ... through server/restore
     DISK_IMPORTING,  // ... of etcd's files, which have not all been moved yet
+    DISK_SAME,       // ... and still hold the data with which it got its Config
     DISK_KEPT,       // a subdirectory has the files of an earlier cluster
     DISK_HALTED,
     DISK_REMOVED,    // ... because its member was removed
@@ -56,6 +58,8 @@ enum start_fact {
     FILES_NESTED,    // a whole `member` was moved into this one
     FILES_PENDING,   // this process is taking etcd's files over
     FILES_PARTIAL,   // ... and could not execute all of their WAL
+    FILES_ALARM,     // ... and has found the alarm CORRUPT there
+    FILES_CORRUPT,   // ... which names this member
     FILES_FETCHED,   // ... and has begun to fetch a peer's data instead
     FILES_BAD,       // the backup of server/restore cannot be used
     FILES_CHANGED,   // ... has changed since the restore
@@ -102,7 +106,20 @@ enum start_fact {
     PEERS_LATER,      // this process has heard of a member that is no founder
     PEERS_WILLING,    // all other founders wait for a restore, or have restored
     PEERS_VOID,       // all respond without START, and one has another directory now
-    PEERS_RANK_LOWER, // no other founder has a better log of etcd (C14)
+
+    /* ---- a takeover, until the directory has followed a leader ---- */
+    SWAP_IMPORTED,  // this node began with etcd's data
+    SWAP_WAITING,   // a peer waits with such data, and shares no Config with this node
+    SWAP_EMPTY,     // this node or a peer has none
+    SWAP_FORMED,    // a peer belongs to a cluster without this directory
+    SWAP_SILENT,    // a peer does not respond
+    RANKS_ALL,      // the ranks of all founders' logs are heard (C14)
+    RANKS_CONFLICT, // ... and their data differs more than the ranks explain
+    RANKS_OWN,      // the best log of those that are heard is this node's
+    RANKS_NEWER,    // ... has a higher rank than this node's
+    RANKS_SAME,     // ... gives the state that this node has
+    RANKS_PARTIAL,  // ... could not be executed
+    RANKS_RESTORED, // ... is that of a restore, on which etcd has never run
 
     /* ---- the memory of the process ---- */
     WAS_RUN,       // this is a restart within the process

@@ -2,7 +2,6 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
-#include "replica/ranks.h"
 #include "wal/fields.h"
 
 enum { SEEN_MS = 1500 }; // nodes send Hello at least once a second (G4)
@@ -247,16 +246,10 @@ static void hear_founders(struct hearing *hearing,
     bool *facts = hearing->start.facts;
     const struct paxos_core *core = replica_core(replica);
     const struct paxos_config *config = paxos_config_of(core);
-    const struct ranks *ranks = replica_ranks(replica);
     uint32_t unseen = others;
     bool has_replaced = false;
     hearing->unwilling = others;
     facts[PEERS_DATA] = paxos_latest_of(core) != config || paxos_news_of(core).is_called;
-    facts[PEERS_RANK_LOWER] = ranks->verdict != RANK_OPEN &&
-                              ranks->verdict != RANK_CONFLICT &&
-                              !mask_has(others, ranks->best);
-    facts[FILES_PARTIAL] = !ranks->heard[replica_book(replica)->own_seat].is_whole;
-    facts[FILES_FETCHED] = ranks->has_fetched;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct paxos_id id = sights[seat].cluster_id;
         if (!mask_has(others, seat) || !sights[seat].is_seen) {
@@ -296,7 +289,11 @@ struct start_plan hearing_step(struct hearing *hearing,
                       seating->members & ~(1u << seating->book.own_seat));
     }
     hear_returning(facts, replica, now_ms);
+    swap_hear(&hearing->swap, replica, now_ms, facts);
+    hearing->newer = facts[RANKS_NEWER] ? 1u << hearing->swap.best : hearing->newer;
     const struct start_plan plan = start_step(&hearing->start, START_RUNNING, now_ms);
+    const struct wire_rank *best = &replica_ranks(replica)->heard[hearing->swap.best];
+    replica_fetch_rank(replica, plan.action == DO_FETCH ? best : NULL);
     bool stays = facts[WAS_SERVING] || (facts[PEERS_REPLACED] && facts[DISK_STAYED]);
     replica_stay_until(replica, stays ? now_ms + START_LISTEN_MS : 0);
     return plan;

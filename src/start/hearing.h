@@ -9,6 +9,7 @@
 #include "config/recovery.h"
 #include "replica/inspect.h"
 #include "start/seating.h"
+#include "start/swap.h"
 #include "start/table.h"
 
 enum { RECOVERY_GENERATION = 1 }; // of the first Config of a recovered cluster
@@ -20,6 +21,7 @@ struct hearing { // begins as zero, and lasts as long as the process
     struct paxos_id cluster_id;
     struct error stayed; // the successors in the directory's note; the caller sets it
     uint64_t old_leader_until_ms;
+    struct swap swap;
     // For messages:
     struct paxos_id other; // the last other cluster that was heard
     uint32_t newer;        // masks of seats

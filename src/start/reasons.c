@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#define WAITS "{node} waits to take over from etcd, "
+
 // clang-format off
 // Neither of two clusters is the newer one, so only their keys can be compared.
 #define GIVE_UP                                                                          \
@@ -20,15 +22,53 @@ static const struct {
 [WHY_BESIDE_ETCD] = {ENGINE_EXIT_DAMAGED,
     "{data}/member holds the data of consens, and also files of etcd ({detail}), as a "
     "restore leaves them. Nothing was changed. To serve etcd's, replace the whole "
-    "directory by the restored one. To keep the data of consens, move etcd's files "
-    "elsewhere"},
+    "directory by the restored one, which discards the data of consens. To keep that, "
+    "move etcd's files elsewhere"},
 [WHY_TAKEOVER_GONE] = {ENGINE_EXIT_DAMAGED,
     "{data}/member was taken over from etcd, but the data in its directory consens is "
-    "gone. To rejoin the other members, set initial-cluster-state=existing. Otherwise "
-    "restore a snapshot; or, to begin empty, remove that whole directory"},
+    "gone. To rejoin the other members, run etcdctl member remove and member add "
+    "there, and set initial-cluster-state=existing. If no member has data left, "
+    "restore a snapshot or undo the swap (move-from-etcd.md); both lose later writes"},
 [WHY_PARTIAL_LOG] = {ENGINE_EXIT_DAMAGED,
-    "no member has a better log than this one, but {failure}. etcd's files are "
-    "unchanged"},
+    "no member has a better log than this one, but {failure}"},
+[WHY_CORRUPT] = {ENGINE_EXIT_DAMAGED,
+    "etcd has the alarm CORRUPT, and a swap could give one member's wrong data to "
+    "all. Start etcd again on all members, find the corrupt one with etcdctl endpoint "
+    "hashkv --cluster, remove it, run etcdctl alarm disarm, and swap again"},
+[WHY_FORCE_CORRUPT] = {ENGINE_EXIT_DAMAGED,
+    "force-new-cluster is refused, because etcd has marked this member as corrupt. "
+    "Use the flag on another member; writes that it had not received are lost. To "
+    "keep this data all the same, first start etcd with the flag, and run etcdctl "
+    "alarm disarm"},
+[WHY_SWAP_LEFT] = {.text =
+    "{node} has taken over from etcd, but has not served, and other members have "
+    "imported again. Their data may be newer, so do not recover from this node: stop "
+    "it, undo its swap (move-from-etcd.md), and start it again"},
+[WHY_SWAP_FORMED] = {.text = WAITS
+    "{found}. The directories of {formed} belong to a cluster of consens already, and "
+    "may be newer: etcdctl endpoint status shows their revision. If they do not "
+    "serve, follow their logs first. To give up this node's data and join them, move "
+    "it aside, run etcdctl member remove and member add there, and set "
+    "initial-cluster-state=existing. To give up theirs for a restore, replace them "
+    "too"},
+[WHY_SWAP_DIFFERS] = {.text = WAITS
+    "{found}. The members differ, so no cluster forms. To finish a restore, restore "
+    "one snapshot on all, which discards later writes. Otherwise start etcd again on "
+    "those with data, compare them with etcdctl endpoint hashkv --cluster, remove any "
+    "member that is empty or corrupt, and swap again"},
+[WHY_SWAP_RESTORED] = {.text = WAITS
+    "{found}. There is no response from {silent}: the cluster forms once all members "
+    "are restored and run. If one is lost for good, start all others, and if they "
+    "still say this, restore again with an initial-cluster that omits it"},
+[WHY_SWAP_SILENT] = {.text = WAITS
+    "{found}. There is no response from {silent}: the cluster forms once all members "
+    "are swapped. If one is lost for good, start etcd again and run etcdctl member "
+    "remove first. If etcd cannot serve, restart one node with force-new-cluster "
+    "while the others run"},
+[WHY_SWAP_WAITS] = {.text = WAITS
+    "{found}"},
+[WHY_SWAP_FETCHES] = {.text = WAITS
+    "and fetches the data of {best}"},
 [WHY_IN_MEMBER] = {ENGINE_EXIT_DAMAGED,
     "{data} is the folder member of a data-dir. A new cluster there would be empty. To "
     "serve its data, set data-dir to the directory above"},
@@ -168,8 +208,10 @@ static const struct {
     "called. No empty cluster forms meanwhile. Start that node, add it to the list of "
     "nodes, or correct or remove the setting"},
 [WHY_FORCE_DIALED] = {.text =
-    "force-new-cluster has no effect, because another member is running. To give up "
-    "the others, stop them and restart this node"},
+    "force-new-cluster has no effect, because another member is running. This node "
+    "has not seen the log of {unranked}, which may hold acknowledged writes: start "
+    "consens etcd there, and this node compares the logs. To give those writes up, "
+    "stop all other members and restart this node"},
 [WHY_FORCE_EMPTY] = {.text =
     "force-new-cluster has recovered nothing, because {data} held no data. If you "
     "expected some, stop this node before clients write, and correct data-dir. Otherwise "

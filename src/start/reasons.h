@@ -25,6 +25,7 @@ enum start_warning { // the status shows one reason of each
     WARNING_OF_CLUSTERS,
     WARNING_OF_RESTORE,
     WARNING_OF_RECOVER,
+    WARNING_OF_SWAP, // the errors of requests show this one
     START_WARNINGS,
 };
 
@@ -33,6 +34,15 @@ enum start_reason {
     WHY_BESIDE_ETCD,
     WHY_TAKEOVER_GONE,
     WHY_PARTIAL_LOG,
+    WHY_CORRUPT,
+    WHY_FORCE_CORRUPT,
+    WHY_SWAP_LEFT,
+    WHY_SWAP_FORMED,
+    WHY_SWAP_DIFFERS,
+    WHY_SWAP_RESTORED,
+    WHY_SWAP_SILENT,
+    WHY_SWAP_WAITS,
+    WHY_SWAP_FETCHES,
     WHY_IN_MEMBER,
     WHY_IN_NATIVE,
     WHY_IN_ETCD,

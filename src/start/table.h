@@ -22,6 +22,7 @@ enum start_phase {     // in this order; each knows more facts
     START_AS_ETCD = 1, // once: the settings have only the own node
     START_LOOKED,      // nothing is created or locked yet
     START_LOCKED,
+    START_READ,   // etcd's files; only in an import
     START_OPENED, // the log
     START_SEATED,
     START_RUNNING,
@@ -42,6 +43,8 @@ enum start_action {
     DO_ASK_PORT,
     // Without one of these, an empty directory runs but founds no cluster:
     DO_FOUND,
+    // While each step says so, the replica fetches the data of etcd's best log:
+    DO_FETCH,
     // Notes in the directory:
     DO_NOTE_OUTLIVED,
     DO_NOTE_STAYED,
@@ -50,8 +53,7 @@ enum start_action {
     DO_RESTART,
     DO_DISCARD,   // replace the files by nothing, and drop them
     DO_RESTORE,   // ... by the backup
-    DO_IMPORT,    // ... by etcd's data, unless they have the same
-    DO_REIMPORT,  // ... in any case
+    DO_IMPORT,    // ... by etcd's data
     DO_SET_ASIDE, // replace the files by nothing, and keep them
     DO_RECOVER,   // ... by a cluster of one with their data
     DO_STAGE,     // run on an empty stage

@@ -42,7 +42,8 @@ struct site_process { // as struct starting
     struct seating seating;
     struct start_plan plan; // the last one
     enum start_action next;
-    bool is_again; // the next start is a restart within the process
+    bool is_again;   // the next start is a restart within the process
+    bool is_pending; // it is taking etcd's files over
     bool is_reseated;
     struct address_book book;
     struct paxos_id former;
@@ -86,6 +87,7 @@ struct site_counts {
     uint64_t drills;
     uint64_t undone;
     uint64_t acknowledged;
+    uint64_t by_etcd;
     uint64_t given_up;
 };
 
@@ -95,6 +97,7 @@ struct site {
     struct machines machines;
     struct site_counts *counts;
     struct site_server servers[SITE_SERVERS];
+    struct site_etcd *etcd; // NULL, except in a swap
     uint32_t address_count;
     uint32_t side;           // mask: the servers on one side of the partition
     struct sim_disk *backup; // a directory, whose state stands for the file
@@ -152,8 +155,24 @@ void site_add_given_up(struct site *site, uint32_t names, struct error *value);
 const struct site_cluster *site_find_winner(struct site *site, uint32_t *out_serving);
 void site_remedy(struct site *site, struct site_server *unused);
 
+/* ---- site_swap.c ---- */
+
+/* Like site_operate(), but the servers begin as members of etcd. */
+void site_swap(struct site *site);
+
+/* ---- site_swap_judge.c ---- */
+
+/* The hook `answer` of a swap. */
+void site_take_swap_answer(void *context,
+                           const struct machine *machine,
+                           const struct response *reply);
+/* Before a machine is lost: gives up the writes that no other one has. */
+void site_judge_loss(struct site *site, const struct site_server *doomed);
+
 /* ---- site_process.c ---- */
 
+enum start_action
+site_step(struct site *site, struct site_server *server, enum start_phase phase);
 /* Puts the listed servers into its settings, with their present addresses. */
 void site_list_nodes(struct site *site, struct site_server *server);
 /* The hooks of machines.h. */
@@ -166,6 +185,7 @@ bool site_force(struct site *site, struct site_server *server);
 
 /* ---- site_judge.c ---- */
 
+bool site_has_write(const struct kv *kv, uint32_t ticket);
 void site_write(struct site *site, struct site_server *server);
 void site_take_answer(void *context,
                       const struct machine *machine,

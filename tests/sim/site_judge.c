@@ -31,7 +31,7 @@ static struct cs_view key_of(uint32_t ticket, char key[KEY_BYTES])
     return view_of_text(key);
 }
 
-static bool has_write(const struct kv *kv, uint32_t ticket)
+bool site_has_write(const struct kv *kv, uint32_t ticket)
 {
     char key[KEY_BYTES];
     struct kv_item item;
@@ -79,7 +79,7 @@ static void add_place(const struct site *site,
     (void)read_files(&inside, &survivor);
     for (uint32_t i = 1; i <= site->write_count; i++) {
         set->has[i] =
-            set->has[i] || (site->acknowledged.has[i] && has_write(survivor.kv, i));
+            set->has[i] || (site->acknowledged.has[i] && site_has_write(survivor.kv, i));
     }
     kv_destroy(&survivor.kv);
     inside.close_inside(inside.context);
@@ -263,7 +263,7 @@ judge_state(struct site *site, const struct site_server *server, uint64_t sent_u
     for (uint32_t i = 1; i <= site->write_count; i++) {
         uint64_t owed_us = server->cluster->owed_us[i];
         if (owed_us != 0 && owed_us < sent_us &&
-            !has_write(replica_state(server->machine->replica), i)) {
+            !site_has_write(replica_state(server->machine->replica), i)) {
             SITE_FAIL(site, "write-lost", "%s serves without k%u", label(server), i);
         }
     }
@@ -441,7 +441,7 @@ static void judge_survivor(struct site *site, const struct site_server *server)
         for (uint32_t i = 1; i <= site->write_count; i++) {
             bool is_lost = server->cluster->owed_us[i] != 0 &&
                            atlas_same_id(theirs.head.cluster_id, server->cluster->id) &&
-                           !has_write(own.kv, i) && has_write(theirs.kv, i);
+                           !site_has_write(own.kv, i) && site_has_write(theirs.kv, i);
             site->counts->given_up += is_lost;
             if (is_lost && !is_given_up(site, server, other)) {
                 SITE_FAIL(site, "write-lost",
@@ -516,8 +516,9 @@ void site_judge_plan(struct site *site, struct site_server *server)
 {
     enum start_action action = server->process.plan.action;
     enum start_reason reason = server->process.plan.reason;
-    if (action == DO_RECOVER) {
-        judge_survivor(site, server);
+    if (action == DO_RECOVER && site->etcd == NULL) {
+        judge_survivor(site,
+                       server); // in a swap, the operator gives no running member up
     } else if (action == DO_RESTORE) {
         judge_restore(site, server);
     } else if (reason != WHY_SMALLER_RECOVERY) { // that one stops even if it serves (Z13)

@@ -12,6 +12,7 @@
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "paxos/member.h"
+#include "sim/site_etcd.h"
 #include "wal/restored.h"
 
 #include <stdio.h>
@@ -27,8 +28,8 @@ static bool *facts_of(struct site_server *server)
     return server->process.found.hearing.start.facts;
 }
 
-static enum start_action
-step(struct site *site, struct site_server *server, enum start_phase phase)
+enum start_action
+site_step(struct site *site, struct site_server *server, enum start_phase phase)
 {
     struct hearing *hearing = &server->process.found.hearing;
     const struct start_plan plan =
@@ -82,7 +83,7 @@ void site_list_nodes(struct site *site, struct site_server *server)
 
 static void maybe_interrupt(struct site *site, struct site_server *server)
 {
-    if (server->is_replacing && !site->machines.is_calm &&
+    if ((server->is_replacing || server->process.is_pending) && !site->machines.is_calm &&
         random_permille(&site->random, INTERRUPT_PERMILLE)) {
         uint64_t calls = random_below(&site->random, REPLACEMENT_CALLS);
         (random_permille(&site->random, 600) ? sim_disk_crash_after : sim_disk_end_after)(
@@ -160,6 +161,9 @@ replace_files(struct site *site, struct site_server *server, enum start_action a
         facts_of(server)[WAS_FAILURE] |= !recover(site, server, &process->settings);
         return true;
     }
+    if (action == DO_IMPORT) {
+        return site_etcd_import(site, server);
+    }
     if (action == DO_SET_ASIDE) {
         change.fate = FATE_RECOVERY;
         if (facts_of(server)[SET_OUTSIDER] || process->settings.node_count == 1) {
@@ -228,7 +232,7 @@ static bool look(struct site *site, struct site_server *server)
         findings_take_disk(found, &files) != 0) {
         return false;
     }
-    if (step(site, server, START_LOOKED) == DO_STAGE && !enter_stage(server)) {
+    if (site_step(site, server, START_LOOKED) == DO_STAGE && !enter_stage(server)) {
         return false;
     }
     if (server->has_stage) {
@@ -246,7 +250,8 @@ static bool prepare(struct site *site, struct site_server *server)
     if (findings_take_disk(found, files) != 0) {
         return false;
     }
-    enum start_action action = step(site, server, START_LOCKED);
+    facts_of(server)[FILES_PENDING] = process->is_pending;
+    enum start_action action = site_step(site, server, START_LOCKED);
     if (action == DO_REFUSE || findings_drop_outlived(found, files) != 0 ||
         !replace_files(site, server, action != DO_NOTHING ? action : process->next) ||
         findings_take_disk(found, files) != 0) {
@@ -270,7 +275,7 @@ static bool take_seat(struct site *site,
     process->sources.config = recovery->core.config;
     process->sources.incarnation = recovery->incarnation;
     hearing_take_config(hearing, &recovery->core.config, recovery->base.origin);
-    if (step(site, server, START_OPENED) == DO_REFUSE) {
+    if (site_step(site, server, START_OPENED) == DO_REFUSE) {
         return false;
     }
     if (seating_choose(&process->sources, &process->seating)) {
@@ -278,7 +283,7 @@ static bool take_seat(struct site *site,
     } else {
         facts_of(server)[DISK_MISPLACED] = true;
     }
-    while (step(site, server, START_SEATED) == DO_ASK_PORT) {
+    while (site_step(site, server, START_SEATED) == DO_ASK_PORT) {
         for (uint32_t i = 0; i < SITE_SERVERS; i++) {
             facts_of(server)[PORT_DIALED] |= site_dials(&site->servers[i], server);
         }
@@ -287,7 +292,8 @@ static bool take_seat(struct site *site,
 }
 
 /* As create_replica() in node/boot.c. */
-static void run(struct site_server *server, const struct wal_recovery *recovery)
+static void
+run(struct site *site, struct site_server *server, const struct wal_recovery *recovery)
 {
     const struct site_process *process = &server->process;
     const struct seating *seating = &process->seating;
@@ -299,6 +305,9 @@ static void run(struct site_server *server, const struct wal_recovery *recovery)
     struct replica_settings settings = machine_draw_settings(machine, recovery);
     settings.book = &seating->book;
     settings.expects_returning = process->settings.is_rejoin;
+    settings.rank =
+        process->is_pending ? &site_member_of(site, server)->takeover.rank : NULL;
+    settings.never_founds = facts[SET_ETCD] && facts[SET_JOIN];
     settings.is_unlisted = process->settings.is_unlisted;
     settings.core.member_count = seating->member_count;
     settings.core.restores =
@@ -331,7 +340,7 @@ static void open_log(struct site *site, struct site_server *server)
         SITE_FAIL(site, "mixed-files", "%s: %s", machine_label(machine),
                   recovery.message);
     } else if (take_seat(site, server, &recovery)) {
-        run(server, &recovery);
+        run(site, server, &recovery);
     } else {
         wal_close(&machine->wal);
     }
@@ -350,6 +359,9 @@ void site_start(void *context, struct machine *machine)
     if (!server->process.is_again) {
         site_end_process(server);
         server->process.settings = server->settings;
+        if (site->etcd != NULL && !site_etcd_choose(site, server)) {
+            return;
+        }
     }
     server->process.is_again = server->has_exited = false;
     if (server->process.next > DO_RESTART) {
@@ -398,7 +410,7 @@ static void halt(struct site *site, struct site_server *server, uint32_t reason)
     bool is_removed = reason == PAXOS_HALT_REMOVED;
     bool is_clone = reason == PAXOS_HALT_TWIN && server->machine->home.has_moved;
     bool is_stale = paxos_halt_is_stale(reason) && !is_clone;
-    bool rejoins = is_removed && step(site, server, START_REMOVED) == DO_RESTART;
+    bool rejoins = is_removed && site_step(site, server, START_REMOVED) == DO_RESTART;
     SITE_TRACE(site, server, "halts: %s", paxos_halt_name(reason));
     end_run(server, rejoins || is_stale || reason == PAXOS_HALT_RESEATED);
     if (is_stale) {
@@ -421,7 +433,7 @@ static void take_step(struct site *site, struct site_server *server, uint64_t no
         facts[FILES_CHANGED] = process->backup_number != site->backup_number;
         facts[FILES_BAD] = site->backup_number == 0;
     }
-    enum start_action action = step(site, server, START_RUNNING);
+    enum start_action action = site_step(site, server, START_RUNNING);
     CHECK(findings_note(&process->found, &server->machine->files, &process->plan) == 0);
     if (server->has_exited || action >= DO_RESTART) {
         site_judge_plan(site, server);
@@ -439,6 +451,9 @@ void site_watch(void *context, struct machine *machine)
     site_judge_turn(site, server);
     if (replica_halt(machine->replica) != PAXOS_HALT_NONE) {
         halt(site, server, replica_halt(machine->replica));
+    } else if (pulled.slot != 0 && origin_is_one(pulled.origin)) {
+        end_run(server, true);
+        site_etcd_adopt(site, server, pulled.origin);
     } else if (pulled.slot != 0) {
         end_run(server, true);
         CHECK(wal_adopt_base(&machine->files, &pulled) == 0);

@@ -1,7 +1,7 @@
 #include "sim/starts.h"
 
 #include "base/alloc.h"
-#include "sim/site.h"
+#include "sim/site_etcd.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +13,12 @@ static struct site_counts counts;
 static const char *const ACTION_NAMES[SITE_ACTIONS] = {
     // those that this world can reach
     [DO_REFUSE] = "refuse",
+    [DO_LIST] = "list",
+    [DO_RESUME] = "resume",
+    [DO_TAKE_OVER] = "take over",
+    [DO_TAKE_ALONE] = "take over alone",
+    [DO_FETCH] = "fetch",
+    [DO_IMPORT] = "import",
     [DO_ASK_PORT] = "ask port",
     [DO_FOUND] = "found",
     [DO_NOTE_OUTLIVED] = "note outlived",
@@ -45,7 +51,9 @@ void site_note_plan(struct site *site,
         counts.reasons[plan->warnings[i]]++;
         SITE_TRACE(site, server, "warning %zu: %.80s", i, text_of(plan->warnings[i]));
     }
-    if (plan->action != DO_NOTHING) {
+    counts.reasons[plan->reason] += plan->action == DO_REFUSE;
+    bool goes_on = plan->action == DO_FETCH && server->process.plan.action == DO_FETCH;
+    if (plan->action != DO_NOTHING && !goes_on) {
         counts.actions[plan->action]++;
         report_hash(site->world, site->world->now_us + plan->action);
         SITE_TRACE(site, server, "plan: %s", ACTION_NAMES[plan->action]);
@@ -73,6 +81,7 @@ void starts_print_counts(void)
     print_count("world", "notes of a successor deleted", counts.undone);
     print_count("world", "drills", counts.drills);
     print_count("world", "acknowledged writes", counts.acknowledged);
+    print_count("world", "writes that etcd acknowledged", counts.by_etcd);
     print_count("world", "copies of writes that server/recover gave up", counts.given_up);
 }
 
@@ -103,7 +112,21 @@ static void begin(struct site *site, uint32_t count)
     }
 }
 
-bool starts_run(struct world *world, uint64_t seed, bool is_tracing)
+static void operate_swap(struct site *site)
+{
+    site->etcd = alloc_zeroed(1, sizeof *site->etcd);
+    site->machines.hooks.answer = site_take_swap_answer;
+    site->machines.hooks.stored = site_etcd_finish;
+    for (uint32_t i = 0; i < SITE_SERVERS; i++) {
+        site->servers[i].settings = (struct settings){.as_etcd.is_on = true};
+    }
+    site_swap(site);
+}
+
+static bool run(struct world *world,
+                uint64_t seed,
+                bool is_tracing,
+                void (*operate)(struct site *site))
 {
     static const uint32_t FOUNDERS[] = {1, 2, 3, 3, 3, 3, 4, 5};
     struct site *site = alloc_zeroed(1, sizeof *site);
@@ -116,7 +139,7 @@ bool starts_run(struct world *world, uint64_t seed, bool is_tracing)
     world->swarm.node_count =
         FOUNDERS[random_below(&site->random, sizeof FOUNDERS / sizeof *FOUNDERS)];
     begin(site, world->swarm.node_count);
-    site_operate(site);
+    operate(site);
     world->stats->simulated_us += world->now_us;
     world->stats->operations += site->write_count;
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
@@ -129,6 +152,18 @@ bool starts_run(struct world *world, uint64_t seed, bool is_tracing)
     machines_fini(&site->machines);
     sim_disk_destroy(&site->backup);
     sim_disk_destroy(&site->scratch);
+    free(site->etcd);
     free(site);
     return !world->violation.is_found;
+}
+
+bool starts_run(struct world *world, uint64_t seed, bool is_tracing)
+{
+    if (!run(world, seed, is_tracing, operate_swap)) {
+        return false;
+    }
+    uint64_t hash = world->hash;
+    bool has_passed = run(world, seed, is_tracing, site_operate);
+    report_hash(world, hash);
+    return has_passed;
 }

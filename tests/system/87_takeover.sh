@@ -150,7 +150,7 @@ replace() { restore "$1" "$2" && rm -rf "d$2/member" && mv restored/member "d$2"
 for round in 1 2; do
     ctl 0 put a later >/dev/null
     stop 0 && replace own.db 0 && run_as consens 0
-    tells "a restored member stays out of the old cluster" 0 'm1, m2 belong to a cluster of consens'
+    tells "a restored member stays out of the old cluster" 0 'm1 and m2 belong to a cluster of consens'
     stop && replace own.db 1 && replace own.db 2
     is_taken_over "restore $round of a snapshot of consens"
 done

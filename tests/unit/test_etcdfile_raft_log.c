@@ -178,9 +178,12 @@ struct tail {
     const char *requests[REQUESTS_MAX];
 };
 
+static struct takeover_alarm corrupt;
+
 static void check_tail(const struct tail *tail)
 {
-    const struct takeover_state imported = {kv, &bolt, &survey, {8, 8, 0, UINT64_MAX}, 2};
+    const struct takeover_state imported = {kv, &bolt,   &survey, {8, 8, 0, UINT64_MAX},
+                                            2,  &corrupt};
     uint64_t before = kv_revision(kv);
     uint64_t index = 0;
     raft_file_begin(&file);
@@ -192,6 +195,17 @@ static void check_tail(const struct tail *tail)
     if ((why != NULL ? REFUSED : (int)(kv_revision(kv) - before)) != tail->revisions) {
         fail_msg("%s %s", tail->requests[0], why != NULL ? why : "has another effect");
     }
+}
+
+static void a_member_is_corrupt_until_that_alarm_is_disarmed(void **state)
+{
+    (void)state;
+    check_tail(
+        &(struct tail){0, {"10{1=1 2=5 3=2}", "10{1=1 2=5 3=1}", "10{1=2 2=5 3=1}"}});
+    assert_int_equal(corrupt.count, 1);
+    assert_int_equal(corrupt.members[0], 5);
+    check_tail(&(struct tail){0, {"10{1=1 3=2}", "10{1=2 3=2}"}});
+    assert_int_equal(corrupt.count, 0);
 }
 
 static void an_entry_has_the_effect_of_etcd_or_is_refused(void **state)
@@ -347,6 +361,7 @@ int main(void)
                                set_up),
         cmocka_unit_test_setup(
             an_entry_counts_beyond_the_commit_index_until_it_is_replaced, set_up),
+        cmocka_unit_test_setup(a_member_is_corrupt_until_that_alarm_is_disarmed, set_up),
         cmocka_unit_test_setup(an_entry_has_the_effect_of_etcd_or_is_refused, set_up),
         cmocka_unit_test_setup(the_wal_says_who_is_a_member_and_the_database_gives_names,
                                set_up),

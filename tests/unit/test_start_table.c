@@ -147,8 +147,12 @@ static void no_empty_store_begins_over_data_or_during_a_recovery(void **state)
 /* A directory without START has never voted. An operator's restore may be the last copy. */
 static bool check_dropping(void)
 {
-    if (plan.action == DO_IMPORT || plan.action == DO_REIMPORT) {
-        assert_true(is[FILES_PENDING] && (plan.action == DO_IMPORT || !is[DISK_STARTED]));
+    if (plan.action == DO_IMPORT) {
+        bool is_running = start.step_ms != 0;
+        assert_true(is[FILES_PENDING] && !(is_running && is[DISK_STARTED]));
+    }
+    if (plan.action == DO_FETCH) {
+        assert_true(is[FILES_PENDING] && is[RANKS_ALL] && !is[DISK_CONFIG]);
     }
     if (plan.action == DO_COMMIT) {
         assert_true(is[WAS_STAGED] && is[DISK_CONFIG]);
@@ -180,8 +184,8 @@ static void only_files_that_never_voted_are_dropped(void **state)
          DISK_RESTORED, DISK_BY_SETTING, SET_RESTORE, FILES_PENDING, WAS_RUN);
     EACH(START_RUNNING, check_restore, DISK_CONFIG, DISK_STARTED, DISK_RESTORED,
          DISK_BY_SETTING, SET_RESTORE, SEAT_FOUNDER, SEAT_LEARNER, PEERS_WILLING,
-         PEERS_DATA, PEERS_LATER, PEERS_VOID, FILES_CHANGED, FILES_PENDING,
-         PEERS_RANK_LOWER, WAS_STAGED);
+         PEERS_DATA, PEERS_LATER, PEERS_VOID, FILES_CHANGED, FILES_PENDING, RANKS_ALL,
+         RANKS_OWN, WAS_STAGED);
 }
 
 /* ---- recoveries ---- */
@@ -197,6 +201,11 @@ static bool check_recovery(void)
     if (plan.action != DO_RECOVER) {
         return false;
     }
+    if (is[SET_FORCE] && is[SET_NAME] && is[SEAT_ALONE]) {
+        assert_true(is[DISK_STARTED] && !is[WAS_FORCED]);
+        return true;
+    }
+    assert_false(is[SWAP_IMPORTED] && is[SWAP_WAITING]);
     if (is[SET_FORCE]) {
         assert_false(is[PEERS_QUORUM] || is[WAS_FORCED] || is[PEERS_NEWER] ||
                      is[PEERS_SUCCESSOR]);
@@ -354,7 +363,9 @@ static const struct remedy {
 } REMEDIES[START_REASONS] = {
     [WHY_BESIDE_ETCD] = {"move etcd's files", {-FILES_ETCD, -FILES_SNAP, -FILES_NESTED}},
     [WHY_TAKEOVER_GONE] = {"initial-cluster-state=existing", {SET_JOIN}},
-    [WHY_PARTIAL_LOG] = {"{failure}", {-FILES_PARTIAL}},
+    [WHY_PARTIAL_LOG] = {"{failure}", {-FILES_PARTIAL, -RANKS_PARTIAL}},
+    [WHY_CORRUPT] = {"alarm disarm", {-FILES_ALARM, -FILES_CORRUPT}},
+    [WHY_FORCE_CORRUPT] = {"alarm disarm", {-FILES_ALARM, -FILES_CORRUPT}},
     [WHY_IN_MEMBER] = {"the directory above", {-FILES_IN_MEMBER}},
     [WHY_IN_NATIVE] = {"another data-dir", {-FILES_IN_NATIVE}},
     [WHY_IN_ETCD] = {"another directory", {-FILES_IN_ETCD}},

@@ -5,7 +5,6 @@
 #include "replica/stranded.h"
 #include "service/members/readmission.h"
 #include "service/members/seats.h"
-#include "service/members/takeover_advice.h"
 #include "wal/fields.h"
 
 enum { SEEN_MS = 3000 }; // nodes send Hello at least once a second (G4)
@@ -366,9 +365,16 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
     return true;
 }
 
+static bool add_swap(const struct replica *replica, struct error *out)
+{
+    const char *text = replica_settings_of(replica)->swap_advice;
+    error_add(out, "%s", text != NULL ? text : "");
+    return text != NULL && text[0] != '\0';
+}
+
 bool advice_add(const struct replica *replica, struct error *out)
 {
-    if (readmission_add(replica, out) || takeover_advice_add(replica, out)) {
+    if (readmission_add(replica, out) || add_swap(replica, out)) {
         return true;
     }
     // Members with a leader have replied to this learner, so the cluster needs no recovery.

@@ -1,7 +1,8 @@
 /*
  * The choice among the logs of etcd that three founders have imported (C14).
  */
-#include "replica/ranks.h"
+#include "start/swap.h"
+#include "start/table.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -24,12 +25,23 @@ static uint64_t order_of(const struct wire_rank *rank)
     return 2 * rank->term + rank->index;
 }
 
+/* The plan of a founder that hears all. */
+static struct start_plan
+decide(const struct wire_rank *all, uint32_t own, uint32_t *out_best)
+{
+    struct start start = {
+        .facts =
+            {[FILES_PENDING] = true, [DISK_RESTORED] = true, [SWAP_IMPORTED] = true}};
+    *out_best = swap_compare(all, COUNT, (1u << COUNT) - 1, own, start.facts);
+    return start_step(&start, START_RUNNING, 1);
+}
+
 static void check_choice(const struct wire_rank *all)
 {
     uint32_t best = 0;
     uint32_t same = 0;
     bool is_conflict = false;
-    (void)ranks_judge(all, COUNT, 0, &best);
+    (void)decide(all, 0, &best);
     for (const struct wire_rank *rank = all; rank < all + COUNT; rank++) {
         bool is_tie = order_of(rank) == order_of(&all[best]) && rank->is_whole;
         assert_true(order_of(rank) <= order_of(&all[best]));
@@ -38,10 +50,13 @@ static void check_choice(const struct wire_rank *all)
             (is_tie || rank->term == 0) && rank->origin.high != all[best].origin.high;
     }
     for (uint32_t own = 0; own < COUNT; own++) {
-        enum rank_verdict expected = own == best ? RANK_OWN : RANK_PEER;
-        expected = all[best].is_whole ? expected : RANK_UNUSABLE;
-        assert_int_equal(ranks_judge(all, COUNT, own, &same),
-                         is_conflict ? RANK_CONFLICT : expected);
+        const struct start_plan plan = decide(all, own, &same);
+        bool differs = all[own].origin.high != all[best].origin.high;
+        assert_int_equal(plan.warnings[WARNING_OF_SWAP] == WHY_SWAP_DIFFERS, is_conflict);
+        assert_int_equal(plan.action == DO_FETCH,
+                         !is_conflict && all[best].is_whole && differs);
+        assert_int_equal(plan.action == DO_REFUSE,
+                         !is_conflict && !all[best].is_whole && own == best);
         assert_int_equal(same, best);
     }
 }
@@ -65,11 +80,11 @@ static void a_log_of_another_cluster_or_of_an_unknown_term_does_not_win(void **s
         restored,
         restored,
         {.origin.high = 1, .term = 9, .current_term = 9, .is_whole = 1}};
-    assert_int_equal(ranks_judge(all, COUNT, 0, &best), RANK_CONFLICT);
+    assert_int_equal(decide(all, 0, &best).action, DO_NOTHING);
     all[1].current_term = 9;
-    assert_int_equal(ranks_judge(all, COUNT, 0, &best), RANK_PEER);
+    assert_int_equal(decide(all, 0, &best).action, DO_FETCH);
     all[1].group = 1;
-    assert_int_equal(ranks_judge(all, COUNT, 0, &best), RANK_CONFLICT);
+    assert_int_equal(decide(all, 0, &best).action, DO_NOTHING);
 }
 
 int main(void)

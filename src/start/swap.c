@@ -1,0 +1,154 @@
+#include "start/swap.h"
+
+#include "paxos/member.h"
+#include "replica/origin.h"
+#include "start/table.h"
+#include "wal/fields.h"
+
+/* ---- ranks ---- */
+
+static bool is_newer(const struct wire_rank *left, const struct wire_rank *right)
+{
+    return left->term != right->term ? left->term > right->term
+                                     : left->index > right->index;
+}
+
+static const struct wire_rank *find_best(const struct wire_rank *all, uint32_t heard)
+{
+    const struct wire_rank *best = all + __builtin_ctz(heard);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(heard, seat) &&
+            (is_newer(&all[seat], best) ||
+             (!is_newer(best, &all[seat]) && all[seat].is_whole > best->is_whole))) {
+            best = &all[seat];
+        }
+    }
+    return best;
+}
+
+static bool
+has_conflict(const struct wire_rank *all, uint32_t count, const struct wire_rank *best)
+{
+    uint32_t electors = 0;
+    for (const struct wire_rank *rank = all; rank < all + count; rank++) {
+        electors += rank->current_term >= best->term;
+    }
+    for (const struct wire_rank *rank = all; rank < all + count; rank++) {
+        // A directory that a restore has forgotten has the same cluster id, and a term of its own.
+        bool may_differ = rank->term > 0 && 2 * electors >= count &&
+                          (is_newer(best, rank) || !rank->is_whole);
+        if (rank->group != best->group ||
+            (rank->origin.high != best->origin.high && !may_differ)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint32_t swap_compare(const struct wire_rank *all,
+                      uint32_t count,
+                      uint32_t heard,
+                      uint32_t own,
+                      bool *facts)
+{
+    const struct wire_rank *best = find_best(all, heard);
+    facts[RANKS_ALL] = mask_count(heard) == count;
+    facts[RANKS_CONFLICT] = facts[RANKS_ALL] && has_conflict(all, count, best);
+    facts[RANKS_OWN] = best == &all[own];
+    facts[RANKS_NEWER] = is_newer(best, &all[own]);
+    facts[RANKS_SAME] = field_same_id(best->origin, all[own].origin);
+    facts[RANKS_PARTIAL] = !best->is_whole;
+    facts[RANKS_RESTORED] = best->term == 0;
+    return (uint32_t)(best - all);
+}
+
+static void
+hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bool *facts)
+{
+    const struct paxos_settings *core = &replica_settings_of(replica)->core;
+    const struct ranks *ranks = replica_ranks(replica);
+    uint32_t heard = 0;
+    for (uint32_t seat = 0; seat < core->member_count; seat++) {
+        heard |= (uint32_t)(now_ms < ranks->until_ms[seat]) << seat;
+    }
+    swap->unranked = replica_view(replica)->members & ~(heard | 1u << core->seat);
+    facts[FILES_FETCHED] = ranks->has_fetched;
+    if (mask_has(heard, core->seat)) {
+        swap->best =
+            swap_compare(ranks->heard, core->member_count, heard, core->seat, facts);
+    }
+}
+
+/* ---- directories ---- */
+
+static void describe_import(const struct replica *replica,
+                            uint32_t seat,
+                            struct paxos_id origin,
+                            struct error *out)
+{
+    const struct wire_rank *ranks = replica_ranks(replica)->heard;
+    uint64_t revision = kv_revision(replica_state(replica));
+    uint64_t other = origin_revision_near(origin, revision);
+    bool is_apart = ranks[seat].group != 0 &&
+                    ranks[seat].group != ranks[replica_book(replica)->own_seat].group;
+    error_add(out, "; %s has revision %llu%s", replica_name(replica, seat),
+              (unsigned long long)other,
+              is_apart            ? " with another member list or cluster ID"
+              : other == revision ? " with other data"
+                                  : "");
+}
+
+static void
+hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool *facts)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
+    const struct paxos_id id = sight.cluster_id;
+    if (!sight.is_seen || replica_now_ms(replica) > sight.seen_ms + START_LISTEN_MS) {
+        swap->silent |= 1u << seat;
+    } else if (sight.names_us ||
+               (config->member_count > 0 &&
+                field_same_id(sight.incarnation, config->incarnation[seat]))) {
+        return; // the Config is in transit
+    } else if (origin_is_takeover(id)) {
+        facts[SWAP_WAITING] = true;
+        if (!field_same_id(id, replica_settings_of(replica)->core.origin)) {
+            describe_import(replica, seat, id, &swap->data);
+        }
+    } else if (id_is_none(id) || origin_is_one(id)) {
+        facts[SWAP_EMPTY] = true;
+        error_add(&swap->data, "; %s has no data of etcd", replica_name(replica, seat));
+    } else {
+        swap->formed |= swap->unranked & 1u << seat; // a node with START sends no rank
+    }
+}
+
+void swap_hear(struct swap *swap,
+               const struct replica *replica,
+               uint64_t now_ms,
+               bool *facts)
+{
+    const struct paxos_settings *core = &replica_settings_of(replica)->core;
+    memset(facts + SWAP_IMPORTED, 0, (WAS_RUN - SWAP_IMPORTED) * sizeof *facts);
+    if (replica_view(replica)->accepted.round != 0) {
+        return; // the directory has followed a leader, so its takeover is over
+    }
+    hear_ranks(swap, replica, now_ms, facts);
+    swap->silent = swap->formed = 0;
+    facts[SWAP_IMPORTED] = origin_is_takeover(core->origin);
+    facts[SWAP_EMPTY] = !facts[SWAP_IMPORTED];
+    if (facts[SWAP_IMPORTED]) {
+        (void)error_set(&swap->data, "and has revision %llu",
+                        (unsigned long long)kv_revision(replica_state(replica)));
+    } else {
+        (void)error_set(&swap->data, "but has no data of etcd");
+    }
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(replica_view(replica)->members, seat) && seat != core->seat) {
+            hear_peer(swap, replica, seat, facts);
+        }
+    }
+    facts[SWAP_SILENT] = swap->silent != 0;
+    // A cluster with other members, as force-new-cluster makes it, replies only with its Config.
+    facts[SWAP_FORMED] = swap->formed != 0 || facts[PEERS_OTHER];
+}

@@ -1,0 +1,37 @@
+/*
+ * swap.h - the facts of a takeover from etcd that follow from the peers (C12, C14).
+ *
+ * Thread: that of the replica. No I/O.
+ */
+#ifndef CONSENS_START_SWAP_H
+#define CONSENS_START_SWAP_H
+
+#include "base/error.h"
+#include "replica/inspect.h"
+#include "replica/ranks.h"
+
+struct swap {
+    uint32_t best;     // the seat with the best log of those that are heard
+    uint32_t unranked; // masks of seats
+    uint32_t silent;
+    uint32_t formed;   // they belong to a cluster without this directory
+    struct error data; // for messages: that of this node, and of the peers that differ
+};
+
+/*
+ * Sets the facts RANKS_*, and returns the best seat. `heard` is the mask of the valid ones among
+ * the `count` ranks, and has `own`.
+ */
+uint32_t swap_compare(const struct wire_rank *all,
+                      uint32_t count,
+                      uint32_t heard,
+                      uint32_t own,
+                      bool *facts);
+
+/* Sets those, and the facts SWAP_*. It needs the facts PEERS_*. */
+void swap_hear(struct swap *swap,
+               const struct replica *replica,
+               uint64_t now_ms,
+               bool *facts);
+
+#endif
