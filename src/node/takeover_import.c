@@ -57,7 +57,7 @@ static enum engine_exit read_database(const struct settings *settings,
     if (!out_backup->is_foreign) {
         (void)error_set(out_error,
                         "%s is a snapshot, which does not belong to the WAL. Restore it "
-                        "with etcdutl snapshot restore",
+                        "with etcdutl snapshot restore, which loses later writes",
                         source.path);
         return ENGINE_EXIT_DAMAGED;
     }

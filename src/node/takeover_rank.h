@@ -1,5 +1,5 @@
 /*
- * takeover_rank.h - describes the state that a node has read from etcd's files: for its peers (C14),
+ * takeover_rank.h - describes the state that was read from etcd's files: for its peers (C14),
  * for the start's table, and for the note NOTE_IMPORTING (C13).
  *
  * Thread: engine only, while the log is closed.

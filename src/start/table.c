@@ -209,7 +209,7 @@ static const struct row TABLE[] = {
 
 {.phase = START_RUNNING, WARNING_OF_RECOVER}, // Does force-new-cluster act? (Z18)
     {IF(-SET_FORCE)},
-    // A swap that has all its members needs no flag, and one that others finished has no use for it.
+    // A swap that has all its members needs no flag, nor does one that the others have finished.
     {IF(SWAPPING, RANKS_ALL)},
     {IF(SWAPPING, SWAP_FORMED)},
     // The first member that is swapped lags, so the operator must learn which log is best.

@@ -19,7 +19,7 @@
 
 #define REPLACE_ADVICE                                                                   \
     "Start etcd on it again. If etcd fails too, replace this member in etcd, or "        \
-    "restore a snapshot with etcdutl snapshot restore"
+    "restore a snapshot with etcdutl snapshot restore, which loses later writes"
 
 enum { SNAP_BYTES_MAX = 1024 * 1024 * 1024 }; // it holds all keys of the v2 API
 
@@ -134,11 +134,12 @@ static enum etcd_opening open_database(struct etcd_directory *directory,
     struct stat status;
     bolt->descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (bolt->descriptor < 0 && (errno == ENOENT || errno == ENOTDIR)) {
-        (void)error_set(out_error,
-                        "etcd's database %s is missing, but its WAL in %s or other files "
-                        "are left. Put it back. To begin empty, or as a replaced member, "
-                        "remove the WAL and the data directory",
-                        path, directory->wal_path);
+        (void)error_set(
+            out_error,
+            "etcd's database %s is missing, but its WAL in %s or other files "
+            "are left. Put it back. To give up its data and begin empty, or as a "
+            "replaced member, remove the WAL and the data directory",
+            path, directory->wal_path);
         return ETCD_INCOMPLETE;
     }
     if (bolt->descriptor < 0 || flock(bolt->descriptor, LOCK_SH | LOCK_NB) != 0 ||
@@ -204,9 +205,10 @@ static enum etcd_opening scan_wal(struct etcd_directory *directory,
         (void)error_set(
             out_error,
             "%s has no WAL, so nothing shows that etcd's database %s has all "
-            "acknowledged writes. If the WAL is elsewhere, set wal-dir. If only the "
-            "database is left, make a new data directory from it with etcdutl snapshot "
-            "restore --skip-hash-check",
+            "acknowledged writes. If the WAL is elsewhere, set wal-dir. Otherwise "
+            "replace this member in etcd. If only the database is left of the cluster, "
+            "make a new data directory from it with etcdutl snapshot restore "
+            "--skip-hash-check",
             path, directory->database_path);
         result = ETCD_INCOMPLETE;
     }

@@ -143,5 +143,32 @@ files() {
     has '... which joins again' 2 newer
 }
 
+damaged() {
+    begin 3 && put 2 newer && settle && stop
+    truncate -s 0 d2/member/wal/*.wal
+    like 'a WAL is damaged' '^65 .*replace this member in etcd' "$(refusal consens 2)"
+    rm d2/member/snap/db
+    like 'a database is missing' '^65 .*remove the WAL and the data directory' "$(refusal consens 2)"
+    rm -r d2 && members='0 1' all_as etcd
+    until_true 30 ctl 0 member remove "$(id_of 0 2)" &>/dev/null
+    until_true 30 ctl 0 member add m2 --peer-urls "$(peer 2)" &>/dev/null
+    run_as etcd 2 --initial-cluster-state existing
+    until_true 60 answers 2 && settle && stop && all_as consens
+    has '... and the member is replaced in etcd' 2 newer
+
+    begin 1 && put 0 newer && stop && mv d0/member/wal wal
+    like 'only a database is left' '^65 .*restore --skip-hash-check' "$(refusal consens 0)"
+    restore d0/member/snap/db 0 --skip-hash-check && rm -r d0 && mv restored d0 && all_as consens
+    has '... and is restored' 0 newer
+}
+
+mixed() {
+    begin 2 && ctl 0 snapshot save saved.db &>/dev/null && put 0 later && stop && restore_on saved.db 0
+    run_as consens 0 && run_as consens 1
+    tells 'a restore has left a member out' 1 'restore one snapshot on all, which discards later writes'
+    stop && restore_on saved.db 0 1 && all_as consens
+    has '... and is finished' 1 1
+}
+
 parts=${PARTS:-rollback forced corrupt restored}
-for part in ${parts/all/rollback forced corrupt restored lost best alone partial files}; do "$part"; done
+for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed}; do "$part"; done
