@@ -74,6 +74,15 @@ enum engine_exit directory_check(const char *path, int error, struct error *out_
                       : fail(path, files_strerror(error).text, out_error);
 }
 
+void directory_log_kept(const char *path, const struct datadir_name *kept)
+{
+    log_line(LOG_LEVEL_WARN,
+             "event=data_set_aside kept=%s/%s meaning=\"this node has left its earlier "
+             "cluster. Its old files may hold writes that the new one lacks; consens "
+             "recover reads them. Delete them once they are not needed\"",
+             path, kept->text);
+}
+
 enum engine_exit directory_open(struct files *out,
                                 const char *path,
                                 enum directory_user user,
@@ -89,12 +98,7 @@ enum engine_exit directory_open(struct files *out,
     if (error != 0) {
         files_close_directory(out);
     } else if (kept.text[0] != '\0') {
-        log_line(
-            LOG_LEVEL_WARN,
-            "event=data_set_aside kept=%s/%s meaning=\"this node has left its earlier "
-            "cluster. Its old files may hold writes that the new one lacks; consens "
-            "recover reads them. Delete them once they are not needed\"",
-            path, kept.text);
+        directory_log_kept(path, &kept);
     }
     return directory_check(path, error, out_error);
 }

@@ -40,6 +40,8 @@ enum engine_exit directory_replace(const struct files *files,
                                    const char *path,
                                    struct datadir_change *change,
                                    struct error *out_error);
+/* Tells the operator that this subdirectory has the files of an earlier cluster. */
+void directory_log_kept(const char *path, const struct datadir_name *kept);
 /* Replaces the files by nothing, and drops them. */
 enum engine_exit
 directory_drop(const struct files *files, const char *path, struct error *out_error);

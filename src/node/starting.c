@@ -186,8 +186,9 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
                           : recover_read(&job, out_error);
     if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
         (void)error_set(out_error,
-                        "its log is incomplete: %s. Choose another survivor, restore a "
-                        "backup, or run consens recover --force --partial",
+                        "its log is incomplete: %s. Choose another survivor. Or give "
+                        "up the later writes: restore a backup, or run consens recover "
+                        "--force --partial",
                         survivor.damage.text);
         code = ENGINE_EXIT_DAMAGED;
     }
@@ -225,10 +226,7 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
     enum engine_exit code =
         directory_replace(&engine->files, settings->data_directory, &change, out_error);
     if (code == ENGINE_EXIT_OK) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=data_set_aside kept=%s/%s meaning=\"the cluster was recovered. "
-                 "This node keeps its old files, and joins the new cluster\"",
-                 settings->data_directory, change.kept.text);
+        directory_log_kept(settings->data_directory, &change.kept);
     }
     return code;
 }

@@ -236,8 +236,8 @@ static const struct {
 [WHY_RESTORE_LATER] = {.text =
     "server/restore has no effect: a cluster exists with the later members {later}, "
     "whose data may be newer than the backup. This node waits to join it. If its "
-    "majority is lost, their status has the value for server/recover. To restore the "
-    "backup instead, stop them and restart all founders"},
+    "majority is lost, replace this setting by the server/recover that their status "
+    "gives. To restore the backup instead, stop them and restart all founders"},
 [WHY_RESTORE_HEARS_DATA] = {.text =
     "server/restore has no effect: another node has the data of a cluster. This node "
     "waits to join it"},

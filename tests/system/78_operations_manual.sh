@@ -327,4 +327,5 @@ grep -lE 'keys_deleted|deleted\.json|--sizes' blocks/[0-9]* | sed s/blocks/used/
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
-    grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)')"
+    grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
+    grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these

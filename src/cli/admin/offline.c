@@ -57,9 +57,10 @@ int offline_load(const struct settings_source *source,
         }
         if (has_files_of_etcd(data_dir)) {
             (void)error_set(out_error,
-                            "%s holds the files of etcd. Nothing was changed. To restore "
-                            "a backup, stop etcd and move that directory aside. To "
-                            "recover the member, start it with --force-new-cluster",
+                            "%s holds the files of etcd. Nothing was changed. To "
+                            "restore a backup, which loses later writes, stop etcd and "
+                            "move that directory aside. To recover the member, start "
+                            "it with --force-new-cluster",
                             data_dir);
             return ENGINE_EXIT_DIRECTORY;
         }

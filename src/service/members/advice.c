@@ -274,8 +274,9 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     }
     error_add(out,
               ". To recover from this node without a shell, restart all nodes with "
-              "CONSENS_RECOVER=%s:%s: (server/recover). It waits until every other "
-              "voter has responded, and names any that has newer data",
+              "CONSENS_RECOVER=%s:%s: (server/recover). It waits for every other "
+              "voter, and names any that has newer data. Writes that only lost disks "
+              "or stopped replicas have are lost",
               replica_own_name(replica), field_format_id(config->cluster_id).text);
 }
 

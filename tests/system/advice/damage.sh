@@ -8,7 +8,7 @@ case_the_only_voter_loses_its_superblock() {
     cluster 0
     add_replica 1 0
     ack 0 later
-    has_all 1
+    stores_all 1
     end 0 1
     rm d/n0/superblock
     begin 0

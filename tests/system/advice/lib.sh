@@ -10,8 +10,9 @@ message=
 
 # run_cases [NAME...]: the functions case_NAME, or all of them, each in an empty directory.
 run_cases() {
-    local name failed_before
-    for name in ${*:-$(compgen -A function case_)}; do
+    local name failed_before cases=("$@")
+    [ $# -gt 0 ] || mapfile -t cases < <(compgen -A function case_)
+    for name in "${cases[@]}"; do
         echo "---- ${name#case_}"
         names=(n{0..5}) configs=(c.cfg{,,,,,}) roots=(d{,,,,,}) acknowledged=() failed_before=$failed
         "case_${name#case_}"
@@ -84,6 +85,9 @@ has_all() { # NODE...: each serves every acknowledged write
     done
 }
 
+is_synced() { [ "$(field "$1" applied)" -le "$(field "$1" durable)" ]; }
+stores_all() { has_all "$1" && await is_synced "$1"; } # NODE: also on its disk
+
 spoil() { # NODE KEY: damages the log where it holds that write
     local log offset
     log=$(directory "$1")/log-0000000001
@@ -140,4 +144,9 @@ carry_over() { # FILE NODE: writes the keys of the backup that the node's cluste
     ready "$2"
     consens export --from "$1" 2>export.log | consens import --if-absent --endpoints "$(url "$2")" >import.log 2>&1
     is "the keys of $1 are imported" '0 0' "${PIPESTATUS[*]}"
+}
+
+differ_in() { # FILE FILE KEYS: the exports of two backups
+    is 'the comparison shows the writes of each side' "$3" \
+        "$(diff <(consens export --from "$1") <(consens export --from "$2") | grep '^[<>]' | cut -d'"' -f4 | sort | xargs)"
 }

@@ -1,0 +1,175 @@
+#!/usr/bin/env bash
+# After the loss of a majority, the advice leads to the newest survivor (M7, Z10, Z13).
+# needs: more time; quicker: 79_recover.sh and start/evidence.sh
+# shellcheck source=tests/system/advice/lib.sh
+. "$(dirname "$0")/lib.sh"
+
+# Leaves the voter n0, and the replica n3, which alone has the write `later`. Both are stopped.
+lose_majority() {
+    cluster 0 1 2
+    add_replica 3 0
+    stores_all 0
+    end 0
+    ack 1 later
+    stores_all 3
+    end 3
+    lose 1 2
+}
+recover_all() {
+    end 0 1 2 3
+    save 0
+    save 3
+    says 'Choose the file with the highest accepted ballot'
+    is 'the replica is the newest' 'newest: saved-3' "$(consens recover --newest saved-? | sed -n 1p)"
+}
+value_of() { sees "$1" 'restart all nodes with CONSENS_RECOVER' && value=$(grep -oP '(?<=CONSENS_RECOVER=)\S+' <<<"$message"); }
+
+case_by_a_backup() {
+    lose_majority
+    begin 0
+    sees 0 'see consens recover'
+    begin 1
+    exits 1 'If a majority of the disks are lost, run consens recover FILE on each node'
+    lose 1
+    begin 1 2 --join
+    sees 0 'If the missing data is permanently lost' 'on n0 and on any other node with data'
+    recover_all
+    move_aside 0 1 2
+    follow_reports 3
+    ready 3
+    begin 0 1 2 --join="$(url 3)"
+    has_all 0 1 2 3
+}
+
+case_by_force() {
+    lose_majority
+    recover_all
+    says 'Or run consens recover --force on the chosen node'
+    prints 'Start this node under the same name' at 3 recover --force
+    says 'd/n3/before-recovery-1; delete them once the cluster works'
+    begin 3
+    ready 3
+    move_aside 0
+    begin 0 1 2 --join="$(url 3)"
+    ready 0 1 2
+    rm -r d/n3/before-recovery-1
+    end 3
+    begin 3
+    has_all 0 1 2 3
+}
+
+case_by_the_setting() {
+    lose_majority
+    begin 0 3
+    value_of 0
+    says 'Writes that only lost disks or stopped replicas have are lost'
+    end 0 3
+    list 3 0 1 2
+    CONSENS_RECOVER=$value begin 3 --join
+    sees 3 'waits for n0 to recover'
+    CONSENS_RECOVER=$value begin 0 1 2 --join
+    sees 0 'the log of n3 is newer' 'Name that node in the setting'
+    end 0 1 2 3
+    CONSENS_RECOVER=n3:${value#*:} begin 0 1 2 3 --join
+    has_all 0 1 2 3
+}
+
+case_a_silent_node_is_given_up_and_returns() {
+    cluster 0 1 2
+    end 0
+    ack 1 later
+    end 1
+    lose 2
+    begin 0
+    value_of 0
+    end 0
+    CONSENS_RECOVER=$value begin 0 2 --join
+    sees 0 'waits for n1, which may have newer data' 'To give up the data of a node'
+    end 0
+    CONSENS_RECOVER=${value}n1 begin 0 --join
+    ready 0
+    CONSENS_RECOVER=${value}n1 begin 1
+    sees 1 'so that it keeps its data aside'
+    end 1
+    CONSENS_RECOVER=${value}n1 begin 1 --join
+    sees 1 'may hold writes that the new one lacks; consens recover reads them. Delete them once'
+    prints 'written to' consens recover kept --data d/n1/before-recovery-1
+    carry_over kept 0
+    rm -r d/n1/before-recovery-1
+    has_all 0 1 2
+}
+
+case_only_the_earlier_files_are_left() {
+    cluster 0
+    end 0
+    prints before-recovery-1 at 0 recover --force
+    find d/n0 -maxdepth 1 -type f -delete
+    begin 0
+    sees 0 'holds its earlier data. consens recover FILE saves that' 'move it elsewhere'
+    end 0
+    prints "To save this node's earlier data" at 0 recover FILE
+    prints 'written to FILE' eval "$(grep -o 'consens recover FILE --data [^,]*' <<<"$message")"
+    mv d/n0/before-recovery-1 elsewhere
+    begin 0
+    carry_over FILE 0
+    has_all 0
+}
+
+case_the_survivor_is_damaged() {
+    cluster 0 1 2
+    for key in before bad after next last; do ack 0 $key && await same_digests; done
+    value=n0:$(field 0 cluster_id):n1,n2
+    end 0
+    lose 1 2
+    spoil 0 bad
+    CONSENS_RECOVER=$value begin 0 --join
+    sees 0 'run consens recover --force --partial'
+    admits 'the later writes' bad after next last
+    end 0
+    prints 'a new cluster of one' at 0 recover --force --partial
+    begin 0
+    has_all 0
+}
+
+case_one_of_two_survivors_is_damaged() {
+    cluster 0 1 2
+    for key in bad after next last; do ack 0 $key && await same_digests; done
+    end 0 1
+    lose 2
+    spoil 0 bad
+    prints 'No file was written. Use the directory of another node' at 0 recover saved-0
+    save 1
+    follow_reports 0 1 2
+    has_all 0 1 2
+}
+
+case_two_old_copies_and_an_original_are_adopted() {
+    cluster 0 1 2
+    end 0 1 2
+    cp -a d copies
+    begin 0 1 2
+    ack 0 later
+    stores_all 2
+    lose 0 1
+    mv copies/n[01] d
+    begin 0 1
+    sees 2 'start all nodes with --adopt'
+    end 0 1 2
+    begin 0 1 2 --adopt
+    has_all 0 1 2
+}
+
+case_there_is_nothing_to_adopt() {
+    cluster 0
+    end 0
+    cp -a d/n0 copy
+    lose 0
+    begin 0 --adopt
+    sees 0 'there is nothing to adopt' 'Put the copy there'
+    move_aside 0
+    mv copy d/n0
+    begin 0 --adopt
+    has_all 0
+}
+
+run_cases "$@"
