@@ -6,6 +6,7 @@
 #include "config/advertised.h"
 #include "config/cgroup.h"
 
+#include <ifaddrs.h>
 #include <sched.h>
 #include <string.h>
 #include <strings.h>
@@ -78,19 +79,40 @@ static bool fits(enum clue clue,
     return machine_has_address(peer);
 }
 
+static bool has_directory(const struct settings *settings,
+                          const struct settings_node *node)
+{
+    char path[sizeof settings->data + sizeof node->name];
+    (void)snprintf(path, sizeof path, "%s/%s",
+                   settings->data[0] != '\0' ? settings->data : SETTINGS_DATA_DEFAULT,
+                   node->name);
+    return access(path, F_OK) == 0;
+}
+
 static bool find_node(struct settings *settings, const char *machine_name, int clues)
 {
     uint32_t found_count = 0;
-    bool is_unknown = false;
+    bool is_unknown[SETTINGS_NODES_MAX] = {false};
     for (int clue = 0; clue < clues && found_count == 0; clue++) {
         for (uint32_t i = 0; i < settings->node_count; i++) {
-            if (fits((enum clue)clue, &settings->nodes[i], machine_name, &is_unknown)) {
+            if (fits((enum clue)clue, &settings->nodes[i], machine_name,
+                     &is_unknown[i])) {
                 settings->node_index = i;
                 found_count++;
             }
         }
     }
-    settings->is_name_unknown = found_count == 0 && is_unknown;
+    // While its name does not resolve, a node that has run here is known by its directory.
+    bool has_clue = found_count > 0;
+    bool has_unknown = false;
+    for (uint32_t i = 0; i < settings->node_count && !has_clue; i++) {
+        has_unknown |= is_unknown[i];
+        if (is_unknown[i] && has_directory(settings, &settings->nodes[i])) {
+            settings->node_index = i;
+            found_count++;
+        }
+    }
+    settings->is_name_unknown = found_count != 1 && has_unknown;
     return found_count == 1;
 }
 
@@ -152,6 +174,26 @@ void machine_add_host(struct settings *settings, const struct address *address)
     char text[SETTINGS_TEXT_BYTES];
     address_format("", address, text, sizeof text);
     add_host_of(settings, "", text);
+}
+
+void machine_add_interfaces(struct settings *settings)
+{
+    struct ifaddrs *all = NULL;
+    uint32_t count = 0;
+    if (getifaddrs(&all) != 0) {
+        return;
+    }
+    for (struct ifaddrs *at = all; at != NULL && count < ADDRESS_LIST_MAX;
+         at = at->ifa_next) {
+        int family = at->ifa_addr != NULL ? at->ifa_addr->sa_family : AF_UNSPEC;
+        if (family == AF_INET || family == AF_INET6) {
+            struct address address = address_of_socket(at->ifa_addr);
+            address.port = 1; // only the host counts, but 0 is invalid
+            machine_add_host(settings, &address);
+            count++;
+        }
+    }
+    freeifaddrs(all);
 }
 
 void machine_add_hosts(struct settings *settings, const struct settings_node *own)

@@ -23,8 +23,9 @@ bool machine_has_address(struct address address);
 
 /*
  * Sets node_index to the node whose peer host, or else whose name, is the machine's name, or else
- * whose peer host is one of the machine's addresses. False if none fits, or several. If a host that
- * does not resolve might have fitted, it then sets is_name_unknown.
+ * whose peer host is one of the machine's addresses, or else whose host does not resolve and whose
+ * data directory exists. False if none fits, or several. If a host that does not resolve might have
+ * fitted, it then sets is_name_unknown.
  */
 bool machine_find_node(struct settings *settings, const char *machine_name);
 
@@ -36,5 +37,7 @@ void machine_add_hosts(struct settings *settings, const struct settings_node *ow
 
 /* Adds one more host to own_hosts. */
 void machine_add_host(struct settings *settings, const struct address *address);
+/* Adds the first ADDRESS_LIST_MAX addresses of the machine's interfaces. */
+void machine_add_interfaces(struct settings *settings);
 
 #endif

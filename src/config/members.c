@@ -433,7 +433,10 @@ static bool choose_seat(const struct settings_source *source,
     return false;
 }
 
-// The name of a pod appears some time after the pod. The node does not bind to it.
+/*
+ * The node does not bind to its advertised name, so that may stay unresolved: the name server may
+ * be down, and the name of a pod appears some time after the pod.
+ */
 static bool look_up_node(const char *label,
                          const struct settings *settings,
                          struct settings_node *node,
@@ -450,14 +453,18 @@ static bool look_up_node(const char *label,
                      {"", node->etcd}};
     bool is_ipv6_only = members_is_ipv6_only(node); // as the other nodes see it
     for (size_t i = 0; i < sizeof endpoints / sizeof endpoints[0]; i++) {
+        bool is_advertised = endpoints[i].text == node->peer_advertise;
         if (endpoints[i].text[0] == '\0' ||
-            (settings->is_from_variables && endpoints[i].text == node->peer_advertise)) {
+            (settings->is_from_variables && is_advertised)) {
             continue;
         }
         struct address address = address_of_text(endpoints[i].prefix, endpoints[i].text);
         struct error why = {0};
-        address.prefers_ipv6 = is_ipv6_only && endpoints[i].text == node->peer_advertise;
+        address.prefers_ipv6 = is_ipv6_only && is_advertised;
         if (!address_look_up(&address, &why)) {
+            if (is_advertised) {
+                continue;
+            }
             return error_set(out_error, "%s: \"%.300s\" is invalid: %.400s", label,
                              endpoints[i].text, why.text);
         }
@@ -499,6 +506,11 @@ static bool look_up_own_name(const struct settings_source *source,
     label_node(source, own, label, sizeof label);
     machine_add_hosts(settings, own); // before the names are replaced
     settings->is_name_unknown = !look_up_node(label, settings, own, out_error);
+    // Clients may use the address behind an unresolved name, so the certificate must cover it.
+    if (!settings->is_from_variables &&
+        address_of_text("tcp://", own->peer_advertise).name[0] != '\0') {
+        machine_add_interfaces(settings);
+    }
     return !settings->is_name_unknown && check_node(label, settings, own, out_error);
 }
 

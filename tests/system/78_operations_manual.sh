@@ -185,14 +185,12 @@ for i in 1 2; do
     follow $i 'config check'
     is "machine $i is named" 0 $?
     follow $i "$START"
-    is "systemctl reports that its node cannot start yet" 1 $?
+    is "its node starts, although no name resolves yet" 0 $?
 done
 follow 3 "$START"
-until_true 60 has_ended_with 1 69
-is "without its own name a node ends with 69" 0 $?
 echo '10.78.0.1 kv1.example.org' >>/etc/hosts
 until_true 60 curl -sfo /dev/null -m 5 "$(url 1)/-/live"
-is "the unit starts it again, and it waits for the names of the others" 0 $?
+is "it waits for the names of the others" 0 $?
 printf '10.78.0.%d kv%d.example.org\n' 2 2 3 3 >>/etc/hosts
 until_true 60 all_ready
 put_until 1 order paid >out

@@ -5,6 +5,8 @@
 #include "unit/support/name_server.h"
 
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -85,6 +87,32 @@ static void own_hosts_has_names_as_written_and_as_resolved(void **state)
     assert_null(strstr(settings.own_hosts, "0.0.0.0"));
 }
 
+static void only_the_names_of_listeners_must_resolve(void **state)
+{
+    (void)state;
+    struct settings_source source = {.file = "a.cfg", .data = "."};
+    char error[ERROR_BYTES];
+    moving_host_ip = NULL;
+    scratch_write("a.cfg",
+                  "cluster\n    secret = s\n    node\n        listens\n"
+                  "            http = \"" MOVING_HOST ":3000\"\n"
+                  "        tells\n            http = \"0.0.0.0:4000\"\n"
+                  "            peer-advertise = \"tcp://" MOVING_HOST ":14000\"\n");
+    assert_int_equal(settings_load(&source, &settings, error, sizeof error), 69);
+    // Without --node, the directory shows which node has run on this machine.
+    assert_int_equal(mkdir("tells", 0700), 0);
+    assert_int_equal(settings_load(&source, &settings, error, sizeof error), 0);
+    assert_string_equal(settings.nodes[settings.node_index].peer_advertise,
+                        "tcp://" MOVING_HOST ":14000");
+    assert_int_equal(mkdir("listens", 0700), 0);
+    assert_int_equal(settings_load(&source, &settings, error, sizeof error), 69);
+    source.node = "tells";
+    assert_int_equal(settings_load(&source, &settings, error, sizeof error), 0);
+    source.node = "listens";
+    assert_int_equal(settings_load(&source, &settings, error, sizeof error), 69);
+    assert_int_equal(rmdir("tells") + rmdir("listens"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +121,7 @@ int main(void)
         cmocka_unit_test(an_address_of_the_machine_counts_last),
         cmocka_unit_test(a_name_server_may_be_the_reason_for_no_match),
         cmocka_unit_test(own_hosts_has_names_as_written_and_as_resolved),
+        cmocka_unit_test(only_the_names_of_listeners_must_resolve),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }
