@@ -19,11 +19,23 @@ static struct cs_view find_stored(const struct announcer *announcer)
 }
 
 /* Requests wait only for the URL, and not for the inner addresses. */
-static bool is_announced(const struct announcer *announcer)
+static bool has_url(const struct announcer *announcer)
 {
     return view_compare(announcement_unpack(find_stored(announcer)).etcd,
-                        view_of_text(announcer->settings->etcd_url)) == 0 &&
-           !registrar_is_awaited(announcer->registrar);
+                        view_of_text(announcer->settings->etcd_url)) == 0;
+}
+
+static bool is_announced(const struct announcer *announcer)
+{
+    return has_url(announcer) && !registrar_is_awaited(announcer->registrar);
+}
+
+/* After a crash, only a quorum can confirm the member's entry, or a URL in the last slots. */
+static bool has_status(const struct announcer *announcer)
+{
+    const struct replica *replica = announcer->replica;
+    return has_url(announcer) ||
+           (replica_view(replica)->length > 0 && replica_lacks_quorum(replica));
 }
 
 static struct cs_view pack(const struct announcer *announcer, uint8_t out[URL_BYTES_MAX])
@@ -101,7 +113,7 @@ static bool is_leaderless(const struct announcer *announcer)
 bool announcer_is_catching_up(const struct announcer *announcer)
 {
     bool lags = !has_caught_up(announcer) || replica_is_receiving(announcer->replica);
-    bool has_answers = announcer_is_current(announcer) || is_announced(announcer);
+    bool has_answers = announcer_is_current(announcer) || has_status(announcer);
     return lags && !(has_answers && is_leaderless(announcer));
 }
 
@@ -133,7 +145,7 @@ static bool explains_outage(const struct announcer *announcer,
     uint32_t number = request->command.op.number;
     return (number == OP_CLUSTER || number == OP_PERMIT || number == OP_WHOAMI ||
             number == OP_LOGIN) &&
-           is_leaderless(announcer) && is_announced(announcer);
+           is_leaderless(announcer) && has_status(announcer);
 }
 
 static bool must_wait(const struct announcer *announcer, const struct request *request)
