@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "node/boot.h"
 #include "node/explain.h"
+#include "node/readiness.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "node/takeover_import.h"
@@ -291,6 +292,12 @@ static void log_notice(const struct snapshot_notice *notice)
     } else if (notice->kind == NOTICE_ABORTED) {
         log_line(LOG_LEVEL_DEBUG, "event=snapshot_given_up slot=%llu text=\"%s\"", slot,
                  notice->message);
+    } else if (notice->kind == NOTICE_VERIFIED && notice->bytes > 0) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=snapshot_damaged slot=%llu text=\"%s\" meaning=\"the node writes a "
+            "new snapshot; check the disk\"",
+            slot, notice->message);
     }
 }
 
@@ -555,7 +562,6 @@ static void fill_poll_set(struct engine *engine)
 
 int engine_run(struct engine *engine)
 {
-    bool owes_ready_line = engine->settings->as_etcd.is_on;
     struct stop stop = {0};
     fill_poll_set(engine);
     etcd_join_watch(engine, clock_now_ms());
@@ -583,12 +589,7 @@ int engine_run(struct engine *engine)
             atomic_store_explicit(&engine->progress->is_catching_up,
                                   service_is_catching_up(engine->service),
                                   memory_order_relaxed);
-            if (owes_ready_line && engine->exit_code == ENGINE_EXIT_OK &&
-                service_serves_etcd(engine->service)) {
-                // Programs wait for these words.
-                log_text(LOG_LEVEL_INFO, "ready to serve client requests");
-                owes_ready_line = false;
-            }
+            readiness_watch(engine);
         }
     }
     routers_leave(engine);

@@ -23,9 +23,9 @@
 #include "node/etcd_port.h"
 #include "node/founding.h"
 #include "node/notify.h"
+#include "node/readiness.h"
 #include "node/resources.h"
 #include "node/starting.h"
-#include "node/takeover.h"
 #include "node/trim.h"
 #include "overrides/pid_cache.h"
 #include "overrides/self_test.h"
@@ -46,7 +46,6 @@ static bool was_removed;
 struct run {
     void *zmq_context;
     const struct settings *settings;
-    const struct starting *starting;
     const char *version;
     struct engine *engine;
     struct http *http;
@@ -124,9 +123,7 @@ static void *run_engine(void *context)
                     &error)) {
         CHECK(sem_wait(&run->http_started) == 0);
         announce_ready(run->settings, run->version, engine_count_members(run->engine));
-        bool waits = takeover_is_pending(run->settings) ||
-                     starting_has(run->starting, PORT_DIALED);
-        (void)notify_send(waits ? NOTIFY_WAITING : NOTIFY_READY);
+        readiness_begin(run->engine);
         run->exit_code = engine_run(run->engine);
     } else {
         (void)fail(&error, run->exit_code);
@@ -234,7 +231,6 @@ static int serve_once(void *context, struct starting *starting, const char *vers
     struct run run = {.zmq_context = context,
                       .progress.process_tag = endpoints_tag_of(entropy_draw_u64()),
                       .settings = settings,
-                      .starting = starting,
                       .version = version,
                       .main_thread = pthread_self()};
     block_signals(&run.signals);

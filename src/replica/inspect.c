@@ -142,6 +142,7 @@ struct replica_storage replica_storage_of(const struct replica *replica)
         .space_error = replica->has_space ? NULL : replica->space_error,
         .snapshot_error =
             replica->snapshot_error[0] != '\0' ? replica->snapshot_error : NULL,
+        .damage = replica->saving.damage[0] != '\0' ? replica->saving.damage : NULL,
         .vanished = replica->vanished[0] != '\0' ? replica->vanished : NULL,
         .capacity_bytes = replica->space.capacity_bytes,
         .needed_bytes = needed_bytes > least_bytes ? needed_bytes : least_bytes,

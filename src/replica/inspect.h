@@ -193,9 +193,10 @@ uint32_t replica_count_pending(const struct replica *replica);
 struct replica_storage {
     const char *space_error;    // why the log cannot grow; NULL: it can
     const char *snapshot_error; // why the last snapshot failed; NULL: it did not
-    const char *vanished;       // a log file that has vanished; NULL: none
-    uint64_t capacity_bytes;    // of the volume, for this node; 0: unknown
-    uint64_t needed_bytes;      // the capacity for two snapshots and the log (S10)
+    const char *damage; // why a restart could not load the snapshot; NULL: none is known
+    const char *vanished;    // a log file that has vanished; NULL: none
+    uint64_t capacity_bytes; // of the volume, for this node; 0: unknown
+    uint64_t needed_bytes;   // the capacity for two snapshots and the log (S10)
     cs_slot log_first_slot;
     uint64_t log_bytes;      // written since the last snapshot
     cs_slot snapshot_slot;   // of the last snapshot; 0: there is none

@@ -259,12 +259,14 @@ void receiver_take_notice(struct replica *replica, const struct snapshot_notice 
 /* ---- snapshot_sender.c: snapshots for peers and backups ---- */
 
 struct sender {
+    bool is_verifying;      // the worker has an ORDER_VERIFY
     uint32_t reading_seats; // mask: a range is being read for these peers
     uint32_t backup_count;  // backups that have read their first range but not their last
 };
 
 void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *ask);
 /* Takes a range that the snapshot worker has read. */
+void sender_take_verdict(struct replica *replica, const struct snapshot_notice *notice);
 void sender_take_bytes(struct replica *replica, const struct snapshot_notice *notice);
 
 /* ---- saves.c: snapshots of this node's state ---- */
@@ -307,6 +309,8 @@ struct saving {
     uint64_t base_bytes; // 0: unknown
     uint64_t base_ms;    // when it was finished; 0: before this start
     cs_slot compacted;   // the last slot that the log no longer has
+    bool is_flawed;      // it is damaged, or a file has vanished, so it must be replaced
+    char damage[SNAPSHOT_ERROR_BYTES]; // why a restart could not load it; or ""
     // Back-pressure: the last sync of the log, while it is withheld from the core.
     struct paxos_event sync;
     uint64_t sync_until_ms; // it is reported then at the latest; 0: none is withheld

@@ -260,7 +260,7 @@ static void ask_for_slot(struct replica *replica)
     // it.
     bool is_empty = (replica->applied == begin && replica->saving.is_wanted) ||
                     (replica->applied == replica->saving.base.slot &&
-                     replica->space.budget.wants_snapshot);
+                     (replica->space.budget.wants_snapshot || replica->saving.is_flawed));
     is_empty = is_empty && replica->now_ms >= settling->ask_at_ms;
     if (!is_needed && !is_empty) {
         return;

@@ -370,6 +370,8 @@ void replica_on_snapshot(struct replica *replica,
     note_snapshot_error(replica, notice);
     if (notice->kind == NOTICE_BYTES) {
         sender_take_bytes(replica, notice);
+    } else if (notice->kind == NOTICE_VERIFIED) {
+        sender_take_verdict(replica, notice);
     } else if (notice->kind == NOTICE_SPACE) {
         space_take_notice(replica, notice);
     } else if (notice->cookie != 0) {
@@ -413,6 +415,7 @@ void replica_on_vanished(struct replica *replica, const char *name)
     (void)snprintf(replica->vanished, sizeof replica->vanished, "%s", name);
     if (name[0] != '\0' && strcmp(name, SUPERBLOCK_NAME) != 0) {
         saves_want(replica); // a new snapshot may make that file unnecessary
+        replica->saving.is_flawed = true;
     }
 }
 

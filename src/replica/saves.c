@@ -104,8 +104,8 @@ static bool is_time(const struct replica *replica)
            !replica_is_receiving(replica) && !replica_is_behind(replica) &&
            !replica->backlog.is_begun && replica->applied > replica->saving.base.slot &&
            replica->now_ms >= replica->saving.retry_at_ms &&
-           (replica->saving.is_wanted || replica->space.budget.wants_snapshot ||
-            has_log_grown(replica));
+           (replica->saving.is_wanted || replica->saving.is_flawed ||
+            replica->space.budget.wants_snapshot || has_log_grown(replica));
 }
 
 /* ---- the walk ---- */
@@ -345,7 +345,8 @@ static struct wal_keep find_keep(const struct replica *replica)
 static void compact_log(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
-    if (space_ends_holds(replica)) { // writes take priority over readers (S10)
+    // Writes take priority over readers (S10), and so does the ability to restart.
+    if (space_ends_holds(replica) || saving->damage[0] != '\0') {
         saving->held_until_ms = 0;
         saving->backup_until_ms = 0;
     }
@@ -378,7 +379,8 @@ void saves_note_compacted(struct replica *replica)
     struct saving *saving = &replica->saving;
     CHECK(saving->stage == SAVE_COMPACTING);
     saving->stage = SAVE_NONE;
-    saving->is_hurried = false;
+    saving->is_hurried = saving->is_flawed = false;
+    saving->damage[0] = '\0';
     saving->base = snapshot_base_of(&saving->head);
     saving->base_revision = saving->head.revision;
     saving->base_bytes = saving->head.file_bytes;

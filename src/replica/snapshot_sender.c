@@ -9,6 +9,36 @@
 // A backup's read has this cookie plus its request id. A peer's read has its seat.
 #define BACKUP_COOKIE ((uint64_t)1 << 32)
 
+/* ---- damage (S7) ---- */
+
+/* Ranges are sent unchecked, and a reader that finds damage does not tell this node. */
+static void verify_from(struct replica *replica, uint64_t chunk)
+{
+    const struct snapshot_order order = {.kind = ORDER_VERIFY,
+                                         .slot = replica->saving.base.slot,
+                                         .offset = chunk};
+    if (!replica->sender.is_verifying && order.slot > 0) {
+        replica->sender.is_verifying = true;
+        replica->callbacks.order_snapshot(replica->callbacks.context, &order);
+    }
+}
+
+void sender_take_verdict(struct replica *replica, const struct snapshot_notice *notice)
+{
+    struct saving *saving = &replica->saving;
+    replica->sender.is_verifying = false;
+    if (notice->slot != saving->base.slot) {
+        return;
+    }
+    saving->is_flawed |= notice->bytes > 0;
+    if (notice->message[0] != '\0') {
+        memcpy(saving->damage, notice->message, sizeof saving->damage);
+    }
+    if (notice->offset > 0) {
+        verify_from(replica, notice->offset);
+    }
+}
+
 /* ---- peers ---- */
 
 static void send_part(struct replica *replica, struct wire_snapshot_part *part)
@@ -50,6 +80,8 @@ void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *as
     }
     if (base->slot < ask->least && replica->applied >= ask->least) {
         saves_hurry(replica); // it asks again
+    } else if (ask->least == base->slot + 1) {
+        verify_from(replica, 0); // the peer may have rejected this file
     }
     struct wire_snapshot_part none = {.to = ask->from, .offset = ask->offset};
     send_part(replica, &none);
@@ -81,7 +113,11 @@ replica_find_snapshot(struct replica *replica, cs_slot min_slot, uint64_t min_re
     if (is_begun && (saving->stage == SAVE_DURABLE || saving->stage == SAVE_COMPACTING)) {
         return saving->head.slot;
     }
-    if (saving->base.slot >= least && saving->base_revision >= min_revision) {
+    // Without a quorum there may be no slot for a new snapshot. The reader then reports the damage.
+    bool is_usable = saving->damage[0] == '\0' || replica_lacks_quorum(replica);
+    if (is_usable && saving->base.slot >= least &&
+        saving->base_revision >= min_revision) {
+        verify_from(replica, 0);
         return saving->base.slot;
     }
     if (!is_begun && kv_revision(replica->kv) >= min_revision) {

@@ -227,6 +227,26 @@ static void read(struct snapshot_worker *worker,
     (void)files->close_file(files->context, handle);
 }
 
+/* Each order takes only a few chunks, so that other orders do not wait for a large file. */
+static void verify(const struct snapshot_worker *worker,
+                   const struct snapshot_order *order,
+                   struct snapshot_notice *notice)
+{
+    enum { CHUNKS_MAX = 8 };
+    struct snapshot_reader reader;
+    uint64_t chunk = order->offset;
+    (void)snapshot_reader_open(&reader, worker->files, order->slot, SNAPSHOT_ANY_TYPE);
+    while (reader.status == WAL_OK && chunk < order->offset + CHUNKS_MAX) {
+        (void)snapshot_reader_chunk(&reader, chunk++);
+    }
+    bool is_lost = reader.status == WAL_DAMAGED;
+    set_message(notice, NOTICE_VERIFIED, is_lost ? reader.error : "");
+    notice->bytes = reader.bad_copies + reader.repaired_count + is_lost;
+    notice->offset =
+        reader.status == WAL_OK && chunk < reader.head.chunk_count ? chunk : 0;
+    snapshot_reader_close(&reader);
+}
+
 /* ---- free space -------------------------------------------------------------------- */
 
 struct survey {
@@ -317,6 +337,7 @@ static void continue_file(struct snapshot_worker *worker,
     case ORDER_ABANDON:
     case ORDER_READ:
     case ORDER_MEASURE:
+    case ORDER_VERIFY:
         return;
     }
 }
@@ -330,6 +351,8 @@ bool snapshot_worker_do(struct snapshot_worker *worker,
         read(worker, order, out_notice);
     } else if (order->kind == ORDER_MEASURE) {
         measure(worker, order, out_notice);
+    } else if (order->kind == ORDER_VERIFY) {
+        verify(worker, order, out_notice);
     } else if (order->kind == ORDER_ABANDON) {
         stop_writing(worker);
     } else if (order->kind == ORDER_BEGIN ||

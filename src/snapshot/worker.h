@@ -5,6 +5,7 @@
  *   save the state    BEGIN, RECORDS ..., FINISH    -> WRITTEN ..., FINISHED
  *   receive a file    COPY ..., CHECK               -> WRITTEN ..., FINISHED
  *   send a file       READ                          -> BYTES
+ *   look for damage   VERIFY ...                    -> VERIFIED ...
  *   free space        MEASURE                       -> SPACE
  *
  * At most one file is written at a time; a new one replaces it. If writing fails, the worker
@@ -33,6 +34,7 @@ enum snapshot_order_kind {
     ORDER_READ,      // up to `bytes` of the snapshot of `slot`, from `offset` on
     ORDER_MEASURE,   // the free space, and the files of the data directory. A saved
                      // history is removed if less than `bytes` are free
+    ORDER_VERIFY,    // some chunks of the snapshot of `slot`, from chunk `offset` on
 };
 
 struct snapshot_order {
@@ -55,6 +57,9 @@ enum snapshot_notice_kind {
     NOTICE_BYTES, // `data` of `slot` from `offset` on, and the file's size in `bytes`.
                   // No data: the file cannot be read, or ends before `offset`
     NOTICE_SPACE, // `bytes`: free on the disk, and `usage`. UINT64_MAX: neither is known
+    // `offset`: the next chunk, or 0 at the end. `bytes`: the number of damaged places. If one is
+    // beyond repair, `message` describes it.
+    NOTICE_VERIFIED,
 };
 
 struct snapshot_usage { // sizes of the files in the data directory

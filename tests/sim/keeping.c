@@ -141,10 +141,11 @@ static void
 trace(const struct world *world, const struct node *node, const struct keeping_item *item)
 {
     static const char *const orders[] = {
-        [ORDER_BEGIN] = "begun",    [ORDER_RECORDS] = "written",
-        [ORDER_FINISH] = "durable", [ORDER_COPY] = "copied",
-        [ORDER_CHECK] = "checked",  [ORDER_ABANDON] = "abandoned",
-        [ORDER_READ] = "read",      [ORDER_MEASURE] = "measured",
+        [ORDER_BEGIN] = "begun",     [ORDER_RECORDS] = "written",
+        [ORDER_FINISH] = "durable",  [ORDER_COPY] = "copied",
+        [ORDER_CHECK] = "checked",   [ORDER_ABANDON] = "abandoned",
+        [ORDER_READ] = "read",       [ORDER_MEASURE] = "measured",
+        [ORDER_VERIFY] = "verified",
     };
     bool is_given_up = item->notice.kind == NOTICE_ABORTED;
     TRACE(world, node, "snapshot of slot %llu: %s %llu",

@@ -3,6 +3,7 @@
  */
 #include "replica/internal.h"
 #include "unit/support/nodes.h"
+#include "wal/snapshot_files.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -388,6 +389,28 @@ static void a_backup_without_end_holds_the_log_for_an_hour(void **state)
     nodes_free(&nodes);
 }
 
+static void an_idle_node_replaces_a_damaged_snapshot(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin();
+    const struct replica *replica = nodes->node[0].replica;
+    char name[FILES_NAME_BYTES];
+    put(nodes, "1");
+    const struct snapshot_head head = await_head(nodes, ask_part(nodes, 0, 0));
+    nodes_run(nodes, 100);
+    snapshot_name(name, SNAPSHOT_FINISHED, head.slot);
+    for (uint64_t offset = PAGE; offset < head.file_bytes; offset += PAGE) {
+        assert_true(
+            sim_disk_overwrite(nodes->node[0].keeper->disk, name, offset, "rot", 3));
+    }
+    (void)ask_part(nodes, 0, 0);
+    nodes_run(nodes, 1000);
+    assert_int_equal(replica_stats_of(replica)->snapshots, 2);
+    assert_null(replica_storage_of(replica).damage);
+    assert_int_equal(await_head(nodes, ask_part(nodes, 0, 0)).slot, head.slot + 1);
+    nodes_free(&nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -403,6 +426,7 @@ int main(void)
         cmocka_unit_test(a_follower_asks_its_leader_for_the_first_slot),
         cmocka_unit_test(an_empty_store_needs_a_quorum_for_its_first_slot),
         cmocka_unit_test(only_some_backups_wait_at_a_time),
+        cmocka_unit_test(an_idle_node_replaces_a_damaged_snapshot),
         cmocka_unit_test(a_full_disk_is_told_at_once),
         cmocka_unit_test(a_part_that_is_not_there_is_refused),
         cmocka_unit_test(a_snapshot_stays_until_it_is_read),
