@@ -68,3 +68,15 @@ bool recovery_check(const char *text, struct error *out_error)
         "status of a node that has data",
         shown);
 }
+
+bool recovery_check_jump(const char *text, struct error *out_error)
+{
+    uint64_t jump = 0;
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(view_of_text(text), shown);
+    return text[0] == '\0' || text_parse_u64(view_of_text(text), &jump) ||
+           error_set(out_error,
+                     "server/bump-revision (CONSENS_BUMP_REVISION): \"%s\" is invalid: "
+                     "expected a whole number, such as 1000000000",
+                     shown);
+}

@@ -23,5 +23,7 @@ bool recovery_gives_up(const struct recovery_value *value, const char *name);
 
 /* False, with a message: the text is neither empty nor a value. */
 bool recovery_check(const char *text, struct error *out_error);
+/* The same for server/bump-revision. Its upper bound depends on the data. */
+bool recovery_check_jump(const char *text, struct error *out_error);
 
 #endif

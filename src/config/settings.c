@@ -437,6 +437,7 @@ static bool load_native(const struct settings_source *source,
     }
     if (!source->is_client && (!check_security(source, settings, out_error) ||
                                !recovery_check(settings->recover, out_error) ||
+                               !recovery_check_jump(settings->jump, out_error) ||
                                !apply_flags(source, settings, out_error))) {
         return false;
     }
@@ -450,6 +451,7 @@ static bool load_as_etcd(const struct settings_source *source,
 {
     return as_etcd_apply(source, settings, out_error) &&
            recovery_check(settings->recover, out_error) &&
+           recovery_check_jump(settings->jump, out_error) &&
            parse_step_trace(source->step_trace, settings, out_error);
 }
 

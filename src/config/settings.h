@@ -100,6 +100,7 @@ struct settings {
     char tls_client_ca[SETTINGS_PATH_BYTES];
     char restore[SETTINGS_PATH_BYTES]; // a backup, for founders that are all empty
     char recover[SETTINGS_TEXT_BYTES]; // config/recovery.h; or ""
+    char jump[SETTINGS_TEXT_BYTES]; // a number, by which both raise the revision; or ""
     bool audits_writes;
     bool is_rejoin;     // the directory of a removed member asks to be admitted again
     uint32_t level_max; // the cluster level does not rise above it; 0: not set

@@ -49,7 +49,7 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     struct snapshot_head head = survivor->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
-    restore_prepare(survivor->kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
+    restore_prepare(survivor->kv, &head, "", job->jump);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
     struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
@@ -84,7 +84,7 @@ struct recover_chance recover_draw_chance(void)
                                    clock_wall_us()};
 }
 
-int recover_read(const struct recover_job *job, struct error *out_error)
+int recover_read(struct recover_job *job, struct error *out_error)
 {
     const struct settings *settings = job->settings;
     struct address_book book;
@@ -100,8 +100,14 @@ int recover_read(const struct recover_job *job, struct error *out_error)
             settings->data_directory, name, given);
         return ENGINE_EXIT_DIRECTORY;
     }
-    return survivor_read_locked(job->files, settings->data_directory, job->survivor,
-                                out_error);
+    int code = survivor_read_locked(job->files, settings->data_directory, job->survivor,
+                                    out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    const struct backup data = {.kv = job->survivor->kv};
+    return restore_choose_jump(settings, &(struct restore_order){0}, &data, &job->jump,
+                               out_error);
 }
 
 int recover_write(struct recover_job *job, struct error *out_error)

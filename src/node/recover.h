@@ -23,12 +23,13 @@ struct recover_job {
     const struct files *files; // locked and settled
     struct survivor *survivor;
     struct recover_chance chance;
+    uint64_t jump;            // of the revision, after recover_read()
     struct datadir_name kept; // the old files, after recover_write()
 };
 
 struct recover_chance recover_draw_chance(void);
-/* Reads the old log into the survivor. Returns 0 or an exit code, like survivor_read(). */
-int recover_read(const struct recover_job *job, struct error *out_error);
+/* Reads the old log into the survivor, and chooses the jump. Returns 0 or an exit code. */
+int recover_read(struct recover_job *job, struct error *out_error);
 /* Replaces the files, and raises the survivor's revision. Returns 0, or 74 with a message. */
 int recover_write(struct recover_job *job, struct error *out_error);
 

@@ -1,5 +1,6 @@
 #include "node/restore.h"
 
+#include "base/text.h"
 #include "kv/store/member_table.h"
 #include "node/directory.h"
 #include "node/state_file.h"
@@ -94,13 +95,33 @@ static int write_directory(const struct settings *settings,
 }
 
 /* A foreign file keeps its revisions, as with etcd's own restore, so that watchers resume (C10). */
-uint64_t restore_choose_jump(const struct restore_order *order,
-                             const struct backup *backup)
+int restore_choose_jump(const struct settings *settings,
+                        const struct restore_order *order,
+                        const struct backup *backup,
+                        uint64_t *out_jump,
+                        struct error *out_error)
 {
-    if (order->has_jump) {
-        return order->jump;
+    const char *name = order->has_jump ? "--bump-revision" : "server/bump-revision";
+    *out_jump = order->jump;
+    if (!order->has_jump && !text_parse_u64(view_of_text(settings->jump), out_jump)) {
+        *out_jump = backup->is_foreign ? 0 : ORIGIN_JUMP_BY_CLOCK;
+        return ENGINE_EXIT_OK;
     }
-    return backup->is_foreign ? 0 : ORIGIN_JUMP_BY_CLOCK;
+    if (!backup_check_level(settings, name, out_error)) {
+        return BACKUP_UNFIT;
+    }
+    uint64_t revision = kv_revision(backup->kv);
+    uint64_t jump_max =
+        revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;
+    if (*out_jump > jump_max) {
+        (void)error_set(out_error,
+                        "%s may be at most %llu for this %s, so that "
+                        "revisions stay exact in JSON. Nothing was changed",
+                        name, (unsigned long long)jump_max,
+                        order->has_jump ? "backup" : "data");
+        return ENGINE_EXIT_SETTINGS;
+    }
+    return ENGINE_EXIT_OK;
 }
 
 int restore_directory(const struct settings *settings,
@@ -116,21 +137,12 @@ int restore_directory(const struct settings *settings,
                         settings->nodes[settings->node_index].name);
         return ENGINE_EXIT_SETTINGS;
     }
-    if (order->has_jump && !backup_check_level(settings, "--bump-revision", out_error)) {
-        return BACKUP_UNFIT;
+    uint64_t jump = 0;
+    int code = restore_choose_jump(settings, order, backup, &jump, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
     }
-    uint64_t revision = kv_revision(backup->kv);
-    uint64_t jump_max =
-        revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;
-    if (order->has_jump && order->jump > jump_max) {
-        (void)error_set(out_error,
-                        "--bump-revision may be at most %llu for this backup, so that "
-                        "revisions stay exact in JSON. Nothing was changed",
-                        (unsigned long long)jump_max);
-        return ENGINE_EXIT_SETTINGS;
-    }
-    restore_prepare(backup->kv, &backup->head, order->word,
-                    restore_choose_jump(order, backup));
+    restore_prepare(backup->kv, &backup->head, order->word, jump);
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,
                                       .keys = kv_item_count(backup->kv)};

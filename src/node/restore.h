@@ -14,7 +14,7 @@
 
 struct restore_order { // only directories with the same word and jump form a cluster
     const char *word;
-    bool has_jump; // otherwise the backup's writer decides it
+    bool has_jump; // otherwise the settings or the backup's writer decide it
     uint64_t jump;
     struct meter *meter;
 };
@@ -38,8 +38,12 @@ int restore_directory(const struct settings *settings,
 
 /* ---- the individual steps, for the simulator and for server/restore ---- */
 
-uint64_t restore_choose_jump(const struct restore_order *order,
-                             const struct backup *backup);
+/* The order's jump, or server/bump-revision, or the default. Returns 0 or an exit code. */
+int restore_choose_jump(const struct settings *settings,
+                        const struct restore_order *order,
+                        const struct backup *backup,
+                        uint64_t *out_jump,
+                        struct error *out_error);
 
 /* Converts the state and header of a backup to those of a restored directory (origin_of()). */
 void restore_prepare(struct kv *kv,

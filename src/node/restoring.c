@@ -105,6 +105,7 @@ static bool fill_stage(const struct files *stage, void *context, struct error *o
 static enum engine_exit write_backup(const struct settings *settings,
                                      const struct files *files,
                                      struct backup *backup,
+                                     uint64_t jump,
                                      struct error *out_error)
 {
     const char *path = settings->restore;
@@ -113,8 +114,7 @@ static enum engine_exit write_backup(const struct settings *settings,
     struct datadir_change change = {FATE_DROP, fill_stage, .context = &noted};
     char modified[TIME_BYTES];
     describe_backup(path, revision, modified, &noted.note);
-    restore_prepare(backup->kv, &backup->head, "",
-                    restore_choose_jump(&(struct restore_order){0}, backup));
+    restore_prepare(backup->kv, &backup->head, "", jump);
     // The preallocated log goes first, because the backup may need its space.
     enum engine_exit code = directory_drop(files, settings->data_directory, out_error);
     code = code == ENGINE_EXIT_OK
@@ -139,12 +139,15 @@ enum engine_exit restoring_write(struct restoring *restoring,
 {
     const struct settings *settings = found->hearing.settings;
     struct backup backup = {0};
+    uint64_t jump = 0;
     enum engine_exit code = ENGINE_EXIT_OK;
     log_line(LOG_LEVEL_INFO, "event=restoring file=%s", settings->restore);
     found->failure.text[0] = '\0';
     restoring->file_state = look_at_file(settings->restore, &found->failure);
-    if (restoring->file_state != 0 && read_backup(settings, &backup, &found->failure)) {
-        code = write_backup(settings, files, &backup, out_error);
+    if (restoring->file_state != 0 && read_backup(settings, &backup, &found->failure) &&
+        restore_choose_jump(settings, &(struct restore_order){0}, &backup, &jump,
+                            &found->failure) == ENGINE_EXIT_OK) {
+        code = write_backup(settings, files, &backup, jump, out_error);
     }
     restoring->retry_ms = clock_now_ms() + RETRY_MS;
     backup_fini(&backup);

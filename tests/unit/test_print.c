@@ -93,6 +93,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "    join = 0\n"
               "    restore = \"\"\n"
               "    recover = \"\"\n"
+              "    bump-revision = \"\"\n"
               "    rejoin = 0\n"
               "    heartbeat = 50ms\n"
               "    watch-progress-notify-interval = \"\"\n"

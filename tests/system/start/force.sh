@@ -45,3 +45,13 @@ force
 has 'after a start without it, it recovers the survivor' m0
 grow
 has '... and a member can be added' 'm0 m1'
+
+revision() { ctl 0 get a -w json | jq .header.revision; }
+before=$(revision)
+restart_without && stop && use_members 1
+run_as consens 0 --force-new-cluster --data-dir mistyped
+tells 'on an empty directory it warns' 'recovered nothing, because mistyped held no data'
+stop
+CONSENS_BUMP_REVISION=1000000 force
+has '... and with the corrected data-dir it recovers' m0
+is '... by the jump of server/bump-revision' 1 $((($(revision) - before) / 1000000))

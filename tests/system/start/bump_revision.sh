@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# server/bump-revision chooses the jump of every restore and recovery. Without it, revisions get 15 digits.
+# needs: time (test_etcdfile_import checks a chosen jump)
+# shellcheck source=tests/system/restores/lib.sh
+. "$(dirname "$0")/../restores/lib.sh"
+force() { "$consens" recover --force --config c.cfg --data d --node n0 2>&1; }
+end() { for i in "$@"; do kill_nine "$i"; done; } 2>/dev/null
+has_jumped() { # WHAT, node, PATTERN of the next revision
+    until_true 30 is_ready "$2"
+    like "$1" "^1 $3\$" "$(get_until "$2" first) $(write "$2" key value)"
+}
+
+export CONSENS_BUMP_REVISION=1000000
+for i in 0 1 2; do begin $i; done
+until_true 30 all_ready
+write 0 first 1 >out
+has_jumped 'a new cluster ignores the setting' 0 .
+insist "$(url 0)/-/snapshot" -o backup >out
+end 0 1 2
+like 'the value must be a number' 'expected a whole number' "$(CONSENS_BUMP_REVISION=1e9 force)"
+like '... that keeps revisions exact' 'at most .* Nothing was changed' "$(CONSENS_BUMP_REVISION=18446744073709551615 force)"
+like '... and needs level 6' 'needs cluster level 6' "$(CONSENS_MAX_LEVEL=5 force)"
+force >out
+begin 0
+has_jumped 'recover --force takes it' 0 100000.
+begin 1
+says '... and an old member knows the successor' 1 'cluster was recovered' status
+end 0 1
+
+rm -r d
+for i in 0 1 2; do CONSENS_RESTORE=backup begin $i --join; done
+has_jumped 'server/restore takes it' 0 100000.
+lost=$(field 0 cluster_id)
+end 0 1 2
+rm -r d/n1 d/n2
+for i in 0 1 2; do CONSENS_RECOVER=n0:$lost: begin $i --join; done
+has_jumped 'server/recover takes it, and the others join' 1 200000.
+end 0 1 2
+restore 1 backup
+restore 2 backup --bump-revision 5000
+like 'snapshot restore takes it, unless it has the flag' 'n1: revision 100000.,.*n2: revision 500.,' "$(xargs <restores.log)"
+
+unset CONSENS_BUMP_REVISION
+force >out
+begin 0
+has_jumped 'the default jump stays' 0 '[0-9]{15,}'

@@ -1,0 +1,63 @@
+#!/usr/bin/env bash
+# A replaced member never votes in its old cluster again, but settings and commands still lead it on (Z16).
+# needs: time (start/two_clusters.sh has the plain case)
+# shellcheck source=tests/system/restores/lib.sh
+. "$(dirname "$0")/../restores/lib.sh"
+recover() { "$consens" recover --config c.cfg --data d --node "n$1" "${@:2}" >>restores.log 2>&1; }
+end() { for i in "$@"; do kill_nine "$i"; done; } 2>/dev/null
+has_note() { [ -e d/n1/replaced ] || [ -e d/n2/replaced ]; }
+keys_of() { "$consens" export --from "$1" 2>/dev/null | grep -oE '"(old|new)"' | sort | xargs; }
+
+replace() { # n0 is recovered; of the returning nodes, $noted has stopped at it. None runs afterwards
+    rm -rf d
+    for i in 0 1 2; do begin $i; done
+    until_true 30 all_ready
+    lost=$(field 0 cluster_id)
+    end 0
+    write 1 old 1 >out
+    end 1 2
+    recover 0 --force
+    begin 0
+    until_true 30 is_ready 0
+    write 0 new 2 >out
+    begin 1
+    says 'a single returning node warns' 1 'cluster was recovered' status
+    has_note
+    is '... and notes nothing' 1 $?
+    begin 2
+    until_true 30 has_note
+    end 0 1 2
+    if [ -e d/n1/replaced ]; then noted=1; else noted=2; fi
+}
+
+replace
+recover 0 new.snapshot && recover $noted old.snapshot
+is 'consens recover FILE saves the writes of each side' 'new old' "$(keys_of new.snapshot) $(keys_of old.snapshot)"
+for i in 1 2; do CONSENS_REJOIN=1 begin $i; done
+says 'with server/rejoin the replaced member runs' $noted 'cluster was recovered' status
+put_until $((3 - noted)) split 1 >out
+like '... but gives the other one no quorum' '^50.$' "$(code -XPUT "$(url $((3 - noted)))/split?timeout=1s" -d 1)"
+end 1 2
+begin 0
+for i in 1 2; do CONSENS_RECOVER=n0:$lost: begin $i --join; done
+until_true 30 has_voters 0 3
+is 'with server/recover it joins the successor' 2 "$(get_until $noted new)"
+is '... and the note stays with the old files' "d/n$noted/before-recovery-1/replaced" "$(find d/n$noted -name replaced)"
+end $noted
+cp d/n$noted/before-recovery-1/replaced d/n$noted
+begin $noted
+serves 'a note that release 0.7.0 has left behind stops no other cluster'
+end 0 1 2
+
+replace
+mv d/n$noted aside
+begin 0
+begin $noted --join
+until_true 30 is_ready $noted
+is 'without its directory it joins the successor' 2 "$(get_until $noted new)"
+end 0 $noted
+rm -r d/n$noted && mv aside d/n$noted
+recover $noted --force
+begin $noted
+until_true 30 is_ready $noted
+is 'its old directory can still be recovered' 1 "$(get_until $noted old)"
