@@ -161,7 +161,7 @@ static uint32_t draw_among(struct tolerance *self, uint32_t mask)
 {
     uint32_t index = NODES_MAX;
     CHECK(mask != 0);
-    while (!mask_has(mask, index)) {
+    while (index == NODES_MAX || !mask_has(mask, index)) {
         index = (uint32_t)random_below(&self->random, self->machines.count);
     }
     return index;
@@ -307,9 +307,18 @@ read_statuses(struct tolerance *self, uint32_t quorum, bool *out_is_healthy)
     return boldest;
 }
 
+/* The loss of a sound voter hurts most, so one of those is likelier. */
 static void stop_voter(struct tolerance *self)
 {
-    struct machine *machine = &self->machines.at[draw_among(self, find_running(self))];
+    uint32_t sound = find_running(self);
+    for (uint32_t i = 0; i < self->machines.count; i++) {
+        if (self->cuts[i] != 0 || self->machines.at[i].defect != MACHINE_SOUND) {
+            sound &= ~(1u << i);
+        }
+    }
+    bool is_worst = random_permille(&self->random, 700) && sound != 0;
+    struct machine *machine =
+        &self->machines.at[draw_among(self, is_worst ? sound : find_running(self))];
     TRACE(self->world, NULL, "%s stops", machine_label(machine));
     if (random_permille(&self->random, 500)) {
         machine_kill(machine, NEVER);

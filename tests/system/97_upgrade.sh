@@ -91,6 +91,10 @@ helpers+=("$holder" "$renewer")
 # ---- two nodes are upgraded, and write snapshots, changes of members and a backup ----
 upgrade 0
 upgrade 1
+has_reports() { as_root "$(url 0)/-/members" | jq -e '[.members[].report != null] == [true, true, false]'; }
+succeeds "the state of the node of $release is unknown" until_true 30 has_reports
+is '... and it takes no offense at the reports of the others' '' \
+    "$(as_root "$(url 2)/-/status" | jq -r '.warnings[] | select(test("rejected"))')"
 add_token "$current" mixed --write app/
 succeeds "a token from this release works on $release" curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
 succeeds 'a replica of this release joins' start_replica "$current"
