@@ -5,6 +5,7 @@
 . "$(dirname "$0")/lib.sh"
 
 export ETCDCTL_API=3 no_proxy='*' CONSENS_LOG_SEGMENT=40M
+manual=$here/../../config/docs/as-etcd.md
 declare -a variables=() # by node: its initial cluster and state
 
 # ---- the functions of lib.sh, for etcd's flags and API
@@ -45,6 +46,8 @@ add() { # MEMBER NODE...: each starts empty, with the variables that etcdctl pri
         ready "$i"
     done
 }
+
+read_section() { message=$(sed -n "/^### $1/,/^##/p" "$manual" | paste -sd ' ' | tr -s ' '); }
 
 # n0 is lost, n1 has all writes, and n2 lacks one. All are stopped.
 leave_two_survivors() {
@@ -112,6 +115,22 @@ case_the_flag_is_on_the_older_survivor() {
     has_all 1 2
 }
 
+case_the_manual_recovers_from_a_lost_majority() {
+    local newest
+    leave_two_survivors
+    read_section 'Recover from a lost majority'
+    says 'Stop all members' 'consens recover --newest' '--force-new-cluster' 'Add the other members with empty directories'
+    save 1
+    save 2
+    newest=$(consens recover --newest saved-? | sed -n 's/^newest: saved-//p')
+    begin "$newest" --force-new-cluster
+    ack "$newest" recovered
+    end "$newest"
+    begin "$newest"
+    add "$newest" 0 $((3 - newest))
+    has_all 0 1 2
+}
+
 case_the_newest_report_is_restored() {
     local i newest command
     leave_two_survivors
@@ -132,6 +151,20 @@ case_a_survivor_is_forced_by_the_command() {
     prints 'Start this member as before' at 1 recover --force
     begin 1
     add 1 0 2
+    has_all 0 1 2
+}
+
+case_the_manual_restores_a_snapshot() {
+    local i
+    cluster 0 1 2
+    prints 'Snapshot saved' ctl 0 snapshot save saved.db
+    ack 0 later
+    read_section 'Restore a snapshot'
+    says 'Stop all members, and move their directories aside'
+    admits 'Writes after the snapshot are lost' later
+    move_aside 0 1 2
+    for i in 0 1 2; do prints 'start them all' at $i snapshot restore saved.db; done
+    begin 0 1 2
     has_all 0 1 2
 }
 

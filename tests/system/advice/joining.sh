@@ -9,7 +9,10 @@ join_as() { # NODE NAME MEMBER: on an empty directory, with a file that lists on
     list "$1"
     begin "$1" --join="$(url "$3")"
 }
-remove() { prints 'no longer a member' consens member rm "${names[$1]}" --endpoints "$(url "$2")"; } # NODE MEMBER
+remove() { # NODE MEMBER
+    consens member rm "${names[$1]}" --endpoints "$(url "$2")" >/dev/null
+    is "node $1 is removed" 0 $?
+}
 
 cluster_without_n2() {
     cluster 0 1 2
