@@ -63,10 +63,10 @@ struct wal_settings {
  */
 #define WAL_RESCUE                                                                       \
     "run consens recover FILE --partial to save what precedes the damage. "              \
-    "Later writes are lost"
+    "Later writes are lost, unless a backup has them"
 #define WAL_KEEP_DIRECTORY                                                               \
     "Keep this directory, and never replace it with an older copy. If other nodes "      \
-    "still serve, start this one with --join=URL on an empty directory. "                \
+    "still serve, join them again with an empty directory (--join=URL). "                \
     "Otherwise, on each node, " WAL_RESCUE "."
 
 struct wal;

@@ -60,6 +60,32 @@ leave_two_survivors() {
 
 # ---- members
 
+case_a_member_loses_its_superblock() {
+    cluster 0 1 2
+    end 2
+    rm d/n2/member/consens/superblock
+    begin 2
+    exits 2 'If other nodes still serve, join them again with an empty directory'
+    move_aside 2
+    begin 2 --initial-cluster-state=existing
+    has_all 0 1 2
+}
+
+case_a_single_member_has_a_bad_block() {
+    cluster 0
+    ack 0 before bad after last
+    end 0
+    names[0]=n0/member/consens && spoil 0 bad && names[0]=n0
+    begin 0
+    exits 0 'consens recover FILE --partial'
+    admits 'Later writes are lost' bad after last
+    save 0 --partial
+    move_aside 0
+    prints revision eval "$(grep '^  .* snapshot restore' <<<"$message")"
+    begin 0
+    has_all 0
+}
+
 case_a_member_loses_its_directory() {
     cluster 0 1 2
     lose 2

@@ -165,6 +165,26 @@ case_the_only_voter_begins_empty() {
     return_with_writes
 }
 
+case_the_only_voter_is_called_by_its_replica() {
+    cluster 0
+    add_replica 1 0
+    stores_all 1
+    end 1
+    lose 0
+    begin 0
+    ack 0 new
+    begin 1
+    exits 0 'If this was its only voter' 'run consens recover FILE on each learner and replica'
+    prints 'written to' at 0 recover own
+    end 1
+    save 1
+    move_aside 0
+    follow_reports 1
+    carry_over own 1
+    begin 0 --join="$(url 1)"
+    has_all 0 1
+}
+
 case_two_disks_forget_synced_writes() {
     cluster 0 1 2
     for i in 0 1; do head -c 1M d/n$i/log-0000000001 >earlier-$i; done
