@@ -189,6 +189,13 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
     if (vanished != NULL) {
         WARN(list, "vanished", WARNING_VANISHED, vanished);
     }
+    const char *damage = replica_storage_of(replica).damage;
+    if (damage != NULL) {
+        WARN(list, "snapshot_damaged",
+             "%s. This node writes a new snapshot. Do not restart it until this warning "
+             "disappears",
+             damage);
+    }
     if (replica_other_release(replica) != NULL) {
         WARN(list, "other_release", WARNING_OTHER_RELEASE,
              replica_other_release(replica));
