@@ -205,7 +205,7 @@ static void three_nodes_cannot_lose_the_one_between_two_followers(void **state)
            "the link between n1 and n2 fails;");
 }
 
-static void five_nodes_can_spare_a_link_between_followers(void **state)
+static void five_nodes_count_only_a_fully_linked_quorum(void **state)
 {
     (void)state;
     start(5);
@@ -371,7 +371,7 @@ int main(void)
         cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),
         cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,
                                   end),
-        cmocka_unit_test_teardown(five_nodes_can_spare_a_link_between_followers, end),
+        cmocka_unit_test_teardown(five_nodes_count_only_a_fully_linked_quorum, end),
         cmocka_unit_test_teardown(a_stopped_node_is_unknown_and_blames_no_link, end),
         cmocka_unit_test_teardown(a_release_without_reports_is_unknown_but_counts, end),
         cmocka_unit_test_teardown(a_stale_report_is_unknown_and_does_not_count, end),

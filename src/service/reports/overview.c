@@ -6,19 +6,31 @@
 
 #include <stdlib.h>
 
-/* A leader needs a link to each voter of its quorum. They need none among themselves. */
+static bool are_all_linked(uint32_t seats, const uint32_t *cuts)
+{
+    uint32_t unlinked = 0;
+    SEATS_FOREACH(seat, seats)
+    {
+        unlinked |= cuts[seat];
+    }
+    return (seats & unlinked) == 0;
+}
+
+/*
+ * A leader needs only its own links. But an election may never find the one node that has them, as
+ * when the failed links still pass heartbeats. So only a fully linked quorum counts.
+ */
 static bool can_elect(uint32_t voters, uint32_t quorum, const uint32_t *cuts)
 {
-    SEATS_FOREACH(seat, voters)
-    {
-        if (mask_count(voters & ~cuts[seat]) >= quorum) {
+    for (uint32_t some = voters; some != 0; some = (some - 1) & voters) {
+        if (mask_count(some) == quorum && are_all_linked(some, cuts)) {
             return true;
         }
     }
     return false;
 }
 
-/* One less than the size of the smallest set of voters whose loss stops the cluster (H6). */
+/* One less than the size of the smallest set of voters whose loss may end all writes (H6). */
 static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unready)
 {
     const struct paxos_view *view = replica_view(reports->replica);
