@@ -389,6 +389,15 @@ static void a_backup_without_end_holds_the_log_for_an_hour(void **state)
     nodes_free(&nodes);
 }
 
+static bool warns_of_damage(struct nodes *nodes)
+{
+    const struct request request = {.ticket = ++nodes->last_ticket,
+                                    .command.op.number = OP_STATUS};
+    nodes_request(nodes, 0, &request);
+    const struct nodes_answer *answer = nodes_await(nodes, request.ticket, 1000);
+    return strstr((const char *)answer->value.data, "Do not restart it") != NULL;
+}
+
 static void an_idle_node_replaces_a_damaged_snapshot(void **state)
 {
     (void)state;
@@ -403,10 +412,14 @@ static void an_idle_node_replaces_a_damaged_snapshot(void **state)
         assert_true(
             sim_disk_overwrite(nodes->node[0].keeper->disk, name, offset, "rot", 3));
     }
+    nodes->node[0].replica->saving.retry_at_ms =
+        nodes->now_ms + 500; // as after a full disk
     (void)ask_part(nodes, 0, 0);
+    nodes_run(nodes, 100);
+    assert_true(warns_of_damage(nodes));
     nodes_run(nodes, 1000);
     assert_int_equal(replica_stats_of(replica)->snapshots, 2);
-    assert_null(replica_storage_of(replica).damage);
+    assert_false(warns_of_damage(nodes));
     assert_int_equal(await_head(nodes, ask_part(nodes, 0, 0)).slot, head.slot + 1);
     nodes_free(&nodes);
 }
