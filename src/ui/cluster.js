@@ -122,7 +122,7 @@ function nodeCard(member) {
   const isOwn = member.name === monitor.status?.node;
   const isAway = member.role === 'unheard';
   // A node that cannot serve does not know how far the others have got.
-  const isDown = member.report?.serves === false;
+  const isDown = isOwn && member.report?.serves === false;
   const [state, stateTone] = describeState(member);
   const page = isOwn || isAway ? null : pageOf(member);
   const address = visible(member.url?.replace(/^\w+:\/\//, '') ?? '');
@@ -134,7 +134,7 @@ function nodeCard(member) {
       h('span', { class: 'badge' }, role)),
     h('p', { class: 'address mono' }, page ? h('a', { href: page }, address) : address),
     h('dl', { class: 'number' },
-      fact('Lag', isAway || (isOwn && isDown) ? null : member.behind, (slots) => (slots ? plural(slots, 'slot') : 'None')),
+      fact('Lag', isAway || isDown ? null : member.behind, (slots) => (slots ? plural(slots, 'slot') : 'None')),
       isAway
         ? fact('Silent for', member.unheard_ms, formatDuration)
         : fact('Round trip', member.round_trip_ms, (ms) => (ms === 0 ? '< 1 ms' : formatDuration(ms))),

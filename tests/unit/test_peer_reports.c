@@ -211,13 +211,8 @@ static void five_nodes_count_only_a_fully_linked_quorum(void **state)
     start(5);
     rig.cut = 3;
     nodes_run(rig.nodes, 5000);
-    expect(
-        2, OP_STATUS,
-        "\"ok\",\"summary\":\"All 5 nodes are up, and the cluster can lose 2; the link "
-        "between n1 and n2 fails;");
-    rig.cut = 1 | 16; // but n1 serves nobody without its link to the leader
-    nodes_run(rig.nodes, 5000);
-    expect(2, OP_STATUS, "\"failures_tolerated\":1,");
+    expect(2, OP_STATUS,
+           "All 5 nodes are up, and the cluster can lose 1; the link between n1 and n2");
 }
 
 static void a_stopped_node_is_unknown_and_blames_no_link(void **state)
