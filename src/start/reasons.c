@@ -52,8 +52,8 @@ static const struct {
     "initial-cluster-state=existing. To give up theirs for a restore, replace them "
     "too"},
 [WHY_SWAP_DIFFERS] = {.text = WAITS
-    "{found}. The members differ, so no cluster forms. To finish a restore, restore "
-    "one snapshot on all, which discards later writes. Otherwise start etcd again on "
+    "{found}. The members differ, so no cluster forms. To finish a restore, which "
+    "discards later writes, restore one snapshot on all. Otherwise start etcd again on "
     "those with data, compare them with etcdctl endpoint hashkv --cluster, remove any "
     "member that is empty or corrupt, and swap again"},
 [WHY_SWAP_RESTORED] = {.text = WAITS

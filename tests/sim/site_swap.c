@@ -220,7 +220,7 @@ static void abort_swap(struct site *site, uint32_t at)
 static void roll_back(struct site *site, uint32_t at)
 {
     if (mask_serving(site) == mask_left(site) && site->etcd->lost == 0 &&
-        mask_count(mask_left(site)) > 1) {
+        site->etcd->members[at].has_moved && mask_count(mask_left(site)) > 1) {
         set_aside(site, at, true);
         start_etcd(site, at);
     }
@@ -350,18 +350,27 @@ struct remedy {
     void (*follow)(struct site *site, uint32_t at);
 };
 
+/* Any one of the nodes that say so, or SITE_NAMES. */
+static uint32_t find_speaker(const struct site *site, const char *words, uint32_t first)
+{
+    for (uint32_t i = 0; i < SITE_NAMES; i++) {
+        if (says(&site->servers[(first + i) % SITE_NAMES], words)) {
+            return (first + i) % SITE_NAMES;
+        }
+    }
+    return SITE_NAMES;
+}
+
 /* Follows the first of the remedies that any node names. */
 static bool follow(struct site *site, const struct remedy *remedy)
 {
     uint32_t first = draw_left(site);
     for (; remedy->words != NULL; remedy++) {
-        for (uint32_t i = 0; i < SITE_NAMES; i++) {
-            uint32_t at = (first + i) % SITE_NAMES;
-            if (says(&site->servers[at], remedy->words)) {
-                SITE_TRACE(site, &site->servers[at], "says: %s", remedy->words);
-                remedy->follow(site, at);
-                return true;
-            }
+        uint32_t at = find_speaker(site, remedy->words, first);
+        if (at < SITE_NAMES) {
+            SITE_TRACE(site, &site->servers[at], "says: %s", remedy->words);
+            remedy->follow(site, at);
+            return true;
         }
     }
     return false;
@@ -430,6 +439,37 @@ static void end_faults(struct site *site)
     }
 }
 
+static void apply_remedies(struct site *site)
+{
+    for (uint32_t round = 0; round < REMEDIES && !site->world->violation.is_found;
+         round++) {
+        pass(site, SETTLE_US);
+        if (mask_serving(site) == mask_left(site)) {
+            return;
+        }
+        apply_remedy(site);
+    }
+    SITE_FAIL(site, "no-cluster", "the swap has not finished after %d remedies",
+              REMEDIES);
+}
+
+/* After the swap, one member lags or is rolled back, and the machines of others are lost. */
+static void lose_quorum(struct site *site)
+{
+    uint32_t at = draw_left(site);
+    bool lags = chance(site, 600);
+    (lags ? cut_off : roll_back)(site, at);
+    pass(site, 3 * SECOND);
+    stop_all(site);
+    EACH_LEFT(i, site)
+    {
+        if (i != at && mask_count(mask_left(site)) > 2) {
+            lose_machine(site, i);
+        }
+    }
+    end_faults(site);
+}
+
 void site_swap(struct site *site)
 {
     site->acknowledged.has[++site->write_count] = true;
@@ -456,14 +496,9 @@ void site_swap(struct site *site)
         }
         force(site, at);
     }
-    for (uint32_t round = 0; round < REMEDIES && !site->world->violation.is_found;
-         round++) {
-        pass(site, SETTLE_US);
-        if (mask_serving(site) == mask_left(site)) {
-            return;
-        }
-        apply_remedy(site);
+    apply_remedies(site);
+    if (site->etcd->lost == 0 && !site->world->violation.is_found) {
+        lose_quorum(site);
+        apply_remedies(site);
     }
-    SITE_FAIL(site, "no-cluster", "the swap has not finished after %d remedies",
-              REMEDIES);
 }

@@ -165,10 +165,21 @@ damaged() {
 mixed() {
     begin 2 && ctl 0 snapshot save saved.db &>/dev/null && put 0 later && stop && restore_on saved.db 0
     run_as consens 0 && run_as consens 1
-    tells 'a restore has left a member out' 1 'restore one snapshot on all, which discards later writes'
+    tells 'a restore has left a member out' 1 'discards later writes, restore one snapshot on all'
     stop && restore_on saved.db 0 1 && all_as consens
     has '... and is finished' 1 1
 }
 
+releases() {
+    local older lagging
+    older=$("$here/../released/build.sh" f92b13d) || exit 1 # 0.7.0
+    for lagging in 0 1; do # the first member runs the older release
+        begin 3 && stop "$lagging" && put 2 newer && stop
+        consens=$older run_as consens 0
+        run_as consens 1 && run_as consens 2
+        has "member $lagging lags in a swap of two releases" "$lagging" newer
+    done
+}
+
 parts=${PARTS:-rollback forced corrupt restored}
-for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed}; do "$part"; done
+for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed releases}; do "$part"; done
