@@ -129,6 +129,7 @@ void membership_ask_url(struct seating_sources *sources, struct hearing *hearing
     facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);
     facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
     facts[URL_ABSENT] = is_absent(sources->settings, &listing.book);
+    hearing->other = listing.cluster_id;
     facts[DISK_STAYED] = hearing_has_stayed(hearing, listing.cluster_id);
     if (!facts[URL_OTHER]) {
         sources->told = listing.book;

@@ -28,7 +28,7 @@ static enum start_action step(struct starting *starting,
         return DO_REFUSE;
     }
     const struct start_plan plan = start_step(&starting->found.hearing.start, phase, 0);
-    if (plan.action == DO_REFUSE) {
+    if (plan.action == DO_REFUSE || plan.action == DO_YIELD) {
         *code = findings_explain(&starting->found, plan.reason, NULL, out_error);
     }
     return plan.action;
@@ -278,6 +278,16 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
 
 /* ---- once it is open ---- */
 
+/* A note blocks for two syncs, once for each value. */
+static void note(struct engine *engine, const struct start_plan *plan)
+{
+    int error = findings_note(&engine->starting->found, &engine->files, plan);
+    if (error != 0) {
+        log_line(LOG_LEVEL_WARN, "event=file_not_written reason=\"%s\"",
+                 files_strerror(error).text);
+    }
+}
+
 enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
@@ -297,7 +307,9 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
         }
     } else if (action == DO_ASK_URL) {
         membership_ask_url(sources, hearing);
-        (void)step(starting, START_OPENED, &code, out_error);
+        if (step(starting, START_OPENED, &code, out_error) == DO_YIELD) {
+            note(engine, &(struct start_plan){DO_YIELD, .reason = WHY_REPLACED});
+        }
     }
     if (code != ENGINE_EXIT_OK) {
         return code;
@@ -345,15 +357,10 @@ static void notify(struct engine *engine, const struct start_plan *plan, uint64_
     }
 }
 
-/* A note blocks for two syncs, once for each value. */
 static void act(struct engine *engine, const struct start_plan *plan)
 {
     struct starting *starting = engine->starting;
-    int error = findings_note(&starting->found, &engine->files, plan);
-    if (error != 0) {
-        log_line(LOG_LEVEL_WARN, "event=file_not_written reason=\"%s\"",
-                 files_strerror(error).text);
-    }
+    note(engine, plan);
     if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
         struct error why;
         engine->exit_code =

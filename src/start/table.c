@@ -118,6 +118,7 @@ static const struct row TABLE[] = {
     {IF(URL_OTHER, URL_SUCCESSOR, DISK_LOST)},
     {IF(URL_OTHER, URL_SUCCESSOR, DISK_STAYED)},
     {IF(URL_OTHER, URL_RESTORED, MAY_REJOIN), .sets = WAS_DROPPED},
+    {IF(URL_OTHER, URL_SUCCESSOR, DISK_STARTED), DO_YIELD, WHY_REPLACED},
     {IF(URL_OTHER), REFUSE(OTHER_CLUSTER)},
     // A node that its own cluster neither knows nor calls would wait forever.
     {IF(URL_STRANGE, URL_ABSENT, MAY_REJOIN), .sets = WAS_DROPPED},

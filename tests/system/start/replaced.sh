@@ -55,6 +55,10 @@ begin 0
 begin $noted --join
 until_true 30 is_ready $noted
 is 'without its directory it joins the successor' 2 "$(get_until $noted new)"
+rm -f d/n$((3 - noted))/replaced
+timeout 20 "$consens" server --config c.cfg --data d --node n$((3 - noted)) --join="$(url 0)" >out 2>&1
+is 'a node exits if the URL of --join leads to the successor' 65 $?
+is '... and notes that too' "$lost $(field 0 cluster_id)" "$(tr -d '\0' <d/n$((3 - noted))/replaced)"
 end 0 $noted
 rm -r d/n$noted && mv aside d/n$noted
 recover $noted --force
