@@ -367,11 +367,12 @@ static bool follow(struct site *site, const struct remedy *remedy)
     uint32_t first = draw_left(site);
     for (; remedy->words != NULL; remedy++) {
         uint32_t at = find_speaker(site, remedy->words, first);
-        if (at < SITE_NAMES) {
-            SITE_TRACE(site, &site->servers[at], "says: %s", remedy->words);
-            remedy->follow(site, at);
-            return true;
+        if (at == SITE_NAMES) {
+            continue;
         }
+        SITE_TRACE(site, &site->servers[at], "says: %s", remedy->words);
+        remedy->follow(site, at);
+        return true;
     }
     return false;
 }
