@@ -224,6 +224,7 @@ static void a_stopped_node_is_unknown_and_blames_no_link(void **state)
         nodes_run(rig.nodes, 50);
         assert_null(strstr(page(0, OP_STATUS), "the link"));
     }
+    expect(0, OP_STATUS, "member keep n1 n3");
     expect(0, OP_MEMBERS, "\"report\":null");
 }
 
@@ -241,12 +242,41 @@ static void a_release_without_reports_is_unknown_but_counts(void **state)
     assert_null(strstr(page(0, OP_METRICS), "consens_member_serves{member=\"n2\"}"));
 }
 
+static void a_cut_between_releases_without_reports_counts(void **state)
+{
+    (void)state;
+    rig.mute = 3;
+    start(3);
+    rig.cut = 3;
+    nodes_run(rig.nodes, 5000);
+    expect(2, OP_STATUS, "could cause an outage; the link between n1 and n2 fails");
+    assert_null(strstr(page(0, OP_STATUS), "member keep"));
+    service_of(2)->settings.security = SERVICE_MIXED;
+    expect(2, OP_STATUS, "could cause an outage; 1 warning");
+    assert_null(strstr(page(2, OP_METRICS), "{member=\"n1\",peer=\"n2\"}"));
+}
+
+static void a_step_of_the_own_clock_blames_no_peer(void **state)
+{
+    (void)state;
+    start(3);
+    service_of(1)->peer_reports.repeat_ms += PEER_REPORTS_EVERY_MS / 2;
+    nodes_run(rig.nodes, 3000);
+    rig.clock_ms[2] = -HOUR_MS;
+    for (int i = 0; i < 70; i++) {
+        nodes_run(rig.nodes, 100);
+        assert_null(strstr(page(2, OP_STATUS), "clock of n1"));
+        assert_null(strstr(page(2, OP_STATUS), "clock of n2"));
+    }
+    expect(2, OP_STATUS, "the clock of n3 is out of sync");
+}
+
 static void a_stale_report_is_unknown_and_does_not_count(void **state)
 {
     (void)state;
     start(3);
     rig.mute = 2;
-    nodes_run(rig.nodes, PEER_REPORTS_STALE_MS + 300);
+    nodes_run(rig.nodes, PEER_REPORTS_STALE_MS + 2 * PEER_REPORTS_CUT_MS);
     expect(0, OP_STATUS,
            "but one failure could cause an outage; n2 is in an unknown state.");
     expect(0, OP_MEMBERS, "\"report\":null");
@@ -276,7 +306,7 @@ static void every_node_names_the_clock_that_is_off(void **state)
     start(3);
     for (int sign = -1; sign <= 1; sign += 2) {
         rig.clock_ms[1] = sign * HOUR_MS;
-        nodes_run(rig.nodes, 2 * PEER_REPORTS_EVERY_MS + 10);
+        nodes_run(rig.nodes, 3 * PEER_REPORTS_EVERY_MS + 10);
         for (uint32_t seat = 0; seat < 3; seat++) {
             expect(seat, OP_STATUS,
                    "\"ok\",\"summary\":\"All 3 nodes are up, and the "
@@ -290,7 +320,7 @@ static void every_node_names_the_clock_that_is_off(void **state)
     nodes_run(rig.nodes, 2000);
     expect(2, OP_STATUS, "the clocks of n2 and n3 are out of sync");
     rig.clock_ms[1] = 900;
-    nodes_run(rig.nodes, 2 * PEER_REPORTS_EVERY_MS + 10);
+    nodes_run(rig.nodes, 3 * PEER_REPORTS_EVERY_MS + 10);
     assert_null(strstr(page(2, OP_STATUS), "clock"));
 }
 
@@ -362,6 +392,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_peers_warning_is_named_and_changes_no_health, end),
         cmocka_unit_test_teardown(every_node_names_a_cut_link_to_the_leader, end),
+        cmocka_unit_test_teardown(a_cut_between_releases_without_reports_counts, end),
+        cmocka_unit_test_teardown(a_step_of_the_own_clock_blames_no_peer, end),
         cmocka_unit_test_teardown(another_release_is_named, end),
         cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),
         cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,

@@ -37,32 +37,34 @@ static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unr
     uint32_t quorum = paxos_quorum_accept(mask_count(view->voters));
     uint32_t sound =
         view->voter_mask & paxos_fit_members(replica_core(reports->replica)) & ~unready;
-    uint32_t cuts[PAXOS_MEMBERS_MAX];
     uint32_t current = peer_reports_find_current(reports);
     // After a break in contact, this node needs seconds to see that a peer's log stands still.
     SEATS_FOREACH(seat, current)
     {
         sound &= ~((uint32_t)!reports->kept[seat].report.is_fit << seat);
     }
-    peer_reports_find_cuts(reports, current, cuts);
+    const struct link_map map = peer_reports_map_links(reports, 0);
+    sound &= map.running;
     // Behind a wrong MTU a follower may be ready, but the next large write does not reach it.
-    sound &= view->leader_seat != NO_SEAT ? ~cuts[view->leader_seat] : UINT32_MAX;
+    sound &= view->leader_seat != NO_SEAT ? ~map.cuts[view->leader_seat] : UINT32_MAX;
     uint32_t fatal_count = PAXOS_MEMBERS_MAX;
     for (uint32_t lost = 0; lost <= sound; lost++) {
-        if (mask_count(lost) < fatal_count && !can_elect(sound & ~lost, quorum, cuts)) {
+        if (mask_count(lost) < fatal_count &&
+            !can_elect(sound & ~lost, quorum, map.cuts)) {
             fatal_count = mask_count(lost);
         }
     }
     return fatal_count > 0 ? fatal_count - 1 : 0;
 }
 
-static void find_lasting_cuts(const struct peer_reports *reports, struct overview *out)
+static void find_lasting_cuts(const struct peer_reports *reports,
+                              uint32_t hidden,
+                              struct overview *out)
 {
-    uint32_t own = replica_settings_of(reports->replica)->core.seat;
-    uint32_t cuts[PAXOS_MEMBERS_MAX];
-    peer_reports_find_cuts(reports, out->known & ~(1u << own), cuts);
+    const struct link_map map = peer_reports_map_links(reports, hidden);
+    out->links_known = map.known;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        SEATS_FOREACH(other, cuts[seat])
+        SEATS_FOREACH(other, map.cuts[seat])
         {
             uint64_t since_ms = reports->cut_ms[seat][other];
             if (other > seat && since_ms != 0 &&
@@ -120,9 +122,14 @@ void overview_take(const struct peer_reports *reports,
         out->warning |= (uint32_t)(out->reports[seat].warnings[0] != '\0') << seat;
         out->out_of_sync |= (uint32_t)is_out_of_sync(out, seat) << seat;
     }
+    if (replica_now_ms(replica) < reports->clocks_settled_ms) {
+        out->out_of_sync = 0;
+    }
     out->unknown = heard & ~out->known;
     out->tolerated = count_tolerated(reports, out->unready);
-    find_lasting_cuts(reports, out);
+    // A peer without a report may be secure, too, unless this node has no secret.
+    uint32_t guarded = reports->settings->security == SERVICE_OPEN ? current : UINT32_MAX;
+    find_lasting_cuts(reports, has_credential ? 0 : guarded & ~out->known, out);
 }
 
 const char *overview_obstacle(const struct overview *overview, uint32_t seat)

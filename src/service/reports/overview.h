@@ -19,6 +19,7 @@ struct overview { // the masks and arrays go by seat, and include this node
     uint32_t unknown; // the other members that are heard
     uint32_t unready; // these cannot serve; as in /-/ready, every caller may know that
     uint32_t warning;
+    uint32_t links_known; // a link is unknown unless one of its ends is among these
     uint32_t out_of_sync; // their clocks disagree with at least half of the known ones
     uint32_t tolerated;   // the number of further voters that can fail
     struct node_report reports[PAXOS_MEMBERS_MAX]; // zero unless known

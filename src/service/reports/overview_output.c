@@ -183,7 +183,9 @@ static void write_link_metric(const struct overview *overview, struct cs_buffer 
     uint32_t members = seats_of_members(replica);
     SEATS_FOREACH(seat, members)
     {
-        SEATS_FOREACH(other, members & UINT32_MAX << (seat + 1))
+        uint32_t others =
+            mask_has(overview->links_known, seat) ? members : overview->links_known;
+        SEATS_FOREACH(other, others & UINT32_MAX << (seat + 1))
         {
             const struct metric_label ends[] = {{"member", replica_name(replica, seat)},
                                                 {"peer", replica_name(replica, other)},

@@ -9,9 +9,11 @@
 #include "service/members/seats.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 enum {
     LOOK_MS = 200,    // collecting the warnings is too costly for each turn
+    STEP_MS = 500,    // a smaller step of the clock cannot make others look out of sync
     CHANGES_MAX = 32, // reports in one period, however often the state flaps
 };
 
@@ -33,6 +35,18 @@ static uint32_t find_responding(const struct replica *replica)
 
 /* ---- the peers' reports ---- */
 
+/* Leads from before and after a step of this node's clock would set the peers apart. */
+static void note_own_clock(struct peer_reports *reports, uint64_t now_wall_ms)
+{
+    uint64_t now_ms = replica_now_ms(reports->replica);
+    int64_t zero_ms = (int64_t)now_wall_ms - (int64_t)now_ms;
+    if (reports->clock_zero_ms != 0 &&
+        llabs(zero_ms - reports->clock_zero_ms) > STEP_MS) {
+        reports->clocks_settled_ms = now_ms + 2 * (uint64_t)PEER_REPORTS_EVERY_MS;
+    }
+    reports->clock_zero_ms = zero_ms;
+}
+
 void peer_reports_receive(struct peer_reports *reports, const struct peer_note *note)
 {
     struct kept_report *kept = &reports->kept[note->seat];
@@ -46,6 +60,7 @@ void peer_reports_receive(struct peer_reports *reports, const struct peer_note *
     }
     // A delay only makes the sender's clock look late. So each side measures only a lead.
     uint64_t now_wall_ms = wall_ms(reports);
+    note_own_clock(reports, now_wall_ms);
     *kept = (struct kept_report){
         .report = report,
         .arrival_ms = replica_now_ms(reports->replica),
@@ -95,38 +110,54 @@ static uint32_t find_links(const struct peer_reports *reports)
            (current | ~expected);
 }
 
-void peer_reports_find_cuts(const struct peer_reports *reports,
-                            uint32_t reporters,
-                            uint32_t out_cuts[PAXOS_MEMBERS_MAX])
+/* An earlier release sends no report, but its ROSTERs say who responds to its heartbeats. */
+static uint32_t links_of(const struct peer_reports *reports, uint32_t seat)
+{
+    const struct replica *replica = reports->replica;
+    if (seat == replica_settings_of(replica)->core.seat) {
+        return find_links(reports);
+    }
+    if (mask_has(peer_reports_find_current(reports), seat)) {
+        return reports->kept[seat].report.links;
+    }
+    return mask_has(find_links(reports), seat)
+               ? paxos_answering_of(replica_core(replica), seat)
+               : 0;
+}
+
+struct link_map peer_reports_map_links(const struct peer_reports *reports,
+                                       uint32_t hidden)
 {
     uint32_t own = replica_settings_of(reports->replica)->core.seat;
-    uint32_t running = 1u << own | find_responding(reports->replica);
-    SEATS_FOREACH(seat, reporters)
+    uint32_t members = seats_of_members(reports->replica);
+    uint32_t links[PAXOS_MEMBERS_MAX] = {0};
+    struct link_map map = {.known = (1u << own | peer_reports_find_current(reports)) &
+                                    members & ~hidden};
+    SEATS_FOREACH(seat, members & ~hidden)
     {
-        running |= reports->kept[seat].report.links;
+        links[seat] = links_of(reports, seat) & members;
+        map.known |= (uint32_t)(links[seat] != 0) << seat;
+        map.running |= links[seat];
     }
-    running &= seats_of_members(reports->replica);
-    memset(out_cuts, 0, PAXOS_MEMBERS_MAX * sizeof *out_cuts);
-    SEATS_FOREACH(seat, running & (reporters | 1u << own))
+    map.running |= map.known;
+    SEATS_FOREACH(seat, map.known)
     {
-        uint32_t links =
-            seat == own ? find_links(reports) : reports->kept[seat].report.links;
-        SEATS_FOREACH(other, running & ~links & ~(1u << seat))
+        SEATS_FOREACH(other, map.running & ~links[seat] & ~(1u << seat))
         {
-            out_cuts[seat] |= 1u << other;
-            out_cuts[other] |= 1u << seat;
+            map.cuts[seat] |= 1u << other;
+            map.cuts[other] |= 1u << seat;
         }
     }
+    return map;
 }
 
 static void time_cuts(struct peer_reports *reports)
 {
-    uint32_t cuts[PAXOS_MEMBERS_MAX];
-    peer_reports_find_cuts(reports, peer_reports_find_current(reports), cuts);
+    const struct link_map map = peer_reports_map_links(reports, 0);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         for (uint32_t other = 0; other < PAXOS_MEMBERS_MAX; other++) {
             uint64_t *since_ms = &reports->cut_ms[seat][other];
-            if (!mask_has(cuts[seat], other)) {
+            if (!mask_has(map.cuts[seat], other)) {
                 *since_ms = 0;
             } else if (*since_ms == 0) {
                 *since_ms = replica_now_ms(reports->replica);

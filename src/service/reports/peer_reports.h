@@ -31,10 +31,12 @@ struct peer_reports { // the owner sets the first three fields, and zeroes the r
     uint64_t (*wall_us)(void); // NULL: no clock
     struct kept_report kept[PAXOS_MEMBERS_MAX];
     struct node_report sent;
-    uint32_t told;          // mask of the peers that were sent it
-    uint32_t changes_count; // reports since the last periodic one
-    uint64_t repeat_ms;     // when the next periodic one is due
-    uint64_t look_ms;       // when the warnings are compared next
+    uint32_t told;              // mask of the peers that were sent it
+    uint32_t changes_count;     // reports since the last periodic one
+    uint64_t repeat_ms;         // when the next periodic one is due
+    uint64_t look_ms;           // when the warnings are compared next
+    int64_t clock_zero_ms;      // the wall clock minus the monotonic one
+    uint64_t clocks_settled_ms; // until then, the leads cannot be compared
     uint64_t cut_ms[PAXOS_MEMBERS_MAX][PAXOS_MEMBERS_MAX]; // since when; 0: not cut
 };
 
@@ -50,12 +52,15 @@ struct node_report peer_reports_describe(const struct peer_reports *reports,
                                          struct cs_view warnings);
 /* The mask of the peers whose kept report is recent, and from the process that is heard now. */
 uint32_t peer_reports_find_current(const struct peer_reports *reports);
-/*
- * For each seat, the mask of the members to which its link fails, although some node reaches both.
- * It follows from this node's links and from those of `reporters`, which must be current.
- */
-void peer_reports_find_cuts(const struct peer_reports *reports,
-                            uint32_t reporters,
-                            uint32_t out_cuts[PAXOS_MEMBERS_MAX]);
+
+struct link_map {     // masks of seats
+    uint32_t known;   // the members that have said which of their links work
+    uint32_t running; // those, and the members that they reach
+    uint32_t cuts[PAXOS_MEMBERS_MAX]; // the failed links between running members
+};
+
+/* It leaves out what the peers in `hidden` have said. */
+struct link_map peer_reports_map_links(const struct peer_reports *reports,
+                                       uint32_t hidden);
 
 #endif

@@ -21,12 +21,28 @@ enum {
 
 /* ---- each of these appends its warning and returns true, or appends nothing ---- */
 
+/* True if another member reaches one that this node does not. Then a link has failed. */
+static bool is_any_heard_elsewhere(const struct replica *replica)
+{
+    uint32_t unheard = seats_of_unheard(replica);
+    uint32_t heard = 0;
+    SEATS_FOREACH(seat, replica_view(replica)->peers & ~unheard)
+    {
+        heard |= paxos_answering_of(replica_core(replica), seat);
+    }
+    return (heard & unheard) != 0;
+}
+
 /* A cluster whose nodes were shut down without being removed stops at the next restart. */
-static void add_keep_advice(const struct replica *replica, struct error *out)
+static void add_removal_advice(const struct replica *replica, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);
     uint32_t unheard = seats_of_unheard(replica);
-    if (!view->is_switched || (unheard & view->voters) == 0 ||
+    if (!view->is_switched) {
+        return;
+    }
+    error_add(out, ". `consens member rm` removes a node that will not return");
+    if ((unheard & view->voters) == 0 || is_any_heard_elsewhere(replica) ||
         !health_is_ready(replica) ||
         paxos_count_tolerated(replica_core(replica), view->voters, view->voter_mask) >
             0) {
@@ -53,12 +69,9 @@ static bool add_unreachable(const struct replica *replica, struct error *out)
     }
     error_add(out,
               " cannot be reached from %s. Start any node that is down; otherwise "
-              "check its log and the network%s",
-              replica_own_name(replica),
-              replica_view(replica)->is_switched
-                  ? ". `consens member rm` removes a node that will not return"
-                  : "");
-    add_keep_advice(replica, out);
+              "check its log and the network",
+              replica_own_name(replica));
+    add_removal_advice(replica, out);
     return true;
 }
 
