@@ -25,7 +25,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { READY_S = 30, ASK_MS = 500, STOP_MS = 5000, PATH_BYTES = CLUSTER_PATH_BYTES + 32 };
+enum {
+    READY_S = 30,
+    RETURN_S = 15,
+    ASK_MS = 500,
+    STOP_MS = 5000,
+    PATH_BYTES = CLUSTER_PATH_BYTES + 32
+};
 
 static bool fail(struct cluster *cluster, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
@@ -234,6 +240,22 @@ static bool wait_until_ready(struct cluster *cluster)
         }
     }
     return true;
+}
+
+void cluster_await_return(struct cluster *cluster)
+{
+    uint64_t deadline = now_ns() + RETURN_S * NS_PER_S;
+    for (uint32_t i = 0; i < cluster->count; i++) {
+        struct cluster_node *node = &cluster->nodes[i];
+        while (node->pid > 0 && node->failure[0] == '\0' && !is_ready(cluster, node)) {
+            if (cluster_check_nodes(cluster) && now_ns() > deadline) {
+                (void)snprintf(node->failure, sizeof node->failure,
+                               "node n%u was not ready %d s after the last fault", i + 1,
+                               RETURN_S);
+            }
+            nap();
+        }
+    }
 }
 
 bool cluster_start(struct cluster *cluster, struct plan *plan)

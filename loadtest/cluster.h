@@ -42,6 +42,8 @@ void cluster_stop(struct cluster *cluster);
 
 /* Sets the `failure` of nodes that have exited by themselves. Returns false if it finds one. */
 bool cluster_check_nodes(struct cluster *cluster);
+/* Faults excuse failed requests, and so hide a node that hangs. This notes it as a failure. */
+void cluster_await_return(struct cluster *cluster);
 
 void cluster_kill(struct cluster *cluster, uint32_t node);
 bool cluster_restart(struct cluster *cluster, uint32_t node);

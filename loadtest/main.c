@@ -226,6 +226,10 @@ static int measure(struct session *session)
     }
     engine_measure(&run, &counts);
     nemesis_stop(&session->nemesis, now_ns());
+    if (session->nemesis.count > 0 &&
+        counts.measured_ns >= plan->duration_ms * NS_PER_MS) {
+        cluster_await_return(&session->cluster);
+    }
     if (!plan->is_quiet && isatty(STDERR_FILENO)) {
         (void)fputc('\n', stderr);
     }

@@ -90,6 +90,9 @@ static void warn_of_load(struct verdict *verdict, const struct report *report)
         warn(verdict, "no_success", "no operation succeeded during the measurement");
         return;
     }
+    if (report->check == CHRONICLE_EMPTY) {
+        warn(verdict, "no_success", "no operation that --check covers succeeded");
+    }
     warn_of_last_outage(verdict, report);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         if (counts->latency[i] != NULL && histogram_total(counts->latency[i]) == 0) {
@@ -116,8 +119,9 @@ warn_of_endpoint(struct verdict *verdict, const struct report *report, uint32_t 
              "%s:%u served nothing during the measurement%s%s", host, port,
              cause == NULL ? "" : ": ", cause == NULL ? "" : cause);
     } else if (counts->failed > (has_faults ? counts->failed_by_outage : 0)) {
-        warn(verdict, "endpoint_failed", "%s:%u failed %s in the whole run: %s", host,
-             port, plural_of(counts->failed, "operation").text, cause);
+        warn(verdict, "endpoint_failed",
+             "%s:%u failed %s in the whole run, for example: %s", host, port,
+             plural_of(counts->failed, "operation").text, cause);
     } else if (cause != NULL && !has_faults) {
         warn(verdict, "endpoint_failed", "%s:%u failed between requests: %s", host, port,
              cause);

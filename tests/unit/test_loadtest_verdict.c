@@ -137,7 +137,7 @@ static void injected_faults_excuse_only_outages(void **state)
     endpoint->failed = endpoint->failed_by_outage = 8;
     worker_endpoint_note(endpoint, CS_NO_LEADER);
     expect_warning("endpoint_failed",
-                   "a:1 failed 8 operations in the whole run: no leader");
+                   "a:1 failed 8 operations in the whole run, for example: no leader");
     report.fault_count = 1;
     expect_no_warning();
     endpoint->failed++;

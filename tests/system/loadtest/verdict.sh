@@ -41,7 +41,7 @@ like '... with the conflict' VIOLATED "$(json 'v["details"]')"
 for file in /dev/full /dev/null; do
     is "a history in $file does not pass" '1 None undecided True' "$(load --endpoints "$(tcp 0)" --check --history $file)"
 done
-is 'nor does one of local reads' '0 None not_checked True' "$(load --endpoints "$(tcp 0)" --check --mix local)"
+is 'nor does one of local reads' '0 None not_checked False no_success' "$(load --endpoints "$(tcp 0)" --check --mix local)"
 is 'nor one of a wrong port' '3 None not_checked False no_success endpoint_silent' "$(load --endpoints "$(tcp 3)" --check)"
 like '... which is explained' 'check the host and the port' "$(warnings)"
 
@@ -78,3 +78,7 @@ SCRIPT
 chmod +x starts-once
 load --local 1 --program ./starts-once --nemesis kill --fault-every 100ms --fault-hold 10ms --duration 1500ms >/dev/null
 like 'a node that does not return is reported' 'n1 exited with code 65.*a second start' "$(warnings)"
+rmdir started
+sed -i 's/^exit 65/exec sleep 60/' starts-once
+load --local 1 --program ./starts-once --nemesis kill --fault-every 100ms --fault-hold 10ms --duration 1500ms >/dev/null
+like 'so is one that hangs' 'n1 was not ready 15 s after the last fault' "$(warnings)"
