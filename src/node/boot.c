@@ -295,7 +295,7 @@ static enum engine_exit handle_lost_snapshot(const struct engine *engine,
 /* If the snapshot is lost, a node with peers starts without a state and fetches theirs (S7). */
 static enum engine_exit load_snapshot(struct engine *engine,
                                       struct kv **out_kv,
-                                      uint64_t *out_file_bytes,
+                                      struct state_file *out_file,
                                       struct error *out_error)
 {
     cs_slot slot = engine->recovery.base.slot;
@@ -303,18 +303,16 @@ static enum engine_exit load_snapshot(struct engine *engine,
         return ENGINE_EXIT_OK;
     }
     uint64_t started_ms = clock_now_ms();
-    struct state_file file;
-    *out_kv = state_file_load(&engine->files, &engine->recovery, &file);
+    *out_kv = state_file_load(&engine->files, &engine->recovery, out_file);
     if (*out_kv == NULL) {
-        return handle_lost_snapshot(engine, &file, out_error);
+        return handle_lost_snapshot(engine, out_file, out_error);
     }
     log_line(LOG_LEVEL_INFO,
              "event=snapshot_loaded slot=%llu keys=%llu bytes=%llu healed=%llu ms=%llu",
              (unsigned long long)slot, (unsigned long long)kv_item_count(*out_kv),
-             (unsigned long long)file.head.file_bytes,
-             (unsigned long long)file.repaired_count,
+             (unsigned long long)out_file->head.file_bytes,
+             (unsigned long long)out_file->repaired_count,
              (unsigned long long)(clock_now_ms() - started_ms));
-    *out_file_bytes = file.head.file_bytes;
     return ENGINE_EXIT_OK;
 }
 
@@ -463,14 +461,14 @@ enum engine_exit
 boot_replay(struct engine *engine, const char *version, struct error *out_error)
 {
     struct kv *kv = NULL;
-    uint64_t file_bytes = 0;
-    enum engine_exit code = load_snapshot(engine, &kv, &file_bytes, out_error);
+    struct state_file file = {0};
+    enum engine_exit code = load_snapshot(engine, &kv, &file, out_error);
     create_replica(engine, kv);
     create_service(engine, version);
     security_update(engine);
     if (kv != NULL) {
         replica_load(engine->replica, &kv);
-        replica_note_snapshot(engine->replica, file_bytes);
+        replica_note_snapshot(engine->replica, file.head.file_bytes, file.repaired_count);
     }
     if (code == ENGINE_EXIT_OK) {
         saved_history_load(&engine->files, engine->replica);

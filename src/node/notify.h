@@ -20,7 +20,7 @@
 #define NOTIFY_READY "READY=1\nSTATUS=Running"
 /* During a takeover it needs all members, so that a rolling swap stops at its first node. */
 #define NOTIFY_WAITING "STATUS=Waiting for the other members"
-/* A copied member first waits for its vote, for a limited time (readiness.c). */
+/* A copied or joining member first waits for its vote, for a limited time (readiness.c). */
 #define NOTIFY_NO_VOTE  "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Waiting for its vote"
 #define NOTIFY_GAVE_UP  "READY=1\nSTATUS=Started without its vote; see consens status"
 #define NOTIFY_STOPPING "STOPPING=1\nSTATUS=Stopping"

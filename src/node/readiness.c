@@ -1,6 +1,6 @@
 /*
  * An operator stops the next member once `systemctl start` has returned. A copied directory has
- * lost its vote (M1), so its READY waits until the node votes and serves again.
+ * lost its vote (M1), and a joining node has none yet. Their READY waits until they serve.
  */
 #include "node/readiness.h"
 
@@ -22,7 +22,13 @@ void readiness_begin(const struct engine *engine)
     bool waits = takeover_is_pending(engine->settings) ||
                  starting_has(engine->starting, PORT_DIALED);
     owes_line = engine->settings->as_etcd.is_on;
-    if (give_up_ms == 0 && !waits && engine->recovery.core.config.is_guest != 0) {
+    // With a plain --join, an empty node may be a founder, whose peers are started after it.
+    bool joins =
+        !starting_has(engine->starting, DISK_CONFIG) &&
+        (starting_has(engine->starting, SET_URL) ||
+         (engine->settings->as_etcd.is_on && starting_has(engine->starting, SET_JOIN)));
+    if (give_up_ms == 0 && !waits &&
+        (joins || engine->recovery.core.config.is_guest != 0)) {
         give_up_ms = clock_now_ms() + VOTE_WAIT_MS;
     }
     (void)notify_send(give_up_ms != 0 ? NOTIFY_NO_VOTE

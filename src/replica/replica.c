@@ -159,8 +159,11 @@ struct kv *replica_loaded_state(struct replica *replica)
     return is_loaded && !has_restored_base(replica) ? replica->kv : NULL;
 }
 
-void replica_note_snapshot(struct replica *replica, uint64_t file_bytes)
+void replica_note_snapshot(struct replica *replica,
+                           uint64_t file_bytes,
+                           uint64_t repaired_count)
 {
+    replica->saving.is_flawed = repaired_count > 0;
     replica->saving.base_bytes = file_bytes;
 }
 

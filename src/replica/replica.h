@@ -131,8 +131,10 @@ void replica_hold_changes(struct replica *replica,
 void replica_load(struct replica *replica, struct kv **kv);
 /* That state, to fill its history before the replay. NULL: there is none, or a restore wrote it. */
 struct kv *replica_loaded_state(struct replica *replica);
-/* Records the size of that snapshot's file. */
-void replica_note_snapshot(struct replica *replica, uint64_t file_bytes);
+/* Records the size of that snapshot's file. One that needed repairs is replaced soon. */
+void replica_note_snapshot(struct replica *replica,
+                           uint64_t file_bytes,
+                           uint64_t repaired_count);
 
 /*
  * Replays one entry. Pass all slots after recovery.base in order, except those that are lost on

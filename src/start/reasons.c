@@ -127,8 +127,9 @@ static const struct {
     "this node's cluster was recovered, and the new cluster {other} has replied at a "
     "member's address. This node does not serve beside it. Each side may hold writes "
     "that the other lacks; consens recover FILE saves them. If the recovery was a "
-    "mistake, stop the new cluster's nodes, delete {directory}/replaced on each old node "
-    "that has it, and restart those. Otherwise move {directory} aside, and {join}"},
+    "mistake, stop the new cluster's nodes and move their directories aside, delete "
+    "{directory}/replaced on each old node that has it, and restart those. Otherwise "
+    "move {directory} aside, and {join}"},
 [WHY_BESIDE_SUCCESSOR] = {.text =
     "two clusters serve: this one, and its recovery {other} at a member's address. "
     GIVE_UP},

@@ -62,7 +62,7 @@ struct wal_settings {
  * not know its members, so one text serves single nodes and clusters.
  */
 #define WAL_RESCUE                                                                       \
-    "run consens recover FILE --partial to save what precedes the damage. "              \
+    "run consens recover FILE --partial to save what it can. "                           \
     "Later writes are lost, unless a backup has them"
 #define WAL_KEEP_DIRECTORY                                                               \
     "Keep this directory, and never replace it with an older copy. If other nodes "      \

@@ -272,6 +272,18 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     if (config->member_count == 0 || view->length == 0) {
         return;
     }
+    // Beside a successor, that value would make this node join it instead (Z13).
+    const struct paxos_core *core = replica_core(replica);
+    SEATS_FOREACH(seat, view->peers)
+    {
+        if (origin_is_successor(paxos_sight_of(core, seat).cluster_id,
+                                config->cluster_id)) {
+            return;
+        }
+    }
+    if (origin_is_successor(paxos_news_of(core).foreign_id, config->cluster_id)) {
+        return;
+    }
     error_add(out,
               ". To recover from this node without a shell, restart all nodes with "
               "CONSENS_RECOVER=%s:%s: (server/recover). It waits for every other "

@@ -38,12 +38,11 @@ static void add_removal_advice(const struct replica *replica, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);
     uint32_t unheard = seats_of_unheard(replica);
-    if (!view->is_switched) {
+    if (!view->is_switched || !health_is_ready(replica)) { // a removal needs a quorum
         return;
     }
     error_add(out, ". `consens member rm` removes a node that will not return");
     if ((unheard & view->voters) == 0 || is_any_heard_elsewhere(replica) ||
-        !health_is_ready(replica) ||
         paxos_count_tolerated(replica_core(replica), view->voters, view->voter_mask) >
             0) {
         return;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # server/bump-revision chooses the jump of every restore and recovery. Without it, revisions get 15 digits.
-# needs: time (test_etcdfile_import checks a chosen jump)
+# needs: more time (test_etcdfile_import checks a chosen jump)
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/../restores/lib.sh"
 force() { "$consens" recover --force --config c.cfg --data d --node n0 2>&1; }

@@ -38,3 +38,10 @@ like 'the log names the damage' 'event=snapshot_damaged .*damaged at bytes' "$(c
 survives 'consens meets damage' by_consens damage 100000 5000000
 survives 'damage that can be repaired' by_consens damage 5000000
 survives 'a vanished file' by_consens remove
+
+until_true 40 has_one_snapshot
+kill_nine 0
+damage 5000000
+start 0
+until_true 20 is_ready 0 && until_true 20 has_more_than 0
+is 'a start that repairs its snapshot also writes a new one' 0 $?

@@ -36,3 +36,12 @@ for i in 0 1 2; do
     like "n$i gets its vote, and the next may stop at once" 'READY=1 STATUS=Running' "$(xargs <told)"
 done
 is 'the cluster serves on three copies' value "$(get_until 2 key)"
+
+kill_nine 2
+rm -r d/n2 && : >told
+until_true 30 is_ready 0
+NOTIFY_SOCKET=$work/notify begin 2 --join="$(url 0)"
+until_true 40 grep -q READY=1 told
+kill_nine 1
+like 'an empty member waits too' 'Waiting for its vote .*READY=1 STATUS=Running' "$(xargs <told)"
+is '... so the next may stop at once' value "$(get_until 2 key)"

@@ -36,6 +36,7 @@ until_true 30 is_ready 0
 write 0 key new >out
 begin 1
 says 'one lost node returns, and names the successor' 1 'cluster was recovered' status
+is '... and advises no second recovery' '' "$(field 1 warnings | grep -o CONSENS_RECOVER)"
 begin 2
 until_true 30 has_refused
 is 'with a second one, a node exits' 0 $?
@@ -47,8 +48,16 @@ noted=$(dirname d/n?/replaced | head -n 1)
 timeout 20 "$consens" server --config c.cfg --data d --node "${noted#d/}" >out 2>&1
 is 'that node also exits while the successor is away' 65 $?
 like '... and names its note' "new cluster [0-9a-f]{32} .* delete $noted/replaced" "$(cat out)"
+mv d/n0 given-up
 rm d/n?/replaced
 begin 1
 begin 2
 until_true 30 is_ready 1
 is 'without the notes, the old cluster resumes' old "$(get_until 1 key)"
+write 1 key later >out
+end 1 2
+begin 0 --join
+begin 1
+begin 2
+serves '... also after a restart of all nodes'
+is '... and the emptied one joins it' later "$(get_until 0 key)"
