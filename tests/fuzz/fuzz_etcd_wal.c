@@ -34,7 +34,7 @@ static void execute(const struct raft_log *log)
     static struct survey survey;
     struct takeover_state state = {NULL,    &bolt,
                                    &survey, {1000, 100000, 0, UINT64_MAX},
-                                   2,       &(struct takeover_alarm){0}};
+                                   2,       &(struct takeover_alarm){.count = 0}};
     struct cs_digest digest;
     uint64_t index = 0;
     memset(&survey, 0, sizeof survey);

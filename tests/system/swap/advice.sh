@@ -15,7 +15,8 @@ has() { # WHAT, member, the value of the key a
 }
 put() { until_true 30 ctl "$1" put a "$2" &>/dev/null; }
 id_of() { ctl "$1" member list | grep " m$2," | cut -d, -f1; } # via, member
-manual() { (cd "d$1" && PATH=$(dirname "$consens"):$PATH && eval "$(grep "^$2" "$here/../../config/docs/move-from-etcd.md")"); }
+consens() { "$consens" "$@"; } # for the lines of the manual
+manual() { (cd "d$1" && eval "$(grep "^$2" "$here/../../config/docs/move-from-etcd.md")"); }
 undo() { manual "$1" 'consens recover' &>/dev/null && manual "$1" 'cd member'; }
 restore_on() { for i in "${@:2}"; do restore "$1" "$i" && rm -rf "d$i" && mv restored "d$i"; done; } # FILE, members
 mark() { # via, hexadecimal id
