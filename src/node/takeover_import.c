@@ -116,8 +116,9 @@ import_members(const struct takeover *takeover, struct kv *kv, struct error *out
 
 /* ---- the directory ---- */
 
-static void log_import(const struct etcd_directory *etcd, const struct backup *backup)
+static void log_import(const struct settings *settings, const struct backup *backup)
 {
+    const struct etcd_directory *etcd = &settings->takeover->etcd;
     const struct survey *survey = backup->survey;
     unsigned long long leases = 0;
     for (uint64_t id = 0; (id = kv_lease_after(backup->kv, 0, id)) != 0;) {
@@ -134,6 +135,10 @@ static void log_import(const struct etcd_directory *etcd, const struct backup *b
     if (etcd->log.has_v2_keys) {
         log_line(LOG_LEVEL_WARN, "event=etcd_v2_ignored meaning=\"clients have used "
                                  "etcd's v2 API; neither it nor its keys are served\"");
+    }
+    if (settings->jump[0] != '\0') {
+        log_line(LOG_LEVEL_WARN, "event=bump_ignored meaning=\"server/bump-revision has "
+                                 "no effect on etcd's files, whose revision stays\"");
     }
     if (survey->other_alarms > 0) {
         log_line(LOG_LEVEL_WARN, "event=etcd_alarm_ignored meaning=\"etcd had the alarm "
@@ -213,7 +218,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
         code = write_state(engine, backup, out_error);
     }
     if (code == ENGINE_EXIT_OK) {
-        log_import(&settings->takeover->etcd, backup);
+        log_import(settings, backup);
     }
     return code;
 }

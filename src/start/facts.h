@@ -107,9 +107,10 @@ enum start_fact {
     PEERS_WILLING,    // all other founders wait for a restore, or have restored
     PEERS_VOID,       // all respond without START, and one has another directory now
 
-    /* ---- a takeover, until the directory has followed a leader ---- */
-    SWAP_IMPORTED,  // this node began with etcd's data
-    SWAP_WAITING,   // a peer waits with such data, and shares no Config with this node
+    /* ---- a takeover, while the node has no leader ---- */
+    SWAP_IMPORTED,  // this node began with etcd's data, and has never followed a leader
+    SWAP_SPLIT,     // it has followed one, and a peer waits with a log that etcd has used
+    SWAP_WAITING,   // a peer waits with etcd's data, and shares no Config with this node
     SWAP_EMPTY,     // this node or a peer has none
     SWAP_FORMED,    // a peer belongs to a cluster without this directory
     SWAP_SILENT,    // a peer does not respond

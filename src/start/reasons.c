@@ -44,11 +44,19 @@ static const struct {
     "{node} has taken over from etcd, but has not served, and other members have "
     "imported again. Their data may be newer, so do not recover from this node: stop "
     "it, undo its swap (move-from-etcd.md), and start it again"},
+[WHY_SWAP_SPLIT] = {.text =
+    "other members wait with etcd's data, but {node} has served, {found}. Either side "
+    "may have writes that the other lacks, so first start any member that is down. An "
+    "undo discards this node's writes since the swap, but saves them in a backup. If "
+    "etcd may have served since, undo the swap here (move-from-etcd.md), and compare "
+    "consens export --from BACKUP with etcdctl get. Otherwise give up the data of the "
+    "waiting members: stop them, and restart this node with force-new-cluster"},
 [WHY_SWAP_FORMED] = {.text = WAITS
-    "{found}. The directories of {formed} belong to a cluster of consens already, and "
-    "may be newer: etcdctl endpoint status shows their revision. If they do not "
-    "serve, follow their logs first. To give up this node's data and join them, move "
-    "it aside, run etcdctl member remove and member add there, and set "
+    "{found}. The directories of {formed} belong to a cluster of consens already. "
+    "Either side may be newer: etcdctl endpoint status shows their revision. If they "
+    "do not serve, follow their logs first; an undo there saves and discards their "
+    "later writes. To give up this node's data and join them, move it aside, run "
+    "etcdctl member remove and member add there, and set "
     "initial-cluster-state=existing. To give up theirs for a restore, replace them "
     "too"},
 [WHY_SWAP_DIFFERS] = {.text = WAITS
@@ -64,7 +72,8 @@ static const struct {
     "{found}. There is no response from {silent}: the cluster forms once all members "
     "are swapped. If one is lost for good, start etcd again and run etcdctl member "
     "remove first. If etcd cannot serve, restart one node with force-new-cluster "
-    "while the others run"},
+    "while the others run: it "
+    "compares their logs, and names the next step"},
 [WHY_SWAP_WAITS] = {.text = WAITS
     "{found}"},
 [WHY_SWAP_FETCHES] = {.text = WAITS
@@ -209,10 +218,10 @@ static const struct {
     "called. No empty cluster forms meanwhile. Start that node, add it to the list of "
     "nodes, or correct or remove the setting"},
 [WHY_FORCE_DIALED] = {.text =
-    "force-new-cluster has no effect, because another member is running. This node "
-    "has not seen the log of {unranked}, which may hold acknowledged writes: start "
-    "consens etcd there, and this node compares the logs. To give those writes up, "
-    "stop all other members and restart this node"},
+    "force-new-cluster waits, because another member is running. This node knows of "
+    "no newer log, but has not seen the log of {unranked}, which may hold "
+    "acknowledged writes: if possible, start consens etcd there to compare it. To "
+    "give those writes up, stop all other members and restart this node"},
 [WHY_FORCE_EMPTY] = {.text =
     "force-new-cluster has recovered nothing, because {data} held no data. If you "
     "expected some, stop this node before clients write, and correct data-dir. Otherwise "

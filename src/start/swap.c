@@ -112,7 +112,9 @@ hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool 
         return; // the Config is in transit
     } else if (origin_is_takeover(id)) {
         facts[SWAP_WAITING] = true;
-        if (!field_same_id(id, replica_settings_of(replica)->core.origin)) {
+        facts[SWAP_SPLIT] |= replica_ranks(replica)->heard[seat].term > 0;
+        if (config->started != 0 ||
+            !field_same_id(id, replica_settings_of(replica)->core.origin)) {
             describe_import(replica, seat, id, &swap->data);
         }
     } else if (id_is_none(id) || origin_is_one(id)) {
@@ -130,16 +132,18 @@ void swap_hear(struct swap *swap,
 {
     const struct paxos_settings *core = &replica_settings_of(replica)->core;
     memset(facts + SWAP_IMPORTED, 0, (WAS_RUN - SWAP_IMPORTED) * sizeof *facts);
-    if (replica_view(replica)->accepted.round != 0) {
-        return; // the directory has followed a leader, so its takeover is over
+    if (facts[SEAT_FOLLOWS]) {
+        return;
     }
+    bool has_followed = replica_view(replica)->accepted.round != 0;
+    uint64_t revision = kv_revision(replica_state(replica));
     hear_ranks(swap, replica, now_ms, facts);
     swap->silent = swap->formed = 0;
-    facts[SWAP_IMPORTED] = origin_is_takeover(core->origin);
+    facts[SWAP_IMPORTED] = origin_is_takeover(core->origin) && !has_followed;
     facts[SWAP_EMPTY] = !facts[SWAP_IMPORTED];
-    if (facts[SWAP_IMPORTED]) {
+    if (facts[SWAP_IMPORTED] || has_followed) {
         (void)error_set(&swap->data, "and has revision %llu",
-                        (unsigned long long)kv_revision(replica_state(replica)));
+                        (unsigned long long)revision);
     } else {
         (void)error_set(&swap->data, "but has no data of etcd");
     }
@@ -148,6 +152,7 @@ void swap_hear(struct swap *swap,
             hear_peer(swap, replica, seat, facts);
         }
     }
+    facts[SWAP_SPLIT] &= has_followed;
     facts[SWAP_SILENT] = swap->silent != 0;
     // A cluster with other members, as force-new-cluster makes it, replies only with its Config.
     facts[SWAP_FORMED] = swap->formed != 0 || facts[PEERS_OTHER];

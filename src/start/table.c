@@ -189,6 +189,7 @@ static const struct row TABLE[] = {
     // Another voter may have acknowledged writes that this one lacks.
     {IF(PEERS_NEWER), WARN(RECOVER_NEWER)},
     {IF(SWAP_IMPORTED, SWAP_WAITING), WARN(SWAP_LEFT)},
+    {IF(SWAP_SPLIT), WARN(SWAP_SPLIT)},
     {IF(SET_EVIDENCE, -PEERS_EVIDENCE), WARN(RECOVER_NO_EVIDENCE)},
     // Evidence needs a short wait. Mere silence needs a long one, as voters may be starting.
     {IF(SET_EVIDENCE), DO_RECOVER, WHY_RECOVER_SOON, LISTEN},
@@ -231,6 +232,7 @@ static const struct row TABLE[] = {
     {IF(WAS_FAILURE), WARN(FORCE_FAILED)},
     {IF(PEERS_NEWER), WARN(FORCE_NEWER)},
     {IF(SWAP_IMPORTED, SWAP_WAITING), WARN(SWAP_LEFT)},
+    {IF(SWAP_SPLIT), WARN(SWAP_SPLIT)},
     {ELSE, DO_RECOVER, .wait = LISTEN},
 
 {.phase = START_RUNNING, WARNING_OF_CLUSTERS}, // Does another cluster run? (Z16, Z17)
@@ -284,6 +286,8 @@ static const struct row TABLE[] = {
 {.phase = START_RUNNING, WARNING_OF_SWAP}, // Why does a swap not finish? (C12)
     // Only a directory that has never followed a leader knows that an undo loses nothing.
     {IF(DISK_STARTED, SWAP_IMPORTED, SWAP_WAITING, -PEERS_QUORUM), WARN(SWAP_LEFT)},
+    // After a partial undo, both programs may have served. A quorum shows that etcd has not.
+    {IF(SWAP_SPLIT, -PEERS_QUORUM), WARN(SWAP_SPLIT)},
     {IF(DISK_STARTED)},
     // An empty node is concerned only if its peers wait for it, and it has no cluster to join.
     {IF(-SWAP_IMPORTED, -SWAP_WAITING)},

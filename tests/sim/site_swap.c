@@ -259,6 +259,18 @@ static void join(struct site *site, uint32_t at)
     swap(site, at);
 }
 
+/* In this world etcd has no quorum after a rollback, so it has acknowledged nothing since. */
+static void drop_waiting(struct site *site, uint32_t at)
+{
+    EACH_LEFT(i, site)
+    {
+        if (mask_has(mask_unfinished(site), i)) {
+            stop(site, i);
+        }
+    }
+    force(site, at);
+}
+
 static void force_newer(struct site *site, uint32_t at)
 {
     const struct site_server *server = &site->servers[at];
@@ -389,6 +401,7 @@ static void apply_remedy(struct site *site)
         {0},
     };
     static const struct remedy ONCE_ALL_RUN[] = {
+        {"give up the data of the waiting members", drop_waiting},
         {"initial-cluster-state=existing", join},
         {"The members differ", swap_again},
         {"an initial-cluster that omits it", restore_again},

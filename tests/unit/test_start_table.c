@@ -205,7 +205,7 @@ static bool check_recovery(void)
         assert_true(is[DISK_STARTED] && !is[WAS_FORCED]);
         return true;
     }
-    assert_false(is[SWAP_IMPORTED] && is[SWAP_WAITING]);
+    assert_false(is[SWAP_SPLIT] || (is[SWAP_IMPORTED] && is[SWAP_WAITING]));
     if (is[SET_FORCE]) {
         assert_false(is[PEERS_QUORUM] || is[WAS_FORCED] || is[PEERS_NEWER] ||
                      is[PEERS_SUCCESSOR]);

@@ -16,8 +16,8 @@ has() { # WHAT, member, the value of the key a
 put() { until_true 30 ctl "$1" put a "$2" &>/dev/null; }
 id_of() { ctl "$1" member list | grep " m$2," | cut -d, -f1; } # via, member
 consens() { "$consens" "$@"; } # for the lines of the manual
-manual() { (cd "d$1" && eval "$(grep "^$2" "$here/../../config/docs/move-from-etcd.md")"); }
-undo() { manual "$1" 'consens recover' &>/dev/null && manual "$1" 'cd member'; }
+manual() { (cd "d$1" && eval "$(sed -n "/^$2/,\${p;/^cd member/q}" "$here/../../config/docs/move-from-etcd.md")"); }
+undo() { manual "$1" 'consens recover' &>/dev/null; }
 restore_on() { for i in "${@:2}"; do restore "$1" "$i" && rm -rf "d$i" && mv restored "d$i"; done; } # FILE, members
 mark() { # via, hexadecimal id
     curl -sS -m 10 "$(url "$1")/v3/maintenance/alarm" >/dev/null \
@@ -26,9 +26,11 @@ mark() { # via, hexadecimal id
 
 rollback() {
     begin 3 && stop && all_as consens && put 2 swapped
+    undo 2
+    is 'the undo leaves a running node alone' 'before-consens consens snap' "$(cd d2/member && echo *)"
     stop 2 && undo 2 && run_as consens 2
     tells 'a rollback is given up' 2 'm0 and m1 belong to a cluster.*endpoint status.*initial-cluster-state=existing'
-    is '... and no member advises an undo' 0 "$(cat node-?.log | grep -c undo)"
+    is '... and no member advises an undo' 0 "$(cat node-?.log | grep -cE 'undo (its|the) swap')"
     below '... the command shows the newer side' "$(ctl 0 endpoint status -w json | jq '.[0].Status.header.revision')" \
         "$(grep -oP 'and has revision \K\d+' node-2.log | tail -1)"
     stop 2 && mv d2 aside && ctl 0 member remove "$(id_of 0 2)" >/dev/null
@@ -38,9 +40,31 @@ rollback() {
 
     put 0 last && stop && undo 0 && undo 1 && members='0 1' all_as etcd
     has 'the undo returns to the time of the swap' 0 1
-    stop && "$consens" snapshot convert d0/later.snap later.db &>/dev/null
+    stop && "$consens" snapshot convert d0/later-*.snap later.db &>/dev/null
     restore_on later.db 0 1 2 && all_as etcd
     has '... and its first step has saved the later writes' 2 last
+}
+
+both_served() {
+    begin 3 && stop && all_as consens && ctl 2 put b consens >/dev/null && stop
+    undo 0 && undo 1 && members='0 1' all_as etcd && put 0 etcd && stop
+    run_as consens 0 && run_as consens 1
+    tells 'two members were undone, and are swapped again' 0 'no response from m2:'
+    run_as consens 2 --force-new-cluster
+    tells '... and the third names both sides' 2 'has served, and has revision 3; m0 has revision 3.*Either side.*undo the swap here'
+    tells '... as they do' 0 'Either side may be newer.*follow their logs'
+    until_true 4 says 2 event=recovery_begins # it would after 3 s
+    is '... and the flag waits' 1 $?
+    stop 2 && undo 2 && run_as consens 2
+    has "... and the undo keeps etcd's write" 2 etcd
+    like '... and saves that of consens' '"value":"consens"' "$(consens export b --from d2/later-*.snap)"
+
+    put 2 again && stop && undo 0 && undo 1
+    is 'a second undo keeps the first backup' 2 "$(find d0 -name 'later-*' | wc -l)"
+    for i in $members; do run_as consens "$i"; done
+    tells 'etcd has not served after an undo' 2 'Otherwise give up the data of the waiting members'
+    stop && run_as consens 2 --force-new-cluster
+    has '... and the third member keeps its write' 2 again
 }
 
 forced() {
@@ -49,7 +73,8 @@ forced() {
     tells 'a forced member cannot compare with etcd' 0 'not seen the log of m1 and m2.*start consens etcd there'
     stop 1 && run_as consens 1
     tells '... but with a swapped member' 0 'log of m1 is newer.*use the flag there'
-    stop && run_as consens 1 --force-new-cluster
+    stop && CONSENS_BUMP_REVISION=1000 run_as consens 1 --force-new-cluster
+    tells '... which makes no jump' 1 event=bump_ignored
     has '... which has the last write' 1 newer
     run_as consens 0 --force-new-cluster
     tells '... and the other one is told to join it' 0 'belong to a cluster of consens'
@@ -183,4 +208,4 @@ releases() {
 }
 
 parts=${PARTS:-rollback forced corrupt restored}
-for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed releases}; do "$part"; done
+for part in ${parts/all/rollback forced corrupt restored lost best alone partial files damaged mixed releases both_served}; do "$part"; done
