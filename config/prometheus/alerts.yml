@@ -130,6 +130,27 @@ groups:
           description: >-
             Run "consens status --node {{ $labels.member }}". Each warning says what to do.
 
+  - name: consens-backups
+    rules:
+      # Nodes forget the last backup if all restart together, but this series keeps it.
+      - record: cluster:consens:backup_timestamp_seconds
+        expr: time() - min by (namespace, job, cluster) (consens_backup_age_seconds)
+
+      # A cluster that knows no backup alerts once Prometheus has known it for 26 hours.
+      - alert: ConsensBackupMissing
+        expr: >-
+          group by (namespace, job, cluster) (consens_backups_total)
+          and on (namespace, job, cluster) (
+            consens_backup_age_seconds or last_over_time(consens_backups_total[1d] offset 26h))
+          unless max_over_time(cluster:consens:backup_timestamp_seconds[26h]) > time() - 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            has served no backup for 26 hours.
+          description: >-
+            Check "systemctl status consens-backup.timer consens-backup.service", or the job that takes your backups.
+
   - name: consens-capacity
     rules:
       - alert: ConsensDiskFull

@@ -109,6 +109,24 @@ tests:
           - {labels: '{alertname="ConsensMemberWarns", job="kv", member="n3", kind="secret"}', value: 1}
           - {labels: '{alertname="ConsensBrakeSet", job="kv"}', value: 1}
 
+  - name: 26 hours without a backup alert, but neither a restart nor a new cluster does
+    interval: 5m
+    input_series:
+      - {series: 'consens_backups_total{job="never", instance="n1"}', values: 0+0x330}
+      - {series: 'consens_backups_total{job="stopped", instance="n1"}', values: 1+0x330}
+      - {series: 'consens_backup_age_seconds{job="stopped", instance="n1"}', values: 0+300x330}
+      - {series: 'consens_backups_total{job="restarted", instance="n1"}', values: 0+0x99 1+0x9 0+0x220}
+      - {series: 'consens_backup_age_seconds{job="restarted", instance="n1"}', values: _x100 0+300x9}
+      - {series: 'consens_backups_total{job="new", instance="n1"}', values: _x200 0+0x130}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 25h50m
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 26h10m
+        exp_samples:
+          - {labels: '{alertname="ConsensBackupMissing", job="never"}', value: 1}
+          - {labels: '{alertname="ConsensBackupMissing", job="stopped"}', value: 1}
+
   - name: an unreachable peer alerts once, and not its namesake in another cluster
     interval: 1m
     input_series:

@@ -124,7 +124,12 @@ static bool snapshot_read(void *context,
                           uint64_t revision)
 {
     struct service *service = context;
-    return backups_take_part(&service->backups, request_id, part, revision);
+    bool is_taken = backups_take_part(&service->backups, request_id, part, revision);
+    if (is_taken && part->data.bytes > 0 &&
+        part->offset + part->data.bytes == part->bytes) {
+        peer_reports_note_backup(&service->peer_reports);
+    }
+    return is_taken;
 }
 
 static void change_judged(void *context, const struct paxos_change *change)

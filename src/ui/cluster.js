@@ -101,6 +101,9 @@ function totals(status) {
     fact('Keys', status?.keys, formatCount),
     fact('Data', status?.bytes, formatBytes, typeof quota === 'number' && `of ${formatBytes(quota)}`),
     fact('Revision', status?.revision, formatCount),
+    status?.backup_age_ms === null
+      ? fact('Last backup', 'None known', String)
+      : fact('Last backup', status?.backup_age_ms, formatDuration, 'ago'),
   ];
 }
 

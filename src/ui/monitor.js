@@ -15,6 +15,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {string} [security]
  * @property {number} [quorum]
  * @property {number} [failures_tolerated]
+ * @property {number | null} [backup_age_ms]
  * @property {number} [revision]
  * @property {number} [keys]
  * @property {number} [bytes]

@@ -8,6 +8,8 @@ static const struct field NUMBERS[] = {
     U64(boot),
     {AT(wall_ms), 8, NODE_REPORT_MS_MAX},
     {AT(lead_ms), 8, NODE_REPORT_MS_MAX},
+    U64(backup_id),
+    {AT(backup_age_ms), 8, NODE_REPORT_MS_MAX},
     U32(links),
     U32(reporters),
     FLAG(is_fit),

@@ -1,9 +1,10 @@
 /*
  * node_report.h - the report of its own state that a node sends to its peers (H5).
  *
- *   boot wall_ms lead_ms links reporters is_fit is_private release obstacle warnings ...
+ *   boot wall_ms lead_ms backup_id backup_age_ms links reporters is_fit is_private
+ *   release obstacle warnings ...
  *
- * These are seven integers and three bins, in the shortest msgpack. A report is valid if
+ * These are nine integers and three bins, in the shortest msgpack. A report is valid if
  * each value fits its field, and the bins are printable ASCII. Later releases may append values.
  *
  * Thread: any.
@@ -19,9 +20,11 @@ enum { NODE_REPORT_FRAME_BYTES_MAX = 512 }; // so that it passes a link with a w
 #define NODE_REPORT_MS_MAX ((uint64_t)1 << 50)
 
 struct node_report {
-    uint64_t boot;       // of the sender
-    uint64_t wall_ms;    // its Unix time; 0: it has no clock
-    uint64_t lead_ms;    // the receiver's clock is ahead of it by at least this much
+    uint64_t boot;      // of the sender
+    uint64_t wall_ms;   // its Unix time; 0: it has no clock
+    uint64_t lead_ms;   // the receiver's clock is ahead of it by at least this much
+    uint64_t backup_id; // of the last backup of any node that it knows; 0: none
+    uint64_t backup_age_ms;
     uint32_t links;      // mask of the peers to which it has a working link
     uint32_t reporters;  // mask of the peers from which it has a current report
     uint32_t is_fit;     // 1: it stores writes, and can go on doing so (Z12)

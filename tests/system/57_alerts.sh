@@ -33,6 +33,7 @@ is 'each response code exists' '' \
 
 until_true 30 all_ready
 as_root "$(url 0)/k" -XPUT -d v >out
+as_root "$(url 0)/-/snapshot" >out
 as_root "$(url 0)/-/nothing" >out
 as_root "$(url 1)/-/nothing" >out
 list_missing() {

@@ -271,6 +271,26 @@ static void a_step_of_the_own_clock_blames_no_peer(void **state)
     expect(2, OP_STATUS, "the clock of n3 is out of sync");
 }
 
+static void the_newest_backup_ages_on_all_nodes(void **state)
+{
+    (void)state;
+    start(3);
+    expect(1, OP_STATUS, HEALTHY ",\"backup_age_ms\":null");
+    peer_reports_note_backup(&service_of(2)->peer_reports);
+    nodes_run(rig.nodes, 1000);
+    peer_reports_note_backup(&service_of(0)->peer_reports);
+    nodes_run(rig.nodes, 500);
+    struct cs_buffer late = rig.last_sent;
+    rig.last_sent = (struct cs_buffer){0};
+    nodes_run(rig.nodes, 5000);
+    nodes_deliver(rig.nodes, 1, view_of_buffer(&late));
+    buffer_fini(&late);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect(seat, OP_METRICS, "\nconsens_backup_age_seconds 5.");
+    }
+    expect(1, OP_METRICS, "\nconsens_backups_total 0");
+}
+
 static void a_stale_report_is_unknown_and_does_not_count(void **state)
 {
     (void)state;
@@ -350,7 +370,7 @@ static void the_largest_report_fits_a_small_frame(void **state)
     (void)state;
     struct node_report report;
     memset(&report, 'x', sizeof report);
-    report.wall_ms = report.lead_ms = NODE_REPORT_MS_MAX;
+    report.backup_age_ms = report.wall_ms = report.lead_ms = NODE_REPORT_MS_MAX;
     report.is_fit = report.is_private = 1;
     report.release[sizeof report.release - 1] = '\0';
     report.obstacle[sizeof report.obstacle - 1] = '\0';
@@ -394,6 +414,7 @@ int main(void)
         cmocka_unit_test_teardown(every_node_names_a_cut_link_to_the_leader, end),
         cmocka_unit_test_teardown(a_cut_between_releases_without_reports_counts, end),
         cmocka_unit_test_teardown(a_step_of_the_own_clock_blames_no_peer, end),
+        cmocka_unit_test_teardown(the_newest_backup_ages_on_all_nodes, end),
         cmocka_unit_test_teardown(another_release_is_named, end),
         cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),
         cmocka_unit_test_teardown(three_nodes_cannot_lose_the_one_between_two_followers,

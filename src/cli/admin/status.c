@@ -229,6 +229,17 @@ put_warnings(const char *label, const json_t *warnings, struct screen *screen)
     return json_array_size(warnings) - count;
 }
 
+/* Earlier releases lack the field. */
+static void print_backup(const json_t *age_ms)
+{
+    long long minutes = json_integer_value(age_ms) / 60000;
+    if (json_is_integer(age_ms)) {
+        (void)printf("Last backup: %lld h %lld min ago. ", minutes / 60, minutes % 60);
+    } else if (age_ms != NULL) {
+        (void)printf("No backup is known. ");
+    }
+}
+
 static void print_footer(const json_t *status, size_t hidden_warnings)
 {
     struct cs_buffer node = {0};
@@ -243,7 +254,9 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
             (void)printf(", %s %lld", FIGURES[i], (long long)json_integer_value(figure));
         }
     }
-    (void)printf("\n--all shows ");
+    (void)putchar('\n');
+    print_backup(json_object_get(status, "backup_age_ms"));
+    (void)printf("--all shows ");
     if (hidden_warnings > 0) {
         (void)printf("%zu more warning%s and ", hidden_warnings,
                      hidden_warnings > 1 ? "s" : "");

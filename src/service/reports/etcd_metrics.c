@@ -200,4 +200,5 @@ void etcd_metrics_write(const struct status_facts *facts, struct cs_buffer *out)
     write_frames(facts, out);
     write_contacts(facts->replica, out);
     write_round_trips(facts->replica, out);
+    overview_write_backup_metrics(facts->overview, out);
 }

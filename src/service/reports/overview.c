@@ -126,6 +126,10 @@ void overview_take(const struct peer_reports *reports,
         out->out_of_sync = 0;
     }
     out->unknown = heard & ~out->known;
+    // It may be the backup of a peer that hides its state from this caller.
+    out->knows_backup = reports->backup_id != 0 && (current & out->unknown) == 0;
+    out->backup_age_ms = out->reports[own].backup_age_ms;
+    out->backups_count = reports->backups_count;
     out->tolerated = count_tolerated(reports, out->unready);
     // A peer without a report may be secure, too, unless this node has no secret.
     uint32_t guarded = reports->settings->security == SERVICE_OPEN ? current : UINT32_MAX;

@@ -22,6 +22,9 @@ struct overview { // the masks and arrays go by seat, and include this node
     uint32_t links_known; // a link is unknown unless one of its ends is among these
     uint32_t out_of_sync; // their clocks disagree with at least half of the known ones
     uint32_t tolerated;   // the number of further voters that can fail
+    bool knows_backup;
+    uint64_t backup_age_ms;                        // of the last one on any node
+    uint64_t backups_count;                        // of this process
     struct node_report reports[PAXOS_MEMBERS_MAX]; // zero unless known
     int64_t clock_offset_ms[PAXOS_MEMBERS_MAX];    // ahead of this node's clock
     uint32_t cuts[PAXOS_MEMBERS_MAX]; // lasting failures of links to higher seats
@@ -47,6 +50,9 @@ void overview_write_member(const struct overview *overview,
                            uint32_t seat,
                            struct json *json);
 void overview_write_metrics(const struct overview *overview, struct cs_buffer *out);
+/* That part of them which etcd's /metrics has too: a swapped node may have no other port. */
+void overview_write_backup_metrics(const struct overview *overview,
+                                   struct cs_buffer *out);
 /* Sets `out` to a message on all clocks that are out of sync. False: there are none. */
 bool overview_explain_clocks(const struct overview *overview, struct error *out);
 

@@ -121,6 +121,8 @@ void overview_write_status(const struct overview *overview, struct json *json)
         write_peer(overview, seat, json);
     }
     json_close_array(json);
+    json_put_u64_or_null(json, "backup_age_ms", overview->knows_backup,
+                         overview->backup_age_ms);
 }
 
 /* ---- /-/members ---- */
@@ -195,6 +197,19 @@ static void write_link_metric(const struct overview *overview, struct cs_buffer 
     }
 }
 
+void overview_write_backup_metrics(const struct overview *overview, struct cs_buffer *out)
+{
+    struct metric age =
+        metric_of(out, "gauge", "consens_backup_age_seconds",
+                  "Time since any node served a whole backup, if this one knows.");
+    if (overview->knows_backup) {
+        metric_add_us(&age, NULL, overview->backup_age_ms * 1000);
+    }
+    metric_write_counter(out, "consens_backups_total",
+                         "Whole backups that this node has served.",
+                         overview->backups_count);
+}
+
 void overview_write_metrics(const struct overview *overview, struct cs_buffer *out)
 {
     struct metric serves =
@@ -218,4 +233,5 @@ void overview_write_metrics(const struct overview *overview, struct cs_buffer *o
     }
     write_warning_metric(overview, out);
     write_link_metric(overview, out);
+    overview_write_backup_metrics(overview, out);
 }

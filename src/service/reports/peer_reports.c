@@ -33,6 +33,30 @@ static uint32_t find_responding(const struct replica *replica)
            replica_view(replica)->peers;
 }
 
+/* ---- the last backup ---- */
+
+void peer_reports_note_backup(struct peer_reports *reports)
+{
+    uint64_t nonce = replica_settings_of(reports->replica)->core.nonce;
+    reports->backup_id = (nonce + 2 * ++reports->backups_count) | 1;
+    reports->backup_ms = (int64_t)replica_now_ms(reports->replica);
+}
+
+/*
+ * Nodes pass the age on, so that it outlasts a rolling restart and needs no wall clock. A delay
+ * makes a backup look younger, so the age of a known one is never taken again.
+ */
+static void learn_backup(struct peer_reports *reports, const struct node_report *report)
+{
+    int64_t backup_ms =
+        (int64_t)replica_now_ms(reports->replica) - (int64_t)report->backup_age_ms;
+    if (report->backup_id != 0 && report->backup_id != reports->backup_id &&
+        (reports->backup_id == 0 || backup_ms > reports->backup_ms)) {
+        reports->backup_id = report->backup_id;
+        reports->backup_ms = backup_ms;
+    }
+}
+
 /* ---- the peers' reports ---- */
 
 /* Leads from before and after a step of this node's clock would set the peers apart. */
@@ -58,6 +82,7 @@ void peer_reports_receive(struct peer_reports *reports, const struct peer_note *
     if (report.boot != kept->report.boot) {
         reports->told &= ~(1u << note->seat); // a new process knows nothing of this one
     }
+    learn_backup(reports, &report);
     // A delay only makes the sender's clock look late. So each side measures only a lead.
     uint64_t now_wall_ms = wall_ms(reports);
     note_own_clock(reports, now_wall_ms);
@@ -188,6 +213,10 @@ struct node_report peer_reports_describe(const struct peer_reports *reports,
     const struct replica *replica = reports->replica;
     struct node_report report = {
         .boot = replica_settings_of(replica)->core.boot,
+        .backup_id = reports->backup_id,
+        .backup_age_ms =
+            smaller((uint64_t)((int64_t)replica_now_ms(replica) - reports->backup_ms),
+                    NODE_REPORT_MS_MAX),
         .links = find_links(reports),
         .reporters = peer_reports_find_current(reports),
         .is_fit = mask_has(paxos_fit_members(replica_core(replica)),
@@ -238,8 +267,9 @@ bool peer_reports_is_due(const struct peer_reports *reports)
 
 static bool differ(const struct node_report *one, const struct node_report *other)
 {
-    return one->links != other->links || one->reporters != other->reporters ||
-           one->is_fit != other->is_fit || one->is_private != other->is_private ||
+    return one->backup_id != other->backup_id || one->links != other->links ||
+           one->reporters != other->reporters || one->is_fit != other->is_fit ||
+           one->is_private != other->is_private ||
            strcmp(one->obstacle, other->obstacle) != 0 ||
            strcmp(one->warnings, other->warnings) != 0;
 }

@@ -35,6 +35,9 @@ struct peer_reports { // the owner sets the first three fields, and zeroes the r
     uint32_t changes_count;     // reports since the last periodic one
     uint64_t repeat_ms;         // when the next periodic one is due
     uint64_t look_ms;           // when the warnings are compared next
+    uint64_t backups_count;     // that this process has served
+    uint64_t backup_id;         // of the last one on any node; 0: none is known
+    int64_t backup_ms;          // its time, which may precede this machine's start
     int64_t clock_zero_ms;      // the wall clock minus the monotonic one
     uint64_t clocks_settled_ms; // until then, the leads cannot be compared
     uint64_t cut_ms[PAXOS_MEMBERS_MAX][PAXOS_MEMBERS_MAX]; // since when; 0: not cut
@@ -46,6 +49,8 @@ bool peer_reports_is_due(const struct peer_reports *reports);
 void peer_reports_send(struct peer_reports *reports, struct cs_view warnings);
 uint64_t peer_reports_next_ms(const struct peer_reports *reports);
 void peer_reports_receive(struct peer_reports *reports, const struct peer_note *note);
+/* This node has served the last part of a backup. */
+void peer_reports_note_backup(struct peer_reports *reports);
 
 /* This node's present state, without its clock. */
 struct node_report peer_reports_describe(const struct peer_reports *reports,

@@ -26,7 +26,7 @@ PATIENCE_SECONDS = 60
 RELEASED = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # Fields and headers whose values depend on time or chance. Only their presence is recorded.
 VOLATILE = re.compile(
-    r"date|content-length|consens-(ttl-left|lag)-ms|(ttl_left|lag|unheard|round_trip|snapshot_age)_ms"
+    r"date|content-length|consens-(ttl-left|lag)-ms|(ttl_left|lag|unheard|round_trip|snapshot_age|backup_age)_ms"
     r"|(cluster|member)_id|state_digest|ballot|raft_?(term|index|appliedindex)|dbsize(inuse)?|session"
     r"|length|durable|decided|behind|slot|generation|epoch|secrets|origin"
     r"|(process|cluster)_tag|blob|(etcd_stream_)?watches|etcd_links"

@@ -43,6 +43,16 @@ if can_preload; then
     is 'so does the log' 0 $?
 fi
 
+knows_backup() { as_root "$(url "$1")/-/status" | jq -e '.backup_age_ms | numbers < 120000' >/dev/null 2>&1; }
+is 'no backup is known at first' null "$(as_root "$(url 0)/-/status" | jq .backup_age_ms)"
+as_root "$(url 0)/-/snapshot" -o backup
+until_true 10 knows_backup 2
+is 'another node learns of a backup' 0 $?
+kill_nine 0
+start 0
+until_true 30 knows_backup 0
+is 'and tells the first one after its restart' 0 $?
+
 kill -STOP "${pids[1]}" "${pids[2]}"
 until_true 10 members '[.members[].report != null] == [true, false, false]' >/dev/null
 is 'the last node responds, and shows its frozen peers as unknown' 0 $?
