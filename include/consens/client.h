@@ -291,6 +291,7 @@ struct consens_answer {
     // on a later one. 0: none.
     uint64_t lease;
     bool is_gone; // the replay of a lock that has ended; see consens_request_set_wait()
+    uint64_t time_s; // get, head of the past: Unix time of the change; 0: not recorded
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */

@@ -55,7 +55,7 @@ enum op_takes { // arguments, and groups of options (options.h)
     TAKES_SINCE = 1 << 16, // since, exact, every
     TAKES_PART = 1 << 17,  // slot, offset
     TAKES_END = 1 << 18,   // makes the prefix a range (range.h)
-    TAKES_PAST = 1 << 19,  // revision, prefer_revision
+    TAKES_PAST = 1 << 19,  // revision, at, prefer_revision
     TAKES_LEASE = 1 << 20,
     TAKES_PREVIOUS = 1 << 21, // prev_item
     CHANGES_KEY = TAKES_KEY | TAKES_CONDITION | TAKES_GUARD | TAKES_WAIT,

@@ -9,6 +9,8 @@
 
 #include "api/request.h"
 
+#define LIMIT_TIME_S UINT64_C(253402300799) // the end of the year 9999
+
 enum option_form { // in msgpack; in HTTP and on the command line
     FORM_FLAG,     // true; the name alone
     FORM_NUMBER,
@@ -121,6 +123,11 @@ enum option_form { // in msgpack; in HTTP and on the command line
     X(REVISION, "revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,                      \
       NUMBER(past.revision), HTTP("revision", NO_HEADER, 0),                             \
       CLI("revision", "N", 0, "read the store as it was at revision N"))                 \
+    /* In Unix seconds; HTTP and the command line parse their own forms. */              \
+    X(AT, "at", TAKES_PAST, FORM_NUMBER, 1, LIMIT_TIME_S,                                \
+      NUMBER(past.at_s), HTTP("at", NO_HEADER, 0),                                       \
+      CLI("at", "TIME", 0, "read the store as it was at TIME: 14:00,\n"                  \
+          "\"2026-01-05 14:00\", RFC 3339, or an age: 10m"))                             \
     X(PREFER_REVISION, "prefer_revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,        \
       NUMBER(past.preferred), HTTP("prefer-revision", NO_HEADER, 0),                     \
       NO_CLI)                                                                            \

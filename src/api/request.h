@@ -90,9 +90,10 @@ struct command {
 
 enum request_consistency { REQUEST_LINEARIZABLE = 0, REQUEST_LOCAL = 1 };
 
-struct past {           // the revision that a read shows; both 0: the current one
+struct past {           // the revision that a read shows; all 0: the current one
     uint64_t revision;  // exactly this one, or the read fails
     uint64_t preferred; // this one while the history has it, else the current one
+    uint64_t at_s;      // the one of this Unix time, or the read fails
 };
 
 struct watching {   // the options of a watch

@@ -204,6 +204,15 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_lock_options,
      .takes_job = true,
      .run_client = cli_run_lock},
+    {.name = "history",
+     .about = "list the changes of a key, with their times",
+     .example = "app/color",
+     .usage = "usage: consens history KEY [OPTIONS]\n",
+     .notes =
+      "Prints the changes in the node's history, newest first: the revision, the time,\n"
+      "the event and the value. The time is \"unknown\" if no node has recorded it.\n",
+     .options = cli_history_options,
+     .run_client = cli_run_history},
     {.name = "export",
      .about = "export keys as JSON lines",
      .example = "app/ >app.jsonl",

@@ -61,8 +61,8 @@ void cli_print_etcd_flags(void);
 /* Appends the completion words, separated by spaces. An option with a value ends with "=". */
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
-extern const struct cli_option cli_export_options[], cli_import_options[],
-    cli_list_options[];
+extern const struct cli_option cli_export_options[], cli_history_options[],
+    cli_import_options[], cli_list_options[];
 extern const struct cli_option cli_member_options[], cli_env_options[],
     cli_sync_options[];
 extern const struct cli_option cli_status_options[];
@@ -90,6 +90,7 @@ int cli_run_version(int argc, char **argv);
 int cli_run_client(const struct cli_command *command, int argc, char **argv);
 int cli_run_edit(struct remote *remote);
 int cli_run_env(struct remote *remote);
+int cli_run_history(struct remote *remote);
 int cli_run_export(struct remote *remote);
 int cli_run_import(struct remote *remote);
 int cli_run_leader(struct remote *remote);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "base/spare.h"
+#include "client/discovery.h"
 #include "config/environment.h"
 
 #include <limits.h>
@@ -261,14 +262,6 @@ static bool has_resources(struct error *out_error)
            error_set(out_error, "cannot create a client: no thread could be started");
 }
 
-static bool is_discovery_allowed(void)
-{
-    char text[ENVIRONMENT_TEXT_BYTES];
-    const char *value = environment_read("CONSENS_DISCOVERY", text);
-    return value == NULL || (strcmp(value, "off") != 0 && strcmp(value, "false") != 0 &&
-                             strcmp(value, "0") != 0);
-}
-
 static bool start(struct consens_client *client,
                   const struct endpoints *endpoints,
                   const struct credential *credential,
@@ -280,7 +273,7 @@ static bool start(struct consens_client *client,
         return error_set(out_error, "%s", shortage);
     }
     client->calls->links.credential = *credential;
-    atomic_store(&client->discovers, is_discovery_allowed());
+    atomic_store(&client->discovers, discovery_is_allowed());
     if (!links_await_address(&client->calls->links, out_error)) {
         return false;
     }

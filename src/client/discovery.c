@@ -1,6 +1,7 @@
 #include "client/discovery.h"
 
 #include "api/ops.h"
+#include "config/environment.h"
 #include "wire/endpoints.h"
 
 #include <string.h>
@@ -14,6 +15,14 @@ enum {
     SILENCE_MS = 3000, // without a response, after which the next node is polled
     REVISIT_MS = 5000,
 };
+
+bool discovery_is_allowed(void)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *value = environment_read("CONSENS_DISCOVERY", text);
+    return value == NULL || (strcmp(value, "off") != 0 && strcmp(value, "false") != 0 &&
+                             strcmp(value, "0") != 0);
+}
 
 void discovery_switch(struct discovery *discovery,
                       struct links *links,
@@ -108,8 +117,7 @@ static bool is_loopback(const struct link *link)
 }
 
 /* A loopback address that another machine reports does not lead to that machine. */
-static bool
-read_endpoint(struct cs_view text, const struct link *source, struct endpoint *out)
+static bool read_endpoint(struct cs_view text, bool is_local, struct endpoint *out)
 {
     struct error ignored = {0};
     *out = (struct endpoint){0};
@@ -119,28 +127,27 @@ read_endpoint(struct cs_view text, const struct link *source, struct endpoint *o
     memcpy(out->name, text.data, text.bytes);
     return address_read("tcp://", out->name, &out->address, &ignored) &&
            !address_is_any(&out->address) &&
-           (!address_is_loopback(&out->address) || is_loopback(source));
+           (!address_is_loopback(&out->address) || is_local);
 }
 
-static void learn(struct links *links,
-                  const struct link *source,
-                  const struct endpoints_report *report)
+void discovery_list(const struct endpoints_report *report,
+                    const struct credential *credential,
+                    bool is_local,
+                    struct endpoints *out)
 {
-    struct endpoints learned = {0};
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct member_ports *member = &report->members[i];
-        bool is_secure = links->credential.key_count > 0 && member->secure.bytes > 0;
-        if (read_endpoint(is_secure ? member->secure : member->client, source,
-                          &learned.items[learned.count])) {
-            learned.count++;
+        bool is_secure = credential->key_count > 0 && member->secure.bytes > 0;
+        if (read_endpoint(is_secure ? member->secure : member->client, is_local,
+                          &out->items[out->count])) {
+            out->count++;
         }
         // Which of the two leads to the member depends on the client's network.
         if ((!is_secure || view_compare(member->secure, member->client) == 0) &&
-            read_endpoint(member->inner, source, &learned.items[learned.count])) {
-            learned.count++;
+            read_endpoint(member->inner, is_local, &out->items[out->count])) {
+            out->count++;
         }
     }
-    links_learn(links, &learned);
 }
 
 /* A given endpoint that is in use decides which cluster is meant, as after a restore. */
@@ -216,7 +223,9 @@ bool discovery_receive(struct discovery *discovery,
     bool is_news = report.generation > discovery->generation;
     if (report.generation >= discovery->generation) {
         discovery->generation = report.generation;
-        learn(links, link, &report);
+        struct endpoints learned = {0};
+        discovery_list(&report, &links->credential, is_loopback(link), &learned);
+        links_learn(links, &learned);
     }
     return !was_member || is_news || links->address_count != address_count;
 }

@@ -15,6 +15,7 @@
 
 #include "api/response.h"
 #include "client/links.h"
+#include "wire/endpoints.h"
 
 enum { DISCOVERY_ID = 2 }; // of its requests; smaller than the id of any call
 
@@ -41,5 +42,13 @@ bool discovery_receive(struct discovery *discovery,
                        struct links *links,
                        uint32_t index,
                        const struct response *response);
+
+/* False if CONSENS_DISCOVERY turns it off. Any thread may call this and the next function. */
+bool discovery_is_allowed(void);
+/* Fills an empty list with the members' endpoints. `is_local`: the report came over loopback. */
+void discovery_list(const struct endpoints_report *report,
+                    const struct credential *credential,
+                    bool is_local,
+                    struct endpoints *out);
 
 #endif

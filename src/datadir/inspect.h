@@ -9,6 +9,8 @@
 #include "wal/superblock.h"
 #include "wal/wal.h"
 
+#define TIMES_NAME "times" // node/times_file.h
+
 enum datadir_part {
     PART_STAGE,
     PART_COMMITTED,

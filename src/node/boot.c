@@ -15,6 +15,7 @@
 #include "node/saved_history.h"
 #include "node/state_file.h"
 #include "node/takeover.h"
+#include "node/times_file.h"
 #include "replica/origin.h"
 #include "wal/shown.h"
 
@@ -441,6 +442,7 @@ static void create_service(struct engine *engine, const char *version)
         .progress = engine->progress,
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
+        .records_times = true,
         .password_cost = engine->settings->as_etcd.bcrypt_cost,
         .password_jobs = engine->settings->thread_count,
         .login_ttl_s = engine->settings->as_etcd.login_ttl_s,
@@ -471,6 +473,7 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
         replica_note_snapshot(engine->replica, file.head.file_bytes, file.repaired_count);
     }
     if (code == ENGINE_EXIT_OK) {
+        times_file_load(engine);
         saved_history_load(&engine->files, engine->replica);
     }
     cs_slot length = engine->recovery.core.length;

@@ -15,6 +15,7 @@
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "node/takeover_import.h"
+#include "node/times_file.h"
 #include "paxos/disks.h"
 #include "replica/origin.h"
 #include "service/reports/endpoints.h"
@@ -167,6 +168,7 @@ int engine_close(struct engine **engine_slot)
     peers_close(&engine->peers);
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
+    times_file_save(engine);
     service_destroy(&engine->service);
     passwords_destroy(&engine->passwords);
     step_trace_close(&engine->step_trace);

@@ -194,6 +194,9 @@ static void connect_parts(struct service *service)
                                         .writes = &service->writes,
                                         .storage = &service->storage,
                                         .work = replica_turn_work(replica)};
+    service->reads.times.barrier = barrier;
+    service->reads.times.wall_us =
+        service->settings.records_times ? responder->callbacks.wall_us : NULL;
     service->holds = (struct holds){.replica = replica, .responder = responder};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
@@ -304,6 +307,7 @@ void service_destroy(struct service **service_slot)
     buffer_fini(&service->writes.failure.found);
     buffer_fini(&service->writes.failure.results);
     buffer_fini(&service->reads.memory.page);
+    timeline_fini(&service->reads.times.timeline);
     free(service);
     *service_slot = NULL;
 }
@@ -451,6 +455,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     serve_passed(service);
     logins_flush(&service->logins);
     admission_flush(&service->admission);
+    timekeeper_sample(&service->reads.times);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
     barrier_flush(&service->barrier);
     backups_flush(&service->backups);
@@ -493,6 +498,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));
     next_ms = smaller(next_ms, member_changes_next_ms(&service->changes));
     next_ms = smaller(next_ms, peer_reports_next_ms(&service->peer_reports));
+    next_ms = smaller(next_ms, timekeeper_next_ms(&service->reads.times));
     next_ms = smaller(next_ms, undo_next_ms(&service->undo));
     next_ms = smaller(next_ms, long_polls_next_ms(&service->polls));
     next_ms = smaller(next_ms, waiters_next_deadline(waiters));
@@ -518,6 +524,11 @@ cs_slot service_shown_slot(const struct service *service)
     return announcer_is_current(&service->announcer)
                ? replica_newest_slot(service->replica)
                : service->settings.shown_slot;
+}
+
+struct timeline *service_timeline(struct service *service)
+{
+    return &service->reads.times.timeline;
 }
 
 void service_stop(struct service *service, uint64_t now_ms)

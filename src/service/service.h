@@ -20,6 +20,7 @@
 struct password_job;
 struct security_figures;
 struct service;
+struct timeline;
 struct traffic;
 
 /* The interface to the front ends. Views are valid only during the call. */
@@ -78,6 +79,7 @@ struct service_settings {
     const struct progress *progress; // NULL: the size of the log is unknown
     uint32_t security;               // enum service_security
     bool audits_writes;
+    bool records_times;     // for reads at a time; needs wall_us
     uint32_t password_cost; // bcrypt's, for new passwords; 0: the default
     uint32_t password_jobs; // at once, up to LIMIT_THREADS; 0 counts as 1
     uint32_t login_ttl_s;   // 0: the default
@@ -168,6 +170,9 @@ uint32_t service_collect_warnings(const struct service *service, struct cs_buffe
 void service_blame(const struct service *service,
                    const char *warning,
                    struct cs_buffer *out);
+
+/* To load it before the first turn, and to save it after the last. */
+struct timeline *service_timeline(struct service *service);
 
 /* Transfers leadership, and refuses new requests with 503 stopping. */
 void service_stop(struct service *service, uint64_t now_ms);

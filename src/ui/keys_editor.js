@@ -184,7 +184,7 @@ class Editor {
     }
     const ttlText = this.#lifetime.hidden ? '' : this.#ttl.input.value.trim();
     const ownerText = this.#lifetime.hidden ? '' : this.#owner.input.value;
-    if (ttlText && !parseDuration(ttlText)) throw new Error('A TTL is a whole number with one unit: ms, s, m or h.');
+    if (ttlText && !parseDuration(ttlText)) throw new Error('A TTL is a whole number with one unit: ms, s, m, h or d.');
     return putRequest({
       key,
       value: this.#value.bytes(),

@@ -25,6 +25,7 @@ const PREVIEW_CHARACTERS = 80;
 /** @type {Aspect[]} */
 const ASPECTS = ['Change', 'Since then', 'Value'];
 const NO_BYTES = new Uint8Array();
+const LOCAL_TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' });
 const REMOVALS = new Map([['expired', 'expired'], ['owner', 'deleted with its owner']]);
 
 /** @param {Change} change */
@@ -32,6 +33,12 @@ function badgeOf({ item, reason = '' }) {
   if (!item) return h('span', { class: 'badge error' }, REMOVALS.get(reason) ?? 'deleted');
   if (item.version === 1) return h('span', { class: 'badge ok' }, 'created');
   return h('span', { class: 'badge info' }, 'updated');
+}
+
+/** @param {Change} change */
+function timeOf({ time }) {
+  if (!time) return h('div', { class: 'history-time hint' }, 'Time not recorded by this node');
+  return h('time', { class: 'history-time hint', datetime: time, title: time }, LOCAL_TIME.format(new Date(time)));
 }
 
 /** @param {Uint8Array} value */
@@ -152,6 +159,7 @@ class History {
     this.#list.append(h('div', { ...attributes, onclick: () => this.#select(index) },
       h('div', { class: 'row number' }, `Revision ${change.revision}`, ' ', badgeOf(change),
         index === 0 && change.item && h('span', { class: 'badge' }, 'current')),
+      timeOf(change),
       change.item && h('div', { class: 'history-preview mono muted', translate: 'no' }, preview(change.item.value))));
   }
 

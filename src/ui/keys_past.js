@@ -2,10 +2,13 @@
 // tells when a missing key was deleted.
 
 import { ApiError, send, stream } from './api.js';
-import { readKeyAt, readRequest, replayRequest } from './keys_requests.js';
+import { readKeyAt, readRequest, readTime, replayRequest } from './keys_requests.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
-/** @typedef {{revision: number, item: Item | null, reason?: string}} Change a deletion has a reason, but no item */
+/**
+ * A deletion has a reason, but no item.
+ * @typedef {{revision: number, item: Item | null, reason?: string, time?: string | null}} Change
+ */
 
 const DELETIONS_MAX = 1000;
 // A busy node drops its oldest changes between two requests. Each attempt skips this share of its history.
@@ -60,9 +63,13 @@ export class Past {
     }
     const { item, revision } = read;
     const change = item ? { revision: item.revision, item } : await this.#lastDeletion(revision);
-    if (change) this.#cursor = change.revision - 1;
-    else this.end = this.#deletionsSince <= 1 ? 0 : this.#deletionsSince;
-    return change;
+    if (!change) {
+      this.end = this.#deletionsSince <= 1 ? 0 : this.#deletionsSince;
+      return null;
+    }
+    const time = await readTime(this.#key, item ? revision : change.revision, this.#signal);
+    this.#cursor = change.revision - 1;
+    return { ...change, time };
   }
 
   /** @param {number} revision at which the key is missing */

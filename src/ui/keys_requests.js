@@ -263,6 +263,21 @@ export async function readKeyAt(key, revision, signal) {
 }
 
 /**
+ * @param {Uint8Array} key
+ * @param {number} revision at which the key exists, or which has deleted it
+ * @param {AbortSignal} signal
+ * @returns {Promise<string | null>} the time of its last change up to there, if the node has recorded it
+ */
+export async function readTime(key, revision, signal) {
+  try {
+    return (await send({ ...readRequest(key, revision), method: 'HEAD' }, { signal })).headers.get('Consens-Time');
+  } catch (error) {
+    if (!(error instanceof ApiError && [404, 410].includes(error.status))) throw error;
+    return error.headers.get('Consens-Time');
+  }
+}
+
+/**
  * Streams each change of the key after `since`, without values.
  * @param {Uint8Array} key
  * @param {number} since
@@ -314,7 +329,7 @@ export function watchRequest(prefix, since = 0) {
   return target(null, options);
 }
 
-const UNITS_MS = new Map([['h', 3_600_000], ['m', 60_000], ['s', 1000], ['ms', 1]]);
+const UNITS_MS = new Map([['d', 86_400_000], ['h', 3_600_000], ['m', 60_000], ['s', 1000], ['ms', 1]]);
 
 /**
  * A duration as the API takes it, such as "90m".

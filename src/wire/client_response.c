@@ -400,6 +400,7 @@ static void put_info(struct cs_buffer *out, const struct response *response)
         put_details(&map, &response->result);
     }
     put_unless_zero(&map, "current", response->current_revision);
+    put_unless_zero(&map, "time", response->time_s);
     put_unless_zero(&map, "cluster", response->cluster_id);
     put_unless_zero(&map, "member", response->member_id);
     put_unless_zero(&map, "term", response->term);
@@ -513,6 +514,7 @@ static uint64_t *find_number(struct cs_view key, struct response *out)
         {"size", offsetof(struct response, snapshot_bytes)},
         {"oldest", offsetof(struct response, oldest_revision)},
         {"current", offsetof(struct response, current_revision)},
+        {"time", offsetof(struct response, time_s)},
     };
 #pragma GCC unroll 16
     for (size_t i = 0; i < sizeof NUMBERS / sizeof NUMBERS[0]; i++) {

@@ -40,6 +40,7 @@ runs ls app/color
 runs connection app/color
 runs env blue
 runs edit
+runs history blue
 runs export
 runs touch ok
 runs del deleted

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/at.h"
 #include "cli/remote/input.h"
 #include "cli/remote/items.h"
 #include "cli/remote/remote.h"
@@ -115,6 +116,10 @@ int cli_run_operation(struct remote *remote)
     uint32_t operation = remote->operation;
     struct cs_buffer value = {0};
     int64_t amount = 0;
+    int code = at_apply(remote);
+    if (code != CLI_OK) {
+        return code;
+    }
     if ((op_takes(operation, TAKES_AMOUNT) && !read_amount(remote, &amount)) ||
         (op_takes(operation, TAKES_VALUE) && !read_value(remote, &value))) {
         buffer_fini(&value);

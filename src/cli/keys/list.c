@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/at.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
 #include "client/request.h"
@@ -259,10 +260,13 @@ static int print_backup(struct list_output *listing)
     return code;
 }
 
-static int print_keys(const struct remote *remote,
-                      struct key_scan *scan,
-                      struct list_output *listing)
+static int
+print_keys(struct remote *remote, struct key_scan *scan, struct list_output *listing)
 {
+    int code = at_apply(remote);
+    if (code != CLI_OK) {
+        return code;
+    }
     scan->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : NULL;
     scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
     scan->context = listing;
@@ -270,8 +274,8 @@ static int print_keys(const struct remote *remote,
     listing->command = remote->command;
     listing->range = (struct key_range){view_of_text(scan->prefix),
                                         view_of_text(remote->values[OPTION_END])};
-    int code = remote->backup != NULL ? print_backup(listing)
-                                      : remote_connect(remote, &listing->client);
+    code = remote->backup != NULL ? print_backup(listing)
+                                  : remote_connect(remote, &listing->client);
     if (listing->client != NULL) {
         code = key_scan_run(remote, listing->client, scan);
     }

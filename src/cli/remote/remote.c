@@ -22,6 +22,9 @@ int remote_connect(const struct remote *remote, consens_client_t **out_client)
 {
     struct target target;
     int code = target_find(remote->command, &remote->target, &target);
+    if (code == CLI_OK && remote->preferred.name[0] != '\0') {
+        target.endpoints = (struct endpoints){.items = {remote->preferred}, .count = 1};
+    }
     *out_client = code == CLI_OK ? target_connect(&target, TARGET_ANY_NODE) : NULL;
     return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
 }

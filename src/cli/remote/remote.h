@@ -65,6 +65,8 @@ struct remote {
     const char *values[OPTION_COUNT];
     bool flags[OPTION_COUNT];
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
+    char at_revision[24];      // to which --at was resolved (at.h)
+    struct endpoint preferred; // the node that did so; without a name: any
     struct token_rights rights;
     struct keep_options keep;
     struct delivery_options delivery;

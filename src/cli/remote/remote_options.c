@@ -291,7 +291,7 @@ bool remote_read_number(const struct remote *remote,
         !value_parse(&rule, remote->values[id], &value, &error)) {
         const char *text = remote->values[id];
         if (rule.type == VALUE_DURATION && text[strspn(text, "0123456789")] == '\0') {
-            error_add(&error, "; the unit is missing: ms, s, m or h");
+            error_add(&error, "; the unit is missing: ms, s, m, h or d");
         }
         log_message("consens %s: --%s: %s", remote->command, ROWS[OWN_COUNT + id].name,
                     error.text);
@@ -335,6 +335,9 @@ set_option(const struct remote *remote, const struct row *row, consens_request_t
 /* The commands set these themselves, because they send a request for each page or run. */
 static bool is_set_by_command(const struct row *row)
 {
+    if (row->id == OPTION_AT) {
+        return true; // as a revision (at.h)
+    }
     return (takes_of(row) & (TAKES_PAGE | TAKES_KEYS | TAKES_SINCE)) != 0 &&
            row->id != OPTION_OWNED_BY && row->id != OPTION_COUNT_KEYS;
 }

@@ -3,6 +3,7 @@
 #include "api/options.h"
 #include "base/error.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "wire/arguments.h"
 #include "wire/in_json.h"
 
@@ -37,6 +38,7 @@ static const bool IS_OFFERED[OPTION_COUNT] = {
     [OPTION_OWNED_BY] = true,     [OPTION_REVISION] = true,
     [OPTION_PREV_ITEM] = true,    [OPTION_PREFER_REVISION] = true,
     [OPTION_KEEP_VALUE] = true,   [OPTION_MUST_EXIST] = true,
+    [OPTION_AT] = true,
 };
 
 struct parser {
@@ -142,6 +144,12 @@ static bool read_option(struct parser *parser, enum option_id id)
     if (row->form == FORM_FLAG && reader_peek(reader) == MSGPACK_FALSE) {
         reader_skip(reader);
         return true;
+    }
+    if (id == OPTION_AT) {
+        struct cs_view text = reader_take_bytes(reader, SIZE_MAX);
+        reader->has_failed |=
+            text.bytes > 0 && !timestamp_parse(text, &parser->request->past.at_s);
+        return expect(parser, (int)id, TIMESTAMP_HINT);
     }
     bool is_fence = row->form == FORM_FENCE;
     struct option_value value =

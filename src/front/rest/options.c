@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "base/hex.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 
 #include <stddef.h>
 
@@ -202,7 +203,8 @@ parse_value(struct parser *parser, enum option_id id, struct option_value *out)
     case FORM_FLAG:
         return text.bytes == 0;
     case FORM_NUMBER:
-        return text_parse_u64(text, &out->number);
+        return id == OPTION_AT ? timestamp_parse(text, &out->number)
+                               : text_parse_u64(text, &out->number);
     case FORM_DURATION:
         return duration_parse_ms(text, &out->number) && out->number > 0;
     case FORM_TEXT: {
@@ -234,7 +236,8 @@ static bool read_option(struct parser *parser, enum option_id id)
     struct option_value value = {0};
     return (parse_value(parser, id, &value) &&
             option_set(id, value, &parser->options->request)) ||
-           refuse_value(parser, (int)id, option_hint(id, true).text);
+           refuse_value(parser, (int)id,
+                        id == OPTION_AT ? TIMESTAMP_HINT : option_hint(id, true).text);
 }
 
 /* ---- the parameters that only HTTP has ---- */

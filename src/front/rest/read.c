@@ -113,7 +113,8 @@ static bool count_keys(struct exchange *exchange, struct request *request)
 static bool is_for_one_page(struct cs_view option)
 {
     return text_has_option(option, "after") || text_has_option(option, "after-hex") ||
-           text_has_option(option, "wait") || text_has_option(option, "prefer-revision");
+           text_has_option(option, "wait") ||
+           text_has_option(option, "prefer-revision") || text_has_option(option, "at");
 }
 
 // Behind a load balancer the next page may come from a node that rejects unknown options.
@@ -145,8 +146,9 @@ static void link_next_page(struct exchange *exchange, const struct response *pag
             text_append(next, "&");
         }
     }
-    if (may_prefer_revision(exchange)) {
-        text_append(next, "prefer-revision=");
+    bool has_time = exchange->options.request.past.at_s != 0; // it is resolved only once
+    if (has_time || may_prefer_revision(exchange)) {
+        text_append(next, has_time ? "revision=" : "prefer-revision=");
         text_append_u64(next, page->revision);
         text_append(next, "&");
     }

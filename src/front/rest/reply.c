@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "front/rest/paths.h"
 
 #include <stdio.h>
@@ -183,6 +184,10 @@ void reply_put_labels(struct http_reply *reply,
     put_unless_zero(fields, "Consens-Current-Revision: ", labels->current_revision);
     put_unless_zero(fields, "Consens-Oldest-Revision: ", labels->oldest_revision);
     put_unless_zero(fields, "Consens-Lost-Revision: ", labels->lost_revision);
+    if (labels->time_s != 0) {
+        const struct timestamp time = timestamp_format(labels->time_s, 0);
+        put_text(fields, "Consens-Time: ", view_of_text(time.text), "\r\n");
+    }
     put_text(fields, "Consens-Node: ", view_of_text(labels->node), "\r\n");
     put_text(fields, "Consens-Leader: ", labels->leader, "\r\n");
     if (labels->consistency == LABEL_LOCAL) {

@@ -43,6 +43,7 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     uint64_t current_revision; // after a read of the past
     uint64_t oldest_revision;  // that can be read
     uint64_t lost_revision;    // of the earlier pages of a list, if this one has another
+    uint64_t time_s;           // of a key in the past
     const char *node;
     struct cs_view leader;
     enum { LABEL_NONE, LABEL_LINEARIZABLE, LABEL_LOCAL } consistency;

@@ -226,6 +226,7 @@ void serve_label(struct exchange *exchange, const struct response *response)
     labels->revision = response->revision;
     labels->etag_revision = response->result.item_revision;
     labels->created_revision = response->result.created_revision;
+    labels->time_s = response->time_s;
     labels->version = response->result.version;
     labels->ttl_ms = response->result.ttl_ms;
     labels->ttl_left_ms = response->result.ttl_left_ms;

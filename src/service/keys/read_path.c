@@ -16,6 +16,7 @@ static struct read read_of(const struct request *request)
 {
     // A preferred revision below the minimum would hide the caller's own writes.
     const struct past past = {.revision = request->past.revision,
+                              .at_s = request->past.at_s,
                               .preferred =
                                   request->past.preferred > 0 &&
                                           request->past.preferred < request->min_revision
@@ -52,8 +53,16 @@ static bool is_readable(const struct read_path *reads)
 }
 
 static bool
-try_read(struct read_path *reads, const struct read *read, struct response *out_response)
+try_read(struct read_path *reads, struct read *read, struct response *out_response)
 {
+    struct error *why = &reads->memory.message;
+    enum cs_status status = read->past.at_s != 0
+                                ? timekeeper_resolve(&reads->times, &read->past, why)
+                                : CS_OK;
+    if (status != CS_OK) {
+        *out_response = response_of(status, view_of_text(why->text));
+        return true;
+    }
     uint64_t work = 0;
     bool is_done = read_try(reads->replica, read, &reads->memory, &work, out_response);
     reads->work -= (int64_t)work;
@@ -71,6 +80,13 @@ complete(struct read_path *reads, const struct read *read, struct response *resp
 {
     if (read->op.number == OP_TXN) {
         write_path_explain_txn(reads->writes, read->branches, response);
+    }
+    if (read->past.revision != 0 &&
+        (read->op.number == OP_GET || read->op.number == OP_HEAD) &&
+        !response_is_error(response->result.status)) {
+        uint64_t written = response->result.item_revision;
+        response->time_s = timeline_find_time(
+            &reads->times.timeline, written != 0 ? written : response->revision);
     }
     reads->answered_count++;
     reads->work -= (int64_t)(response->result.value.bytes / WORK_COPIED_BYTES);
@@ -251,7 +267,7 @@ void read_path_add(struct read_path *reads,
                    const struct requester *from,
                    const struct request *request)
 {
-    const struct read read = read_of(request);
+    struct read read = read_of(request);
     struct response response;
     bool is_local = request->consistency == REQUEST_LOCAL;
     bool is_ready =

@@ -16,6 +16,7 @@
 #define CONSENS_SERVICE_READ_PATH_H
 
 #include "service/keys/write_path.h"
+#include "service/times/timekeeper.h"
 
 enum { READ_SCANS_MAX = 8 }; // each holds up to two pages, and sees every change
 
@@ -25,6 +26,7 @@ struct read_path {
     struct long_polls *polls;
     struct barrier *barrier;
     struct write_path *writes; // explains the outcome of a transaction
+    struct timekeeper times;
     int64_t work;              // budget left in this turn
     struct waiter_lanes ready; // waiting only for budget, or for their front (Q6)
     struct waiter_list scanning;

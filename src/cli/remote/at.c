@@ -1,0 +1,108 @@
+#include "cli/remote/at.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cli/remote/canvass.h"
+#include "cli/remote/local_time.h"
+#include "client/request.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* The smallest read that needs the same rights as the command. NULL: an error was printed. */
+static consens_request_t *request_at(const struct remote *remote, uint64_t time_s)
+{
+    const char *key = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
+    const struct remote options = {
+        .command = remote->command,
+        .values = {[OPTION_TIMEOUT] = remote->values[OPTION_TIMEOUT],
+                   [OPTION_END] = remote->values[OPTION_END]},
+        .flags = {[OPTION_CONSISTENCY] = remote->flags[OPTION_CONSISTENCY]}};
+    consens_request_t *request = request_of(
+        remote->operation == OP_GET ? OP_HEAD : OP_LIST, key, strlen(key), NULL, 0);
+    if (request_op(request) == OP_LIST) {
+        consens_request_set_keys_only(request);
+        consens_request_set_limit(request, 1);
+    }
+    request_set_option(request, OPTION_AT, (struct option_value){.number = time_s});
+    if (!remote_set_options(&options, request)) {
+        consens_request_destroy(&request);
+    }
+    return request;
+}
+
+static bool is_resolved(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
+}
+
+static int ask(struct remote *remote,
+               struct canvass *canvass,
+               const consens_request_t *request,
+               uint64_t *out_revision)
+{
+    consens_future_t *future = consens_send(canvass->client, request);
+    struct consens_answer answer = *consens_future_get(future);
+    if (answer.code == CONSENS_MALFORMED &&
+        strstr(answer.detail, "no option \"at\"") != NULL) {
+        answer.code = CONSENS_OLD_RELEASE;
+        answer.word = consens_code_word(answer.code);
+        answer.detail =
+            "a node before release 0.8.0 records no times. Upgrade it, or use --revision";
+    }
+    bool may_differ = answer.code == CONSENS_CHANGES_LOST ||
+                      answer.code == CONSENS_FUTURE_REVISION ||
+                      answer.code == CONSENS_OLD_RELEASE;
+    const struct endpoint *node =
+        may_differ ? canvass_ask(canvass, request, is_resolved, &future) : NULL;
+    if (node != NULL) {
+        remote->preferred = *node;
+        answer = *consens_future_get(future);
+    }
+    *out_revision = answer.revision;
+    int code = is_resolved(&answer) ? CLI_OK : remote_check(remote, &answer);
+    consens_future_destroy(&future);
+    return code;
+}
+
+int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
+{
+    const uint64_t now_s = clock_wall_us() / 1000000;
+    uint64_t time_s = 0;
+    struct error error = {0};
+    if (!local_time_parse(text, now_s, &time_s, &error)) {
+        log_message("consens %s: --at: \"%.64s\" %s", remote->command, text, error.text);
+        return CLI_USAGE;
+    }
+    struct canvass canvass = {0};
+    consens_request_t *request = request_at(remote, time_s);
+    int code = request != NULL ? canvass_open(remote, &canvass) : CLI_USAGE;
+    code = code == CLI_OK ? ask(remote, &canvass, request, out_revision) : code;
+    if (code == CLI_OK) {
+        log_message("consens %s: %s is revision %" PRIu64, remote->command,
+                    local_time_format(time_s).text, *out_revision);
+    } else if (canvass.has_listed) {
+        log_message("consens %s: no node that was reached can read at %s",
+                    remote->command, local_time_format(time_s).text);
+    }
+    canvass_close(&canvass);
+    consens_request_destroy(&request);
+    return code;
+}
+
+int at_apply(struct remote *remote)
+{
+    if (remote->values[OPTION_AT] == NULL) {
+        return CLI_OK;
+    }
+    if (remote->values[OPTION_REVISION] != NULL || remote->backup != NULL) {
+        log_message("consens %s: use either --at or %s", remote->command,
+                    remote->backup != NULL ? "--from" : "--revision");
+        return CLI_USAGE;
+    }
+    uint64_t revision = 0;
+    int code = at_resolve(remote, remote->values[OPTION_AT], &revision);
+    (void)snprintf(remote->at_revision, sizeof remote->at_revision, "%" PRIu64, revision);
+    remote->values[OPTION_REVISION] = remote->at_revision;
+    return code;
+}

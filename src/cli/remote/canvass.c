@@ -1,0 +1,105 @@
+#include "cli/remote/canvass.h"
+
+#include "client/discovery.h"
+#include "client/request.h"
+#include "wire/endpoints.h"
+
+enum { PROBE_MS = 2000 }; // the delay for each node that is down
+
+int canvass_open(const struct remote *remote, struct canvass *out)
+{
+    *out = (struct canvass){0};
+    int code = target_find(remote->command, &remote->target, &out->target);
+    out->client = code == CLI_OK ? target_connect(&out->target, TARGET_ANY_NODE) : NULL;
+    return code == CLI_OK && out->client == NULL ? CLI_USAGE : code;
+}
+
+void canvass_close(struct canvass *canvass)
+{
+    consens_client_destroy(&canvass->client);
+    for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX; i++) {
+        consens_client_destroy(&canvass->clients[i]);
+    }
+}
+
+static void add_endpoint(struct endpoints *endpoints, const struct endpoint *endpoint)
+{
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        if (strcmp(endpoints->items[i].name, endpoint->name) == 0) {
+            return;
+        }
+    }
+    if (endpoints->count < CONSENS_ENDPOINTS_MAX) {
+        endpoints->items[endpoints->count++] = *endpoint;
+    }
+}
+
+/* Returns the node's cluster, or 0. Adds the members' endpoints to `target`, unless it is NULL. */
+static uint64_t probe(consens_client_t *client, struct target *target)
+{
+    consens_request_t *request = request_of(OP_ENDPOINTS, NULL, 0, NULL, 0);
+    consens_request_set_timeout(request, PROBE_MS);
+    consens_future_t *future = consens_send(client, request);
+    const struct consens_answer *answer = consens_future_get(future);
+    struct endpoints_report report = {0};
+    struct endpoints members = {0};
+    bool is_valid =
+        answer->code == CONSENS_OK &&
+        endpoints_report_unpack(view_of(answer->value, answer->value_bytes), &report);
+    if (is_valid && target != NULL) {
+        const struct endpoint *given = &target->endpoints.items[0];
+        bool is_local = address_is_loopback(&given->address) ||
+                        strstr(given->name, "//localhost:") != NULL;
+        discovery_list(&report, &target->credential, is_local, &members);
+        for (uint32_t i = 0; i < members.count; i++) {
+            add_endpoint(&target->endpoints, &members.items[i]);
+        }
+    }
+    consens_future_destroy(&future);
+    consens_request_destroy(&request);
+    return is_valid ? report.cluster : 0;
+}
+
+/* An advertised address may lead to another cluster, whose revisions mean nothing here. */
+static consens_client_t *reach(struct canvass *canvass, uint32_t index)
+{
+    consens_client_t **client = &canvass->clients[index];
+    if ((canvass->tried_mask >> index & 1u) == 0) {
+        canvass->tried_mask |= 1u << index;
+        *client = target_connect(&canvass->target, 1u << index);
+        if (*client != NULL && probe(*client, NULL) != canvass->cluster) {
+            consens_client_destroy(client);
+        }
+    }
+    return *client;
+}
+
+const struct endpoint *canvass_ask(struct canvass *canvass,
+                                   const consens_request_t *request,
+                                   bool (*suffices)(const struct consens_answer *answer),
+                                   consens_future_t **future)
+{
+    if (!canvass->has_listed) {
+        canvass->has_listed = true;
+        canvass->cluster =
+            probe(canvass->client, discovery_is_allowed() ? &canvass->target : NULL);
+    }
+    for (uint32_t i = 0; canvass->cluster != 0 && i < canvass->target.endpoints.count;
+         i++) {
+        if (reach(canvass, i) == NULL) {
+            continue;
+        }
+        consens_future_t *other = consens_send(canvass->clients[i], request);
+        const struct consens_answer *answer = consens_future_get(other);
+        if (suffices(answer)) {
+            consens_future_destroy(future);
+            *future = other;
+            return &canvass->target.endpoints.items[i];
+        }
+        if (answer->is_retryable) { // it would delay each further question
+            consens_client_destroy(&canvass->clients[i]);
+        }
+        consens_future_destroy(&other);
+    }
+    return NULL;
+}

@@ -1,0 +1,33 @@
+/*
+ * canvass.h - repeats a read on each node of a cluster, for facts that only some nodes have.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_REMOTE_CANVASS_H
+#define CONSENS_CLI_REMOTE_CANVASS_H
+
+#include "cli/remote/remote.h"
+
+struct canvass {
+    struct target target;     // gets the members' endpoints when they are first needed
+    consens_client_t *client; // for any node
+    bool has_listed;
+    uint64_t cluster;
+    uint32_t tried_mask;                              // of the endpoints
+    consens_client_t *clients[CONSENS_ENDPOINTS_MAX]; // NULL: not tried, or of no use
+};
+
+/* Returns an exit code. Call canvass_close() in any case. */
+int canvass_open(const struct remote *remote, struct canvass *out);
+void canvass_close(struct canvass *canvass);
+
+/*
+ * Replaces *future by the first response that suffices, and returns the endpoint of its node. NULL:
+ * no node that responds has one, and *future is unchanged.
+ */
+const struct endpoint *canvass_ask(struct canvass *canvass,
+                                   const consens_request_t *request,
+                                   bool (*suffices)(const struct consens_answer *answer),
+                                   consens_future_t **future);
+
+#endif

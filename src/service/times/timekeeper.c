@@ -1,0 +1,79 @@
+#include "service/times/timekeeper.h"
+
+#include "base/timestamp.h"
+#include "kv/history/history.h"
+
+enum { CONFIRM_MS = TIMELINE_LAG_MS / 4 };
+
+uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
+{
+    if (keeper->wall_us == NULL ||
+        replica_view(keeper->barrier->replica)->leader_seat == NO_SEAT) {
+        return UINT64_MAX;
+    }
+    return keeper->asked_ms + (keeper->barrier_id != 0 ? TIMELINE_LAG_MS : CONFIRM_MS);
+}
+
+void timekeeper_sample(struct timekeeper *keeper)
+{
+    if (keeper->wall_us == NULL) {
+        return;
+    }
+    if (keeper->barrier_id != 0 &&
+        barrier_has_passed(keeper->barrier, keeper->barrier_id)) {
+        keeper->barrier_id = 0;
+        keeper->confirmed_ms = keeper->asked_wall_ms;
+    }
+    const struct replica *replica = keeper->barrier->replica;
+    const struct timeline_sample sample = {
+        .wall_ms = keeper->wall_us() / 1000,
+        .steady_ms = replica_now_ms(replica),
+        .revision = kv_revision(replica_state(replica)),
+        .confirmed_ms = keeper->confirmed_ms,
+        .oldest_revision = kv_history(replica_state(replica))->floor};
+    timeline_add(&keeper->timeline, &sample);
+    if (sample.steady_ms >= timekeeper_next_ms(keeper)) {
+        keeper->barrier_id = barrier_want(keeper->barrier);
+        keeper->asked_ms = sample.steady_ms;
+        keeper->asked_wall_ms = sample.wall_ms;
+    }
+}
+
+enum cs_status
+timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *out_why)
+{
+    if (past->revision != 0) {
+        (void)error_set(out_why, "give either at or revision");
+        return CS_MALFORMED;
+    }
+    timekeeper_sample(keeper); // the second may have begun since the last turn
+    const struct timeline_match match =
+        timeline_find_revision(&keeper->timeline, past->at_s);
+    if (match.revision != 0) {
+        *past = (struct past){.revision = match.revision};
+        return CS_OK;
+    }
+    (void)error_set(out_why, "%s ", timestamp_format(past->at_s, 0).text);
+    switch (match.verdict) {
+    case TIMELINE_FUTURE:
+        error_add(out_why, "is in the future: this node's clock shows %s",
+                  timestamp_format(keeper->timeline.last.wall_ms / 1000, 0).text);
+        return CS_FUTURE_REVISION;
+    case TIMELINE_KNOWN:
+        error_add(out_why, "is before the first revision: the store was empty");
+        break;
+    case TIMELINE_AMBIGUOUS:
+        error_add(out_why, "is ambiguous, because this node's clock was set back. "
+                           "Name a revision, or another time");
+        break;
+    case TIMELINE_GAP:
+        error_add(out_why, "is not on this node's record, which has gaps after "
+                           "downtime, lag, a crash or a clock step. "
+                           "Name a revision, or another time");
+        if (match.before_s != 0) {
+            error_add(out_why, ", such as %s", timestamp_format(match.before_s, 0).text);
+        }
+        break;
+    }
+    return CS_CHANGES_LOST;
+}

@@ -1,0 +1,32 @@
+/*
+ * timekeeper.h - feeds the timeline, and resolves the time that a read names.
+ *
+ * Only a read barrier proves that the node is caught up: after a freeze or a partition, delayed
+ * heartbeats make an old state look fresh.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_TIMEKEEPER_H
+#define CONSENS_SERVICE_TIMEKEEPER_H
+
+#include "service/pending/barrier.h"
+#include "service/times/timeline.h"
+
+struct timekeeper {
+    struct barrier *barrier;
+    uint64_t (*wall_us)(void); // NULL: it records nothing
+    struct timeline timeline;
+    uint64_t barrier_id;    // that it waits for; 0: none
+    uint64_t asked_ms;      // when it asked for the last barrier
+    uint64_t asked_wall_ms; // likewise
+    uint64_t confirmed_ms;  // asked_wall_ms of the last barrier that has passed
+};
+
+/* Takes a sample, and asks for a barrier if one is due. Call it in each turn. */
+void timekeeper_sample(struct timekeeper *keeper);
+uint64_t timekeeper_next_ms(const struct timekeeper *keeper);
+/* Replaces past->at_s by a revision. Otherwise returns the refusal, and explains it. */
+enum cs_status
+timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *out_why);
+
+#endif

@@ -1,0 +1,226 @@
+#include "service/times/timeline.h"
+
+#include "base/digest.h"
+#include "base/extremes.h"
+
+enum { WORD_BYTES = 8, ROW_BYTES = 16, DROPPED_SHARE = 8 };
+
+static struct period *spans_of(const struct timeline *timeline)
+{
+    return (void *)timeline->spans.data;
+}
+
+static size_t count_spans(const struct timeline *timeline)
+{
+    return timeline->spans.bytes / sizeof(struct period);
+}
+
+void timeline_fini(struct timeline *timeline)
+{
+    buffer_fini(&timeline->spans);
+    *timeline = (struct timeline){0};
+}
+
+/* ---- recording ---- */
+
+static void drop_spans(struct timeline *timeline, size_t count)
+{
+    if (count == 0) {
+        return;
+    }
+    timeline->spans.bytes -= count * sizeof(struct period);
+    memmove(spans_of(timeline), spans_of(timeline) + count, timeline->spans.bytes);
+    for (uint32_t i = 0; i < timeline->run_count; i++) {
+        timeline->runs[i].value -= smaller(timeline->runs[i].value, count);
+    }
+}
+
+static void begin_run(struct timeline *timeline, uint32_t now_s)
+{
+    struct period *runs = timeline->runs;
+    if (timeline->run_count == TIMELINE_RUNS_MAX) {
+        // The two oldest runs become one without spans, so their seconds stay ambiguous.
+        drop_spans(timeline, runs[2].value);
+        runs[1].first_s = (uint32_t)smaller(runs[0].first_s, runs[1].first_s);
+        runs[1].last_s = (uint32_t)smaller(larger(runs[0].last_s, runs[1].last_s), now_s);
+        memmove(runs, runs + 1, --timeline->run_count * sizeof *runs);
+    }
+    runs[timeline->run_count++] =
+        (struct period){now_s + 1, now_s, count_spans(timeline)};
+}
+
+/* NULL: the present run has none. */
+static struct period *find_last_span(const struct timeline *timeline)
+{
+    size_t count = count_spans(timeline);
+    return count > timeline->runs[timeline->run_count - 1].value
+               ? &spans_of(timeline)[count - 1]
+               : NULL;
+}
+
+static void add_span(struct timeline *timeline, struct period span)
+{
+    struct period *last = find_last_span(timeline);
+    if (last != NULL && last->value == span.value && last->last_s + 1 == span.first_s) {
+        last->last_s = span.last_s;
+        return;
+    }
+    const struct period *spans = spans_of(timeline);
+    size_t count = count_spans(timeline);
+    if (count > 0 && spans[count - 1].value > span.value) {
+        drop_spans(timeline,
+                   count); // the cluster has lost writes, and reuses their revisions
+    } else if (count == TIMELINE_SPANS_MAX ||
+               (count >= TIMELINE_SPANS_KEPT &&
+                spans[count / DROPPED_SHARE].value < timeline->last.oldest_revision)) {
+        drop_spans(timeline, count / DROPPED_SHARE);
+    }
+    buffer_append(&timeline->spans, &span, sizeof span);
+}
+
+static bool is_current(const struct timeline_sample *sample, uint64_t wall_ms)
+{
+    return sample->confirmed_ms != 0 && sample->confirmed_ms <= wall_ms &&
+           wall_ms - sample->confirmed_ms <= TIMELINE_LAG_MS;
+}
+
+void timeline_add(struct timeline *timeline, const struct timeline_sample *sample)
+{
+    const struct timeline_sample *last = &timeline->last;
+    const uint32_t now_s = (uint32_t)(sample->wall_ms / 1000);
+    const uint32_t last_s = (uint32_t)(last->wall_ms / 1000);
+    const uint64_t expected_ms = last->wall_ms + sample->steady_ms - last->steady_ms;
+    if (last->wall_ms == 0 || now_s < last_s ||
+        sample->wall_ms > expected_ms + TIMELINE_LAG_MS) {
+        begin_run(timeline, now_s);
+    } else if (now_s > last_s && is_current(last, sample->wall_ms)) {
+        // The new sample's revision may have been applied after the second began.
+        add_span(timeline, (struct period){now_s, now_s, last->revision});
+    }
+    const struct period *span = find_last_span(timeline);
+    if (is_current(sample, sample->wall_ms) && (span == NULL || span->last_s != now_s)) {
+        // After a gap, an empty span dates the writes in the rest of this second.
+        add_span(timeline, (struct period){now_s + 1, now_s, sample->revision});
+    }
+    timeline->runs[timeline->run_count - 1].last_s = now_s;
+    timeline->last = *sample;
+}
+
+/* ---- searching ---- */
+
+/* The run's last span that begins at this second or before it, or NULL. */
+static const struct period *
+find_span(const struct timeline *timeline, uint32_t run, uint64_t time_s)
+{
+    const struct period *found = NULL;
+    size_t low = timeline->runs[run].value;
+    size_t high = run + 1 < timeline->run_count ? timeline->runs[run + 1].value
+                                                : count_spans(timeline);
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (spans_of(timeline)[middle].first_s <= time_s) {
+            found = &spans_of(timeline)[middle];
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return found;
+}
+
+struct timeline_match timeline_find_revision(const struct timeline *timeline,
+                                             uint64_t time_s)
+{
+    if (time_s > timeline->last.wall_ms / 1000) {
+        return (struct timeline_match){.verdict = TIMELINE_FUTURE};
+    }
+    struct timeline_match match = {.verdict = TIMELINE_GAP};
+    uint32_t seen_count = 0;
+    for (uint32_t i = 0; i < timeline->run_count; i++) {
+        const struct period *span = find_span(timeline, i, time_s);
+        seen_count +=
+            timeline->runs[i].first_s <= time_s && time_s <= timeline->runs[i].last_s;
+        if (span != NULL && time_s <= span->last_s) {
+            match.verdict = TIMELINE_KNOWN;
+            match.revision = span->value;
+        } else if (span != NULL && span->first_s <= span->last_s) {
+            match.before_s = larger(match.before_s, span->last_s);
+        }
+    }
+    return seen_count > 1 ? (struct timeline_match){.verdict = TIMELINE_AMBIGUOUS}
+                          : match;
+}
+
+uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
+{
+    const struct period *spans = spans_of(timeline);
+    size_t low = 0;
+    size_t high = count_spans(timeline);
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (spans[middle].value < revision) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (uint32_t i = 0; i < timeline->run_count; i++) {
+        if (timeline->runs[i].value == low) {
+            return 0; // a step or a restart lies between the two spans
+        }
+    }
+    uint64_t next_s = low < count_spans(timeline) ? spans[low].first_s
+                                                  : timeline->last.wall_ms / 1000 + 1;
+    return low > 0 && spans[low - 1].last_s + 1 == next_s ? next_s - 1 : 0;
+}
+
+/* ---- bytes ---- */
+
+void timeline_pack(const struct timeline *timeline,
+                   uint64_t cluster,
+                   struct cs_buffer *out)
+{
+    const size_t run_count = timeline->run_count;
+    const size_t count = run_count + count_spans(timeline);
+    uint8_t *head = buffer_extend(out, (1 + count) * ROW_BYTES);
+    store_u64(head + WORD_BYTES, run_count | (uint64_t)count_spans(timeline) << 32);
+    for (size_t i = 0; i < count; i++) {
+        struct period period =
+            i < run_count ? timeline->runs[i] : spans_of(timeline)[i - run_count];
+        uint8_t *row = head + (1 + i) * ROW_BYTES;
+        store_u64(row, period.first_s | (uint64_t)period.last_s << 32);
+        store_u64(row + WORD_BYTES, period.value);
+    }
+    store_u64(head,
+              digest_64(head + WORD_BYTES, WORD_BYTES + count * ROW_BYTES, cluster));
+}
+
+bool timeline_unpack(struct timeline *timeline, uint64_t cluster, struct cs_view bytes)
+{
+    const uint8_t *head = bytes.data;
+    const uint64_t counts = bytes.bytes >= ROW_BYTES ? load_u64(head + WORD_BYTES) : 0;
+    const size_t run_count = (uint32_t)counts;
+    const size_t span_count = counts >> 32;
+    const size_t count = run_count + span_count;
+    if (run_count > TIMELINE_RUNS_MAX || span_count > TIMELINE_SPANS_MAX ||
+        bytes.bytes < (1 + count) * ROW_BYTES ||
+        load_u64(head) !=
+            digest_64(head + WORD_BYTES, WORD_BYTES + count * ROW_BYTES, cluster)) {
+        return false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const uint8_t *row = head + (1 + i) * ROW_BYTES;
+        const struct period period = {load_u32(row), load_u32(row + 4),
+                                      load_u64(row + WORD_BYTES)};
+        if (i >= run_count) {
+            buffer_append(&timeline->spans, &period, sizeof period);
+        } else if (period.value <= span_count &&
+                   (i == 0 || period.value >= timeline->runs[i - 1].value)) {
+            timeline->runs[timeline->run_count++] = period;
+        } else {
+            timeline_fini(timeline);
+            return false;
+        }
+    }
+    return true;
+}

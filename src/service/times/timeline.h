@@ -1,0 +1,80 @@
+/*
+ * timeline.h - a bounded table from a node's wall clock to revisions. It is local, and pure.
+ *
+ * A second maps to the revision that the node had when that second began. Consecutive seconds with
+ * the same revision share a span. A run is a period in which the clock did not step and the node
+ * did not restart. A second that two runs have seen is ambiguous.
+ *
+ * Packed, in little-endian words of 8 bytes:
+ *
+ *   digest                          of all that follows, seeded with the cluster's id
+ *   run_count | span_count << 32
+ *   first_s | last_s << 32, value   for each run, then for each span
+ *
+ * It is valid if the digest matches, the counts are within their limits, and the runs' values do
+ * not fall and do not exceed span_count. Padding may follow.
+ *
+ * Thread: one owner.
+ */
+#ifndef CONSENS_SERVICE_TIMELINE_H
+#define CONSENS_SERVICE_TIMELINE_H
+
+#include "base/bytes.h"
+
+enum {
+    TIMELINE_RUNS_MAX = 255,
+    TIMELINE_SPANS_MAX = 1 << 20,  // 16 MiB: 12 days with a write in every second
+    TIMELINE_SPANS_KEPT = 1 << 14, // fewer stay even if the history has moved on
+    TIMELINE_PACKED_BYTES_MAX = 16 * (1 + TIMELINE_RUNS_MAX + TIMELINE_SPANS_MAX),
+    TIMELINE_LAG_MS = 1000, // a state that may be older is not recorded
+};
+
+struct period { // in Unix seconds; empty if first_s > last_s
+    uint32_t first_s;
+    uint32_t last_s;
+    uint64_t value; // of a span: the revision; of a run: the index of its first span
+};
+
+struct timeline_sample {
+    uint64_t wall_ms;
+    uint64_t steady_ms;       // a monotonic clock
+    uint64_t revision;        // applied by that time
+    uint64_t confirmed_ms;    // it has all writes before this wall time; 0: unknown
+    uint64_t oldest_revision; // of the history
+};
+
+struct timeline { // all 0: empty
+    struct period runs[TIMELINE_RUNS_MAX];
+    uint32_t run_count;
+    struct cs_buffer spans; // of struct period, by rising revision
+    struct timeline_sample last;
+};
+
+enum timeline_verdict {
+    TIMELINE_KNOWN,
+    TIMELINE_GAP,
+    TIMELINE_AMBIGUOUS,
+    TIMELINE_FUTURE
+};
+
+struct timeline_match {
+    enum timeline_verdict verdict;
+    uint64_t revision; // if it is known
+    uint64_t before_s; // of a gap: the last recorded second before it; 0: none
+};
+
+void timeline_fini(struct timeline *timeline);
+/* Call it several times a second; a longer pause leaves a gap. */
+void timeline_add(struct timeline *timeline, const struct timeline_sample *sample);
+struct timeline_match timeline_find_revision(const struct timeline *timeline,
+                                             uint64_t time_s);
+/* The second during which the node applied this revision; 0: unknown. */
+uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision);
+
+void timeline_pack(const struct timeline *timeline,
+                   uint64_t cluster,
+                   struct cs_buffer *out);
+/* Fills an empty timeline. False: the bytes are not valid for this cluster, and it stays empty. */
+bool timeline_unpack(struct timeline *timeline, uint64_t cluster, struct cs_view bytes);
+
+#endif

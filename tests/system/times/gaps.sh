@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# A node that was frozen, has crashed, had no quorum or is too old refuses a time, and the command asks the others.
+# needs: releases
+released=$(realpath "$("$(dirname "$0")/../../released/build.sh" f92b13d)") || exit 1
+# shellcheck source=tests/system/times/lib.sh
+. "$(dirname "$0")/lib.sh"
+pass_seconds() { until_true 10 has_come $(($(now_ms) / 1000 + $1)); }
+free_ports 3
+start_all
+until_true 30 all_ready
+put_until 0 app/color blue >out
+blue=$(mark 0 1 2)
+
+kill -STOP "${pids[0]}"
+pass_seconds 2
+on 1 put app/color red --quiet --timeout 30s
+red=$(mark 1 2)
+on 1 put app/color green --quiet
+kill -CONT "${pids[0]}"
+green=$(mark 0 1 2)
+like 'a frozen node has a gap, and names a time before it' 'not on this .* such as 2' "$(get 0 app/color "?at=$red")"
+is '... but knows the times around it' 'blue green' "$(get 0 app/color "?at=$blue") $(get 0 app/color "?at=$green")"
+like 'the command asks the other nodes' '^0: .*revision 2 red$' "$(outcome on 0 get app/color --at "$red")"
+like '... unless discovery is off' '^4: ' "$(CONSENS_DISCOVERY=off outcome on 0 get app/color --at "$red")"
+is 'history also asks them' "$(on 1 history app/color | grep -c unknown)" "$(on 0 history app/color | grep -c unknown)"
+
+on 0 snapshot save backup >out 2>&1 # after the crash, the history begins here
+kill_nine 0
+start 0
+until_true 30 all_ready
+is 'a crash loses the times and the history' '410 410' \
+    "$(code "$(url 0)/app/color?at=$green") $(code "$(url 0)/app/color?revision=1")"
+like '... so the command also reads from another node' '^0: .*"blue"' "$(outcome on 0 export --at "$blue")"
+like 'history says where it ends' '^0: 3.*green .*begins at revision 3$' "$(outcome on 0 history app/color)"
+
+leader=$(find_leader)
+followers=("${pids[(leader + 1) % 3]}" "${pids[(leader + 2) % 3]}")
+kill -STOP "${followers[@]}"
+pass_seconds 2
+alone=$(utc $(($(now_ms) / 1000)))
+kill -CONT "${followers[@]}"
+until_true 30 all_ready
+like 'no node knows a time without a quorum' '^4: .*no node that was reached' "$(outcome on "$leader" ls --at "$alone")"
+
+stop 1
+consens=$released start 1
+until_true 30 all_ready
+is 'release 0.7.0 starts beside the file' green "$(get_until 1 app/color)"
+like '... and the command passes it over' '^0: .* blue$' "$(outcome on 1 get app/color --at "$blue")"
+like '... or explains' '^4: .*before release 0.8.0 records no times' "$(CONSENS_DISCOVERY=off outcome on 1 ls --at "$blue")"
+stop 1
+start 1
+until_true 30 all_ready
+is '... and the file outlasts it' green "$(get_until 1 "app/color?at=$green")"
