@@ -289,8 +289,9 @@ install-program: program
 	install -m 644 config/README.md "$(DOC)/operations.md"
 	cd "$(DOC)" && sed -Ei '$(FLAT_LINKS)' $(notdir $(MANUALS)) operations.md
 	install -m 644 config/consens.1 "$(MAN)"
-	install -m 644 config/systemd/consens.service "$(UNITS)"
-	sed -i 's|/usr/bin/consens|"$(PREFIX)/bin/consens"|' "$(UNITS)/consens.service"
+	install -m 644 config/systemd/consens.service config/systemd/consens-backup.* "$(UNITS)"
+	sed -i 's|/usr/bin/consens|"$(PREFIX)/bin/consens"|' "$(UNITS)/consens.service" \
+	    "$(UNITS)/consens-backup.service"
 	@if $(COMPLETER) version >/dev/null 2>&1; then \
 	    $(COMPLETER) completion bash >"$(BASH)/consens" && \
 	    $(COMPLETER) completion zsh >"$(ZSH)/_consens" && \
@@ -303,7 +304,7 @@ uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR
 	    "$(TO_LIB)/libconsens.a" "$(TO_LIB)/pkgconfig/consens.pc" \
 	    "$(TO)/include/consens/client.h" $(patsubst %,"$(DOC)/%",$(notdir $(MANUALS))) \
 	    "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \
-	    "$(MAN)/consens.1" \
+	    "$(MAN)/consens.1" "$(UNITS)/consens-backup.service" "$(UNITS)/consens-backup.timer" \
 	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish" "$(UNITS)/consens.service"
 	-@rmdir "$(TO)/include/consens" "$(DOC)" 2>/dev/null || :
 	$(LDCONFIG)

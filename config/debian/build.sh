@@ -13,6 +13,9 @@ mkdir -p "$tree"
 cp -R --parents Makefile config include src tests/tests.mk tests/interop/vectors.json "$tree"
 cp -R config/debian "$tree"
 cp config/systemd/consens.service "$tree/debian"
+for unit in consens-backup.service consens-backup.timer; do
+    cp "config/systemd/$unit" "$tree/debian/consens.$unit"
+done
 {
     printf 'Copyright 2026 The consens contributors\n\n'
     fold -s -w 80 LICENSE

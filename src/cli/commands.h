@@ -107,8 +107,6 @@ int cli_run_txn(struct remote *remote);
 int cli_run_watch(struct remote *remote);
 int cli_run_whoami(struct remote *remote);
 int cli_keep_members(const struct remote *remote, struct cli_arguments names);
-/* `snapshot save`, with its parsed options. */
-int cli_save_snapshot(const struct remote *given, const char *keep);
 int cli_convert_snapshot(const char *backup, const char *target);
 /* `init` without hosts. `ca` may be NULL. */
 int cli_init_secret(const char *secret, const char *ca);

@@ -253,6 +253,16 @@ bool output_open(struct output *output, const char *path, struct error *out_erro
     return error == 0 || fail(output, error, out_error);
 }
 
+bool output_open_backup(struct output *output, const char *path, struct error *out_error)
+{
+    return output_open(output, path, out_error) &&
+           (!isatty(output->stream) ||
+            error_set(out_error,
+                      "the output is a terminal, which would damage the backup. Write to "
+                      "a file or a pipe. With kubectl, docker or ssh, omit -t; with "
+                      "docker compose, add -T"));
+}
+
 /* ---- writing ---- */
 
 bool output_can_begin(const struct output *output)

@@ -41,6 +41,8 @@ struct output {
  * here sets out_error when it fails.
  */
 bool output_open(struct output *output, const char *path, struct error *out_error);
+/* The same, but refuses a terminal, which changes line ends and mixes stderr in. */
+bool output_open_backup(struct output *output, const char *path, struct error *out_error);
 
 /* False if bytes were already written directly to a stream. */
 bool output_can_begin(const struct output *output);

@@ -27,19 +27,24 @@ static enum fetch_outcome report_down(int error, struct error *out_error)
     return FETCH_DOWN;
 }
 
-/* Returns a connected stream, or NULL and sets errno. */
-static BIO *dial(const struct address *address, uint32_t patience_ms)
+static void set_patience(int descriptor, uint32_t patience_ms)
 {
     const struct timeval patience = {.tv_sec = patience_ms / 1000,
                                      .tv_usec = (long)(patience_ms % 1000) * 1000};
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+}
+
+/* Returns a connected stream, or NULL and sets errno. */
+static BIO *dial(const struct address *address, uint32_t patience_ms)
+{
     struct sockaddr_storage to;
     socklen_t to_bytes = address_to_socket(address, &to);
     int descriptor = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) {
         return NULL;
     }
-    (void)setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-    (void)setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    set_patience(descriptor, patience_ms);
     if (connect(descriptor, (const struct sockaddr *)&to, to_bytes) != 0) {
         int error = errno;
         (void)close(descriptor);
@@ -201,28 +206,55 @@ struct fetch_response fetch_parse(struct cs_view bytes)
         for (int i = 0; i < 3 && isdigit(digits[i]); i++) {
             response.status = 10 * response.status + (uint32_t)(digits[i] - '0');
         }
+        response.head_bytes = end + 4;
         response.body = in_json_load(view_of(bytes.data + end, bytes.bytes - end));
     }
     return response;
 }
 
+static bool read_some(BIO *stream, struct cs_buffer *input)
+{
+    int bytes = BIO_read(stream, buffer_reserve(input, READ_BYTES), READ_BYTES);
+    input->bytes += bytes > 0 ? (size_t)bytes : 0;
+    return bytes > 0;
+}
+
+/* False: the connection has closed, or the time is up. */
+static bool fill(BIO *stream, uint64_t until_ms, struct cs_buffer *input)
+{
+    while (input->bytes < RESPONSE_BYTES_MAX) {
+        if (clock_now_ms() >= until_ms || !read_some(stream, input)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Reads until the connection closes, or until the response is clearly not HTTP. */
 static enum fetch_outcome receive(BIO *stream,
-                                  uint64_t until_ms,
+                                  const struct fetch_request *request,
                                   struct fetch_response *out,
                                   struct error *out_error)
 {
+    const struct fetch_sink *sink = request->sink;
     struct cs_buffer input = {0};
-    int bytes = 0;
+    int descriptor = (int)BIO_get_fd(stream, NULL);
+    set_patience(descriptor, sink != NULL ? sink->wait_ms : request->patience_ms);
     errno = 0;
-    do {
-        bytes = BIO_read(stream, buffer_reserve(&input, READ_BYTES), READ_BYTES);
-        input.bytes += bytes > 0 ? (size_t)bytes : 0;
-    } while (bytes > 0 && input.data[0] == 'H' && input.bytes < RESPONSE_BYTES_MAX &&
-             clock_now_ms() < until_ms);
     enum fetch_outcome outcome =
-        input.bytes > 0 ? FETCH_OK : report_down(errno, out_error);
+        read_some(stream, &input) ? FETCH_OK : report_down(errno, out_error);
+    set_patience(descriptor, request->patience_ms);
+    bool has_more = outcome == FETCH_OK && input.data[0] == 'H' &&
+                    fill(stream, clock_now_ms() + request->patience_ms, &input);
     *out = fetch_parse(view_of_buffer(&input));
+    struct cs_view part =
+        view_of(input.data + out->head_bytes, input.bytes - out->head_bytes);
+    while (sink != NULL && out->status == 200 && sink->take(sink->context, part) &&
+           has_more) {
+        input.bytes = 0;
+        has_more = fill(stream, clock_now_ms() + request->patience_ms, &input);
+        part = view_of_buffer(&input);
+    }
     buffer_fini(&input);
     return outcome;
 }
@@ -241,7 +273,7 @@ enum fetch_outcome fetch_get(const struct fetch_request *request,
                           : FETCH_OK;
     if (outcome == FETCH_OK) {
         send_request(stream, request);
-        outcome = receive(stream, clock_now_ms() + request->patience_ms, out, out_error);
+        outcome = receive(stream, request, out, out_error);
     }
     // In TLS 1.3, the verdict on the client's certificate arrives after the handshake.
     unsigned long error = request->is_https ? ERR_peek_last_error() : 0;

@@ -1,7 +1,8 @@
 /*
  * fetch.h - one HTTP request to a node, for --join, for URLs as endpoints, and for `consens dev`.
  *
- * Thread: any. It blocks for a few times the patience at most. SIGPIPE must be ignored or blocked.
+ * Thread: any. Without a sink, it blocks for a few times the patience at most.
+ * SIGPIPE must be ignored or blocked.
  */
 #ifndef CONSENS_NODE_FETCH_H
 #define CONSENS_NODE_FETCH_H
@@ -17,6 +18,13 @@ enum fetch_outcome {
     FETCH_OK,      // the response may have any status
     FETCH_DOWN,    // a later attempt may succeed
     FETCH_REFUSED, // it will not
+};
+
+/* Takes the body of a response with status 200, of any size. It must notice a short one itself. */
+struct fetch_sink {
+    bool (*take)(void *context, struct cs_view part); // false: stop
+    void *context;
+    uint32_t wait_ms; // for the response to begin; the patience then applies to each MiB
 };
 
 struct fetch_request {
@@ -36,12 +44,14 @@ struct fetch_request {
     bool verifies;           // the server's certificate, by the next two
     const char *authority;   // a PEM file; NULL: the CAs of the system
     const char *host;        // its name; "": its address
+    const struct fetch_sink *sink; // or NULL
 };
 
 struct fetch_response {
     uint32_t status; // 0: it is not HTTP
     json_t *body;    // NULL: it is not JSON. The caller releases it with json_decref()
-    bool is_zeromq;  // the server speaks ZMTP
+    size_t head_bytes;
+    bool is_zeromq; // the server speaks ZMTP
     // Causes of FETCH_REFUSED:
     bool lacks_tls;
     bool has_alert; // the server has refused the handshake

@@ -18,7 +18,7 @@ for pair in amd64:X86-64 arm64:AArch64; do
     like "$arch: the machine" "Machine: .*${pair#*:}" "$headers"
     is "$arch: no loader, no library and no executable stack" '' "$(grep -E 'INTERP|NEEDED| RWE ' <<<"$headers")"
     like "$arch: it loads at a random address" 'Flags: NOW PIE' "$headers"
-    for file in lib/systemd/system/consens.service share/{man/man1/consens.1,bash-completion/completions/consens} \
+    for file in lib/systemd/system/consens{.service,-backup.service,-backup.timer} share/{man/man1/consens.1,bash-completion/completions/consens} \
         share/doc/consens/{operations.md,install.md,licenses/consens}; do
         passes "$arch: $file" test -s "$work/$arch/$file"
     done
@@ -50,5 +50,8 @@ eval "setpriv --reuid consens --regid consens --clear-groups \
     $(sed -n 's/^ExecStart=//p' /etc/systemd/system/multi-user.target.wants/consens.service) &" 2>"$work/node-0.log"
 pids=($!) ports=(3000)
 passes "the unit's command starts a node" until_true 30 all_ready
+passes 'the timer is enabled' test -f /etc/systemd/system/timers.target.wants/consens-backup.timer
+passes 'and its command saves a backup' setpriv --reuid consens --regid consens --clear-groups \
+    bash -aec "$(sed -En 's/^(Environment|ExecStart)=//p' /usr/local/lib/systemd/system/consens-backup.service)"
 passes 'an upgrade replaces the running program' bash -c "$(grep ^tar <<<"$commands")"
 is 'which still serves' created "$(put_until 0 key value)"

@@ -60,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     static struct address_book listed;
     struct error error = {0};
     struct fetch_response response = fetch_parse(view_of(data, bytes));
+    CHECK(response.head_bytes <= bytes);
     enum fetch_outcome outcome = join_read_listing(&response, &listing, &error);
     json_decref(response.body);
     if (outcome != FETCH_OK) {

@@ -14,7 +14,7 @@ free_ports 3
 # command PATTERN [NODE]: the line of the pages, for this cluster.
 command() {
     local line
-    line=$(sed -E 's/^([0-9*]+ ){5}consens //; s/^runuser -u consens -- //; s/\\%/%/g; s/ &&$//' "${pages[@]}" |
+    line=$(sed -E 's/^runuser -u consens -- //; s/ &&$//' "${pages[@]}" |
         grep -E "^consens $1")
     line=${line//\/etc\/consens\/consens.cfg/c.cfg}
     line=${line//\/var\/backups\/consens/.}
@@ -60,8 +60,8 @@ is "curl gets a backup from a node that serves" 0 $?
 like "which has a name" '^Content-Disposition: attachment; filename="consens-[0-9]+.snapshot"' "$(cat "$work/head")"
 like "and is whole" '^damaged places that cannot: 0$' "$("$consens" snapshot verify "$work/curl.snapshot" 2>&1)"
 like "the command of the page makes one, too" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*/keys')"
-like "and that of the crontab" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*date')"
-is "one for each day" yes "$([ -s "$work/$(date +%a).snapshot" ] && echo yes)"
+like "and that for each day" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*--keep')"
+is "which is named by its time" 1 "$(find "$work" -name 'consens-*Z.snapshot' | wc -l)"
 touch "$work/enough"
 wait $writer
 after=$(tail -n 1 "$work/written")

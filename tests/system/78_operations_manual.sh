@@ -226,10 +226,8 @@ follow 1 'save \S+/keys.snapshot'
 is "a backup is saved" "0 1" "$? $(revision_in $backups/keys.snapshot)"
 follow 1 '\Aconsens snapshot verify'
 is "and verified" 0 $?
-{ read -r cron_path && read -r _ _ _ _ _ user line; } < <(block '\n\d+ \d+ \*')
-echo "${line//\\%/%}" >m1/run/cron
-on 1 "cd /; runuser -u $user -- env -i $cron_path sh -s </run/cron" >>node-1.log 2>&1
-is "cron saves one" "0 1" "$? $(revision_in "$(echo $backups/???.snapshot)")"
+follow 1 ' --keep 7 '
+is "the daily command saves one" "0 1" "$? $(revision_in "$(echo $backups/consens-*.snapshot)")"
 follow 1 '\Acurl'
 is "and so does curl" "0 1" "$? $(revision_in m1/root/keys.snapshot)"
 put_until 1 order shipped >out
@@ -322,8 +320,10 @@ for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
 grep -lE 'keys_deleted|deleted\.json|--sizes' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # restores/undo.sh runs these
+grep -lE 'backup\.(env|pub|key)' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # backups/offsite.sh and deploy/timer.sh run these
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
-    grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
+    grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
+    grep -vxE 'systemctl (enable --now consens-backup.timer|start consens-backup)' | # deploy/timer.sh runs these
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these

@@ -153,7 +153,7 @@ tier_check_release() {
     step build-arm64 counts tests/tools/cross.sh
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
     step build-deb counts tests/packages/build.sh
-    for piece in package swap compose memory power kubelet; do
+    for piece in package timer swap compose memory power kubelet; do
         step "machine-$piece" counts "tests/deploy/$piece.sh"
     done
     step debian13-build counts tests/packages/debian13.sh tests/tools/check.sh check 'build*'

@@ -57,6 +57,8 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
 const struct etcd_method etcd_metrics_page = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_callers_page = {.request = &pb__put_request__descriptor};
 const struct etcd_method etcd_brake_page = {.request = &pb__put_request__descriptor};
+const struct etcd_method etcd_backup_page = {.request = &pb__empty__descriptor};
+const struct etcd_method etcd_local_backup_page = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_local_probe = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_full_probe = {.request = &pb__empty__descriptor};
 

@@ -371,7 +371,7 @@ static int
 open_output(struct recovery *recovery, const char *path, struct error *out_error)
 {
     struct output *output = &recovery->output;
-    if (!output_open(output, path, out_error)) {
+    if (!output_open_backup(output, path, out_error)) {
         return CLI_IO_ERROR;
     }
     if (is_in_directory(output, recovery->settings.data_directory)) {

@@ -6,6 +6,8 @@
 #include "base/state_record.h"
 #include "base/text.h"
 #include "cli/admin/offline.h"
+#include "cli/admin/snapshot_save.h"
+#include "cli/admin/snapshot_series.h"
 #include "cli/admin/snapshot_survey.h"
 #include "cli/commands.h"
 #include "cli/console.h"
@@ -31,7 +33,7 @@ struct given {
     const char *word;
     const char *data_dir;
     const char *jump;
-    const char *keep;
+    struct save_options save;
     bool accepts_database;
 };
 
@@ -82,24 +84,15 @@ static uint64_t count_users(struct snapshot_reader *reader)
     return count;
 }
 
-/* Reads the number of keys from the first record. False: it is unreadable. */
-static bool
+static void
 count_contents(struct snapshot_file *file, uint64_t *out_keys, uint64_t *out_users)
 {
     struct snapshot_reader reader;
-    struct state_record record = {0};
-    uint64_t totals[KV_TOTALS] = {0};
-    bool is_read = false;
     if (snapshot_file_open(file, &reader, KV_RECORD_NEWEST) == WAL_OK) {
-        struct cs_view records = snapshot_reader_chunk(&reader, 0);
-        is_read = state_record_take(&records, &record) &&
-                  record.type == KV_RECORD_TOTALS &&
-                  kv_record_take_words(record.fields, totals, KV_TOTALS) == KV_TOTALS;
+        *out_keys = series_count_keys(&reader);
         *out_users = count_users(&reader);
     }
     snapshot_reader_close(&reader);
-    *out_keys = totals[KV_TOTAL_ITEMS];
-    return is_read;
 }
 
 /* Formats the file's mtime, which is the time of the backup unless a copy has reset it. */
@@ -174,7 +167,7 @@ static int verify_file(const char *path, bool is_json)
                               .healed = report.repaired_count + report.bad_spares};
     bool is_snapshot = status == WAL_OK || report.lost_count > 0;
     if (is_snapshot) {
-        (void)count_contents(&file, &summary.keys, &summary.users);
+        count_contents(&file, &summary.keys, &summary.users);
         summary.cluster_id = field_format_id(report.head.cluster_id);
         format_time(path, summary.written);
         (is_json ? print_json : print_text)(&summary);
@@ -331,12 +324,19 @@ const struct cli_option cli_snapshot_options[] = {
     {"secret", "FILE", FIELD(source.secret), .subcommands = SAVE | VERIFY | RESTORE},
     {"http", "HOST:PORT", FIELD(source.http), .subcommands = RESTORE},
     {"local", NULL, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
-    {"keep", "N", FIELD(keep), .subcommands = SAVE},
+    {"keep", "N", FIELD(save.keep), .subcommands = SAVE},
+    {"keep-nonempty", NULL, FIELD(save.keeps_nonempty), .subcommands = SAVE},
+    {"leave-space", NULL, FIELD(save.leaves_space), .subcommands = SAVE},
+    {"then", "COMMAND", FIELD(save.then), .subcommands = SAVE},
     {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
     {"json", NULL, FIELD(remote.is_json), .subcommands = VERIFY},
     {"token-file", "FILE", FIELD(remote.target.token_file), .subcommands = SAVE},
     {"user", "NAME", FIELD(remote.target.user), .subcommands = SAVE},
     {"ca", "FILE", FIELD(remote.target.ca), .subcommands = SAVE},
+    {"cacert", "FILE", FIELD(remote.tls.authority), .subcommands = SAVE},
+    {"cert", "FILE", FIELD(remote.tls.certificate), .subcommands = SAVE},
+    {"key", "FILE", FIELD(remote.tls.key), .subcommands = SAVE},
+    {"insecure-skip-tls-verify", NULL, FIELD(remote.tls.trusts_any), .subcommands = SAVE},
     {0},
 };
 
@@ -359,7 +359,7 @@ static int run(uint32_t subcommand, int argc, char **argv)
     }
     if (subcommand == SAVE) {
         given.remote.target.secret = given.source.secret;
-        return cli_save_snapshot(&given.remote, given.keep);
+        return cli_save_snapshot(&given.remote, &given.save);
     }
     if (subcommand == CONVERT) {
         return convert_file(arguments);

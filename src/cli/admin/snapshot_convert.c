@@ -82,7 +82,7 @@ static int write_file(struct snapshot_reader *reader, const char *target)
     struct error error = {0};
     int code = CLI_IO_ERROR;
     etcd->meter = &conversion.meter;
-    if (output_open(&conversion.output, target, &error)) {
+    if (output_open_backup(&conversion.output, target, &error)) {
         conversion.output.is_private = true;
         if (!etcd_write(reader, etcd, &error)) {
             code = conversion.has_write_error ? CLI_IO_ERROR : CLI_DAMAGED;

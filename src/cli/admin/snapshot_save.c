@@ -5,28 +5,41 @@
  * A linearizable read selects the node and yields the minimum revision of the snapshot (R5), since
  * nodes of release d24b885 do not perform that read themselves. If the node then fails, the
  * download restarts on another one. Nodes that were merely slow are retried with a longer timeout.
+ *
+ * A client URL of etcd's API performs the read itself, and sends the file in one response.
  */
+#include "cli/admin/snapshot_save.h"
+
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
+#include "cli/jobs/job.h"
 #include "cli/output.h"
-#include "cli/remote/remote.h"
+#include "cli/remote/etcd_url.h"
 #include "client/request.h"
 #include "snapshot/file.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
     SKIP_MS = 1000,             // libconsens tries the next node after this time
     MIB = 1024 * 1024,
+    // A node needs three times its data and this much (capacity.md). It already has one snapshot.
+    NODE_BASE_BYTES = 350 * MIB,
+    NODE_COPIES = 2,
 };
 
 struct save {
     struct remote remote;
+    struct save_options options;
     struct target target;
+    struct etcd_url *url; // NULL: the endpoints are native
     struct output output;
     struct series series; // its directory is NULL without --keep
     uint64_t timeout_ms;  // for a response
@@ -34,11 +47,12 @@ struct save {
     uint32_t slow_mask;   // endpoints to retry with a longer timeout
     bool has_progress;    // stderr is a terminal
     // The current attempt:
-    uint32_t index;           // of its endpoint
-    uint64_t revision;        // the snapshot's minimum revision
-    bool sends_local;         // requests carry the option `consistency`
-    consens_client_t *client; // for that node only: snapshot files differ
-    struct snapshot_head head;
+    uint32_t index;            // of its endpoint
+    uint64_t revision;         // the snapshot's minimum revision
+    bool sends_local;          // requests carry the option `consistency`
+    consens_client_t *client;  // for that node only: snapshot files differ
+    struct snapshot_head head; // all zero before the first part
+    int part_code;             // of the last part from a URL
 };
 
 static const char *endpoint_of(const struct save *save)
@@ -74,6 +88,10 @@ static int check_preparation(const struct save *save, const struct consens_answe
 /* Chooses the first endpoint of the mask that serves a linearizable read. Any key will do. */
 static int choose_confirmed(struct save *save, uint32_t mask)
 {
+    if (save->url != NULL) {
+        save->index = (uint32_t)__builtin_ctz(mask);
+        return CLI_OK;
+    }
     consens_client_t *client = target_connect(&save->target, mask);
     if (client == NULL) {
         return CLI_USAGE;
@@ -120,14 +138,37 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is
     return revision;
 }
 
+static int select_url(const struct save *save, uint32_t index)
+{
+    return etcd_url_select(save->url, &save->target.endpoints.items[index],
+                           (uint32_t)save->part_ms);
+}
+
+static uint64_t
+fetch_url_revision(const struct save *save, uint32_t index, bool *is_denied)
+{
+    json_t *reply = NULL;
+    const char *revision = "0";
+    int code = select_url(save, index);
+    code = code == CLI_OK
+               ? etcd_url_call(save->url, "/v3/maintenance/status", "{}", &reply)
+               : code;
+    (void)json_unpack(reply, "{s{ss}}", "header", "revision", &revision);
+    uint64_t number = strtoull(revision, NULL, 10);
+    *is_denied = *is_denied || code == CLI_DENIED;
+    json_decref(reply);
+    return number;
+}
+
 /* Chooses the endpoint of the mask with the highest revision. */
 static int choose_newest(struct save *save, uint32_t mask)
 {
     bool is_denied = false;
     save->revision = 0;
     for (uint32_t i = 0; i < save->target.endpoints.count; i++) {
-        uint64_t revision =
-            (mask >> i & 1u) != 0 ? fetch_revision(save, i, &is_denied) : 0;
+        uint64_t revision = (mask >> i & 1u) == 0 ? 0
+                            : save->url != NULL ? fetch_url_revision(save, i, &is_denied)
+                                                : fetch_revision(save, i, &is_denied);
         if (revision > save->revision) {
             save->revision = revision;
             save->index = i;
@@ -204,10 +245,10 @@ static int check_part(struct save *save, const struct consens_answer *answer)
     return code == CLI_OK && answer->value_bytes == 0 ? fail_damaged(save) : code;
 }
 
-static int write_part(struct save *save, const struct consens_answer *answer)
+static int write_part(struct save *save, struct cs_view part)
 {
     struct error error;
-    if (!output_write(&save->output, answer->value, answer->value_bytes, &error)) {
+    if (!output_write(&save->output, part.data, part.bytes, &error)) {
         return fail_output(&error);
     }
     if (save->has_progress) {
@@ -219,34 +260,95 @@ static int write_part(struct save *save, const struct consens_answer *answer)
     return CLI_OK;
 }
 
+static bool check_space(const struct save *save, struct error *out_error)
+{
+    struct statvfs disk;
+    if (!save->options.leaves_space || fstatvfs(save->output.staging, &disk) != 0 ||
+        disk.f_blocks == 0) {
+        return true; // no file is written, or its file system has no size
+    }
+    unsigned long long free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    unsigned long long file_bytes = save->head.file_bytes;
+    unsigned long long node_bytes = NODE_COPIES * file_bytes + NODE_BASE_BYTES;
+    return free_bytes >= file_bytes + node_bytes ||
+           error_set(
+               out_error,
+               "nothing was saved: the disk has %llu MiB free, but the backup takes "
+               "%llu MiB, and --leave-space leaves %llu MiB for a node. Enlarge the "
+               "disk, or move the backups to another one",
+               free_bytes / MIB, (file_bytes + MIB - 1) / MIB,
+               (node_bytes + MIB - 1) / MIB);
+}
+
 /* The first part begins with the header, which has the file size. */
-static int begin_file(struct save *save, const struct consens_answer *answer)
+static int begin_file(struct save *save, struct cs_view part)
 {
     struct error error;
-    if (answer->value_bytes < SNAPSHOT_HEAD_BYTES ||
-        snapshot_unpack_head(answer->value, &save->head) != WAL_OK ||
+    if (part.bytes < SNAPSHOT_HEAD_BYTES ||
+        snapshot_unpack_head(part.data, &save->head) != WAL_OK ||
         save->head.revision < save->revision) {
         return fail_damaged(save);
     }
-    return output_begin(&save->output, save->head.file_bytes, &error)
-               ? write_part(save, answer)
+    return output_begin(&save->output, save->head.file_bytes, &error) &&
+                   check_space(save, &error)
+               ? write_part(save, part)
                : fail_output(&error);
 }
 
 static int download(struct save *save)
 {
+    save->client = target_connect(&save->target, 1u << save->index);
+    if (save->client == NULL) {
+        return CLI_NOT_APPLIED;
+    }
     consens_future_t *future = await_snapshot(save);
     const struct consens_answer *answer = consens_future_get(future);
     int code = check_part(save, answer);
-    code = code == CLI_OK ? begin_file(save, answer) : code;
+    code = code == CLI_OK ? begin_file(save, view_of(answer->value, answer->value_bytes))
+                          : code;
     while (code == CLI_OK && save->output.bytes < save->head.file_bytes) {
         consens_future_destroy(&future);
         future = request_next_part(save);
         answer = consens_future_get(future);
         code = check_part(save, answer);
-        code = code == CLI_OK ? write_part(save, answer) : code;
+        code = code == CLI_OK
+                   ? write_part(save, view_of(answer->value, answer->value_bytes))
+                   : code;
     }
     consens_future_destroy(&future);
+    return code;
+}
+
+static bool take_url_part(void *context, struct cs_view part)
+{
+    struct save *save = context;
+    if (save->head.file_bytes == 0 && part.bytes < SNAPSHOT_HEAD_BYTES) {
+        return false;
+    }
+    save->part_code =
+        save->head.file_bytes == 0 ? begin_file(save, part) : write_part(save, part);
+    return save->part_code == CLI_OK && save->output.bytes < save->head.file_bytes;
+}
+
+static int download_url(struct save *save)
+{
+    const struct fetch_sink sink = {take_url_part, save, CREATE_MS_MAX};
+    const char *path = save->remote.flags[OPTION_CONSISTENCY]
+                           ? "/-/snapshot?consistency=local"
+                           : "/-/snapshot";
+    save->head = (struct snapshot_head){0};
+    save->revision = 0;
+    save->part_code = CLI_OK;
+    int code = select_url(save, save->index);
+    code = code == CLI_OK ? etcd_url_download(save->url, path, &sink) : code;
+    code = code == CLI_OK ? save->part_code : code;
+    if (code == CLI_OK &&
+        (save->head.file_bytes == 0 || save->output.bytes < save->head.file_bytes)) {
+        log_message("consens snapshot: the download from %s has stalled or broken off",
+                    endpoint_of(save));
+        save->slow_mask |= 1u << save->index;
+        return CLI_NOT_APPLIED;
+    }
     return code;
 }
 
@@ -272,8 +374,7 @@ static int verify(const struct save *save)
 
 static int try_node(struct save *save)
 {
-    save->client = target_connect(&save->target, 1u << save->index);
-    int code = save->client != NULL ? download(save) : CLI_NOT_APPLIED;
+    int code = save->url != NULL ? download_url(save) : download(save);
     consens_client_destroy(&save->client);
     return code == CLI_OK ? verify(save) : code;
 }
@@ -316,6 +417,54 @@ static void print_result(const struct save *save)
     }
 }
 
+/* A signal ends this process too, because the command may then exit with 0 before it is done. */
+static bool run_then(const char *command, const char *path, struct error *out_error)
+{
+    char variable[sizeof "CONSENS_BACKUP=" + OUTPUT_PATH_BYTES];
+    char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, alloc_text(command), NULL};
+    struct child child = {.command = "snapshot",
+                          .argv = argv,
+                          .variables = (const char *[]){variable, NULL},
+                          .input = -1};
+    struct job job;
+    (void)snprintf(variable, sizeof variable, "CONSENS_BACKUP=%s", path);
+    (void)fflush(stdout);
+    (void)signal(SIGPIPE,
+                 SIG_DFL); // output_open() ignores it, which a child would inherit
+    job_open(&job);
+    bool has_started = job_start(&job, &child);
+    while (job_is_running(&job)) {
+        (void)job_wait(&job, -1, 0, -1);
+    }
+    job_close(&job, job.signal);
+    free(argv[2]);
+    (void)error_set(out_error, "%.600s is saved, but the command of --then %s", path,
+                    has_started ? "" : "did not start");
+    if (has_started) {
+        job_describe_failure(&job, out_error);
+    }
+    return has_started && job.code == 0;
+}
+
+static int publish(struct save *save, struct series *series)
+{
+    struct error error;
+    if (series != NULL ? !series_commit(series, &save->output, &error)
+                       : !output_commit(&save->output, &error)) {
+        return fail_output(&error);
+    }
+    print_result(save);
+    output_close(&save->output);
+    if (series != NULL) {
+        (void)printf("saved %s\n", series->path);
+    }
+    const char *then = save->options.then;
+    bool is_done =
+        (then == NULL || run_then(then, save->output.path, &error)) &&
+        (series == NULL || series_rotate(series, save->head.cluster_id, &error));
+    return is_done ? CLI_OK : fail_output(&error);
+}
+
 static int save_to(struct save *save, const char *path)
 {
     struct error error;
@@ -323,8 +472,15 @@ static int save_to(struct save *save, const char *path)
     if (series != NULL && !series_open(series, &error)) {
         return fail_output(&error);
     }
-    if (!output_open(&save->output, series != NULL ? series->path : path, &error)) {
+    if (!output_open_backup(&save->output, series != NULL ? series->path : path,
+                            &error)) {
         return fail_output(&error);
+    }
+    const char *then = save->options.then;
+    if (then != NULL && (then[0] == '\0' || save->output.stream >= 0)) {
+        log_message(
+            "consens snapshot: --then needs a command, and a regular file as the target");
+        return CLI_USAGE;
     }
     save->part_ms = save->timeout_ms;
     int code = try_nodes(save, (1u << save->target.endpoints.count) - 1);
@@ -332,20 +488,7 @@ static int save_to(struct save *save, const char *path)
         save->part_ms = CONSENS_TIMEOUT_MAX_MS;
         code = try_nodes(save, save->slow_mask);
     }
-    if (code != CLI_OK) {
-        return code;
-    }
-    if (series != NULL ? !series_commit(series, &save->output, &error)
-                       : !output_commit(&save->output, &error)) {
-        return fail_output(&error);
-    }
-    print_result(save);
-    if (series == NULL) {
-        return CLI_OK;
-    }
-    (void)printf("saved %s\n", series->path);
-    return series_rotate(series, save->head.cluster_id, &error) ? CLI_OK
-                                                                : fail_output(&error);
+    return code == CLI_OK ? publish(save, series) : code;
 }
 
 static bool read_keep(struct save *save, const char *keep)
@@ -353,6 +496,10 @@ static bool read_keep(struct save *save, const char *keep)
     const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
     struct value value = {0};
     struct error error = {0};
+    if (keep == NULL) {
+        log_message("consens snapshot: --keep-nonempty needs --keep N");
+        return false;
+    }
     if (!value_parse(&rule, keep, &value, &error)) {
         log_message("consens snapshot: --keep: %s", error.text);
         return false;
@@ -365,12 +512,14 @@ static bool read_keep(struct save *save, const char *keep)
     }
     save->series.directory = save->remote.arguments.values[0];
     save->series.keep_count = value.number;
+    save->series.keeps_nonempty = save->options.keeps_nonempty;
     return true;
 }
 
-int cli_save_snapshot(const struct remote *given, const char *keep)
+int cli_save_snapshot(const struct remote *given, const struct save_options *options)
 {
     struct save save = {.remote = *given,
+                        .options = *options,
                         .output = {.stream = -1, .staging = -1},
                         .series.handle = -1,
                         .timeout_ms = CONSENS_TIMEOUT_MS,
@@ -380,12 +529,19 @@ int cli_save_snapshot(const struct remote *given, const char *keep)
                                     .max = CONSENS_TIMEOUT_MAX_MS};
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
         !remote_read_number(remote, OPTION_TIMEOUT, rule, &save.timeout_ms) ||
-        (keep != NULL && !read_keep(&save, keep))) {
+        ((options->keep != NULL || options->keeps_nonempty) &&
+         !read_keep(&save, options->keep))) {
         return CLI_USAGE;
     }
+    struct etcd_url url;
     int code = target_read_credential(remote->command, &remote->target);
-    code = code == CLI_OK ? target_find(remote->command, &remote->target, &save.target)
-                          : code;
+    code = code == CLI_OK ? etcd_url_find(remote, (uint32_t)save.timeout_ms, &url) : code;
+    if (code == CLI_OK) {
+        save.url = &url;
+        save.target.endpoints = url.endpoints;
+    } else if (code == CLI_CONTINUE) {
+        code = target_find(remote->command, &remote->target, &save.target);
+    }
     if (code != CLI_OK) {
         return code;
     }

@@ -1,6 +1,7 @@
 #include "cli/admin/snapshot_series.h"
 
 #include "base/clock.h"
+#include "base/state_record.h"
 #include "kv/records/record.h"
 #include "snapshot/file.h"
 #include "wal/fields.h"
@@ -118,8 +119,20 @@ static int newest_first(const struct dirent **left, const struct dirent **right)
     return strcmp((*right)->d_name, (*left)->d_name);
 }
 
-/* False also for a link, and for a file whose header or index cannot be read. */
-static bool is_of_cluster(const char *path, struct paxos_id cluster_id)
+uint64_t series_count_keys(struct snapshot_reader *reader)
+{
+    struct state_record record = {0};
+    uint64_t totals[KV_TOTALS] = {0};
+    struct cs_view records = snapshot_reader_chunk(reader, 0);
+    if (state_record_take(&records, &record) && record.type == KV_RECORD_TOTALS) {
+        (void)kv_record_take_words(record.fields, totals, KV_TOTALS);
+    }
+    return totals[KV_TOTAL_ITEMS];
+}
+
+/* False also for a link, and for a file whose header or index cannot be read. Clears
+ * *needs_keys if it is true, and the backup has keys. */
+static bool is_of_cluster(const char *path, struct paxos_id cluster_id, bool *needs_keys)
 {
     struct stat status;
     if (lstat(path, &status) != 0 || !S_ISREG(status.st_mode)) {
@@ -130,6 +143,7 @@ static bool is_of_cluster(const char *path, struct paxos_id cluster_id)
     snapshot_file_init(&file, path);
     bool is_ours = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK &&
                    field_same_id(reader.head.cluster_id, cluster_id);
+    *needs_keys = *needs_keys && !(is_ours && series_count_keys(&reader) > 0);
     snapshot_reader_close(&reader);
     return is_ours;
 }
@@ -145,15 +159,21 @@ bool series_rotate(const struct series *series,
     }
     bool is_done = true;
     uint64_t kept_count = 1; // the new one, even if the clock has gone back
+    bool needs_keys = series->keeps_nonempty;
+    (void)is_of_cluster(series->path, cluster_id, &needs_keys);
     for (int i = 0; i < count; i++) {
         char path[OUTPUT_PATH_BYTES + sizeof entries[i]->d_name];
         (void)snprintf(path, sizeof path, "%s/%s", series->directory, entries[i]->d_name);
         free(entries[i]);
-        if (strcmp(path, series->path) == 0 || !is_of_cluster(path, cluster_id) ||
+        bool needed_keys = needs_keys;
+        if (strcmp(path, series->path) == 0 ||
+            !is_of_cluster(path, cluster_id, &needs_keys) ||
             kept_count++ < series->keep_count) {
             continue;
         }
-        if (unlink(path) == 0) {
+        if (needed_keys && !needs_keys) {
+            (void)printf("kept %s, the newest backup with keys\n", path);
+        } else if (unlink(path) == 0) {
             (void)printf("deleted %s\n", path);
         } else if (errno != ENOENT) {
             is_done = error_set(out_error,

@@ -9,14 +9,15 @@
 #define CONSENS_CLI_ADMIN_SNAPSHOT_SERIES_H
 
 #include "cli/output.h"
-#include "snapshot/head.h"
+#include "snapshot/reader.h"
 
 enum { SERIES_KEEP_MAX = 100000 };
 
 struct series {
     const char *directory;
     uint64_t keep_count;
-    int handle;                   // of the directory; -1: not open
+    bool keeps_nonempty; // the newest backup with keys stays, even beyond the count
+    int handle;          // of the directory; -1: not open
     char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
 };
 
@@ -32,5 +33,8 @@ bool series_rotate(const struct series *series,
                    struct error *out_error);
 
 void series_close(struct series *series);
+
+/* The number of keys in any open backup. 0 also if its first record is unreadable. */
+uint64_t series_count_keys(struct snapshot_reader *reader);
 
 #endif

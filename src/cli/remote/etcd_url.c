@@ -86,8 +86,9 @@ static int refuse(const struct etcd_url *url, struct fetch_response *response)
         &why, "%s: %s%s", url->endpoints.items[url->index].name, message,
         is_denied ? ". Pass --user NAME:PASSWORD or --cert, of a user with the "
                     "rights for this command"
-        : response->status == 404 ? ". Pass a client URL of consens 0.7.0 or later"
-                                  : "");
+        : response->status != 404   ? ""
+        : url->request.sink != NULL ? ". Pass a client URL of consens 0.8.0 or later"
+                                    : ". Pass a client URL of consens 0.7.0 or later");
     json_decref(response->body);
     return fail(url, is_denied ? CLI_DENIED : CLI_NOT_APPLIED, &why);
 }
@@ -152,24 +153,19 @@ static int find_credential(struct etcd_url *url)
             return fail(url, CLI_USAGE, &why);
         }
     }
-    return url->account.name[0] != '\0' ? log_in(url) : CLI_OK;
+    return CLI_OK;
 }
 // NOLINTEND(concurrency-mt-unsafe)
 
-int etcd_url_open(const struct remote *remote, struct etcd_url *out)
+/* False: the list cannot be one of client URLs. */
+static bool prepare(const struct remote *remote, const char *list, struct etcd_url *out)
 {
     const struct tls_options *tls = &remote->tls;
-    char text[ENVIRONMENT_TEXT_BYTES];
-    struct error why = {0};
-    const char *own = remote->target.config != NULL
-                          ? remote->target.endpoints
-                          : choose(remote->target.endpoints, "CONSENS_ENDPOINTS", text);
-    const char *list =
-        target_has_file(&remote->target) ? own : choose(own, "ETCDCTL_ENDPOINTS", text);
+    struct error ignored = {0};
     *out = (struct etcd_url){.remote = remote};
     if (list == NULL || strstr(list, "tcp://") != NULL ||
-        !endpoints_parse_with(read_endpoint, list, &out->endpoints, &why)) {
-        return CLI_CONTINUE;
+        !endpoints_parse_with(read_endpoint, list, &out->endpoints, &ignored)) {
+        return false;
     }
     (void)signal(SIGPIPE, SIG_IGN);
     out->request = (struct fetch_request){
@@ -179,17 +175,46 @@ int etcd_url_open(const struct remote *remote, struct etcd_url *out)
                             "ETCDCTL_CACERT", out->variables[0]),
         .certificate = choose(tls->certificate, "ETCDCTL_CERT", out->variables[1]),
         .key = choose(tls->key, "ETCDCTL_KEY", out->variables[2])};
+    return true;
+}
+
+/* `is_meant`: the native port is no alternative if no endpoint responds. */
+static int probe(struct etcd_url *url, bool is_meant)
+{
     struct fetch_response response;
-    enum fetch_outcome outcome = fetch_any(out, &response, &why);
+    struct error why = {0};
+    enum fetch_outcome outcome = fetch_any(url, &response, &why);
     bool is_etcd = json_is_integer(json_object_get(response.body, "code")); // of gRPC
-    bool is_meant = own == NULL || out->request.certificate != NULL || response.has_alert;
     json_decref(response.body);
-    if (outcome != FETCH_OK && is_meant) {
-        return fail(out, outcome == FETCH_REFUSED ? CLI_DENIED : CLI_NOT_APPLIED, &why);
+    if (outcome != FETCH_OK && (is_meant || response.has_alert)) {
+        return fail(url, outcome == FETCH_REFUSED ? CLI_DENIED : CLI_NOT_APPLIED, &why);
     }
-    out->request.patience_ms = PATIENCE_MS;
-    out->request.verifies = !tls->trusts_any;
-    return is_etcd || own == NULL ? find_credential(out) : CLI_CONTINUE;
+    url->request.patience_ms = PATIENCE_MS;
+    url->request.verifies = !url->remote->tls.trusts_any;
+    return is_etcd ? CLI_OK : CLI_CONTINUE;
+}
+
+static const char *own_endpoints(const struct target_options *target, char *storage)
+{
+    return target->config != NULL
+               ? target->endpoints
+               : choose(target->endpoints, "CONSENS_ENDPOINTS", storage);
+}
+
+int etcd_url_open(const struct remote *remote, struct etcd_url *out)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *own = own_endpoints(&remote->target, text);
+    const char *list =
+        target_has_file(&remote->target) ? own : choose(own, "ETCDCTL_ENDPOINTS", text);
+    if (!prepare(remote, list, out)) {
+        return CLI_CONTINUE;
+    }
+    int code = probe(out, own == NULL || out->request.certificate != NULL);
+    if (code == CLI_OK || (code == CLI_CONTINUE && own == NULL)) {
+        code = find_credential(out);
+    }
+    return code == CLI_OK && out->account.name[0] != '\0' ? log_in(out) : code;
 }
 
 int etcd_url_call(struct etcd_url *url,
@@ -215,5 +240,51 @@ int etcd_url_call(struct etcd_url *url,
         code = refuse(url, &response);
     }
     *out_reply = code == CLI_OK ? response.body : NULL;
+    return code;
+}
+
+/* ---- one node at a time ---- */
+
+int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd_url *out)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    if (!prepare(remote, own_endpoints(&remote->target, text), out)) {
+        return CLI_CONTINUE;
+    }
+    bool has_tls = out->request.certificate != NULL || remote->tls.trusts_any ||
+                   out->request.authority != remote->target.ca;
+    out->request.patience_ms =
+        patience_ms < FETCH_PATIENCE_MS ? patience_ms : FETCH_PATIENCE_MS;
+    int code = probe(out, has_tls && !target_is_usable(&remote->target));
+    return code == CLI_OK ? find_credential(out) : code;
+}
+
+int etcd_url_select(struct etcd_url *url,
+                    const struct endpoint *endpoint,
+                    uint32_t patience_ms)
+{
+    struct fetch_response response;
+    url->endpoints = (struct endpoints){.count = 1, .items = {*endpoint}};
+    url->index = 0;
+    url->request.patience_ms = patience_ms;
+    int code = exchange(url, "/-/live", NULL, &response);
+    json_decref(response.body);
+    code = code == CLI_OK && url->account.name[0] != '\0' ? log_in(url) : code;
+    return code == CLI_UNKNOWN ? CLI_NOT_APPLIED : code;
+}
+
+int etcd_url_download(struct etcd_url *url,
+                      const char *path,
+                      const struct fetch_sink *sink)
+{
+    struct fetch_response response;
+    url->request.sink = sink;
+    int code = exchange(url, path, NULL, &response);
+    if (code == CLI_OK && response.status != 200) {
+        code = refuse(url, &response);
+    } else {
+        json_decref(response.body);
+    }
+    url->request.sink = NULL;
     return code;
 }

@@ -46,4 +46,20 @@ int etcd_url_call(struct etcd_url *url,
                   const char *body,
                   json_t **out_reply);
 
+/*
+ * Like etcd_url_open(), for a command that chooses the node itself. It ignores ETCDCTL_ENDPOINTS,
+ * which in the scripts of earlier releases may name another cluster.
+ */
+int etcd_url_find(const struct remote *remote,
+                  uint32_t patience_ms,
+                  struct etcd_url *out);
+/* Replaces the endpoints by this one, checks that it responds, and logs in there. */
+int etcd_url_select(struct etcd_url *url,
+                    const struct endpoint *endpoint,
+                    uint32_t patience_ms);
+/* GET into the sink. Returns CLI_OK if the body has begun, or a printed error. */
+int etcd_url_download(struct etcd_url *url,
+                      const char *path,
+                      const struct fetch_sink *sink);
+
 #endif

@@ -405,6 +405,13 @@ find(const struct target_options *options, struct target *target, struct error *
     return find_credential(&sources, &settings, target, out_error) ? CLI_OK : CLI_DENIED;
 }
 
+bool target_is_usable(const struct target_options *options)
+{
+    struct target target = {0};
+    struct error ignored = {0};
+    return find(options, &target, &ignored) == CLI_OK;
+}
+
 int target_find(const char *command,
                 const struct target_options *options,
                 struct target *out_target)

@@ -51,6 +51,8 @@ bool target_overrides_root(const struct target_options *options);
 /* True if the options may select another cluster than the variables. */
 bool target_overrides_cluster(const struct target_options *options);
 
+/* True if target_find() would find endpoints and a credential for them. */
+bool target_is_usable(const struct target_options *options);
 int target_find(const char *command,
                 const struct target_options *options,
                 struct target *out_target);

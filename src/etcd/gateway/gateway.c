@@ -360,6 +360,10 @@ static void put_output(struct exchange *exchange)
     exchange->reply = relay_head(&exchange->relay);
     exchange->reply.body = view_of_buffer(&exchange->relay.output);
     exchange->reply.is_read = exchange->relay.sink.is_read;
+    if (exchange->target.is_backup && exchange->relay.has_response) {
+        exchange->reply.content_fields = "Content-Type: application/octet-stream\r\n"
+                                         "Cache-Control: no-store\r\n";
+    }
     if (exchange->relay.announced_bytes > 0) {
         exchange->reply.more_bytes =
             exchange->relay.announced_bytes - exchange->reply.body.bytes;

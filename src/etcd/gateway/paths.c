@@ -36,6 +36,10 @@ static struct target find_page(struct cs_view path, struct cs_view query)
         target = (struct target){.method = &etcd_callers_page, .page = PAGE_CALLERS};
     } else if (view_is_text(path, "/-/brake")) {
         target = (struct target){.method = &etcd_brake_page, .page = PAGE_CALLERS};
+    } else if (view_is_text(path, "/-/snapshot")) {
+        target.is_backup = true;
+        target.method = view_is_text(query, "consistency=local") ? &etcd_local_backup_page
+                                                                 : &etcd_backup_page;
     } else if (probes_find(path, query, &target.probe)) {
         target.method = probes_method_of(&target.probe);
         target.page = PAGE_PROBE;
@@ -58,6 +62,9 @@ bool paths_find_target(const struct http_request *request,
         return refuse(refusal, CS_NOT_FOUND,
                       "this port serves only /metrics, /health, /livez and /readyz; the "
                       "API is on the client URLs");
+    }
+    if (out->is_backup) {
+        return view_is_text(request->method, "GET") || refuse_method("GET", refusal);
     }
     if (out->page != PAGE_NONE && out->method != &etcd_brake_page) {
         return view_is_text(request->method, "GET") || request->is_head || is_options ||

@@ -25,6 +25,7 @@ struct target {
     const struct etcd_method *method; // to call; NULL for a fixed page
     enum page page;
     struct probe probe; // of PAGE_PROBE
+    bool is_backup;     // it is served like a call, but is no JSON
 };
 
 /* False: 404 or 405. */

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# The command of consens-backup.service on a small disk, and backup.md's way to an encrypted copy and back.
+# needs: root
+[ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mnpf --mount-proc --kill-child bash "$0"
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+config=$here/../../config
+cd "$work" || exit 1
+ip link set lo up
+mkdir backups etc remote
+mount -t tmpfs -o size=362m none backups || exit 1
+trap 'umount -l "$work/backups"; finish; exit $?' EXIT
+relocate() { sed "s,/etc/consens,$work/etc,g; s,/var/backups/consens,$work/backups,g; s,/usr/bin/consens,$consens,"; }
+block() { { "$here/../tools/block.sh" "$config/docs/backup.md" "$1" || echo false; } | relocate; }
+follow() { block "$1" | sed 's/-o consens //' | bash -e &>>node-manual.log; }
+setting() { sed -n "s/^$1=//p" "$config/systemd/consens-backup.service" | relocate; }
+run_unit() { bash -ac "$(setting Environment); . etc/backup.env; $(setting ExecStart)" &>out; }
+count() { find "$1" -type f | wc -l; }
+
+free_ports 1
+echo "CONSENS_ENDPOINTS=$(url 0)" >etc/backup.env
+start 0
+until_true 30 is_ready 0
+put_until 0 key confidential >out
+
+export RCLONE_CONFIG=$work/rclone.conf
+printf '%s\n' '[offsite]' 'type = alias' "remote = $work/remote" >rclone.conf
+block 'rclone rcat' >copy-backup
+follow age-keygen && follow BACKUP_OPTIONS && RCLONE_CONFIG=/nonexistent run_unit
+is 'the recipe copies a backup' '0 1' "$? $(count remote)"
+is 'which is encrypted' backups "$(grep -rl confidential backups remote | cut -d/ -f1)"
+for file in backup.pub rclone.conf; do
+    mv etc/$file aside
+    run_unit
+    is "without $file the run fails, and nothing looks like a copy" '74 1' "$? $(find remote -name '*.age' | wc -l)"
+    mv aside etc/$file
+done
+
+head -c 1000000 /dev/urandom >value
+for i in {1..5}; do insist "$(url 0)/k$i" -XPUT --data-binary @value >out; done
+run_unit
+like "a backup that fits, but takes the node's space, fails" '^74 .*nothing was saved' "$? $(<out)"
+is 'the older ones stay' 3 "$(count backups)"
+"$consens" snapshot save backups --keep 7 --endpoints "$(url 0)" >out
+is 'without --leave-space it is saved' 0 $?
+mount -o remount,size=400m backups
+run_unit
+is 'and so it is on a larger disk' 0 $?
+
+kill_nine 0
+rm -r consens-data* backups/* etc
+PATH=${consens%/*}:$PATH follow 'age -d'
+is 'after the loss of the machine, the newest copy comes back' 0 $?
+free_ports 3
+for i in 0 1 2; do
+    CLUSTER=$(others $i) PORT=${ports[i]} CONSENS_LOG_SEGMENT=40M "$consens" snapshot restore keys.snapshot >out && start $i
+done
+until_true 30 all_ready
+is 'and a new cluster serves it' 'confidential 6 created' "$(get_until 1 key) $(field 1 keys) $(put_until 2 new key)"
