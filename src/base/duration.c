@@ -8,7 +8,7 @@ static uint64_t unit_to_ms(struct cs_view unit)
     static const struct {
         const char *name;
         uint64_t ms;
-    } UNITS[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}};
+    } UNITS[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
     for (size_t i = 0; i < sizeof UNITS / sizeof UNITS[0]; i++) {
         if (view_is_text(unit, UNITS[i].name)) {
             return UNITS[i].ms;

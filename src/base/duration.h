@@ -1,6 +1,6 @@
 /*
- * duration.h - parses a duration: digits and a unit, such as "500ms", "5s", "1m" or "1h". Flags,
- * settings and HTTP parameters all use this form.
+ * duration.h - parses a duration: digits and a unit, such as "500ms", "5s", "1m", "1h" or "7d".
+ * Flags, settings and HTTP parameters all use this form.
  *
  * Thread: any.
  */

@@ -110,6 +110,10 @@ static const struct schema_key KEYS[] = {
      AT(limit_history_bytes),
      {VALUE_BYTES, 8 * MIB, 64 * GIB, 0},
      "16M"},
+    {"server/limits/retention",
+     AT(retention_ms),
+     {VALUE_DURATION, 1000, LIMIT_RETENTION_MS, 0},
+     ""},
     {"server/limits/memory", AT(limit_memory), {VALUE_MEMORY, MIB, UINT64_MAX, 0}, "60%"},
 };
 // clang-format on
@@ -233,6 +237,7 @@ static void store(const struct schema_key *key,
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:
+    case VALUE_DURATION:
         memcpy(field, &value->number, sizeof value->number);
         break;
     case VALUE_DURABILITY:
@@ -240,7 +245,6 @@ static void store(const struct schema_key *key,
         store_durability(value, settings);
         break;
     case VALUE_COUNT:
-    case VALUE_DURATION:
     case VALUE_LEVEL:
         memcpy(field, &number, sizeof number);
         break;
@@ -529,10 +533,10 @@ void schema_format(const struct schema_key *key,
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:
+    case VALUE_DURATION:
         memcpy(&value.number, field, sizeof value.number);
         break;
     case VALUE_COUNT:
-    case VALUE_DURATION:
     case VALUE_DURABILITY:
     case VALUE_LEVEL:
         memcpy(&number, field, sizeof number);

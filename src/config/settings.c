@@ -27,7 +27,7 @@ enum {
     // With an etcd port, the default history has at least this size and at most this part of the
     // memory budget.
     ETCD_HISTORY_BYTES = 64 * 1024 * 1024,
-    ETCD_HISTORY_PART = 8,
+    HISTORY_PART = 8,
     DEFAULT_THREADS_MAX = 8, // more would wait for the engine
 };
 
@@ -418,9 +418,10 @@ static void choose_limits(const struct settings_source *source,
     }
     if (settings->limit_history_bytes == 0) {
         settings->limit_history_bytes = history_bytes;
-        settings->history_retention_ms = settings->has_etcd ? LIMIT_HISTORY_MS : 0;
+        settings->history_retention_ms =
+            larger(settings->retention_ms, settings->has_etcd ? LIMIT_HISTORY_MS : 0);
     }
-    uint64_t share_bytes = settings->budget_bytes / ETCD_HISTORY_PART;
+    uint64_t share_bytes = settings->budget_bytes / HISTORY_PART;
     bool takes_share = settings->history_retention_ms > 0 && share_bytes > history_bytes;
     settings->history_bytes_max =
         takes_share ? share_bytes : settings->limit_history_bytes;

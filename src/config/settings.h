@@ -109,6 +109,8 @@ struct settings {
     uint64_t log_segment_bytes;
     uint64_t limit_key_bytes;
     uint64_t limit_value_bytes;
+    uint64_t retention_ms;        // as limits/retention or etcd's flags ask; 0: not set
+    uint64_t retention_revisions; // likewise, in etcd's revision mode
     uint64_t limit_history_bytes; // the history may always take this much
     // With a retention it grows beyond that, up to the maximum. 0: none, and both sizes are equal.
     uint64_t history_retention_ms;
@@ -117,8 +119,8 @@ struct settings {
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
     uint64_t budget_bytes;       // of the whole process (base/memory.h); likewise
-    uint32_t heartbeat_ms;
-    uint32_t progress_interval_ms; // of etcd's progress notifications; 0: not set
+    uint64_t heartbeat_ms;
+    uint64_t progress_interval_ms; // of etcd's progress notifications; 0: not set
     uint32_t log_level;            // enum log_level
     char step_trace[1024];         // file that traces the steps of the core, or ""
     struct as_etcd as_etcd;

@@ -22,7 +22,7 @@ enum value_type {
     VALUE_COUNT,          // decimal digits
     VALUE_BYTES,          // 4096, 64K, 1M, 1G
     VALUE_MEMORY,         // 1G, or 60% of the available memory; stored as 1 to 100
-    VALUE_DURATION,       // 50ms, 2s, 1m, 1h; stored in milliseconds
+    VALUE_DURATION,       // 50ms, 2s, 1m, 1h, 7d; stored in milliseconds
     VALUE_DURABILITY,     // sync, interval:DURATION, none
     VALUE_LEVEL,          // error, warn, info, debug
     VALUE_ADDRESS,        // host:port

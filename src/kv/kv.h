@@ -55,7 +55,8 @@ void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms);
 struct history_limits {
     uint64_t bytes_max;
     uint64_t bytes_min; // above this size, revisions older than the retention are dropped
-    uint64_t retention_ms; // in log time; 0: only bytes_max drops revisions
+    uint64_t retention_ms;        // in log time; 0: only bytes_max drops revisions
+    uint64_t retention_revisions; // this many of the newest never count as older
 };
 
 /* Starts a history (history.h) at the current revision. A new state has none. */

@@ -224,6 +224,7 @@ static void fill_core_settings(const struct engine *engine,
 {
     const struct settings *settings = engine->settings;
     const struct seating *seating = &engine->membership.seating;
+    const uint32_t heartbeat_ms = (uint32_t)settings->heartbeat_ms;
     *out_settings = (struct paxos_settings){
         .seat = seating->book.own_seat,
         .member_count = seating->member_count,
@@ -234,14 +235,14 @@ static void fill_core_settings(const struct engine *engine,
         .nonce = entropy_draw_u64(),
         .seed = entropy_draw_u64(),
         .now_ms = clock_now_ms(),
-        .heartbeat_ms = settings->heartbeat_ms,
+        .heartbeat_ms = heartbeat_ms,
         .tell_ms = DECIDE_DELAY_MS,
         .read_widen_ms = READ_WIDEN_MS,
-        .idle_heartbeat_ms = IDLE_BEATS * settings->heartbeat_ms,
-        .patience_min_ms = PATIENCE_BEATS * settings->heartbeat_ms,
-        .resend_ms = RESEND_BEATS * settings->heartbeat_ms,
-        .stall_ms = STALL_BEATS * settings->heartbeat_ms,
-        .read_retry_ms = READ_RETRY_BEATS * settings->heartbeat_ms,
+        .idle_heartbeat_ms = IDLE_BEATS * heartbeat_ms,
+        .patience_min_ms = PATIENCE_BEATS * heartbeat_ms,
+        .resend_ms = RESEND_BEATS * heartbeat_ms,
+        .stall_ms = STALL_BEATS * heartbeat_ms,
+        .read_retry_ms = READ_RETRY_BEATS * heartbeat_ms,
         .window_entries = LIMIT_WINDOW_ENTRIES,
         .window_bytes = LIMIT_WINDOW_BYTES,
         .ring_entries = LIMIT_RING_ENTRIES,
@@ -389,6 +390,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .history_bytes = engine->settings->history_bytes_max,
         .history_min_bytes = engine->settings->limit_history_bytes,
         .history_retention_ms = engine->settings->history_retention_ms,
+        .history_retention_revisions = engine->settings->retention_revisions,
         .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
         .quota_bytes = engine->settings->as_etcd.quota_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
@@ -452,7 +454,7 @@ static void create_service(struct engine *engine, const char *version)
         .peer_urls = etcd->is_on ? etcd->peer_urls : NULL,
         .client_urls = etcd->client_urls,
         .initial_cluster = etcd->initial_cluster,
-        .progress_interval_ms = engine->settings->progress_interval_ms,
+        .progress_interval_ms = (uint32_t)engine->settings->progress_interval_ms,
         .shown_slot = shown_read(&engine->files, &engine->recovery.core),
     };
     const struct service_callbacks callbacks = callbacks_of_service(engine);

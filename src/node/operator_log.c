@@ -3,6 +3,7 @@
 #include "base/digest.h"
 #include "base/error.h"
 #include "base/log.h"
+#include "kv/history/history.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
 #include "service/members/levels.h"
@@ -216,6 +217,32 @@ log_warnings(struct operator_log *logged, const struct replica *replica, uint64_
     logged->warnings_next_ms = now_ms + ADVICE_EVERY_MS;
 }
 
+// Only a retention that somebody has set counts; misses.h watches over the default.
+static void log_history_cut(struct operator_log *logged,
+                            const struct replica *replica,
+                            const struct settings *settings,
+                            uint64_t now_ms)
+{
+    enum { EVERY_MS = 3600 * 1000 };
+    const struct history_cut *cut = &kv_history(replica_state(replica))->cut;
+    bool is_early = cut->kept_ms < settings->retention_ms ||
+                    cut->kept_revisions < settings->retention_revisions;
+    if (cut->revision > logged->cut_revision && is_early &&
+        now_ms >= logged->next_cut_ms) {
+        logged->next_cut_ms = now_ms + EVERY_MS;
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=retention_cut kept_seconds=%llu kept_revisions=%llu bytes_max=%llu "
+            "meaning=\"the history is full, and drops changes before their retention "
+            "ends. Set server/limits/history above bytes_max if the node has the "
+            "memory, or shorten the retention\"",
+            (unsigned long long)cut->kept_ms / 1000,
+            (unsigned long long)cut->kept_revisions,
+            (unsigned long long)settings->history_bytes_max);
+    }
+    logged->cut_revision = cut->revision;
+}
+
 void operator_log_update(struct operator_log *logged,
                          const struct replica *replica,
                          const struct settings *settings,
@@ -232,4 +259,5 @@ void operator_log_update(struct operator_log *logged,
     log_small_volume(logged, replica);
     log_ignored_tokens(logged, replica, settings);
     log_differing_states(logged, replica);
+    log_history_cut(logged, replica, settings, now_ms);
 }

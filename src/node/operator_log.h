@@ -26,8 +26,10 @@ struct operator_log {            // the state that was last logged
     uint64_t refused; // likewise
     uint64_t passed;  // likewise
     uint64_t advice_next_ms;
-    uint64_t advice_seen; // digest of the advice at the last check; 0 if none
-    uint64_t advice;      // digest of the advice last logged
+    uint64_t advice_seen;  // digest of the advice at the last check; 0 if none
+    uint64_t advice;       // digest of the advice last logged
+    uint64_t cut_revision; // of the history's last cut
+    uint64_t next_cut_ms;  // no cut is logged before
 };
 
 /* Logs the changes since the previous call. Call it after each turn. */

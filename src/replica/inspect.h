@@ -41,8 +41,9 @@ struct replica_settings {
     uint32_t eager_slots_max; // in flight, before small batches wait to grow (A7); 0: any
     uint32_t turn_work;       // for decided commands, and for reads (Q1); 0: WORK_OF_TURN
     uint64_t history_bytes;   // of the state machine; 0: LIMIT_HISTORY_BYTES
-    uint64_t history_min_bytes; // these two as in struct history_limits
+    uint64_t history_min_bytes; // these three as in struct history_limits
     uint64_t history_retention_ms;
+    uint64_t history_retention_revisions;
     uint64_t sessions_max;    // of the state machine; 0: LIMIT_SESSIONS
     uint64_t session_idle_ms; // used only with sessions_max
     // A snapshot is taken when the log since the last one exceeds these bytes plus a part that

@@ -50,11 +50,12 @@ static void make_core(struct replica *replica, const struct paxos_recovered *rec
 static void keep_history(struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
-    const struct history_limits limits = {.bytes_max = settings->history_bytes > 0
-                                                           ? settings->history_bytes
-                                                           : LIMIT_HISTORY_BYTES,
-                                          .bytes_min = settings->history_min_bytes,
-                                          .retention_ms = settings->history_retention_ms};
+    const struct history_limits limits = {
+        .bytes_max =
+            settings->history_bytes > 0 ? settings->history_bytes : LIMIT_HISTORY_BYTES,
+        .bytes_min = settings->history_min_bytes,
+        .retention_ms = settings->history_retention_ms,
+        .retention_revisions = settings->history_retention_revisions};
     kv_keep_history(replica->kv, limits);
 }
 

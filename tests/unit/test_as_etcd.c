@@ -441,6 +441,44 @@ static void any_https_peer_url_makes_the_secret_necessary(void **state)
 
 /* ---- the file ---- */
 
+#define RETENTION "--auto-compaction-retention="
+
+static void the_flags_of_compaction_only_raise_the_retention(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *line;
+        uint64_t minutes;
+        uint64_t revisions;
+        bool warns;
+    } CASES[] = {
+        {RETENTION "24h", 1440, 0, false},
+        {RETENTION "1.5h30m --auto-compaction-mode periodic", 120, 0, false},
+        {"ETCD_AUTO_COMPACTION_RETENTION=010", 600, 0, false},
+        {RETENTION "99999999999999999999", 5256000, 0, false},
+        {RETENTION "2s", 5, 0, false},
+        {RETENTION "0", 5, 0, false},
+        {RETENTION "1 CONSENS_LIMITS_RETENTION=1d", 1440, 0, false},
+        {RETENTION "48 CONSENS_LIMITS_RETENTION=1d", 2880, 0, false},
+        {RETENTION "48 CONSENS_LIMITS_HISTORY=8M", 0, 0, false},
+        {RETENTION "1000 ETCD_AUTO_COMPACTION_MODE=revision", 5, 1000, false},
+        {RETENTION "1s --auto-compaction-mode revision", 5, 1000000000, false},
+        {RETENTION "1 --auto-compaction-mode daily", 60, 0, true},
+        {RETENTION "7d", 5, 0, true},
+        {RETENTION "-1h", 5, 0, true},
+        {RETENTION "-1 --auto-compaction-mode revision", 5, 0, true},
+        {YAML, 480, 0, false},
+    };
+    scratch_write("etcd.yml",
+                  "auto-compaction-mode: periodic\nauto-compaction-retention: 8\n");
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        load(CASES[i].line);
+        assert_int_equal(settings.history_retention_ms, CASES[i].minutes * 60000);
+        assert_int_equal(settings.retention_revisions, CASES[i].revisions);
+        assert_int_equal(strstr(run.err, "auto-compaction") != NULL, CASES[i].warns);
+    }
+}
+
 static void a_file_replaces_flags_and_variables_and_says_so(void **state)
 {
     (void)state;
@@ -580,6 +618,7 @@ int main(void)
         cmocka_unit_test(members_are_sorted_and_dialed_at_their_first_url),
         cmocka_unit_test(any_https_peer_url_makes_the_secret_necessary),
         cmocka_unit_test(any_secret_or_peer_certificate_overrides_peer_auto_tls),
+        cmocka_unit_test(the_flags_of_compaction_only_raise_the_retention),
         cmocka_unit_test(a_file_replaces_flags_and_variables_and_says_so),
         cmocka_unit_test(a_file_may_have_any_form_of_yaml),
         cmocka_unit_test(keys_that_protect_nothing_are_named_or_refused),

@@ -26,7 +26,7 @@ static void anything_else_is_refused(void **state)
 {
     (void)state;
     static const char *const BAD[] = {"",      "5",    "s",
-                                      "ms",    "5d",   "5 s",
+                                      "ms",    "5w",   "5 s",
                                       "1.5s",  "-1s",  "+1s",
                                       " 1s",   "1s ",  "5sm",
                                       "1m30s", "5S",   "18446744073709551615s",

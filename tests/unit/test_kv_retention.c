@@ -83,7 +83,7 @@ static void five_minutes_of_updates_cost_one_value_each_and_then_expire(void **s
 {
     (void)state;
     enum { CAP_BYTES = 70 * 1000 * 1000, KEYS = 15000, UPDATES = 9000, BYTES = 7000 };
-    start((struct history_limits){CAP_BYTES, (uint64_t)8 * MIB, RETENTION_MS});
+    start((struct history_limits){CAP_BYTES, (uint64_t)8 * MIB, RETENTION_MS, 0});
     for (uint32_t i = 0; i < KEYS; i++) {
         put(i, BYTES);
     }
@@ -104,11 +104,45 @@ static void five_minutes_of_updates_cost_one_value_each_and_then_expire(void **s
     assert_in_range(kv_revision(kv) - history_oldest_readable(history), 1100, 1200);
 }
 
+static void a_retention_in_revisions_outlasts_that_in_time(void **state)
+{
+    (void)state;
+    enum { BYTES = 10 * 1000, REVISIONS = 300 };
+    start((struct history_limits){(uint64_t)8 * MIB, MIB, RETENTION_MS, REVISIONS});
+    for (uint32_t i = 0; i < 2 * REVISIONS; i++) {
+        put(1, BYTES);
+    }
+    assert_int_equal(history->cut.revision, 0);
+    now_ms += RETENTION_MS + 1;
+    (void)trim();
+    assert_int_equal(kv_revision(kv) - history_oldest_readable(history), REVISIONS);
+    assert_int_equal(history->cut.kept_revisions, REVISIONS);
+    assert_int_equal(history->cut.kept_ms, RETENTION_MS + 1);
+}
+
+static void a_lost_old_value_counts_as_a_cut(void **state)
+{
+    (void)state;
+    enum { KEYS = 20 };
+    start((struct history_limits){.bytes_max = MIB});
+    put(KEYS, MIB + 1);
+    for (uint32_t i = 0; i < KEYS; i++) {
+        put(i, MIB / 10);
+    }
+    for (uint32_t i = 0; i <= KEYS; i++) {
+        now_ms += 1000;
+        delete_key(i);
+        assert_int_equal(history->cut.revision, history_oldest_readable(history));
+    }
+    assert_int_equal(history->cut.revision, kv_revision(kv));
+    assert_int_equal(history->cut.kept_ms, 0);
+}
+
 static void a_hold_keeps_a_revision_within_its_extra_bytes(void **state)
 {
     (void)state;
     enum { BYTES = 10 * 1000, EACH_MIB = 100 };
-    start((struct history_limits){MIB, MIB / 2, RETENTION_MS});
+    start((struct history_limits){MIB, MIB / 2, RETENTION_MS, 0});
     put(1, BYTES);
     kv_hold_history(kv, 1, (uint64_t)2 * MIB);
     for (uint32_t i = 0; i < 3 * EACH_MIB; i++) {
@@ -205,8 +239,9 @@ static void no_mix_of_changes_is_held_for_less_than_in_fixed_rings(void **state)
         uint32_t keys = 1;
         uint32_t bytes = 1;
         uint32_t deletions = 0;
-        start(run % 2 == 0 ? (struct history_limits){.bytes_max = RINGS_BYTES}
-                           : (struct history_limits){(uint64_t)64 * MIB, RINGS_BYTES, 1});
+        start(run % 2 == 0
+                  ? (struct history_limits){.bytes_max = RINGS_BYTES}
+                  : (struct history_limits){(uint64_t)64 * MIB, RINGS_BYTES, 1, 0});
         memset(value_bytes, 0, sizeof value_bytes);
         kv_observe(kv, note_sizes, NULL);
         for (uint32_t i = 0; i < CHANGES; i++, now_ms++) {
@@ -302,6 +337,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(five_minutes_of_updates_cost_one_value_each_and_then_expire),
+        cmocka_unit_test(a_retention_in_revisions_outlasts_that_in_time),
+        cmocka_unit_test(a_lost_old_value_counts_as_a_cut),
         cmocka_unit_test(a_hold_keeps_a_revision_within_its_extra_bytes),
         cmocka_unit_test(a_large_deletion_hands_its_items_to_the_history),
         cmocka_unit_test(no_mix_of_changes_is_held_for_less_than_in_fixed_rings),

@@ -114,6 +114,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "        key = 1K\n"
               "        value = 1M\n"
               "        history = 16M\n"
+              "        retention = \"\"\n"
               "        memory = \"60%\"\n");
 }
 

@@ -130,7 +130,7 @@ static void the_etcd_port_raises_the_default_limits(void **state)
     assert_int_equal(settings.limit_history_bytes, 16 << 20);
 }
 
-static void only_the_default_history_of_the_etcd_port_follows_time(void **state)
+static void a_history_without_a_fixed_size_follows_the_retention(void **state)
 {
     (void)state;
     static const struct {
@@ -142,6 +142,11 @@ static void only_the_default_history_of_the_etcd_port_follows_time(void **state)
         {"memory = 600M", "localhost:2379", 300000, 125 << 20},
         {"memory = 1M", "localhost:2379", 300000, 64 << 20},
         {"memory = 600M", NULL, 0, 16 << 20},
+        {"memory = 600M\n        retention = 24h", NULL, 86400000, 125 << 20},
+        {"memory = 600M\n        retention = 90d", "localhost:2379", 7776000000,
+         125 << 20},
+        {"memory = 600M\n        retention = 1m", "localhost:2379", 300000, 125 << 20},
+        {"history = 8M\n        retention = 7d", NULL, 0, 8 << 20},
         {"history = 64M", "localhost:2379", 0, 64 << 20},
         {"history = 4G", "localhost:2379", 0, (uint64_t)4 << 30},
     };
@@ -377,7 +382,7 @@ int main(void)
         cmocka_unit_test(a_file_with_nodes_and_cluster_or_port_are_refused),
         cmocka_unit_test(flags_beat_the_file),
         cmocka_unit_test(the_etcd_port_raises_the_default_limits),
-        cmocka_unit_test(only_the_default_history_of_the_etcd_port_follows_time),
+        cmocka_unit_test(a_history_without_a_fixed_size_follows_the_retention),
         cmocka_unit_test(the_etcd_port_follows_the_rules_of_all_ports),
         cmocka_unit_test(unusable_flags_are_named),
         cmocka_unit_test(join_is_true_or_false_and_needs_others),

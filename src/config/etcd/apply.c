@@ -1,12 +1,16 @@
 #include "config/etcd/apply.h"
 
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "config/etcd/urls.h"
 
+#include <stdlib.h>
+
 enum {
     PROGRESS_MS_MIN = 100, // the range of server/watch-progress-notify-interval
     PROGRESS_MS_MAX = 3600 * 1000,
+    HOUR_MS = 3600 * 1000,
     BCRYPT_COST_MIN = 4,
     BCRYPT_COST_MAX = 31,
     CERTIFICATE_YEARS_MAX = 1000,
@@ -280,19 +284,18 @@ static bool take_cluster(const struct as_etcd_given *given,
 }
 
 // Somebody has added our own setting on purpose, so it counts.
-static void take_unless_set(const char *name,
+static uint64_t prefer_ours(const char *name,
                             const char *variable,
-                            uint32_t value,
-                            uint32_t preset,
-                            uint32_t *field)
+                            uint64_t theirs,
+                            uint64_t preset,
+                            uint64_t ours)
 {
-    if (*field == preset) {
-        *field = value;
-    } else if (*field != value) {
+    if (ours != preset && ours != theirs) {
         log_line(LOG_LEVEL_WARN,
                  "event=setting_ignored name=%s meaning=\"%s, or its key, overrides it\"",
                  name, variable);
     }
+    return ours != preset ? ours : theirs;
 }
 
 static bool take_log_level(const struct as_etcd_given *given,
@@ -310,8 +313,9 @@ static bool take_log_level(const struct as_etcd_given *given,
         as_etcd_is_true(given, "debug") ? "debug" : as_etcd_text(given, "log-level");
     for (size_t i = 0; i < sizeof LEVELS / sizeof LEVELS[0]; i++) {
         if (text_equals_any_case(view_of_text(text), LEVELS[i].name)) {
-            take_unless_set("log-level", "CONSENS_LOG_LEVEL", LEVELS[i].level,
-                            LOG_LEVEL_INFO, &settings->log_level);
+            settings->log_level =
+                (uint32_t)prefer_ours("log-level", "CONSENS_LOG_LEVEL", LEVELS[i].level,
+                                      LOG_LEVEL_INFO, settings->log_level);
             return true;
         }
     }
@@ -341,9 +345,9 @@ static void take_numbers(const struct as_etcd_given *given, struct settings *set
     int64_t progress_ns = as_etcd_number(given, "watch-progress-notify-interval");
     if (progress_ns > 0) {
         int64_t ms = clamp(progress_ns / NS_PER_MS, PROGRESS_MS_MIN, PROGRESS_MS_MAX);
-        take_unless_set("watch-progress-notify-interval",
-                        "CONSENS_WATCH_PROGRESS_NOTIFY_INTERVAL", (uint32_t)ms, 0,
-                        &settings->progress_interval_ms);
+        settings->progress_interval_ms = prefer_ours(
+            "watch-progress-notify-interval", "CONSENS_WATCH_PROGRESS_NOTIFY_INTERVAL",
+            (uint64_t)ms, 0, settings->progress_interval_ms);
     }
     settings->as_etcd.learners_max =
         (uint32_t)clamp(as_etcd_number(given, "max-learners"), 0, SETTINGS_NODES_MAX);
@@ -360,6 +364,34 @@ static void take_numbers(const struct as_etcd_given *given, struct settings *set
         (uint64_t)clamp(as_etcd_number(given, "quota-backend-bytes"), 0, INT64_MAX / 2);
     settings->as_etcd.login_ttl_s =
         (uint32_t)clamp(find_login_ttl_s(given), 0, INT32_MAX);
+}
+
+// A bad value only warns, because earlier releases started with any.
+static void take_retention(const struct as_etcd_given *given, struct settings *settings)
+{
+    const char *mode = as_etcd_text(given, "auto-compaction-mode");
+    const char *text = as_etcd_text(given, "auto-compaction-retention");
+    bool counts_revisions = strcmp(mode, "revision") == 0;
+    if (!counts_revisions && mode[0] != '\0' && strcmp(mode, "periodic") != 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=setting_ignored name=auto-compaction-mode meaning=\"expected "
+                 "periodic or revision; the node uses periodic\"");
+    }
+    char *unit = NULL;
+    int64_t number = strtoll(text, &unit, 10);
+    if ((*unit != '\0' && !as_etcd_parse_duration(text, &number)) || number < 0) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=setting_ignored name=auto-compaction-retention meaning=\"expected "
+            "a whole number, or a duration such as 30m or 168h\"");
+    } else if (counts_revisions) { // etcd takes the nanoseconds of a duration, too
+        settings->retention_revisions = (uint64_t)number;
+    } else {
+        int64_t ms =
+            *unit == '\0' ? clamp(number, 0, INT32_MAX) * HOUR_MS : number / NS_PER_MS;
+        settings->retention_ms =
+            (uint64_t)clamp(ms, (int64_t)settings->retention_ms, LIMIT_RETENTION_MS);
+    }
 }
 
 /* One and a half election timeouts, in whole heartbeats, rounded up. */
@@ -381,6 +413,7 @@ bool as_etcd_apply(const struct settings_source *source,
     etcd->is_on = true;
     etcd->lease_min_s = find_lease_min_s(given);
     take_numbers(given, settings);
+    take_retention(given, settings);
     return check_native(source, settings, out_error) &&
            take_directories(given, settings, out_error) &&
            as_etcd_check_refused(given, etcd, out_error) &&

@@ -54,6 +54,8 @@ static const struct as_etcd_row ROWS[] = {
     HONORED("self-signed-cert-validity", NUMBER),
     HONORED("debug", BOOL),
     HONORED("quota-backend-bytes", NUMBER),
+    HONORED("auto-compaction-mode", TEXT),
+    HONORED("auto-compaction-retention", TEXT),
     HONORED("watch-progress-notify-interval", DURATION),
 
     PROTECTS("cert-file", TEXT),
@@ -97,8 +99,6 @@ static const struct as_etcd_row ROWS[] = {
     {"discovery-endpoints", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
     {"proxy", AS_ETCD_TEXT, AS_ETCD_REFUSED, "off", NO_PROXY},
 
-    IGNORED("auto-compaction-mode", TEXT),
-    IGNORED("auto-compaction-retention", TEXT),
     IGNORED("backend-batch-interval", DURATION),
     IGNORED("backend-batch-limit", NUMBER),
     IGNORED("backend-bbolt-freelist-type", TEXT),

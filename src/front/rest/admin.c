@@ -223,7 +223,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"memory_bytes", settings->limit_memory_bytes},
         {"history_bytes", settings->history_bytes_max},
         {"history_ms", settings->history_bytes_max > settings->limit_history_bytes
-                           ? LIMIT_HISTORY_MS
+                           ? settings->history_retention_ms
                            : 0},
         {"request_timeout_ms", CLIENT_TIMEOUT_MAX_MS},
         {"requests_waiting", LIMIT_REQUESTS_WAITING},

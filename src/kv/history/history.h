@@ -31,6 +31,12 @@ struct history_hold { // keeps the changes after this revision, with their old v
     uint64_t extra_bytes; // by which the history may exceed its cap for that; 0: no hold
 };
 
+struct history_cut {   // the last time that a limit raised history_oldest_readable()
+    uint64_t revision; // to this; 0: never
+    uint64_t kept_ms;  // the age of that revision then
+    uint64_t kept_revisions;
+};
+
 struct history {
     uint64_t floor; // the oldest revision that can be watched from
     uint64_t first; // the position of the oldest record
@@ -38,6 +44,7 @@ struct history {
     struct history_limits limits;
     struct history_hold holds[HISTORY_HOLDERS];
     uint64_t appended_bytes; // of all records and old values so far, even dropped ones
+    struct history_cut cut;
     // The rest is private (history_store.h).
     struct items *items;
     struct past_index *index;

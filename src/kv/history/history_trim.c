@@ -130,9 +130,25 @@ void history_forget(struct history *history, uint64_t revision)
 
 /* ---- dropping ------------------------------------------------------------------------ */
 
-static void drop_revision(struct history *history)
+static inline uint64_t age_at(const struct header *header, uint64_t time_ms)
 {
-    history->floor = header_at(history, history->first++)->revision;
+    return time_ms > header->time_ms ? time_ms - header->time_ms : 0;
+}
+
+/* Call it before the floor or lost_revision rises to the revision. */
+static void note_cut(struct history *history, uint64_t revision, uint64_t age_ms)
+{
+    if (revision > history_oldest_readable(history)) {
+        history->cut =
+            (struct history_cut){revision, age_ms, history->last_revision - revision};
+    }
+}
+
+static void drop_revision(struct history *history, uint64_t time_ms)
+{
+    const struct header *header = header_at(history, history->first++);
+    note_cut(history, header->revision, age_at(header, time_ms));
+    history->floor = header->revision;
     if (history->first < history->end &&
         header_at(history, history->first)->revision == history->floor) {
         history->first = history_find_after(history, history->floor);
@@ -140,13 +156,14 @@ static void drop_revision(struct history *history)
 }
 
 /* Returns the work. */
-static uint64_t drop_old_value(struct history *history)
+static uint64_t drop_old_value(struct history *history, uint64_t time_ms)
 {
     struct header *header = header_at(history, history->first_value++);
     if (header->place == VALUE_NOWHERE || header->is_spared) {
         return WORK_OF_VISIT;
     }
     if (header->revision > history->lost_revision) {
+        note_cut(history, header->revision, age_at(header, time_ms));
         history->lost_revision = header->revision;
     }
     if (header_numbers(header).modified <= history->floor) {
@@ -187,6 +204,7 @@ limit_for(const struct history *history, uint64_t revision, uint64_t age_ms)
         extra_bytes += hold->revision < revision ? hold->extra_bytes : 0;
     }
     bool has_expired = limits->retention_ms > 0 && age_ms > limits->retention_ms &&
+                       history->last_revision - revision >= limits->retention_revisions &&
                        extra_bytes == 0 && limits->bytes_min < limits->bytes_max;
     uint64_t bytes = has_expired ? limits->bytes_min : limits->bytes_max;
     return bytes - bytes / SLACK_SHARE + extra_bytes;
@@ -196,8 +214,7 @@ static inline uint64_t
 limit_at(const struct history *history, uint64_t position, uint64_t time_ms)
 {
     const struct header *header = header_at(history, position);
-    uint64_t age_ms = time_ms > header->time_ms ? time_ms - header->time_ms : 0;
-    return limit_for(history, header->revision, age_ms);
+    return limit_for(history, header->revision, age_at(header, time_ms));
 }
 
 enum step { STEP_NONE, STEP_FREE, STEP_DROP_REVISION, STEP_DROP_VALUE, STEP_NO_ROOM };
@@ -250,9 +267,10 @@ static inline enum step take_steps(struct history *history,
     for (; step != STEP_NONE && step != STEP_NO_ROOM && *work < work_max;
          step = choose_step(history, need)) {
         if (step == STEP_DROP_REVISION) {
-            drop_revision(history);
+            drop_revision(history, need->time_ms);
         }
-        *work += step == STEP_DROP_VALUE ? drop_old_value(history) : free_record(history);
+        *work += step == STEP_DROP_VALUE ? drop_old_value(history, need->time_ms)
+                                         : free_record(history);
     }
     return step;
 }
@@ -265,8 +283,10 @@ uint64_t history_make_room(struct history *history, const struct history_need *n
         STEP_NO_ROOM) {
         const uint64_t limit = limit_for(history, need->revision, 0);
         if (history->first == history->end && need->record_bytes > limit) {
+            note_cut(history, need->revision, 0);
             history->floor = need->revision;
         } else if (need->old_bytes > 0 && count_used(history) + bytes > limit) {
+            note_cut(history, need->revision, 0);
             history->lost_revision = need->revision;
         }
     }
