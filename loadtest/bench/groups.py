@@ -18,6 +18,7 @@ from typing import Callable, Iterator
 from clusters import ETCD, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
 from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
+from history import SETTINGS as LONG_HISTORY, fill, measure_restart
 from load import BUILD, WARMUP_S, Outcome, Workload, find_engine, generate, preload, write_keys, split_threads
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
@@ -331,6 +332,25 @@ def warm_free_memory() -> None:
         memory[::mmap.PAGESIZE] = bytes(WARM_BYTES // mmap.PAGESIZE)
 
 
+def history(bench: Bench) -> None:
+    """Each ratio is that of two adjacent turns. Small values give the history the most changes to manage."""
+    workloads = {"batched": replace(BATCHED_PUT, keys=100_000), "http": replace(HTTP_PUT, keys=100_000)}
+    with Consens(bench.builds[OURS], 1, False, **LONG_HISTORY) as full, Consens(bench.builds[OURS], 1) as default:
+        nodes = {"full": full, "default": default}
+        for node in nodes.values():
+            preload(node, workloads["batched"])
+        fill(full, workloads["batched"])
+        for row, workload in workloads.items():
+            turns: dict[str, list[Outcome]] = {system: [] for system in nodes}
+            for system in bench.interleave(*nodes):
+                turns[system].append(generate(nodes[system], workload, bench.slice_seconds))
+                bench.record(f"history_{row}", system, turns[system][-1])
+            for long, short in zip(turns["full"], turns["default"]):
+                bench.add(f"history_{row}", "full", ratio=long.rate / short.rate)
+        for system, node in nodes.items():
+            bench.add("history", system, **measure_restart(node))
+
+
 def cost(bench: Bench) -> None:
     """Among 100 million possible keys, nearly every put creates one."""
     for has_port, (kind, keys) in itertools.product((False, True), {"old": 1000, "new": 100000000}.items()):
@@ -446,4 +466,4 @@ def stalls(bench: Bench) -> None:
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
     puts, requests, library, watches, large, million, failover, members, secure, etcd, tls, threads, grpc, scale,
-    cost, overload, neighbors, gray, stalls)}
+    cost, history, overload, neighbors, gray, stalls)}

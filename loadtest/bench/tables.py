@@ -129,6 +129,14 @@ TABLES = (
         Row("The leader is removed, ms", "members.remove_leader"),
         Detail("the longest of all, ms", "members.longest_ms", at_most=200),
         Row("For comparison, the disk's slowest sync, ms", "members.sync_ms"))),
+    Table("A history of 1 GiB", "history", ("full", "default"), has_ratios=False, rows=(
+        *(row for name, label in (("batched", "Batched puts"), ("http", "HTTP puts")) for row in (
+            Detail(f"{label}/s", f"history_{name}.rate"),
+            Row(f"{label}, rate relative to the default", f"history_{name}.ratio", at_least=0.9),
+            Row(f"{label}, CPU time of each, µs", f"history_{name}.cpu_us"))),
+        Row("Stop, seconds", "history.stop_s", at_most=90),  # systemd's default limits
+        Row("Start, seconds", "history.start_s", at_most=90),
+        Row("Revisions kept across the restart, %", "history.kept_percent", at_least=99))),
     Table("A secure cluster", "secure", ("secure", "plain"), (
         Row("Batched puts/s", "secure_put.rate"),
         Row("HTTP gets/s, 64 connections", "secure_http_get.rate"))),
