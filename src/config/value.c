@@ -25,11 +25,8 @@ static const struct unit BYTE_UNITS[] = {{"G", 1U << 30},
                                          {"K", 1U << 10},
                                          {"", 1}};
 // base/duration.h parses durations. Minutes are never printed: 1m is easily misread as 1ms.
-static const struct unit TIME_UNITS[] = {{"d", 86400000},
-                                         {"h", 3600000},
-                                         {"s", 1000},
-                                         {"ms", 1}};
-enum { BYTE_UNIT_COUNT = 4 };
+static const struct unit TIME_UNITS[] = {{"h", 3600000}, {"s", 1000}, {"ms", 1}};
+enum { BYTE_UNIT_COUNT = 4, TIME_UNIT_COUNT = 3 };
 
 static bool parse_address(const struct value_rule *rule,
                           const char *text,
@@ -201,11 +198,12 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
 // Formats the number in the largest unit that divides it. The last of `units` has factor 1.
 static void format_number(uint64_t number,
                           const struct unit *units,
+                          size_t unit_count,
                           char *out_text,
                           size_t text_bytes)
 {
     size_t i = 0;
-    while (units[i].factor > 1 && (number == 0 || number % units[i].factor != 0)) {
+    while (i + 1 < unit_count && (number == 0 || number % units[i].factor != 0)) {
         i++;
     }
     (void)snprintf(out_text, text_bytes, "%llu%s",
@@ -216,10 +214,11 @@ static void describe_expected(const struct value_rule *rule, char *out_expected)
 {
     bool is_bytes = rule->type == VALUE_BYTES || rule->type == VALUE_MEMORY;
     const struct unit *units = is_bytes ? BYTE_UNITS : TIME_UNITS;
+    size_t unit_count = is_bytes ? BYTE_UNIT_COUNT : TIME_UNIT_COUNT;
     char min[BOUND_BYTES] = "";
     char max[BOUND_BYTES] = "";
-    format_number(rule->min, units, min, sizeof min);
-    format_number(rule->max, units, max, sizeof max);
+    format_number(rule->min, units, unit_count, min, sizeof min);
+    format_number(rule->max, units, unit_count, max, sizeof max);
 
     switch (rule->type) {
     case VALUE_TEXT:
@@ -293,7 +292,7 @@ static void format_memory(uint64_t number, char *out_text, size_t text_bytes)
     if (number <= VALUE_SHARE_MAX) {
         (void)snprintf(out_text, text_bytes, "\"%llu%%\"", (unsigned long long)number);
     } else {
-        format_number(number, BYTE_UNITS, out_text, text_bytes);
+        format_number(number, BYTE_UNITS, BYTE_UNIT_COUNT, out_text, text_bytes);
     }
 }
 
@@ -301,7 +300,8 @@ static void
 format_durability(const struct value *value, char *out_text, size_t text_bytes)
 {
     char interval[BOUND_BYTES] = "";
-    format_number(value->interval_ms, TIME_UNITS, interval, sizeof interval);
+    format_number(value->interval_ms, TIME_UNITS, TIME_UNIT_COUNT, interval,
+                  sizeof interval);
     switch ((enum settings_durability)value->number) {
     case SETTINGS_SYNC:
         (void)snprintf(out_text, text_bytes, "\"sync\"");
@@ -345,7 +345,7 @@ void value_format(const struct value_rule *rule,
         }
         break;
     case VALUE_BYTES:
-        format_number(value->number, BYTE_UNITS, out_text, text_bytes);
+        format_number(value->number, BYTE_UNITS, BYTE_UNIT_COUNT, out_text, text_bytes);
         break;
     case VALUE_MEMORY:
         format_memory(value->number, out_text, text_bytes);
@@ -354,7 +354,8 @@ void value_format(const struct value_rule *rule,
         if (value->number < rule->min) { // an optional key that is not set
             (void)snprintf(out_text, text_bytes, "\"\"");
         } else {
-            format_number(value->number, TIME_UNITS, out_text, text_bytes);
+            format_number(value->number, TIME_UNITS, TIME_UNIT_COUNT, out_text,
+                          text_bytes);
         }
         break;
     case VALUE_DURABILITY:
