@@ -92,7 +92,7 @@ int recover_read(struct recover_job *job, struct error *out_error)
     const char *name = book.cards[book.own_seat].name;
     const char *given = settings->nodes[settings->node_index].name;
     // The new Config gives the node the name of its settings, so a mistake would rename it.
-    if (name[0] != '\0' && strcmp(name, given) != 0) {
+    if (!job->renames && name[0] != '\0' && strcmp(name, given) != 0) {
         (void)error_set(
             out_error,
             "the data directory %s belongs to %s, not to %s. Nothing was changed. "

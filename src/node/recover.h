@@ -23,6 +23,7 @@ struct recover_job {
     const struct files *files; // locked and settled
     struct survivor *survivor;
     struct recover_chance chance;
+    bool renames;             // the settings' name is meant to replace the directory's
     uint64_t jump;            // of the revision, after recover_read()
     struct datadir_name kept; // the old files, after recover_write()
 };

@@ -178,12 +178,10 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
     struct survivor survivor = {0};
     struct recover_job job = {engine->settings, &engine->files, &survivor,
-                              .chance = recover_draw_chance()};
+                              .chance = recover_draw_chance(),
+                              .renames = engine->starting->is_renamed};
     log_line(LOG_LEVEL_INFO, "event=recovery_begins");
-    bool is_renamed = engine->starting->is_renamed;
-    int code = is_renamed ? survivor_read_locked(job.files, job.settings->data_directory,
-                                                 &survivor, out_error)
-                          : recover_read(&job, out_error);
+    int code = recover_read(&job, out_error);
     if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
         (void)error_set(out_error,
                         "its log is incomplete: %s. Choose another survivor. Or give "
@@ -196,7 +194,7 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
         engine->starting->found.failure = *out_error;
         facts_of(engine->starting)[WAS_FAILURE] = true;
         kv_destroy(&survivor.kv);
-        return is_renamed ? (enum engine_exit)code : ENGINE_EXIT_OK;
+        return job.renames ? (enum engine_exit)code : ENGINE_EXIT_OK;
     }
     code = recover_write(&job, out_error);
     if (code == ENGINE_EXIT_OK) {

@@ -27,6 +27,7 @@ lists 'a restore without a name takes that of the settings' m0
 
 stop && rm -r d0 && use_members 3 && all_as consens && ctl 0 put a 1 >/dev/null
 lists 'the flag renames a survivor' reset --name reset --force-new-cluster
+like '... whose revision jumps, so that no fencing token repeats' '"revision":[0-9]{13}' "$(ctl 0 get a -w json)"
 lists '... which keeps that name' reset --name reset
 run_as consens 1 && run_as consens 2
 until_true 30 says 1 'cluster was recovered' && until_true 30 says 2 'cluster was recovered'
