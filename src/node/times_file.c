@@ -46,9 +46,14 @@ void times_file_save(struct engine *engine)
     }
     struct cs_buffer content = {0};
     timeline_pack(service_timeline(engine->service), cluster_of(engine), &content);
-    int error = small_file_replace(&engine->files, TIMES_NAME, view_of_buffer(&content));
+    const struct files *files = &engine->files;
+    uint64_t free_bytes = files->free_bytes(files->context);
+    bool has_room = free_bytes >= content.bytes &&
+                    free_bytes - content.bytes >= replica_reserve_bytes(engine->replica);
+    int error = has_room
+                    ? small_file_overwrite(files, TIMES_NAME, view_of_buffer(&content))
+                    : ENOSPC;
     if (error != 0) {
-        (void)engine->files.remove_file(engine->files.context, TIMES_NAME "-new");
         warn("times_not_saved", files_strerror(error).text);
     }
     buffer_fini(&content);

@@ -37,8 +37,8 @@ function badgeOf({ item, reason = '' }) {
 
 /** @param {Change} change */
 function timeOf({ time }) {
-  if (!time) return h('div', { class: 'history-time hint' }, 'Time not recorded by this node');
-  return h('time', { class: 'history-time hint', datetime: time, title: time }, LOCAL_TIME.format(new Date(time)));
+  if (!time) return h('div', { class: 'hint' }, 'Time not recorded by this node');
+  return h('time', { class: 'hint', datetime: time, title: time }, LOCAL_TIME.format(new Date(time)));
 }
 
 /** @param {Uint8Array} value */

@@ -2,29 +2,18 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
-#include "wal/segment.h"
 #include "wal/small_file.h"
-
-#include <stdlib.h>
-#include <string.h>
 
 enum { SLOT_AT = 8, DIGEST_AT = 16, SHOWN_BYTES = 24 };
 
 /* Without a sync, which would delay the stop: a lost or torn file is only invalid. */
 void shown_write(const struct files *files, uint64_t boot, cs_slot slot)
 {
-    (void)files->remove_file(files->context, SHOWN_NAME);
-    int handle = files->open_file(files->context, SHOWN_NAME, true);
-    if (handle < 0) {
-        return;
-    }
-    uint8_t *page = memset(segment_alloc(FILES_ALIGN_BYTES), 0, FILES_ALIGN_BYTES);
+    uint8_t page[SHOWN_BYTES];
     store_u64(page, boot);
     store_u64(page + SLOT_AT, slot);
     store_u64(page + DIGEST_AT, digest_64(page, DIGEST_AT, 0));
-    (void)files->write_at(files->context, handle, page, FILES_ALIGN_BYTES, 0);
-    free(page);
-    (void)files->close_file(files->context, handle);
+    (void)small_file_overwrite(files, SHOWN_NAME, view_of(page, sizeof page));
 }
 
 cs_slot shown_read(const struct files *files, const struct paxos_recovered *recovered)

@@ -17,8 +17,21 @@ static int write_pages(const struct files *files, int handle, struct cs_view con
     memset(pages + content.bytes, 0, bytes - content.bytes);
     int64_t written = files->write_at(files->context, handle, pages, bytes, 0);
     free(pages);
-    int error = files_write_error(written, bytes);
-    return error == 0 ? -files->sync_file(files->context, handle) : error;
+    return files_write_error(written, bytes);
+}
+
+int small_file_overwrite(const struct files *files,
+                         const char *name,
+                         struct cs_view content)
+{
+    (void)files->remove_file(files->context, name);
+    int handle = files->open_file(files->context, name, true);
+    if (handle < 0) {
+        return -handle;
+    }
+    int error = write_pages(files, handle, content);
+    (void)files->close_file(files->context, handle);
+    return error;
 }
 
 int small_file_replace(const struct files *files,
@@ -40,6 +53,7 @@ int small_file_replace(const struct files *files,
         return -handle;
     }
     error = write_pages(files, handle, content);
+    error = error == 0 ? -files->sync_file(files->context, handle) : error;
     (void)files->close_file(files->context, handle);
     if (error == 0) {
         error = -files->rename_file(files->context, new_name, name);

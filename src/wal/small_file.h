@@ -17,6 +17,11 @@ int small_file_replace(const struct files *files,
                        const char *name,
                        struct cs_view content);
 
+/* Likewise without a sync, which would delay a stop: a crash can leave no file, or a torn one. */
+int small_file_overwrite(const struct files *files,
+                         const char *name,
+                         struct cs_view content);
+
 /* Appends at most `bytes_max`, which is a size in whole pages. Returns 0 or an errno. */
 int small_file_read(const struct files *files,
                     const char *name,

@@ -47,6 +47,27 @@ test('history: it lists values and deletions, compares them, and restores one by
     assert.equal(await text(node, 'past/k'), first);
 });
 
+test('history: it shows the times that the node has recorded', async (rig) => {
+    const node = await sharedNode(rig);
+    const timeOf = async (method) => {
+        const { headers } = await node.must(method, '/timed');
+        return (await node.request('GET', `/timed?revision=${headers['consens-revision']}`)).headers['consens-time'];
+    };
+    let times;
+    await until(async () => { // a node that stalls records nothing
+        times = [await timeOf('PUT'), await timeOf('DELETE'), await timeOf('PUT')].reverse();
+        assert.ok(times.every(Boolean));
+    });
+    const page = await rig.open(node, '#/keys?key=timed');
+    rig.allow(/status of 404/);
+    await button(page, 'History').click();
+    for (const [index, time] of times.entries()) {
+        const shown = options(page).nth(index).locator('time');
+        assert.equal(await shown.getAttribute('datetime'), time);
+        assert.match(await shown.textContent(), new RegExp(`\\d\\d:\\d\\d:${time.slice(17, 19)} `));
+    }
+});
+
 test('history: it loads page by page, bounds a diff, and says where it ends', async (rig) => {
     const { nodes: [node] } = await rig.cluster({ nodes: 1, settings: 'server\n    limits\n        history = 8M' });
     await node.must('PUT', '/gone');

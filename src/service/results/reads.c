@@ -71,7 +71,8 @@ static void choose_revision(const struct kv *kv,
         (void)error_set(message,
                         "revision %" PRIu64 " is no longer in this node's history, which "
                         "begins at %" PRIu64 ". Read a later revision. The history is "
-                        "bounded by server/limits/history, and shrinks at a restart",
+                        "bounded by server/limits/retention and "
+                        "server/limits/history, and shrinks at a restart",
                         wanted, oldest);
     }
     if (response->result.status != CS_OK) {
