@@ -3,11 +3,8 @@
  */
 #include "cli/commands.h"
 
-#include "base/text.h"
-#include "cli/console.h"
 #include "cli/remote/remote.h"
 
-#include <stdio.h>
 #include <string.h>
 
 // The commands that api/ops.h describes.
@@ -239,6 +236,31 @@ static const struct cli_command COMMANDS[] = {
      .takes = TAKES_GUARD,
      .options = cli_import_options,
      .run_client = cli_run_import},
+    {.name = "rollback",
+     .about = "make a prefix what it was earlier",
+     .example = "app/ --revision 1",
+     .usage =
+      "usage: consens rollback PREFIX --at TIME|--revision N|--from BACKUP [OPTIONS]\n",
+     .notes =
+      "Changed keys get their old values, deleted keys return, and later keys are\n"
+      "deleted. Without --yes it only shows the difference. It skips and lists keys\n"
+      "that are written meanwhile, or have or had a TTL, an owner or a lease, and does\n"
+      "not delete keys that own others (exit code 3). If one transaction is too small,\n"
+      "it saves both states in TMPDIR or /var/tmp, and prints how to resume.\n",
+     .takes = TAKES_PAST | TAKES_END | TAKES_GUARD,
+     .options = cli_rollback_options,
+     .run_client = cli_run_rollback},
+    {.name = "undo",
+     .about = "revert the write of one revision",
+     .example = "1 app/",
+     .usage = "usage: consens undo REVISION [PREFIX] [OPTIONS]\n",
+     .notes =
+      "Gives the keys that REVISION wrote or deleted their previous state, and skips\n"
+      "those that have changed since. Without --yes it only shows the difference.\n"
+      "Without PREFIX it reads all keys. In other respects it works like rollback.\n",
+     .takes = TAKES_END | TAKES_GUARD,
+     .options = cli_undo_options,
+     .run_client = cli_run_undo},
     {.name = "status",
      .about = "show the status of a node",
      .example = "--endpoints http://localhost:3000",
@@ -510,70 +532,4 @@ const struct cli_command *cli_find_command(const char *name)
         }
     }
     return NULL;
-}
-
-void cli_print_help(const struct cli_command *command)
-{
-    struct cs_buffer out = {0};
-    (void)printf("consens %s: %s\n\nexample: consens %s %s\n\n%s", command->name,
-                 command->about, command->name, command->example, command->usage);
-    if (command->run == cli_run_etcd) {
-        cli_print_etcd_flags();
-    } else if (command->run_client != NULL) {
-        struct cli_option common[OPTIONS_MAX + 1];
-        (void)remote_list_options(command, common);
-        text_append(&out, "\n");
-        cli_append_option_help(&out, common);
-    }
-    cli_append_option_help(&out, command->options);
-    if (command->notes != NULL) {
-        text_append(&out, "\n");
-        text_append(&out, command->notes);
-    }
-    if ((remote_takes_of(command) & TAKES_VALUE) != 0) {
-        text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
-    }
-    if (command->run_client == cli_run_operation) {
-        text_append(&out,
-                    "\nExit codes: 0 success, 1 no such key, 2 invalid request, 3 a\n"
-                    "condition failed, 4 failed and not applied, 5 outcome unknown,\n"
-                    "6 access denied, 7 timed out and not applied.\n");
-    }
-    if (command->run_client != NULL) {
-        text_append(
-            &out,
-            "\nConnection options, which \"consens help connection\" explains:\n"
-            "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout\n");
-    }
-    console_write(out.data, out.bytes);
-    buffer_fini(&out);
-}
-
-void cli_print_connection_help(void)
-{
-    struct cs_buffer out = {0};
-    struct cli_option options[OPTIONS_MAX + 1];
-    (void)remote_list_options(&(struct cli_command){.has_no_output = true}, options);
-    text_append(&out,
-                "Connection options: how a command finds the cluster and logs in\n\n"
-                "example: consens ls --endpoints http://localhost:3000\n\n");
-    cli_append_option_help(&out, options);
-    text_append(&out,
-                "\nThe first of these selects the cluster: --endpoints, --config,\n"
-                "CONSENS_ENDPOINTS, CONSENS_CONFIG. Commands for keys ignore\n"
-                "ETCDCTL_ENDPOINTS: with only that, they act on the default cluster.\n");
-    console_write(out.data, out.bytes);
-    buffer_fini(&out);
-}
-
-void cli_append_words(struct cs_buffer *out, const struct cli_command *command)
-{
-    text_append(out, command->subcommands != NULL ? command->subcommands : "");
-    cli_append_option_words(out, command->options);
-    if (command->run_client != NULL) {
-        struct cli_option common[OPTIONS_MAX + 1];
-        (void)remote_list_options(command, common);
-        cli_append_option_words(out, common);
-    }
-    text_append(out, "--help");
 }

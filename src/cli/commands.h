@@ -66,6 +66,7 @@ extern const struct cli_option cli_export_options[], cli_history_options[],
 extern const struct cli_option cli_member_options[], cli_env_options[],
     cli_sync_options[];
 extern const struct cli_option cli_status_options[];
+extern const struct cli_option cli_rollback_options[], cli_undo_options[];
 extern const struct cli_option cli_top_options[];
 extern const struct cli_option cli_brake_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
@@ -98,12 +99,14 @@ int cli_run_list(struct remote *remote);
 int cli_run_lock(struct remote *remote);
 int cli_run_member(struct remote *remote);
 int cli_run_operation(struct remote *remote);
+int cli_run_rollback(struct remote *remote);
 int cli_run_status(struct remote *remote);
 int cli_run_top(struct remote *remote);
 int cli_run_brake(struct remote *remote);
 int cli_run_sync(struct remote *remote);
 int cli_run_token(struct remote *remote);
 int cli_run_txn(struct remote *remote);
+int cli_run_undo(struct remote *remote);
 int cli_run_watch(struct remote *remote);
 int cli_run_whoami(struct remote *remote);
 int cli_keep_members(const struct remote *remote, struct cli_arguments names);

@@ -64,7 +64,8 @@ void console_show_progress(uint64_t keys, uint64_t percent)
     is_progress_shown = true;
     (void)fprintf(stderr, "\r%s", plural_of(keys, "key").text);
     if (percent <= 100) {
-        (void)fprintf(stderr, ", %llu %% ", (unsigned long long)percent);
+        (void)fprintf(stderr, ", %llu %% [%-20.*s] ", (unsigned long long)percent,
+                      (int)(percent / 5), "####################");
     }
 }
 

@@ -2,6 +2,8 @@
 
 #include "base/text.h"
 
+#include <stdio.h>
+
 static void put_fields(struct json *json, const struct response_item *item)
 {
     json_put_bytes(json, item->is_prefix ? "prefix" : "key", item->key);
@@ -54,6 +56,19 @@ void response_json_put_item(struct cs_buffer *out, const struct response_item *i
 {
     struct json json = json_over(out);
     put_item(&json, item);
+}
+
+void response_json_put_exported(struct cs_buffer *out, const struct response_item *item)
+{
+    struct json json = json_over(out);
+    json_open_object(&json, NULL);
+    put_fields(&json, item);
+    if (item->lease != 0) {
+        char digits[24];
+        (void)snprintf(digits, sizeof digits, "%lld", (long long)item->lease);
+        json_put_text(&json, "lease_id", digits);
+    }
+    json_close_object(&json);
 }
 
 void response_json_put_lines(struct cs_buffer *out, const struct key_result *result)

@@ -15,6 +15,8 @@
  * change may have the key's earlier item as "previous".
  */
 void response_json_put_item(struct cs_buffer *out, const struct response_item *item);
+/* A line of `export`. It repeats the lease as a string, because jq rounds large numbers. */
+void response_json_put_exported(struct cs_buffer *out, const struct response_item *item);
 
 /* Appends a line for each item of the result, or the line {"dropped":true}. */
 void response_json_put_lines(struct cs_buffer *out, const struct key_result *result);

@@ -45,6 +45,8 @@ runs export
 runs touch ok
 runs del deleted
 runs import
+runs rollback 'Nothing is written'
+runs undo 'Nothing is written'
 runs get green
 runs incr 1
 runs add jobs/0

@@ -122,6 +122,8 @@ tier_check_release() {
     step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/64_slow_disks.sh
     step waiting-nodes counts env FAULTS=all bash tests/system/79_recover_while_nodes_wait.sh
     step undo counts env KEYS=100000 bash tests/system/restores/undo.sh
+    step rollback counts env KEYS=100000 bash tests/system/rollback/rules.sh
+    step rollback-model counts env ROUNDS=100 bash tests/system/rollback/model.sh
     step rejoin counts env FAULTS=all bash tests/system/65_rejoin.sh
     step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
     step upgrade-from-0.6.0 counts env FROM=bb73c27 bash tests/system/97_upgrade.sh
@@ -195,6 +197,7 @@ tier_soak() {
     search judge-auth 15 env SEED="$seed" REQUESTS=3000 bash tests/system/94_etcd_auth_judge.sh
     search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/94_etcd_judge.sh
     search model 20 env SEED="$seed" REQUESTS=10000 bash tests/system/94_model.sh
+    search rollback 25 env SEED="$seed" ROUNDS=30 bash tests/system/rollback/model.sh
     search client-sim 10 build/release/tests/unit/test_client_simulation "$seed" 100
     search lincheck 10 make lincheck SEED="$seed"
     search fuzz 130 make -j"${JOBS:-$(nproc)}" fuzz FUZZ_SECONDS=10

@@ -55,6 +55,43 @@ static struct result read_all(const char *text)
     return result;
 }
 
+static void a_lease_survives_rounding_and_quotes(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *fields;
+        int64_t lease; // -1: refused
+    } rows[] = {
+        {"\"lease\":9007199254740992,\"lease_id\":\"9007199254740993\"",
+         9007199254740993},
+        {"\"lease\":9223372036854776000,\"lease_id\":\"9223372036854775807\"", INT64_MAX},
+        {"\"lease\":1e+18,\"lease_id\":\"1000000000000000001\"", 1000000000000000001},
+        {"\"lease_id\":\"7\"", 0},
+        {"\"lease\":\"-9223372036854775808\"", INT64_MIN},
+        {"\"lease\":8,\"lease_id\":\"7\"", 8},
+        {"\"lease\":0,\"lease_id\":\"7\"", 0},
+        {"\"lease\":\"-7\"", -7},
+        {"\"lease\":\"9223372036854775808\"", -1},
+        {"\"lease\":7,\"lease_id\":\"7f\"", -1},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct error text = {0};
+        (void)error_set(&text, "{\"key\":\"a\",\"value\":\"\",%s}", rows[i].fields);
+        struct input input = {.name = "keys",
+                              .file = fmemopen(text.text, strlen(text.text), "r")};
+        struct import_file file = {.input = &input};
+        struct import_fields fields = {.keeps_leases = true};
+        struct import_key key = {0};
+        struct error error = {0};
+        assert_int_equal(import_file_take(&file, &error), IMPORT_OBJECT);
+        const bool is_read = import_fields_read(&fields, &file, &key, &error);
+        assert_int_equal(is_read ? (int64_t)key.lease : -1, rows[i].lease);
+        import_fields_fini(&fields);
+        buffer_fini(&file.packed);
+        input_close(&input);
+    }
+}
+
 static void each_layout_and_each_store_gives_its_keys(void **state)
 {
     (void)state;
@@ -166,6 +203,7 @@ static void an_object_without_an_end_does_not_fill_the_memory(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lease_survives_rounding_and_quotes),
         cmocka_unit_test(each_layout_and_each_store_gives_its_keys),
         cmocka_unit_test(an_error_names_its_line_and_its_cause),
         cmocka_unit_test(a_large_export_on_one_line_is_not_held_in_memory),

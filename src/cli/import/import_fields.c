@@ -3,6 +3,7 @@
 #include "base/digest.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/console.h"
 #include "wire/reader.h"
 
@@ -20,7 +21,9 @@ enum field {
     FIELD_PREFIX,
     FIELD_MOD_REVISION,
     FIELD_LEASE,
+    FIELD_LEASE_ID,
     FIELD_FLAGS,
+    FIELD_REVISION,
     FIELDS_READ, // the fields below are dropped silently: keys get new revisions
 };
 
@@ -37,8 +40,9 @@ static const struct {
     [FIELD_PREFIX] = {"prefix", 0},
     [FIELD_MOD_REVISION] = {"mod_revision", ETCD},
     [FIELD_LEASE] = {"lease", CONSENS | ETCD},
+    [FIELD_LEASE_ID] = {"lease_id", CONSENS},
     [FIELD_FLAGS] = {"flags", CONSUL},
-    {"revision", CONSENS},
+    [FIELD_REVISION] = {"revision", CONSENS},
     {"created", CONSENS},
     {"version", CONSENS | ETCD},
     {"code", CONSENS},
@@ -112,6 +116,9 @@ static void warn_about_source(const struct object *object)
     }
     if (!object->fields->keeps_leases && is_nonzero(object, FIELD_LEASE)) {
         warn(object, "etcd leases are not imported: their keys get no TTL");
+    }
+    if (has(object, FIELD_LEASE_ID) && !has(object, FIELD_LEASE)) {
+        warn(object, "\"lease_id\" is ignored without \"lease\": such keys get no lease");
     }
     if (object->source == ETCD && !has(object, FIELD_VALUE)) {
         warn(object, "keys without a value get an empty one; an export made with "
@@ -247,13 +254,42 @@ static bool read_ttl(const struct object *object, uint64_t *out_ms)
                                     "milliseconds, like 30000 without quotes");
 }
 
+/* A signed number, with or without quotes. */
+static bool parse_lease(struct cs_view packed, int64_t *out)
+{
+    struct reader number = reader_over(packed, false);
+    struct reader string = reader_over(packed, false);
+    struct cs_view digits = reader_take_bytes(&string, SIZE_MAX);
+    if (string.has_failed) {
+        *out = reader_take_i64(&number);
+        return !number.has_failed;
+    }
+    const bool is_negative = text_take_prefix(&digits, "-");
+    uint64_t size = 0;
+    const bool is_number = text_parse_u64(digits, &size);
+    *out = (int64_t)(is_negative ? 0 - size : size);
+    return is_number && size <= (uint64_t)INT64_MAX + is_negative;
+}
+
+/* "lease_id" wins, unless "lease" differs by more than rounding: then a script has replaced it. */
 static bool read_lease(const struct object *object, uint64_t *out)
 {
-    struct reader reader = reader_over(object->values[FIELD_LEASE], false);
-    bool is_kept = object->fields->keeps_leases && has(object, FIELD_LEASE);
-    *out = is_kept ? (uint64_t)reader_take_i64(&reader) : 0;
-    return !reader.has_failed ||
-           error_set(object->error, "\"lease\" is not a whole number");
+    const enum field field = has(object, FIELD_LEASE_ID) ? FIELD_LEASE_ID : FIELD_LEASE;
+    int64_t exact = 0;
+    int64_t number = 0;
+    *out = 0;
+    if (!object->fields->keeps_leases || !has(object, FIELD_LEASE)) {
+        return true;
+    }
+    if (!parse_lease(object->values[field], &exact)) {
+        return error_set(object->error, "\"%s\" is not a whole number",
+                         FIELDS[field].name);
+    }
+    const bool is_replaced =
+        parse_lease(object->values[FIELD_LEASE], &number) &&
+        ((double)number < (double)exact || (double)number > (double)exact);
+    *out = (uint64_t)(is_replaced ? number : exact);
+    return true;
 }
 
 bool import_fields_read(struct import_fields *fields,
@@ -269,6 +305,8 @@ bool import_fields_read(struct import_fields *fields,
         !read_lease(&object, &out_key->lease) || !read_ttl(&object, &out_key->ttl_ms)) {
         return false;
     }
+    struct reader revision = reader_over(object.values[FIELD_REVISION], false);
+    out_key->revision = reader_take_u64(&revision, UINT64_MAX);
     warn_about_source(&object);
     if ((sources & object.source) == 0) {
         warn_unknown_fields(&object);

@@ -21,6 +21,7 @@ struct import_key {
     struct cs_view owner; // empty: none
     uint64_t ttl_ms;      // 0: none
     uint64_t lease;       // likewise
+    uint64_t revision;    // in an export of consens; else 0
 };
 
 struct import_fields {    // zero at first

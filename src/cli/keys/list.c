@@ -2,6 +2,8 @@
  * list.c - `consens ls` prints names or sizes; `consens export` prints everything that
  * `consens import` needs to recreate the keys.
  */
+#include "cli/keys/list.h"
+
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/plural.h"
@@ -43,6 +45,7 @@ struct list_output {
     consens_client_t *client;
     struct key_range range;
     struct cs_buffer out; // not written yet
+    FILE *file;           // NULL: stdout
     bool is_json;
     bool is_terminal;
     bool shows_progress;
@@ -113,7 +116,7 @@ static void put_item(struct list_output *listing, const struct response_item *it
         add_to_group(listing, item);
     } else if (listing->is_json) {
         listing->has_leases |= item->lease != 0;
-        response_json_put_item(&listing->out, item);
+        response_json_put_exported(&listing->out, item);
         buffer_append(&listing->out, "\n", 1);
     } else {
         put_name(listing, item->key);
@@ -125,7 +128,10 @@ static void write_out(struct list_output *listing)
     if (listing->shows_progress) {
         console_show_progress(listing->keys, UINT64_MAX);
     }
-    console_write(listing->out.data, listing->out.bytes);
+    if (listing->out.bytes > 0) {
+        (void)fwrite(listing->out.data, 1, listing->out.bytes,
+                     listing->file != NULL ? listing->file : stdout);
+    }
     listing->out.bytes = 0;
 }
 
@@ -326,6 +332,16 @@ int cli_run_list(struct remote *remote)
     }
     struct list_output listing = {.is_json = remote->is_json,
                                   .is_terminal = isatty(STDOUT_FILENO) != 0};
+    return print_keys(remote, &scan, &listing);
+}
+
+int list_export(struct remote *remote, FILE *file)
+{
+    struct key_scan scan = {.wants_leases = true};
+    struct list_output listing = {.file = file,
+                                  .is_json = true,
+                                  .shows_leases = true,
+                                  .shows_progress = true};
     return print_keys(remote, &scan, &listing);
 }
 

@@ -7,6 +7,7 @@
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/items.h"
+#include "cli/rollback/hints.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -236,13 +237,16 @@ int remote_run(const struct remote *remote,
     if (code != CLI_OK) {
         return code;
     }
-    consens_client_destroy(&client);
     const struct consens_answer *answer = consens_future_get(future);
     code = remote_check(remote, answer);
     if (code == CLI_OK && !remote->is_quiet) {
         (remote->is_json ? print_json : print_text)(remote, answer);
         code = console_flush(code);
     }
+    if (remote->operation == OP_CLEAR && answer->applied == CONSENS_APPLIED_YES) {
+        hints_explain_clear(remote, client, answer);
+    }
+    consens_client_destroy(&client);
     consens_future_destroy(&future);
     return code;
 }

@@ -46,6 +46,12 @@ struct delivery_options { // of `sync` and `env`
     const char *splay;
 };
 
+struct rollback_options { // also of `undo`
+    bool is_confirmed;
+    bool is_forced;
+    const char *resume;
+};
+
 struct tls_options { // for a client URL of etcd's API (etcd_url.h)
     const char *authority;
     const char *certificate;
@@ -70,6 +76,7 @@ struct remote {
     struct token_rights rights;
     struct keep_options keep;
     struct delivery_options delivery;
+    struct rollback_options rollback;
     struct tls_options tls;
     const char *duration; // brake --for
     const char *node;     // status --node

@@ -28,7 +28,7 @@ before=$(requests 2)
 at 2 export >old.json 2>old.err
 is 'an earlier node gives the same' "0 " "$? $(cmp new.json old.json 2>&1; cmp err old.err 2>&1)"
 below '... for a request per key' $(($(requests 2) - before)) 1500
-is 'so does the earlier command' '' "$(consens=$earlier at 0 export 2>err | cmp new.json - 2>&1)"
+is 'so does the earlier command' '' "$(consens=$earlier at 0 export 2>err | cmp <(sed 's/,"lease_id":"[0-9]*"//' new.json) - 2>&1)"
 is 'ls shows no lease' '' "$(at 0 ls --json | leases -)"
 
 revision=$(at 0 get k/0000 --json | grep -oP '"revision": ?\K\d+')

@@ -6,12 +6,12 @@
 . "$(dirname "$0")/../lib.sh"
 cd "$work" || exit 1
 mkdir bin && ln -s "$consens" bin/consens
-export PATH=$work/bin:$PATH no_proxy='*' ETCDCTL_API=3 LC_ALL=C
+export TMPDIR=$work PATH=$work/bin:$PATH no_proxy='*' ETCDCTL_API=3 LC_ALL=C
 keys=${KEYS:-3000}
 journalctl() { cat "$log"; }
 follow() { # PATTERN: runs that line of the manual
-    eval "$(grep -E -- "$1" "$here/../../config/docs/recovery.md" |
-        sed "s/^\$ //; s/5207/$((revision - 1))/; s|/var/backups/consens/||")"
+    eval "$(sed -n '/^## Undo a deletion/,/^## /p; /^consens ls --sizes/p' "$here/../../config/docs/recovery.md" | grep -E -- "$1" |
+        sed "s/^\$ //; s/5208/$revision/; s/5207/$((revision - 1))/; s|/var/backups/consens/||")"
 }
 revision=0
 is_logged() { follow 'grep keys_deleted' | grep -q -- "$1"; }
@@ -30,10 +30,10 @@ fill() { # [OPTION...]: the keys, of which app/ended has a lease that `ruin` rev
     etcdctl put app/ended x --lease "$ended" && etcdctl put app/newer old && etcdctl put apps outside
 } >out
 ruin() { etcdctl lease revoke "$ended" && etcdctl put app/newer new; } >out
-undo() { # WHAT EXPORT IMPORT
+undo() { # WHAT EXPORT IMPORT [EDIT]
     local began
     began=$(now_ms)
-    follow "$2" 2>out && follow "$3" >out 2>&1
+    follow "$2" 2>out && ${4:-true} && follow "$3" >out 2>&1
     like "$1: a key is skipped, and one is kept" "^3 .*app/ended.*1 key existed.*all other $((keys - 2)) keys" "$? $(paste -s out)"
     below "$1: milliseconds" 60000 $(($(now_ms) - began))
     is "$1: keys, values and leases are back" "$wanted" "$(contents)"
@@ -52,8 +52,8 @@ code -XDELETE "$(url 0)/app/?recurse" >out
 ruin
 find_revision "deleted=$keys"
 like 'the node that was asked has the address' 'keys_deleted user=- address=127.0.0.1 ' "$(cat node-0.log)"
-undo history 'export .*--revision' 'import .*leases$'
-mv deleted.json past.json
+filter() { mv deleted.json past.json && jq 'select(.key != "app/lock")' past.json >deleted.json; }
+undo 'history, through jq' 'export .*--revision' 'import .*leases$' filter
 follow 'export .*--from' 2>out
 is 'the backup gives the same file' '' "$(cmp past.json deleted.json 2>&1)"
 is 'a second import writes only the key that loses its lease' '{"code":"ok","keys":1,"kept":'$((keys - 1))'}' \
@@ -63,6 +63,14 @@ like 'a stale fencing token is not taken for existing keys' 'precondition_failed
 head -c 100000 keys.snapshot >cut.snapshot
 is 'a damaged backup gives no key' 65 "$(consens export --from cut.snapshot 2>out; echo $?)"
 is 'a backup has no past' 2 "$(consens export --from keys.snapshot --revision 1 2>out; echo $?)"
+wanted=$(contents)
+revision=$(consens clear app/ --json | jq .revision)
+like 'undo skips a leased key' "^skip   app/leased: .* $((keys - 1)) created" "$(follow '^consens undo .*--yes' 2>out | paste -sd' ')"
+consens import deleted.json --if-absent --keep-leases >out 2>&1
+is '... which import adds' "$wanted" "$(contents)"
+consens put app/later 1 >out
+like 'rollback shows what it would discard' '^delete app/later' "$(follow '^consens rollback .*--revision')"
+like '... also for a backup' '^0 to create, 1 to update, 1 to delete, 1 to skip' "$(follow '^consens rollback .*--from')"
 for i in 0 1 2; do kill_nine $i; done
 
 # ---- a deletion that is larger than the history
@@ -94,6 +102,7 @@ etcdctl snapshot save keys.snapshot >out 2>&1
 etcdctl del app/ --prefix --command-timeout 1m >out
 ruin
 find_revision "user=root address=127.0.0.1 deleted=$keys"
+like 'undo names the setting of the native port' CONSENS_CLIENT "$(consens undo "$revision" --endpoints "$at" 2>&1)"
 undo 'as etcd' '^etcdctl get' 'import .*--endpoints'
 printf 'version("apps") = "0"\n\ndel apps\n\ndel app/ --prefix\n\n' | etcdctl txn --command-timeout 1m >out
 find_revision "deleted=$((keys - 1))"

@@ -1,0 +1,75 @@
+/*
+ * help.c - the help and the completion words of a command, from its row in commands.c.
+ */
+#include "base/text.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/remote.h"
+
+#include <stdio.h>
+
+void cli_print_help(const struct cli_command *command)
+{
+    struct cs_buffer out = {0};
+    (void)printf("consens %s: %s\n\nexample: consens %s %s\n\n%s", command->name,
+                 command->about, command->name, command->example, command->usage);
+    if (command->run == cli_run_etcd) {
+        cli_print_etcd_flags();
+    } else if (command->run_client != NULL) {
+        struct cli_option common[OPTIONS_MAX + 1];
+        (void)remote_list_options(command, common);
+        text_append(&out, "\n");
+        cli_append_option_help(&out, common);
+    }
+    cli_append_option_help(&out, command->options);
+    if (command->notes != NULL) {
+        text_append(&out, "\n");
+        text_append(&out, command->notes);
+    }
+    if ((remote_takes_of(command) & TAKES_VALUE) != 0) {
+        text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
+    }
+    if (command->run_client == cli_run_operation) {
+        text_append(&out,
+                    "\nExit codes: 0 success, 1 no such key, 2 invalid request, 3 a\n"
+                    "condition failed, 4 failed and not applied, 5 outcome unknown,\n"
+                    "6 access denied, 7 timed out and not applied.\n");
+    }
+    if (command->run_client != NULL) {
+        text_append(
+            &out,
+            "\nConnection options, which \"consens help connection\" explains:\n"
+            "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout\n");
+    }
+    console_write(out.data, out.bytes);
+    buffer_fini(&out);
+}
+
+void cli_print_connection_help(void)
+{
+    struct cs_buffer out = {0};
+    struct cli_option options[OPTIONS_MAX + 1];
+    (void)remote_list_options(&(struct cli_command){.has_no_output = true}, options);
+    text_append(&out,
+                "Connection options: how a command finds the cluster and logs in\n\n"
+                "example: consens ls --endpoints http://localhost:3000\n\n");
+    cli_append_option_help(&out, options);
+    text_append(&out,
+                "\nThe first of these selects the cluster: --endpoints, --config,\n"
+                "CONSENS_ENDPOINTS, CONSENS_CONFIG. Commands for keys ignore\n"
+                "ETCDCTL_ENDPOINTS: with only that, they act on the default cluster.\n");
+    console_write(out.data, out.bytes);
+    buffer_fini(&out);
+}
+
+void cli_append_words(struct cs_buffer *out, const struct cli_command *command)
+{
+    text_append(out, command->subcommands != NULL ? command->subcommands : "");
+    cli_append_option_words(out, command->options);
+    if (command->run_client != NULL) {
+        struct cli_option common[OPTIONS_MAX + 1];
+        (void)remote_list_options(command, common);
+        cli_append_option_words(out, common);
+    }
+    text_append(out, "--help");
+}

@@ -1,0 +1,320 @@
+#include "cli/rollback/reverts.h"
+
+#include "base/log.h"
+#include "cli/console.h"
+#include "cli/remote/fencing.h"
+#include "client/request.h"
+
+enum {
+    TXN_BYTES = 1000 * 1000, // a larger value is sent alone
+    PART_BYTES = 64,         // encoding overhead of a condition and an operation
+};
+
+static struct cs_view key_of(const struct revert *revert)
+{
+    return revert->write->base.command.op.key;
+}
+
+bool reverts_add(struct reverts *reverts,
+                 const struct import_key *wanted,
+                 const struct import_key *now)
+{
+    const bool deletes = wanted->key.bytes == 0;
+    const struct cs_view key = deletes ? now->key : wanted->key;
+    const uint32_t parts = deletes ? 2 : 1; // with its cascade_guard
+    const size_t bytes = parts * (3 * key.bytes + PART_BYTES) + wanted->value.bytes;
+    if (reverts->count > 0 && (reverts->part_count + parts > REVERTS_PARTS_MAX ||
+                               reverts->bytes + bytes > TXN_BYTES)) {
+        return false;
+    }
+    struct revert *revert = &reverts->items[reverts->count++];
+    revert->action = deletes              ? REVERT_DELETE
+                     : now->key.bytes > 0 ? REVERT_UPDATE
+                                          : REVERT_CREATE;
+    revert->write = request_of(deletes ? OP_DELETE : OP_PUT, key.data, key.bytes,
+                               wanted->value.data, wanted->value.bytes);
+    revert->revision = now->revision;
+    text_show(now->value, revert->shown);
+    reverts->part_count += parts;
+    reverts->bytes += bytes;
+    return true;
+}
+
+void reverts_clear(struct reverts *reverts)
+{
+    while (reverts->count > 0) {
+        consens_request_destroy(&reverts->items[--reverts->count].write);
+    }
+    reverts->part_count = 0;
+    reverts->bytes = 0;
+}
+
+/* Lists the items whose action is in this range, and returns their number. */
+static uint32_t select_items(struct reverts *reverts,
+                             enum revert_action first,
+                             enum revert_action last,
+                             struct revert **out_items)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < reverts->count; i++) {
+        if (reverts->items[i].action >= first && reverts->items[i].action <= last) {
+            out_items[count++] = &reverts->items[i];
+        }
+    }
+    return count;
+}
+
+/* Destroys the request. */
+static consens_future_t *send_request(const struct reverts *reverts,
+                                      consens_request_t *request)
+{
+    (void)remote_set_options(reverts->remote, request);
+    consens_future_t *future = consens_send(reverts->client, request);
+    consens_request_destroy(&request);
+    return future;
+}
+
+static int check_answer(const struct reverts *reverts,
+                        const struct consens_answer *answer)
+{
+    if (answer->code != CONSENS_OK) {
+        console_clear_progress();
+    }
+    return remote_check(reverts->remote, answer);
+}
+
+/* ---- owners ---- */
+
+/* Returns the keys that the caller is known to read. `end` is storage. */
+static struct consens_range find_scope(const struct reverts *reverts,
+                                       uint8_t end[LIMIT_KEY_BYTES])
+{
+    const char *prefix = reverts->is_confined ? reverts->remote->arguments.values[0] : "";
+    const char *given = reverts->is_confined ? reverts->remote->values[OPTION_END] : NULL;
+    size_t bytes = strnlen(prefix, LIMIT_KEY_BYTES);
+    struct consens_range scope = {prefix, bytes > 0 ? bytes : 1, "", 1};
+    while (bytes > 0 && (uint8_t)prefix[bytes - 1] == UINT8_MAX) {
+        bytes--;
+    }
+    if (given != NULL) {
+        scope.end = given;
+        scope.end_bytes = strlen(given);
+    } else if (bytes > 0) {
+        scope.end = memcpy(end, prefix, bytes);
+        scope.end_bytes = bytes;
+        end[bytes - 1]++;
+    }
+    return scope;
+}
+
+static void add_owned_list(const struct reverts *reverts,
+                           consens_request_t *txn,
+                           struct cs_view owner)
+{
+    uint8_t end[LIMIT_KEY_BYTES];
+    const struct consens_range scope = find_scope(reverts, end);
+    consens_request_t *list = consens_request_list(scope.key, scope.key_bytes);
+    consens_request_set_end(list, scope.end, scope.end_bytes);
+    consens_request_set_owned_by(list, owner.data, owner.bytes);
+    consens_request_set_keys_only(list);
+    consens_request_set_limit(list, 1);
+    consens_txn_then(txn, list);
+    consens_request_destroy(&list);
+}
+
+/*
+ * A confined caller cannot list all owned keys, but a key that owns others cannot get an owner.
+ * This transaction tries that, and fails with NO_OWNER if there is such a key. It is never applied,
+ * because its last key must both be missing and exist.
+ */
+static void add_trial(const struct reverts *reverts,
+                      consens_request_t *txn,
+                      struct revert *const *items,
+                      uint32_t count)
+{
+    static const char SUFFIX[] = "\0rollback";
+    struct cs_buffer owner = {0};
+    text_append(&owner, reverts->remote->arguments.values[0]);
+    buffer_append(&owner, SUFFIX, sizeof SUFFIX);
+    consens_txn_if(txn, CONSENS_KEY_VERSION, owner.data, owner.bytes, CONSENS_EQUAL, 0);
+    for (uint32_t i = 0; i <= count; i++) {
+        const struct cs_view key = i < count ? key_of(items[i]) : view_of_buffer(&owner);
+        consens_request_t *put = consens_request_put(key.data, key.bytes, "", 0);
+        if (i < count) {
+            consens_request_set_owner(put, owner.data, owner.bytes);
+        } else {
+            consens_request_set_must_exist(put);
+        }
+        consens_txn_then(txn, put);
+        consens_request_destroy(&put);
+    }
+    buffer_fini(&owner);
+}
+
+/* CLI_CONTINUE: ask again, for fewer keys. */
+static int
+ask_for_owners(struct reverts *reverts, struct revert *const *items, uint32_t count)
+{
+    const bool is_trial = reverts->is_confined && reverts->remote->rollback.is_confirmed;
+    consens_request_t *txn = consens_request_txn();
+    if (is_trial) {
+        add_trial(reverts, txn, items, count);
+    }
+    for (uint32_t i = 0; i < count && !is_trial; i++) {
+        add_owned_list(reverts, txn, key_of(items[i]));
+    }
+    consens_future_t *future = send_request(reverts, txn);
+    const struct consens_answer *answer = consens_future_get(future);
+    const bool has_owner =
+        answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_TOO_MANY;
+    int code = CLI_OK;
+    if (answer->code == CONSENS_FORBIDDEN && !reverts->is_confined) {
+        reverts->is_confined = true;
+        code = CLI_CONTINUE;
+    } else if (has_owner && count > 1) {
+        code = CLI_CONTINUE;
+    } else if (has_owner) {
+        items[0]->action = REVERT_SKIP_OWNING;
+    } else if (answer->code != CONSENS_NO_KEY) {
+        code = check_answer(reverts, answer);
+    }
+    for (uint32_t i = 0; i < answer->result_count && i < count; i++) {
+        if (answer->results[i]->item_count > 0 || answer->results[i]->is_dropped) {
+            items[i]->action = REVERT_SKIP_OWNING;
+        }
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+int reverts_skip_owners(struct reverts *reverts)
+{
+    struct revert *items[REVERTS_PARTS_MAX];
+    const uint32_t count = select_items(reverts, REVERT_DELETE, REVERT_DELETE, items);
+    for (uint32_t from = 0, step = count; from < count;) {
+        step = step < count - from ? step : count - from;
+        const int code = ask_for_owners(reverts, items + from, step);
+        if (code != CLI_OK && code != CLI_CONTINUE) {
+            return code;
+        }
+        from += code == CLI_OK ? step : 0;
+        step = code == CLI_OK ? 2 * step : (step + 1) / 2;
+    }
+    return CLI_OK;
+}
+
+/* ---- writing ---- */
+
+struct attempt { // the conditions of the writes come first, and the guards' follow
+    struct revert *writes[REVERTS_PARTS_MAX];
+    struct revert *deletions[REVERTS_PARTS_MAX];
+    uint32_t write_count;
+    uint32_t deletion_count;
+    uint32_t guard_count;
+};
+
+static consens_request_t *build_txn(const struct reverts *reverts,
+                                    struct attempt *attempt)
+{
+    uint8_t end[LIMIT_KEY_BYTES];
+    const struct consens_range scope = find_scope(reverts, end);
+    consens_request_t *txn = consens_request_txn();
+    for (uint32_t i = 0; i < attempt->write_count; i++) {
+        const struct cs_view key = key_of(attempt->writes[i]);
+        consens_txn_if(txn, CONSENS_KEY_REVISION, key.data, key.bytes, CONSENS_EQUAL,
+                       attempt->writes[i]->revision);
+    }
+    for (uint32_t i = 0; i < attempt->deletion_count; i++) {
+        const struct cs_view key = key_of(attempt->deletions[i]);
+        if (reverts->guard == CASCADE_REPORTED) {
+            add_owned_list(reverts, txn, key);
+        } else if (reverts->guard == CASCADE_EACH_KEY) {
+            consens_txn_if_range_bytes(txn, CONSENS_KEY_OWNER, &scope, CONSENS_UNEQUAL,
+                                       key.data, key.bytes);
+        } else if (i == 0) {
+            consens_txn_if_range_bytes(txn, CONSENS_KEY_OWNER, &scope, CONSENS_EQUAL, "",
+                                       0);
+        }
+    }
+    attempt->guard_count = txn->condition_count - attempt->write_count;
+    for (uint32_t i = 0; i < attempt->write_count; i++) {
+        consens_txn_then(txn, attempt->writes[i]->write);
+    }
+    const struct remote fenced = {.values[OPTION_FENCE] = reverts->fence};
+    fencing_add_outer(reverts->fence, txn);
+    (void)remote_set_options(&fenced, txn);
+    return txn;
+}
+
+/* Skips the keys whose conditions have failed, or takes the next guard. False: neither helps. */
+static bool adapt(struct reverts *reverts,
+                  const struct attempt *attempt,
+                  const struct consens_answer *answer)
+{
+    if (answer->code == CONSENS_TOO_MANY && attempt->guard_count > 0) {
+        reverts->guard = CASCADE_REPORTED;
+        return true;
+    }
+    bool has_changed = false;
+    const uint32_t count = answer->code == CONSENS_PRECONDITION_FAILED
+                               ? attempt->write_count + attempt->guard_count
+                               : 0;
+    for (uint32_t i = 0; i < count && i < answer->result_count; i++) {
+        if (answer->results[i]->code != CONSENS_PRECONDITION_FAILED) {
+            continue;
+        }
+        if (i < attempt->write_count) {
+            attempt->writes[i]->action = REVERT_SKIP_CHANGED;
+        } else if (has_changed) {
+            break; // a guard also fails if all keys are gone
+        } else if (reverts->guard == CASCADE_NO_OWNERS) {
+            reverts->guard = CASCADE_EACH_KEY;
+        } else if (i - attempt->write_count < attempt->deletion_count) {
+            attempt->deletions[i - attempt->write_count]->action = REVERT_SKIP_OWNING;
+        }
+        has_changed = true;
+    }
+    return has_changed;
+}
+
+static void report_cascades(struct reverts *reverts, const struct consens_answer *answer)
+{
+    for (uint32_t i = 0; i < answer->result_count; i++) {
+        if (answer->results[i]->item_count > 0) {
+            const struct consens_item *owned = answer->results[i]->items[0];
+            reverts->has_cascaded = true;
+            console_clear_progress();
+            log_message("consens %s: \"%.1024s\" became an owner just before revision "
+                        "%llu deleted it, and its keys went with it, such as "
+                        "\"%.1024s\". See \"Undo a deletion\" in recovery.md",
+                        reverts->remote->command, (const char *)owned->owner,
+                        (unsigned long long)answer->revision, (const char *)owned->key);
+        }
+    }
+}
+
+/* Each further attempt has fewer keys or a later guard. */
+int reverts_write(struct reverts *reverts)
+{
+    struct attempt attempt = {0};
+    bool is_pending = true;
+    int code = CLI_OK;
+    while (is_pending && (code = reverts_skip_owners(reverts)) == CLI_OK) {
+        attempt.write_count =
+            select_items(reverts, REVERT_CREATE, REVERT_DELETE, attempt.writes);
+        attempt.deletion_count =
+            select_items(reverts, REVERT_DELETE, REVERT_DELETE, attempt.deletions);
+        if (attempt.write_count == 0) {
+            break;
+        }
+        consens_future_t *future = send_request(reverts, build_txn(reverts, &attempt));
+        const struct consens_answer *answer = consens_future_get(future);
+        is_pending = adapt(reverts, &attempt, answer);
+        if (!is_pending && (code = check_answer(reverts, answer)) == CLI_OK) {
+            reverts->revision = answer->revision;
+            report_cascades(reverts, answer);
+        }
+        consens_future_destroy(&future);
+    }
+    return code;
+}

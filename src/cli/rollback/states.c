@@ -1,0 +1,243 @@
+#include "cli/rollback/states.h"
+
+#include "base/digest.h"
+#include "base/log.h"
+#include "cli/console.h"
+#include "cli/keys/list.h"
+#include "fs/files.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { CHUNK_BYTES = 64 * 1024, WORD_BYTES = 8, PROGRESS_FILE = 2 };
+
+static const char *const NAMES[] = {"wanted.jsonl", "before.jsonl", "progress"};
+
+/* Reports errno. */
+static int fail(const struct states *states, const char *name)
+{
+    const int error = errno;
+    console_clear_progress();
+    log_message("consens %s: cannot use %s: %s%s", states->remote->command, name,
+                files_strerror(error).text,
+                states->remote->rollback.resume == NULL ? "; TMPDIR selects the directory"
+                                                        : "");
+    return CLI_IO_ERROR;
+}
+
+/* ---- reading ---- */
+
+/* A NULL source has no keys. */
+static int export_from(struct states *states, enum state_id id, struct remote *source)
+{
+    struct input *input = &states->readers[id].input;
+    FILE *file = input->file = output_open_temporary();
+    int code = file != NULL && source != NULL ? list_export(source, file) : CLI_OK;
+    if (file == NULL || fflush(file) != 0 || ferror(file) != 0) {
+        return fail(states, "a temporary file");
+    }
+    input->file_bytes = (uint64_t)ftello(file);
+    return fseek(file, 0, SEEK_SET) == 0 ? code : fail(states, "a temporary file");
+}
+
+int states_export(struct states *states, enum state_id id, const char *backup)
+{
+    struct remote source = *states->remote;
+    source.backup = backup;
+    return export_from(states, id, &source);
+}
+
+int states_export_past(struct states *states, enum state_id id, uint64_t revision)
+{
+    struct remote source = *states->remote;
+    char number[24];
+    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)revision);
+    source.values[OPTION_REVISION] = number;
+    return export_from(states, id, revision > 0 ? &source : NULL);
+}
+
+static bool read_next(struct export_reader *reader, struct error *out_error)
+{
+    reader->input.name = "an export";
+    reader->file.input = &reader->input;
+    reader->fields.keeps_leases = true;
+    reader->next = (struct import_key){0};
+    reader->has_next = true;
+    enum import_found found = import_file_take(&reader->file, out_error);
+    if (found == IMPORT_UNREADABLE) {
+        return error_set(out_error, "%s", files_strerror(reader->input.error).text);
+    }
+    return found == IMPORT_END ||
+           (found == IMPORT_OBJECT &&
+            import_fields_read(&reader->fields, &reader->file, &reader->next, out_error));
+}
+
+int states_take(struct states *states, struct import_key out_keys[STATE_COUNT])
+{
+    const int count =
+        states->readers[STATE_NOW].input.file != NULL ? STATE_COUNT : STATE_NOW;
+    struct cs_view least = {0};
+    struct error error;
+    for (int id = 0; id < count; id++) {
+        struct export_reader *reader = &states->readers[id];
+        if (!reader->has_next && !read_next(reader, &error)) {
+            log_message("consens %s: cannot read an export: %s", states->remote->command,
+                        error.text);
+            return CLI_IO_ERROR;
+        }
+        const struct cs_view key = reader->next.key;
+        if (key.bytes > 0 && (least.bytes == 0 || view_compare(key, least) < 0)) {
+            least = key;
+        }
+    }
+    for (int id = 0; id < count; id++) {
+        struct export_reader *reader = &states->readers[id];
+        reader->has_next = view_compare(reader->next.key, least) != 0;
+        out_keys[id] = reader->has_next ? (struct import_key){0} : reader->next;
+    }
+    out_keys[STATE_NOW] = out_keys[count - 1];
+    return least.bytes > 0 ? CLI_CONTINUE : CLI_OK;
+}
+
+uint64_t states_percent_taken(const struct states *states)
+{
+    const struct input *wanted = &states->readers[STATE_WANTED].input;
+    const struct input *before = &states->readers[STATE_BEFORE].input;
+    return 100 * (wanted->taken_bytes + before->taken_bytes) /
+           (wanted->file_bytes + before->file_bytes + 1);
+}
+
+/* ---- the directory ---- */
+
+static FILE *open_saved(const struct states *states, const char *name, const char *mode)
+{
+    char path[2 * OUTPUT_PATH_BYTES];
+    (void)snprintf(path, sizeof path, "%s/%s", states->directory, name);
+    return fopen(path, mode);
+}
+
+static bool sync_file(FILE *file)
+{
+    return fflush(file) == 0 && ferror(file) == 0 && fsync(fileno(file)) == 0;
+}
+
+static bool sync_and_close(FILE *file)
+{
+    const bool is_synced = file != NULL && sync_file(file);
+    return file != NULL && fclose(file) == 0 && is_synced;
+}
+
+static uint64_t digest_range(const struct remote *remote)
+{
+    const char *prefix = remote->arguments.values[0];
+    const struct cs_view end = view_of_text(remote->values[OPTION_END]);
+    return digest_64(end.data, end.bytes, digest_64(prefix, strlen(prefix), 0));
+}
+
+/* Measures the file, and adds it to the digest and to `copy`, if any. Its position stays. */
+static bool digest_file(struct input *input, uint64_t *digest, FILE *copy)
+{
+    uint8_t chunk[CHUNK_BYTES];
+    ssize_t bytes = 0;
+    input->file_bytes = 0;
+    while ((bytes = pread(fileno(input->file), chunk, sizeof chunk,
+                          (off_t)input->file_bytes)) > 0 &&
+           (copy == NULL || fwrite(chunk, (size_t)bytes, 1, copy) == 1)) {
+        *digest = digest_64(chunk, (size_t)bytes, *digest);
+        input->file_bytes += (uint64_t)bytes;
+    }
+    *digest += 1; // an empty file also has a place
+    return bytes == 0;
+}
+
+/* Reports errno, and frees the space, which a node on this disk may need. */
+static int fail_saving(struct states *states)
+{
+    const int code = fail(states, states->directory);
+    char path[2 * OUTPUT_PATH_BYTES];
+    (void)sync_and_close(states->progress);
+    states->progress = NULL;
+    for (int i = 0; i <= PROGRESS_FILE; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", states->directory, NAMES[i]);
+        (void)unlink(path);
+    }
+    (void)rmdir(states->directory);
+    return code;
+}
+
+int states_save(struct states *states)
+{
+    char variable[ENVIRONMENT_TEXT_BYTES];
+    const char *parent = environment_read("TMPDIR", variable);
+    uint64_t digest = digest_range(states->remote);
+    uint8_t words[2 * WORD_BYTES] = {0};
+    (void)snprintf(states->directory, sizeof states->directory,
+                   "%.4000s/consens-rollback-XXXXXX",
+                   parent != NULL ? parent : "/var/tmp");
+    (void)umask(S_IRWXG | S_IRWXO);
+    bool is_saved = mkdtemp(states->directory) != NULL;
+    for (int id = 0; id < STATE_NOW && is_saved; id++) {
+        FILE *copy = open_saved(states, NAMES[id], "wxe");
+        is_saved = copy != NULL && digest_file(&states->readers[id].input, &digest, copy);
+        is_saved = sync_and_close(copy) && is_saved;
+    }
+    store_u64(words, digest);
+    states->progress = is_saved ? open_saved(states, NAMES[PROGRESS_FILE], "wxe") : NULL;
+    is_saved = states->progress != NULL &&
+               fwrite(words, sizeof words, 1, states->progress) == 1 &&
+               sync_file(states->progress) &&
+               sync_and_close(open_saved(states, ".", "re"));
+    return is_saved ? CLI_OK : fail_saving(states);
+}
+
+int states_load(struct states *states, const char *directory)
+{
+    uint64_t digest = digest_range(states->remote);
+    uint8_t words[2 * WORD_BYTES];
+    (void)snprintf(states->directory, sizeof states->directory, "%s", directory);
+    for (int id = 0; id < STATE_NOW; id++) {
+        struct input *input = &states->readers[id].input;
+        input->file = open_saved(states, NAMES[id], "re");
+        if (input->file == NULL || !digest_file(input, &digest, NULL)) {
+            return fail(states, directory);
+        }
+    }
+    states->progress = open_saved(states, NAMES[PROGRESS_FILE], "r+e");
+    if (states->progress == NULL) {
+        return fail(states, directory);
+    }
+    if (fread(words, sizeof words, 1, states->progress) != 1 ||
+        load_u64(words) != digest) {
+        log_message("consens rollback: the files in %s have changed, or were saved for "
+                    "another prefix or --end. Nothing was written",
+                    directory);
+        return CLI_USAGE;
+    }
+    states->done_count = load_u64(words + WORD_BYTES);
+    return CLI_OK;
+}
+
+int states_note_progress(struct states *states, uint64_t done_count)
+{
+    FILE *file = states->progress;
+    uint8_t word[WORD_BYTES];
+    store_u64(word, done_count);
+    const bool is_noted = file == NULL || done_count <= states->done_count ||
+                          (fseek(file, WORD_BYTES, SEEK_SET) == 0 &&
+                           fwrite(word, sizeof word, 1, file) == 1 && sync_file(file));
+    return is_noted ? CLI_OK : fail(states, states->directory);
+}
+
+void states_fini(struct states *states)
+{
+    for (int id = 0; id < STATE_COUNT; id++) {
+        input_close(&states->readers[id].input);
+        import_fields_fini(&states->readers[id].fields);
+        buffer_fini(&states->readers[id].file.packed);
+    }
+    if (states->progress != NULL) {
+        (void)fclose(states->progress);
+    }
+}

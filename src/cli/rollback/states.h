@@ -1,0 +1,56 @@
+/*
+ * states.h - the exports that `rollback` and `undo` compare. They are files in key order, so they
+ * may be larger than memory, and have no name until they are saved in a private directory:
+ *
+ *   wanted.jsonl   the state to go back to
+ *   before.jsonl   the state that it replaces
+ *   progress       two little-endian u64: a digest of the range and both files, and `done_count`
+ *
+ * Functions that return an int return CLI_OK, or the exit code of a printed error.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_ROLLBACK_STATES_H
+#define CONSENS_CLI_ROLLBACK_STATES_H
+
+#include "cli/import/import_fields.h"
+#include "cli/output.h"
+
+// The first two are saved. Without STATE_NOW, STATE_BEFORE is the current state.
+enum state_id { STATE_WANTED, STATE_BEFORE, STATE_NOW, STATE_COUNT };
+
+struct export_reader {
+    struct input input;
+    struct import_file file;
+    struct import_fields fields;
+    struct import_key next; // its key is empty at the end
+    bool has_next;
+};
+
+struct states { // zero at first, except for `remote`
+    const struct remote
+        *remote; // the cluster and the range, without a revision or a backup
+    struct export_reader readers[STATE_COUNT];
+    char directory[OUTPUT_PATH_BYTES];
+    FILE *progress;      // NULL: they are not saved
+    uint64_t done_count; // keys of the first two states that earlier runs have passed
+};
+
+/* Exports the backup, or else the current state. */
+int states_export(struct states *states, enum state_id id, const char *backup);
+/* Revision 0 has no keys. */
+int states_export_past(struct states *states, enum state_id id, uint64_t revision);
+/* Opens saved states, unless they have changed or are those of another range. */
+int states_load(struct states *states, const char *directory);
+
+/* Returns CLI_CONTINUE and the next key as each state has it: all zero if it is missing there. The
+ * views are valid until the next call. CLI_OK: no key is left. */
+int states_take(struct states *states, struct import_key out_keys[STATE_COUNT]);
+uint64_t states_percent_taken(const struct states *states);
+
+/* Both are durable on return. The second does nothing unless the states are saved. */
+int states_save(struct states *states);
+int states_note_progress(struct states *states, uint64_t done_count);
+void states_fini(struct states *states);
+
+#endif
