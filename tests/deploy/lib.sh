@@ -26,6 +26,9 @@ must() { # WHAT, COMMANDS: leaves their output in $output, or ends the test
 block() { tests/tools/block.sh "$@" || echo false; }
 follow() { must "$1: the block with $2" "${before:-}"$'\n'"$(block "$1" "$2")"$'\n'"${3:-}"; } # PAGE, TEXT, FURTHER COMMANDS
 
+# Otherwise the result would depend on the time of day.
+disable_timer() { must 'the daily backup is disabled' 'systemctl disable --now consens-backup.timer'; }
+
 is_unharmed() {
     is 'the kernel has killed nothing, and no unit has failed' 'oom_kill 0' \
         "$(inside 'grep oom_kill /proc/vmstat; systemctl --failed --no-legend')"

@@ -22,6 +22,7 @@ journal() { inside "journalctl --sync; journalctl -o cat -t consens -p $1"; }
 
 must 'the packages install as README says' "$(grep -oP 'make deb && sudo \K[^\x60]+' README.md || echo false) -y"
 must 'the node listens when apt returns' 'curl -f localhost:3000/-/live; consens ready --wait 1m'
+disable_timer
 is 'only on loopback' 127.0.0.1 "$(inside 'ss -Hltn' | awk '{ print $4 }' | cut -d: -f1 | sort -u)"
 is 'as its own user, in the sandbox' 'consens 0000000000000000 1 2' \
     "$(inside "stat -c %U /proc/$PID; grep -E '^(CapBnd|NoNewPrivs|Seccomp):' /proc/$PID/status" | cut -f 2 | xargs)"
@@ -68,6 +69,7 @@ like 'which says where the data is' 'data in /var/lib/consens is kept' "$output"
 is 'data and backups are untouched' "$kept" "$(data)"
 is 'nothing else is left' '' "$(inside 'find /etc /usr -name "*consens*"')"
 must 'the package is installed again' "$INSTALL"
+disable_timer
 serves 'and serves the same data'
 
 # ---- a secure cluster of one machine

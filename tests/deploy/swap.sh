@@ -29,6 +29,7 @@ must 'etcd is installed' "dpkg -i etcd-server_*.deb; systemctl stop etcd; rm -r 
     install -D -o etcd -m 600 pki/key /etc/etcd/key; cp pki/cert /var/lib/etcd; $(others etcd); systemctl start etcd"
 serves 'and serves'
 must 'consens is installed' "$INSTALL; $(grep -om 1 'systemctl disable --now consens' $manual)"
+disable_timer
 must 'the first member is swapped' "install -D -m 644 -t /etc/systemd/system/etcd.service.d override.conf; systemctl daemon-reload
     $(grep -om 1 'systemctl restart --no-block etcd' $manual); soon journalctl -u etcd -g etcd_imported"
 # If etcd hangs in its stop, systemd kills it and keeps the unit's name.

@@ -29,7 +29,10 @@ must 'the package is installed anew' "dpkg -P consens; $INSTALL"
 is 'the timer runs' 'active enabled' "$(timer)"
 must 'the package is upgraded' "$INSTALL; consens ready --wait 1m; consens put a 1"
 is 'it still runs' 'active enabled' "$(timer)"
-saves 'the next day has a backup of the single node' 1 'date -s "tomorrow 05:00"; soon journalctl -u consens-backup -g Finished'
+# systemd draws the random delay anew whenever the clock is set.
+saves 'the next day has a backup of the single node' 1 'printf "[Timer]\nRandomizedDelaySec=0\n" |
+    install -D -m 644 /dev/stdin /run/systemd/system/consens-backup.timer.d/now.conf; systemctl daemon-reload
+    date -s "tomorrow 04:14:55"; SECONDS=0; soon journalctl -u consens-backup -g Finished'
 must 'with the node stopped, a run fails' "systemctl stop consens; ! { $RUN; }"
 is 'and starts no node' inactive "$(inside 'systemctl is-active consens')"
 
