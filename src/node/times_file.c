@@ -41,7 +41,8 @@ void times_file_load(struct engine *engine)
 void times_file_save(struct engine *engine)
 {
     if (engine->service == NULL || engine->exit_code != ENGINE_EXIT_OK ||
-        service_timeline(engine->service)->last.confirmed_ms == 0) {
+        service_timeline(engine->service)->last.wall_ms == 0 ||
+        service_timeline(engine->service)->spans.bytes == 0) {
         return;
     }
     struct cs_buffer content = {0};

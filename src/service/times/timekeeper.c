@@ -1,9 +1,10 @@
 #include "service/times/timekeeper.h"
 
+#include "base/extremes.h"
 #include "base/timestamp.h"
 #include "kv/history/history.h"
 
-enum { CONFIRM_MS = TIMELINE_LAG_MS / 4 };
+enum { CONFIRM_MS = 600 }; // above two idle rounds of the default heartbeat
 
 uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
 {
@@ -11,7 +12,8 @@ uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
         replica_view(keeper->barrier->replica)->leader_seat == NO_SEAT) {
         return UINT64_MAX;
     }
-    return keeper->asked_ms + (keeper->barrier_id != 0 ? TIMELINE_LAG_MS : CONFIRM_MS);
+    return larger(keeper->fresh_ms + CONFIRM_MS,
+                  keeper->barrier_id != 0 ? keeper->asked_ms + TIMELINE_LAG_MS : 0);
 }
 
 void timekeeper_sample(struct timekeeper *keeper)
@@ -22,20 +24,27 @@ void timekeeper_sample(struct timekeeper *keeper)
     if (keeper->barrier_id != 0 &&
         barrier_has_passed(keeper->barrier, keeper->barrier_id)) {
         keeper->barrier_id = 0;
-        keeper->confirmed_ms = keeper->asked_wall_ms;
+        keeper->fresh_ms = larger(keeper->fresh_ms, keeper->asked_ms);
     }
     const struct replica *replica = keeper->barrier->replica;
-    const struct timeline_sample sample = {
-        .wall_ms = keeper->wall_us() / 1000,
-        .steady_ms = replica_now_ms(replica),
-        .revision = kv_revision(replica_state(replica)),
-        .confirmed_ms = keeper->confirmed_ms,
-        .oldest_revision = kv_history(replica_state(replica))->floor};
+    struct timeline_sample sample = {.wall_ms = keeper->wall_us() / 1000,
+                                     .steady_ms = replica_now_ms(replica),
+                                     .revision = kv_revision(replica_state(replica)),
+                                     .oldest_revision =
+                                         kv_history(replica_state(replica))->floor};
+    const uint64_t now_ms = sample.steady_ms;
+    keeper->fresh_ms =
+        larger(keeper->fresh_ms, now_ms - smaller(replica_lag_ms(replica), now_ms));
+    if (timeline_is_jump(&keeper->timeline, &sample)) {
+        keeper->jumped_ms = now_ms; // the machine may have been suspended
+    }
+    if (keeper->fresh_ms > keeper->jumped_ms) {
+        sample.confirmed_ms = sample.wall_ms - (now_ms - keeper->fresh_ms);
+    }
     timeline_add(&keeper->timeline, &sample);
     if (sample.steady_ms >= timekeeper_next_ms(keeper)) {
         keeper->barrier_id = barrier_want(keeper->barrier);
         keeper->asked_ms = sample.steady_ms;
-        keeper->asked_wall_ms = sample.wall_ms;
     }
 }
 

@@ -1,8 +1,8 @@
 /*
  * timekeeper.h - feeds the timeline, and resolves the time that a read names.
  *
- * Only a read barrier proves that the node is caught up: after a freeze or a partition, delayed
- * heartbeats make an old state look fresh.
+ * The heartbeats' rounds prove that the node is caught up. Only where they are too rare does it ask
+ * for read barriers, because those end the long rounds of an idle cluster.
  *
  * Thread: engine only.
  */
@@ -16,10 +16,10 @@ struct timekeeper {
     struct barrier *barrier;
     uint64_t (*wall_us)(void); // NULL: it records nothing
     struct timeline timeline;
-    uint64_t barrier_id;    // that it waits for; 0: none
-    uint64_t asked_ms;      // when it asked for the last barrier
-    uint64_t asked_wall_ms; // likewise
-    uint64_t confirmed_ms;  // asked_wall_ms of the last barrier that has passed
+    uint64_t barrier_id; // that it waits for; 0: none
+    uint64_t asked_ms;   // when it asked for the last barrier
+    uint64_t fresh_ms; // the state has all writes that were acknowledged before this time
+    uint64_t jumped_ms; // when the wall clock last jumped ahead
 };
 
 /* Takes a sample, and asks for a barrier if one is due. Call it in each turn. */

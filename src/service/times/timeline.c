@@ -84,14 +84,20 @@ static bool is_current(const struct timeline_sample *sample, uint64_t wall_ms)
            wall_ms - sample->confirmed_ms <= TIMELINE_LAG_MS;
 }
 
+bool timeline_is_jump(const struct timeline *timeline,
+                      const struct timeline_sample *sample)
+{
+    const struct timeline_sample *last = &timeline->last;
+    const uint64_t expected_ms = last->wall_ms + sample->steady_ms - last->steady_ms;
+    return last->wall_ms != 0 && sample->wall_ms > expected_ms + TIMELINE_LAG_MS;
+}
+
 void timeline_add(struct timeline *timeline, const struct timeline_sample *sample)
 {
     const struct timeline_sample *last = &timeline->last;
     const uint32_t now_s = (uint32_t)(sample->wall_ms / 1000);
     const uint32_t last_s = (uint32_t)(last->wall_ms / 1000);
-    const uint64_t expected_ms = last->wall_ms + sample->steady_ms - last->steady_ms;
-    if (last->wall_ms == 0 || now_s < last_s ||
-        sample->wall_ms > expected_ms + TIMELINE_LAG_MS) {
+    if (last->wall_ms == 0 || now_s < last_s || timeline_is_jump(timeline, sample)) {
         begin_run(timeline, now_s);
     } else if (now_s > last_s && is_current(last, sample->wall_ms)) {
         // The new sample's revision may have been applied after the second began.

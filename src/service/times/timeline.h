@@ -64,6 +64,9 @@ struct timeline_match {
 };
 
 void timeline_fini(struct timeline *timeline);
+/* True if the wall clock has outrun the monotonic one since the last sample. */
+bool timeline_is_jump(const struct timeline *timeline,
+                      const struct timeline_sample *sample);
 /* Call it several times a second; a longer pause leaves a gap. */
 void timeline_add(struct timeline *timeline, const struct timeline_sample *sample);
 struct timeline_match timeline_find_revision(const struct timeline *timeline,

@@ -28,3 +28,14 @@ on 0 put app/color green --quiet
 until_true 30 is_ambiguous "$red"
 is 'a repeated time is ambiguous' 0 $?
 is '... but not an earlier one' blue "$(at "$blue")"
+
+kill_nine 0
+start 0 CONSENS_HEARTBEAT=2s CONSENS_DATA="$work/rare"
+until_true 60 all_ready
+on 0 put app/color pink --quiet
+has_three_seconds() {
+    local age
+    for age in 0 1 2; do [ "$(at "$(utc $((EPOCHSECONDS - age)))")" = pink ] || return 1; done
+}
+until_true 30 has_three_seconds
+is 'rare heartbeats leave no gaps' 0 $?

@@ -31,7 +31,7 @@ until_true 30 all_ready
 is 'a crash loses the times and the history' '410 410' \
     "$(code "$(url 0)/app/color?at=$green") $(code "$(url 0)/app/color?revision=1")"
 like '... so the command also reads from another node' '^0: .*"blue"' "$(outcome on 0 export --at "$blue")"
-like 'history says where it ends' '^0: 3.*green .*begins at revision 3$' "$(outcome on 0 history app/color)"
+like 'history says where it ends' '^0: 3.*green .*begins at revision 3$' "$(CONSENS_DISCOVERY=off outcome on 0 history app/color)"
 
 leader=$(find_leader)
 followers=("${pids[(leader + 1) % 3]}" "${pids[(leader + 2) % 3]}")

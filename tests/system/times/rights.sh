@@ -5,11 +5,11 @@
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
 root() { "$consens" "$@" --config consens.cfg; }
-reader() { root "$@" --token-file token; }
+reader() { root "$@" --token-file reader.token; }
 reads_now() { [ "$(reader get app/color --at 0s 2>err)" = blue ]; }
 secure_init 1
 start_all
-root token add reader --read app/ --timeout 30s >token
+root token add reader --read app/ --timeout 30s >reader.token
 root put secret 1 --quiet
 root put app/color blue --quiet
 until_true 30 reads_now
