@@ -188,10 +188,11 @@ _Static_assert(LIMIT_MESSAGE_BYTES >= LIMIT_ENTRY_BYTES, "one entry fits one mes
 _Static_assert(LIMIT_CLIENT_MESSAGE_BYTES >= 2 * LIMIT_COMMAND_BYTES,
                "a large value can share a batch");
 
-#define LIMIT_RETENTION_MS ((uint64_t)3650 * 86400 * 1000) // of the history
-#define LIMIT_ONCE_MS      ((uint64_t)300 * 1000) // retention of idempotency keys
-#define LIMIT_TTL_MS       ((uint64_t)366 * 24 * 3600 * 1000) // maximum TTL of a key: one year
+#define LIMIT_ONCE_MS ((uint64_t)300 * 1000)             // retention of idempotency keys
+#define LIMIT_TTL_MS  ((uint64_t)366 * 24 * 3600 * 1000) // maximum TTL of a key: one year
 #define LIMIT_LEASE_MS                                                                   \
     ((uint64_t)9000000000 * 1000) // TTL of a lease of etcd's API, as there
+
+#define LIMIT_RETENTION_MS ((uint64_t)3650 * 86400 * 1000) // of the history
 
 #endif
