@@ -333,7 +333,7 @@ def warm_free_memory() -> None:
 
 
 def history(bench: Bench) -> None:
-    """Each ratio is that of two adjacent turns. Small values give the history the most changes to manage."""
+    """Both nodes get their load at once: on a busy machine, even adjacent turns differ several times over."""
     workloads = {"batched": replace(BATCHED_PUT, keys=100_000), "http": replace(HTTP_PUT, keys=100_000)}
     with Consens(bench.builds[OURS], 1, False, **LONG_HISTORY) as full, Consens(bench.builds[OURS], 1) as default:
         nodes = {"full": full, "default": default}
@@ -341,12 +341,13 @@ def history(bench: Bench) -> None:
             preload(node, workloads["batched"])
         fill(full, workloads["batched"])
         for row, workload in workloads.items():
-            turns: dict[str, list[Outcome]] = {system: [] for system in nodes}
-            for system in bench.interleave(*nodes):
-                turns[system].append(generate(nodes[system], workload, bench.slice_seconds))
-                bench.record(f"history_{row}", system, turns[system][-1])
-            for long, short in zip(turns["full"], turns["default"]):
-                bench.add(f"history_{row}", "full", ratio=long.rate / short.rate)
+            for _ in range(bench.runs * SLICES):
+                with ThreadPoolExecutor() as pool:
+                    turns = {system: pool.submit(generate, node, workload, bench.slice_seconds)
+                             for system, node in nodes.items()}
+                for system, turn in turns.items():
+                    bench.record(f"history_{row}", system, turn.result())
+                bench.add(f"history_{row}", "full", ratio=turns["full"].result().rate / turns["default"].result().rate)
         for system, node in nodes.items():
             bench.add("history", system, **measure_restart(node))
 
