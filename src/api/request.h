@@ -88,6 +88,9 @@ struct command {
     bool is_patient; // it blocks until its conditions hold: `once` stores no failure
 };
 
+// The amount of a `permit` by which etcd's API reports that it has sent a whole backup.
+enum { PERMIT_BACKUP_SENT = 2 };
+
 enum request_consistency { REQUEST_LINEARIZABLE = 0, REQUEST_LOCAL = 1 };
 
 struct past {           // the revision that a read shows; all 0: the current one

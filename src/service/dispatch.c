@@ -99,6 +99,11 @@ static void serve_local(struct service *service,
         .writes_pending = replica_count_pending(service->replica),
         .writes_failed = service->responder.failed_write_count,
     };
+    if (request->command.op.number == OP_PERMIT &&
+        request->command.op.amount == PERMIT_BACKUP_SENT &&
+        (user == NULL || user->is_admin)) {
+        peer_reports_note_backup(&service->peer_reports);
+    }
     struct cs_buffer text = {0};
     enum cs_status status = CS_OK;
     if (request->command.op.number == OP_METRICS && request->is_etcd) {

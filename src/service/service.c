@@ -124,12 +124,13 @@ static bool snapshot_read(void *context,
                           uint64_t revision)
 {
     struct service *service = context;
-    bool is_taken = backups_take_part(&service->backups, request_id, part, revision);
-    if (is_taken && part->data.bytes > 0 &&
+    const struct waiter *waiter = waiters_find(&service->responder.waiters, request_id);
+    // etcd's Snapshot call reports its own backups, with PERMIT_BACKUP_SENT.
+    if (waiter != NULL && !waiter->identity.is_etcd && part->data.bytes > 0 &&
         part->offset + part->data.bytes == part->bytes) {
         peer_reports_note_backup(&service->peer_reports);
     }
-    return is_taken;
+    return backups_take_part(&service->backups, request_id, part, revision);
 }
 
 static void change_judged(void *context, const struct paxos_change *change)

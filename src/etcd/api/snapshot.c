@@ -97,6 +97,10 @@ static void advance(struct etcd_call *call, void *context)
     }
     enum feed_state state = feed_state(transfer->feed);
     if (state == FEED_DONE) {
+        // The feed has read the file itself, so the engine cannot know that all of it was sent.
+        struct request sent = {
+            .command.op = {.number = OP_PERMIT, .amount = PERMIT_BACKUP_SENT}};
+        call_tell(call, &sent);
         call_end(call, FAILURE_NONE);
     } else if (state == FEED_UNREADABLE && transfer->attempt_count < ATTEMPTS_MAX) {
         close_feed(call);
