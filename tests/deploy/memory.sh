@@ -11,6 +11,7 @@ budget_mib() { inside 'curl -s localhost:3000/-/status' | jq '.memory.budget_byt
 must 'the service gets MemoryMax' 'dpkg -i build/deb/consens_*.deb
     systemctl set-property consens MemoryMax=512M; systemctl restart consens; consens ready --wait 1m'
 is 'which is its budget' 512 "$(budget_mib)"
+disable_timer
 must 'it warns of a lower MemoryHigh' 'systemctl set-property consens MemoryHigh=256M
     soon journalctl -u consens -p warning -g memory_limit_lowered; systemctl restart consens; consens ready --wait 1m'
 is 'which is its next budget' 256 "$(budget_mib)"

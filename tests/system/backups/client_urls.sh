@@ -16,6 +16,7 @@ etcd_cluster 3
 head -c 1000000 /dev/urandom >value
 for i in {1..30}; do insist "$(url 0)/k$i" -XPUT --data-binary @value >out; done
 like 'a file of many parts arrives' 'keys: 30$' "$(save --endpoints "$(at 1)")"
+like 'and counts as a backup in the status' '"backup_age_ms":[0-9]' "$(body_of 1 /-/status)"
 put_until 0 last write >out
 like 'CONSENS_ENDPOINTS names the URL too, and the last write is there' 'keys: 31$' "$(CONSENS_ENDPOINTS=$(at 1) save)"
 like 'a native URL works whatever the variables of etcdctl say' 'keys: 31$' "$(ETCDCTL_CERT=none ETCDCTL_USER=x save --endpoints "$(url 0)")"
