@@ -1,5 +1,6 @@
 /* dispatch.c - the way of a new request: postponed, checked, and passed on by its kind. */
 #include "base/text.h"
+#include "paxos/member.h"
 #include "service/members/obstacles.h"
 #include "service/pending/cluster.h"
 #include "service/reports/etcd_metrics.h"
@@ -46,6 +47,10 @@ void dispatch_report_to_peers(struct service *service)
     (void)collect_warnings(service, &warnings);
     peer_reports_send(&service->peer_reports, view_of_buffer(&warnings));
     buffer_fini(&warnings);
+    struct overview overview;
+    overview_take(&service->peer_reports, (struct cs_view){0}, true, &overview);
+    service->reads.times.is_out_of_sync =
+        mask_has(overview.out_of_sync, replica_settings_of(service->replica)->core.seat);
 }
 
 void service_blame(const struct service *service,

@@ -56,7 +56,7 @@ struct service {
 
 /* ---- dispatch.c ---- */
 
-/* Collects the warnings for peer_reports_send(). */
+/* Collects the warnings for peer_reports_send(), and checks the clock against the peers'. */
 void dispatch_report_to_peers(struct service *service);
 /* End of a turn: serves or refuses the postponed requests that need not wait any longer. */
 void dispatch_serve_postponed(struct service *service, uint64_t now_ms);

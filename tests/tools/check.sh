@@ -78,7 +78,8 @@ tier_check_release() {
     step sim counts "${make[@]}" SEEDS=3000 sim
     step sim-starts counts build/release/sim --starts --seeds 1000
     step client-sim counts build/release/tests/unit/test_client_simulation 1 2000
-    step system-slow counts "${make[@]}" system-slow
+    step system-slow counts "${make[@]}" 'EXCEPT=advice/*' system-slow
+    step advice counts "${make[@]}" 'ONLY=advice/*' system-slow
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
     step judge counts env REQUESTS=50000 bash tests/system/94_etcd_judge.sh

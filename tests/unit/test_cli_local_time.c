@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-enum { NOW_S = 1767655800 }; // 2026-01-05T23:30:00Z, which is January 6 in Berlin
+enum { NOW_S = 1767655800 };        // 2026-01-05T23:30:00Z, which is January 6 in Berlin
 #define BERLIN "CET-1CEST,88,298/3" // with the days of 2025
 
 /* Expects the time as it is reported, or a part of the error. */

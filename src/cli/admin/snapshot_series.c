@@ -130,9 +130,27 @@ uint64_t series_count_keys(struct snapshot_reader *reader)
     return totals[KV_TOTAL_ITEMS];
 }
 
-/* False also for a link, and for a file whose header or index cannot be read. Clears
- * *needs_keys if it is true, and the backup has keys. */
-static bool is_of_cluster(const char *path, struct paxos_id cluster_id, bool *needs_keys)
+// Clients soon put locks and leases into an emptied store, so those rank below other keys.
+enum contents { NO_KEYS, EXPIRING_KEYS, LASTING_KEYS };
+
+static enum contents find_contents(struct snapshot_reader *reader)
+{
+    struct state_record record = {0};
+    for (uint64_t i = 0; i < reader->head.chunk_count; i++) {
+        struct cs_view records = snapshot_reader_chunk(reader, i);
+        while (state_record_take(&records, &record)) {
+            if (record.type == KV_RECORD_ITEM) {
+                return LASTING_KEYS;
+            }
+        }
+    }
+    return series_count_keys(reader) > 0 ? EXPIRING_KEYS : NO_KEYS;
+}
+
+/* False also for a link, and for a file whose header or index cannot be read. Otherwise raises
+ * *best to the backup's contents. */
+static bool
+is_of_cluster(const char *path, struct paxos_id cluster_id, enum contents *best)
 {
     struct stat status;
     if (lstat(path, &status) != 0 || !S_ISREG(status.st_mode)) {
@@ -143,7 +161,9 @@ static bool is_of_cluster(const char *path, struct paxos_id cluster_id, bool *ne
     snapshot_file_init(&file, path);
     bool is_ours = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK &&
                    field_same_id(reader.head.cluster_id, cluster_id);
-    *needs_keys = *needs_keys && !(is_ours && series_count_keys(&reader) > 0);
+    enum contents own =
+        is_ours && *best < LASTING_KEYS ? find_contents(&reader) : NO_KEYS;
+    *best = own > *best ? own : *best;
     snapshot_reader_close(&reader);
     return is_ours;
 }
@@ -159,20 +179,20 @@ bool series_rotate(const struct series *series,
     }
     bool is_done = true;
     uint64_t kept_count = 1; // the new one, even if the clock has gone back
-    bool needs_keys = series->keeps_nonempty;
-    (void)is_of_cluster(series->path, cluster_id, &needs_keys);
+    enum contents best = series->keeps_nonempty ? NO_KEYS : LASTING_KEYS;
+    (void)is_of_cluster(series->path, cluster_id, &best);
     for (int i = 0; i < count; i++) {
         char path[OUTPUT_PATH_BYTES + sizeof entries[i]->d_name];
         (void)snprintf(path, sizeof path, "%s/%s", series->directory, entries[i]->d_name);
         free(entries[i]);
-        bool needed_keys = needs_keys;
-        if (strcmp(path, series->path) == 0 ||
-            !is_of_cluster(path, cluster_id, &needs_keys) ||
+        const enum contents best_newer = best;
+        if (strcmp(path, series->path) == 0 || !is_of_cluster(path, cluster_id, &best) ||
             kept_count++ < series->keep_count) {
             continue;
         }
-        if (needed_keys && !needs_keys) {
-            (void)printf("kept %s, the newest backup with keys\n", path);
+        if (best > best_newer) {
+            (void)printf("kept %s, the newest backup with keys%s\n", path,
+                         best_newer == EXPIRING_KEYS ? " that do not expire" : "");
         } else if (unlink(path) == 0) {
             (void)printf("deleted %s\n", path);
         } else if (errno != ENOENT) {

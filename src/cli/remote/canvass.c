@@ -60,6 +60,11 @@ static uint64_t probe(consens_client_t *client, struct target *target)
     return is_valid ? report.cluster : 0;
 }
 
+uint64_t canvass_identify(consens_client_t *client)
+{
+    return probe(client, NULL);
+}
+
 /* An advertised address may lead to another cluster, whose revisions mean nothing here. */
 static consens_client_t *reach(struct canvass *canvass, uint32_t index)
 {
@@ -67,7 +72,7 @@ static consens_client_t *reach(struct canvass *canvass, uint32_t index)
     if ((canvass->tried_mask >> index & 1u) == 0) {
         canvass->tried_mask |= 1u << index;
         *client = target_connect(&canvass->target, 1u << index);
-        if (*client != NULL && probe(*client, NULL) != canvass->cluster) {
+        if (*client != NULL && canvass_identify(*client) != canvass->cluster) {
             consens_client_destroy(client);
         }
     }

@@ -17,6 +17,9 @@ struct canvass {
     consens_client_t *clients[CONSENS_ENDPOINTS_MAX]; // NULL: not tried, or of no use
 };
 
+/* A number that identifies the client's cluster; 0: no node has told it. */
+uint64_t canvass_identify(consens_client_t *client);
+
 /* Returns an exit code. Call canvass_close() in any case. */
 int canvass_open(const struct remote *remote, struct canvass *out);
 void canvass_close(struct canvass *canvass);

@@ -41,8 +41,10 @@ static void print_option(const char *name, const char *value)
 }
 
 /* Variables become options, because they may have been set for one command only. */
-static void
-print_command(const struct remote *remote, const char *command, const char *argument)
+static void print_command(const struct remote *remote,
+                          const char *command,
+                          const char *argument,
+                          const char *fence)
 {
     const char *prefix = remote->arguments.values[0];
     struct sources sources = {0};
@@ -55,6 +57,7 @@ print_command(const struct remote *remote, const char *command, const char *argu
         print_word(prefix);
     }
     print_option("--end", remote->values[OPTION_END]);
+    print_option("--fence", fence);
     print_option("--endpoints", sources.endpoints);
     print_option("--config", sources.config);
     if (sources.secret != NULL && access(sources.secret, F_OK) == 0) {
@@ -72,12 +75,14 @@ void hints_print_undo(const struct remote *remote, uint64_t revision)
 {
     char number[24];
     (void)snprintf(number, sizeof number, "%llu", (unsigned long long)revision);
-    print_command(remote, "undo", number);
+    print_command(remote, "undo", number, NULL);
 }
 
-void hints_print_resume(const struct remote *remote, const char *directory)
+void hints_print_resume(const struct remote *remote,
+                        const char *directory,
+                        const char *fence)
 {
-    print_command(remote, "rollback --resume", directory);
+    print_command(remote, "rollback --resume", directory, fence);
 }
 
 consens_future_t *hints_try_revision(const struct remote *remote,

@@ -10,7 +10,9 @@
 
 /* These print to stderr, with the cluster and the keys of `remote`, but no token or password. */
 void hints_print_undo(const struct remote *remote, uint64_t revision);
-void hints_print_resume(const struct remote *remote, const char *directory);
+void hints_print_resume(const struct remote *remote,
+                        const char *directory,
+                        const char *fence);
 /* Tells a terminal whether, and how, a successful `clear` can be undone. */
 void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,

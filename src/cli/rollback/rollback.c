@@ -12,6 +12,7 @@
 #include "base/plural.h"
 #include "cli/console.h"
 #include "cli/remote/at.h"
+#include "cli/remote/canvass.h"
 #include "cli/rollback/hints.h"
 #include "cli/rollback/reverts.h"
 #include "cli/rollback/states.h"
@@ -134,7 +135,7 @@ static int conclude(const struct rollback *rollback, int code)
     if (code != CLI_OK && is_saved) {
         log_message("consens %s: some keys may have been written. To continue:",
                     remote->command);
-        hints_print_resume(remote, rollback->states.directory);
+        hints_print_resume(remote, rollback->states.directory, rollback->reverts.fence);
     } else if (code != CLI_OK) {
         log_message("consens %s: %s", remote->command,
                     code == CLI_UNKNOWN
@@ -196,7 +197,8 @@ static int maybe_save(struct rollback *rollback)
         log_message("consens %s: this takes several transactions. If it is interrupted, "
                     "continue with:",
                     rollback->remote.command);
-        hints_print_resume(&rollback->remote, rollback->states.directory);
+        hints_print_resume(&rollback->remote, rollback->states.directory,
+                           rollback->reverts.fence);
     }
     return code;
 }
@@ -281,6 +283,8 @@ static int begin(struct rollback *rollback, const struct remote *given, char **p
     }
     int code = remote_connect(remote, &rollback->reverts.client);
     code = code == CLI_OK ? check_revision(rollback, 0) : code;
+    rollback->states.cluster =
+        code == CLI_OK ? canvass_identify(rollback->reverts.client) : 0;
     if (rollback->reverts.client == NULL || code == CLI_NOT_APPLIED) {
         log_message(
             "consens %s: this command uses the native client port. A node that was "

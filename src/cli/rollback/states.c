@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { CHUNK_BYTES = 64 * 1024, WORD_BYTES = 8, PROGRESS_FILE = 2 };
+enum { CHUNK_BYTES = 64 * 1024, WORD_BYTES = 8, CLUSTER_AT = 16, PROGRESS_FILE = 2 };
 
 static const char *const NAMES[] = {"wanted.jsonl", "before.jsonl", "progress"};
 
@@ -172,7 +172,7 @@ int states_save(struct states *states)
     char variable[ENVIRONMENT_TEXT_BYTES];
     const char *parent = environment_read("TMPDIR", variable);
     uint64_t digest = digest_range(states->remote);
-    uint8_t words[2 * WORD_BYTES] = {0};
+    uint8_t words[3 * WORD_BYTES] = {0};
     (void)snprintf(states->directory, sizeof states->directory,
                    "%.4000s/consens-rollback-XXXXXX",
                    parent != NULL ? parent : "/var/tmp");
@@ -184,6 +184,7 @@ int states_save(struct states *states)
         is_saved = sync_and_close(copy) && is_saved;
     }
     store_u64(words, digest);
+    store_u64(words + CLUSTER_AT, states->cluster);
     states->progress = is_saved ? open_saved(states, NAMES[PROGRESS_FILE], "wxe") : NULL;
     is_saved = states->progress != NULL &&
                fwrite(words, sizeof words, 1, states->progress) == 1 &&
@@ -195,7 +196,7 @@ int states_save(struct states *states)
 int states_load(struct states *states, const char *directory)
 {
     uint64_t digest = digest_range(states->remote);
-    uint8_t words[2 * WORD_BYTES];
+    uint8_t words[3 * WORD_BYTES];
     (void)snprintf(states->directory, sizeof states->directory, "%s", directory);
     for (int id = 0; id < STATE_NOW; id++) {
         struct input *input = &states->readers[id].input;
@@ -212,6 +213,13 @@ int states_load(struct states *states, const char *directory)
         load_u64(words) != digest) {
         log_message("consens rollback: the files in %s have changed, or were saved for "
                     "another prefix or --end. Nothing was written",
+                    directory);
+        return CLI_USAGE;
+    }
+    const uint64_t cluster = load_u64(words + CLUSTER_AT);
+    if (cluster != 0 && cluster != states->cluster) {
+        log_message("consens rollback: %s was saved for a cluster that has not responded "
+                    "here, or was restored since. Nothing was written",
                     directory);
         return CLI_USAGE;
     }

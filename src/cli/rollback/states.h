@@ -4,7 +4,7 @@
  *
  *   wanted.jsonl   the state to go back to
  *   before.jsonl   the state that it replaces
- *   progress       two little-endian u64: a digest of the range and both files, and `done_count`
+ *   progress       little-endian u64: a digest of the range and both files, done_count, cluster
  *
  * Functions that return an int return CLI_OK, or the exit code of a printed error.
  *
@@ -27,9 +27,10 @@ struct export_reader {
     bool has_next;
 };
 
-struct states { // zero at first, except for `remote`
+struct states { // zero at first, except for `remote` and `cluster`
     const struct remote
-        *remote; // the cluster and the range, without a revision or a backup
+        *remote;      // the cluster and the range, without a revision or a backup
+    uint64_t cluster; // canvass_identify()
     struct export_reader readers[STATE_COUNT];
     char directory[OUTPUT_PATH_BYTES];
     FILE *progress;      // NULL: they are not saved
@@ -40,7 +41,7 @@ struct states { // zero at first, except for `remote`
 int states_export(struct states *states, enum state_id id, const char *backup);
 /* Revision 0 has no keys. */
 int states_export_past(struct states *states, enum state_id id, uint64_t revision);
-/* Opens saved states, unless they have changed or are those of another range. */
+/* Opens saved states, unless they have changed or are those of another range or cluster. */
 int states_load(struct states *states, const char *directory);
 
 /* Returns CLI_CONTINUE and the next key as each state has it: all zero if it is missing there. The

@@ -44,7 +44,8 @@ bool overview_explain_clocks(const struct overview *overview, struct error *out)
             (double)overview_clock_gap_ms(overview, seat, other) / 1000,
             is_ahead ? "ahead of" : "behind", replica_name(overview->replica, other));
     }
-    error_add(out, ". Data and TTLs do not depend on it, but logins and certificates do. "
+    error_add(out, ". Data and TTLs do not depend on it, but logins, certificates and "
+                   "reads at a time do. "
                    "Check the time service (NTP) there");
     return overview->out_of_sync != 0;
 }

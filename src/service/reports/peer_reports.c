@@ -253,8 +253,8 @@ bool peer_reports_is_due(const struct peer_reports *reports)
     const struct replica *replica = reports->replica;
     const struct node_report *sent = &reports->sent;
     uint32_t peers = replica_view(replica)->peers;
-    if (peers == 0 || replica_now_ms(replica) >= reports->look_ms) {
-        return peers != 0;
+    if (replica_now_ms(replica) >= reports->look_ms) {
+        return true;
     }
     bool was_serving = sent->obstacle[0] == '\0';
     if ((was_serving && (sent->links & reports->told) == peers) ||

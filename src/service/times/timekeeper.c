@@ -38,7 +38,7 @@ void timekeeper_sample(struct timekeeper *keeper)
     if (timeline_is_jump(&keeper->timeline, &sample)) {
         keeper->jumped_ms = now_ms; // the machine may have been suspended
     }
-    if (keeper->fresh_ms > keeper->jumped_ms) {
+    if (keeper->fresh_ms > keeper->jumped_ms && !keeper->is_out_of_sync) {
         sample.confirmed_ms = sample.wall_ms - (now_ms - keeper->fresh_ms);
     }
     timeline_add(&keeper->timeline, &sample);
@@ -54,6 +54,11 @@ timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *o
     if (past->revision != 0) {
         (void)error_set(out_why, "give either at or revision");
         return CS_MALFORMED;
+    }
+    if (keeper->is_out_of_sync) {
+        (void)error_set(out_why, "this node's clock is out of sync with its peers. Ask "
+                                 "another node, or name a revision");
+        return CS_CHANGES_LOST;
     }
     timekeeper_sample(keeper); // the second may have begun since the last turn
     const struct timeline_match match =

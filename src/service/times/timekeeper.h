@@ -15,6 +15,7 @@
 struct timekeeper {
     struct barrier *barrier;
     uint64_t (*wall_us)(void); // NULL: it records nothing
+    bool is_out_of_sync;       // with the peers' clocks (H5); the owner sets it
     struct timeline timeline;
     uint64_t barrier_id; // that it waits for; 0: none
     uint64_t asked_ms;   // when it asked for the last barrier

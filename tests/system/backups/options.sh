@@ -25,6 +25,8 @@ is 'a backup with keys among the newest is enough' '2002 2003' "$(rotate 2003 --
 cp full "$(of_year 2001)"
 is 'the newest with keys outlasts empty ones' '2002 2004' "$(rotate 2004 --keep 1 --keep-nonempty)"
 like 'and is named' "^kept $(of_year 2002)" "$(<out)"
+put_until 0 'lock?ttl=1h' holder >out
+is 'it also outlasts those that have only a lock' '2002 2004' "$(rotate 2004 --keep 1 --keep-nonempty)"
 is 'but only with the option' 2005 "$(rotate 2005 --keep 1)"
 cp full "$(of_year 2002)"
 put_until 0 key value >out

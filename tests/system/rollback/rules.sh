@@ -94,5 +94,9 @@ resume=$(grep -e --resume shown)
 c del m/000001 >out
 is 'a resumed run does not create a key twice' 'skip   m/000001: it has changed since' "$(env -i bash -c "$resume" 2>out | grep -v '^0 created')"
 like 'it refuses another prefix' 'another prefix.*exit 2' "$(said rollback a/ --resume tmp/* --yes)"
+cp -r tmp/* foreign && printf 12345678 | dd of=foreign/progress bs=1 seek=16 conv=notrunc status=none
+like '... and another cluster' 'saved for a cluster.*exit 2' "$(said rollback m/ --resume foreign --yes)"
+like 'the command that resumes keeps the fence' " --resume [^|]* --fence 'gone=1'" \
+    "$(TMPDIR=$work said rollback m/ --from backup --force --fence gone=1 --yes)"
 sed -i '$d' tmp/*/wanted.jsonl
 like '... and a shortened file' 'have changed.*exit 2' "$(said rollback m/ --resume tmp/* --yes)"

@@ -39,8 +39,10 @@ if can_preload; then
         like "n$((i + 1)) names the wrong clock" 'the clock of n3 is 7[12]..\.. s behind' \
             "$(until_true 30 finds $i '^the clock of n3')"
     done
+    refuses_time() { as_root "$(url 2)/k?at=$(date -ud '-2 hours' +%FT%TZ)" | grep 'clock is out of sync'; }
+    like 'that node reads at no time' 'another node' "$(until_true 10 refuses_time)"
     until_true 10 grep -q 'warning_begins name=clock' node-0.log
-    is 'so does the log' 0 $?
+    is 'the log names the clock' 0 $?
 fi
 
 knows_backup() { as_root "$(url "$1")/-/status" | jq -e '.backup_age_ms | numbers < 120000' >/dev/null 2>&1; }
