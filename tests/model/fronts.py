@@ -335,6 +335,8 @@ class ZeroMq:
             raise ValueError(f"an answer to request {number}, not {self.last_id}")
         info = {name: value for name, value in (info or {}).items()
                 if name not in ("detail", "leader", "durability", "lag_ms") + (("ttl_ms", "ttl_left_ms") * omits_ttl)}
+        if "current" in info and 0 <= time.time() - info.get("time", 0) < 86400:
+            del info["time"]  # the model has no wall clock; system/times tests its value
         if code == "precondition_failed" and "results" in info:
             info["results"] = [result[:1] for result in info["results"]]
         if code in ("timed_out", "future_revision"):
