@@ -411,7 +411,7 @@ static const struct cli_command COMMANDS[] = {
       "                      oldest such backups of this cluster beyond N\n"
       "  --keep-nonempty     with --keep: spare the newest backup that has keys\n"
       "  --leave-space       fail unless the disk keeps room for a node: twice the\n"
-      "                      backup's size plus 350 MiB\n"
+      "                      backup's size plus 350 MiB. Backups beyond N go first\n"
       "  --then COMMAND      run a shell command on the verified file, such as\n"
       "                      'cp \"$CONSENS_BACKUP\" /mnt'. If it fails, delete nothing\n"
       "                      and exit with 74\n"

@@ -27,24 +27,19 @@ static enum fetch_outcome report_down(int error, struct error *out_error)
     return FETCH_DOWN;
 }
 
-static void set_patience(int descriptor, uint32_t patience_ms)
-{
-    const struct timeval patience = {.tv_sec = patience_ms / 1000,
-                                     .tv_usec = (long)(patience_ms % 1000) * 1000};
-    (void)setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-    (void)setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-}
-
 /* Returns a connected stream, or NULL and sets errno. */
 static BIO *dial(const struct address *address, uint32_t patience_ms)
 {
+    const struct timeval patience = {.tv_sec = patience_ms / 1000,
+                                     .tv_usec = (long)(patience_ms % 1000) * 1000};
     struct sockaddr_storage to;
     socklen_t to_bytes = address_to_socket(address, &to);
     int descriptor = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) {
         return NULL;
     }
-    set_patience(descriptor, patience_ms);
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    (void)setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     if (connect(descriptor, (const struct sockaddr *)&to, to_bytes) != 0) {
         int error = errno;
         (void)close(descriptor);
@@ -238,12 +233,12 @@ static enum fetch_outcome receive(BIO *stream,
 {
     const struct fetch_sink *sink = request->sink;
     struct cs_buffer input = {0};
-    int descriptor = (int)BIO_get_fd(stream, NULL);
-    set_patience(descriptor, sink != NULL ? sink->wait_ms : request->patience_ms);
-    errno = 0;
-    enum fetch_outcome outcome =
-        read_some(stream, &input) ? FETCH_OK : report_down(errno, out_error);
-    set_patience(descriptor, request->patience_ms);
+    enum fetch_outcome outcome = FETCH_DOWN;
+    do {
+        errno = 0;
+        outcome = read_some(stream, &input) ? FETCH_OK : report_down(errno, out_error);
+    } while (outcome != FETCH_OK && BIO_should_retry(stream) && sink != NULL &&
+             sink->may_wait(sink->context));
     bool has_more = outcome == FETCH_OK && input.data[0] == 'H' &&
                     fill(stream, clock_now_ms() + request->patience_ms, &input);
     *out = fetch_parse(view_of_buffer(&input));

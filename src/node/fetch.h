@@ -23,8 +23,9 @@ enum fetch_outcome {
 /* Takes the body of a response with status 200, of any size. It must notice a short one itself. */
 struct fetch_sink {
     bool (*take)(void *context, struct cs_view part); // false: stop
+    // Asked whenever the patience ends before the response begins. It then applies to each MiB.
+    bool (*may_wait)(void *context);
     void *context;
-    uint32_t wait_ms; // for the response to begin; the patience then applies to each MiB
 };
 
 struct fetch_request {

@@ -53,6 +53,7 @@ struct save {
     consens_client_t *client;  // for that node only: snapshot files differ
     struct snapshot_head head; // all zero before the first part
     int part_code;             // of the last part from a URL
+    uint64_t give_up_ms;       // of the wait for its first one
 };
 
 static const char *endpoint_of(const struct save *save)
@@ -141,7 +142,7 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is
 static int select_url(const struct save *save, uint32_t index)
 {
     return etcd_url_select(save->url, &save->target.endpoints.items[index],
-                           (uint32_t)save->part_ms);
+                           (uint32_t)save->timeout_ms);
 }
 
 static uint64_t
@@ -268,16 +269,24 @@ static bool check_space(const struct save *save, struct error *out_error)
         return true; // no file is written, or its file system has no size
     }
     unsigned long long free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    unsigned long long file_bytes = save->head.file_bytes;
-    unsigned long long node_bytes = NODE_COPIES * file_bytes + NODE_BASE_BYTES;
-    return free_bytes >= file_bytes + node_bytes ||
+    unsigned long long needed_bytes =
+        (1 + NODE_COPIES) * save->head.file_bytes + NODE_BASE_BYTES;
+    return free_bytes >= needed_bytes ||
            error_set(
                out_error,
-               "nothing was saved: the disk has %llu MiB free, but the backup takes "
-               "%llu MiB, and --leave-space leaves %llu MiB for a node. Enlarge the "
-               "disk, or move the backups to another one",
-               free_bytes / MIB, (file_bytes + MIB - 1) / MIB,
-               (node_bytes + MIB - 1) / MIB);
+               "nothing was saved: the disk has %llu MiB free, but --leave-space needs "
+               "at least %llu MiB for the backup and a node. Enlarge the disk, or move "
+               "the backups to another one",
+               free_bytes / MIB, (needed_bytes + MIB - 1) / MIB);
+}
+
+/* Runs whose --then has failed leave surplus backups, which must not block all later ones. */
+static bool make_space(const struct save *save, struct error *out_error)
+{
+    if (save->series.directory != NULL && !check_space(save, out_error)) {
+        series_prune(&save->series, save->head.cluster_id);
+    }
+    return check_space(save, out_error);
 }
 
 /* The first part begins with the header, which has the file size. */
@@ -290,7 +299,7 @@ static int begin_file(struct save *save, struct cs_view part)
         return fail_damaged(save);
     }
     return output_begin(&save->output, save->head.file_bytes, &error) &&
-                   check_space(save, &error)
+                   make_space(save, &error)
                ? write_part(save, part)
                : fail_output(&error);
 }
@@ -330,16 +339,24 @@ static bool take_url_part(void *context, struct cs_view part)
     return save->part_code == CLI_OK && save->output.bytes < save->head.file_bytes;
 }
 
+static bool may_wait_for_url(void *context)
+{
+    const struct save *save = context;
+    return clock_now_ms() < save->give_up_ms && etcd_url_is_live(save->url);
+}
+
 static int download_url(struct save *save)
 {
-    const struct fetch_sink sink = {take_url_part, save, CREATE_MS_MAX};
+    const struct fetch_sink sink = {take_url_part, may_wait_for_url, save};
     const char *path = save->remote.flags[OPTION_CONSISTENCY]
                            ? "/-/snapshot?consistency=local"
                            : "/-/snapshot";
     save->head = (struct snapshot_head){0};
     save->revision = 0;
     save->part_code = CLI_OK;
+    save->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
     int code = select_url(save, save->index);
+    save->url->request.patience_ms = (uint32_t)save->part_ms;
     code = code == CLI_OK ? etcd_url_download(save->url, path, &sink) : code;
     code = code == CLI_OK ? save->part_code : code;
     if (code == CLI_OK &&
@@ -429,8 +446,8 @@ static bool run_then(const char *command, const char *path, struct error *out_er
     struct job job;
     (void)snprintf(variable, sizeof variable, "CONSENS_BACKUP=%s", path);
     (void)fflush(stdout);
-    (void)signal(SIGPIPE,
-                 SIG_DFL); // output_open() ignores it, which a child would inherit
+    // output_open() ignores it, which a child would inherit.
+    (void)signal(SIGPIPE, SIG_DFL);
     job_open(&job);
     bool has_started = job_start(&job, &child);
     while (job_is_running(&job)) {
@@ -481,6 +498,10 @@ static int save_to(struct save *save, const char *path)
         log_message(
             "consens snapshot: --then needs a command, and a regular file as the target");
         return CLI_USAGE;
+    }
+    // The size is not known yet, but a node counts a small backup as served with its first part.
+    if (!check_space(save, &error)) {
+        return fail_output(&error);
     }
     save->part_ms = save->timeout_ms;
     int code = try_nodes(save, (1u << save->target.endpoints.count) - 1);

@@ -168,9 +168,11 @@ is_of_cluster(const char *path, struct paxos_id cluster_id, enum contents *best)
     return is_ours;
 }
 
-bool series_rotate(const struct series *series,
-                   struct paxos_id cluster_id,
-                   struct error *out_error)
+/* Without a new backup, those with later names stay and do not count: their clock may be wrong. */
+static bool delete_surplus(const struct series *series,
+                           struct paxos_id cluster_id,
+                           uint64_t new_count,
+                           struct error *out_error)
 {
     struct dirent **entries = NULL;
     int count = scandir(series->directory, &entries, is_backup, newest_first);
@@ -178,7 +180,7 @@ bool series_rotate(const struct series *series,
         return fail(series, errno, out_error);
     }
     bool is_done = true;
-    uint64_t kept_count = 1; // the new one, even if the clock has gone back
+    uint64_t kept_count = new_count; // even if the clock has gone back
     enum contents best = series->keeps_nonempty ? NO_KEYS : LASTING_KEYS;
     (void)is_of_cluster(series->path, cluster_id, &best);
     for (int i = 0; i < count; i++) {
@@ -186,7 +188,9 @@ bool series_rotate(const struct series *series,
         (void)snprintf(path, sizeof path, "%s/%s", series->directory, entries[i]->d_name);
         free(entries[i]);
         const enum contents best_newer = best;
-        if (strcmp(path, series->path) == 0 || !is_of_cluster(path, cluster_id, &best) ||
+        int order = strcmp(path, series->path);
+        if (order == 0 || (order > 0 && new_count == 0) ||
+            !is_of_cluster(path, cluster_id, &best) ||
             kept_count++ < series->keep_count) {
             continue;
         }
@@ -203,6 +207,19 @@ bool series_rotate(const struct series *series,
     }
     free((void *)entries);
     return is_done;
+}
+
+void series_prune(const struct series *series, struct paxos_id cluster_id)
+{
+    struct error ignored;
+    (void)delete_surplus(series, cluster_id, 0, &ignored);
+}
+
+bool series_rotate(const struct series *series,
+                   struct paxos_id cluster_id,
+                   struct error *out_error)
+{
+    return delete_surplus(series, cluster_id, 1, out_error);
 }
 
 void series_close(struct series *series)

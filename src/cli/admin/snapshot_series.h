@@ -24,6 +24,9 @@ struct series {
 /* Opens the directory, and deletes the staging files that killed runs have left in it. */
 bool series_open(struct series *series, struct error *out_error);
 
+/* Deletes this cluster's backups beyond the count, without relying on the new one. */
+void series_prune(const struct series *series, struct paxos_id cluster_id);
+
 /* output_commit() under a new name. The output must have been opened with series->path. */
 bool series_commit(struct series *series, struct output *output, struct error *out_error);
 

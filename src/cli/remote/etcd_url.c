@@ -273,6 +273,18 @@ int etcd_url_select(struct etcd_url *url,
     return code == CLI_UNKNOWN ? CLI_NOT_APPLIED : code;
 }
 
+bool etcd_url_is_live(const struct etcd_url *url)
+{
+    struct etcd_url other = *url;
+    struct fetch_response response;
+    struct error ignored = {0};
+    other.request.path = "/-/live";
+    other.request.sink = NULL;
+    enum fetch_outcome outcome = fetch(&other, &response, &ignored);
+    json_decref(response.body);
+    return outcome == FETCH_OK;
+}
+
 int etcd_url_download(struct etcd_url *url,
                       const char *path,
                       const struct fetch_sink *sink)

@@ -57,6 +57,8 @@ int etcd_url_find(const struct remote *remote,
 int etcd_url_select(struct etcd_url *url,
                     const struct endpoint *endpoint,
                     uint32_t patience_ms);
+/* True if that node still responds. May be called during a download. */
+bool etcd_url_is_live(const struct etcd_url *url);
 /* GET into the sink. Returns CLI_OK if the body has begun, or a printed error. */
 int etcd_url_download(struct etcd_url *url,
                       const char *path,

@@ -53,6 +53,35 @@ for fault in 'broken off' 'broken off' 'broken off' damaged; do
     like "a download that is $fault begins again elsewhere" "$fault.*keys: 31$" "$(save --endpoints "http://127.0.0.1:$(<port),$(at 0)")"
 done
 
+/usr/bin/python3 -u - >ports <<'END' &
+import http.server, threading, time
+whole = open("page", "rb").read()
+def serve(sent_bytes):
+    class Node(http.server.BaseHTTPRequestHandler):
+        is_frozen = False
+        def do_GET(self):
+            if self.path == "/-/snapshot":
+                Node.is_frozen = sent_bytes is not None
+                time.sleep(0 if Node.is_frozen else 2.5)
+                self.wfile.write((b"HTTP/1.0 200 OK\r\n\r\n" + whole)[:sent_bytes])
+            elif not Node.is_frozen:
+                self.wfile.write(b'HTTP/1.0 404 Not Found\r\n\r\n{"code":5}')
+            time.sleep(200 if Node.is_frozen else 0)
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Node)
+    threading.Thread(target=server.serve_forever).start()
+    return server.server_port
+print("%d %d %d" % (serve(None), serve(0), serve(3000000)))
+time.sleep(300)
+END
+helpers+=($!)
+until_true 30 test -s ports
+read -r slow early late <ports
+like 'a live node may take longer than the timeout to begin' 'keys: 31$' "$(save --endpoints "http://127.0.0.1:$slow" --timeout 1s)"
+began=$SECONDS
+like 'nodes that freeze before or in the download fail' 'in time.*stalled.*exit 4$' \
+    "$(save --endpoints "http://127.0.0.1:$early,http://127.0.0.1:$late" --timeout 1s)"
+below 'within a few timeouts' 40 $((SECONDS - began))
+
 leader=$(find_leader)
 hung=$(((leader + 1) % 3))
 kill -STOP "${pids[hung]}"

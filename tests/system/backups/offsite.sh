@@ -23,6 +23,11 @@ start 0
 until_true 30 is_ready 0
 put_until 0 key confidential >out
 
+mount -o remount,size=300m backups
+run_unit
+like 'on a small disk, no backup counts as served' '^74 .*"backup_age_ms":null' "$? $(body_of 0 /-/status)"
+mount -o remount,size=362m backups
+
 export RCLONE_CONFIG=$work/rclone.conf
 printf '%s\n' '[offsite]' 'type = alias' "remote = $work/remote" >rclone.conf
 block 'rclone rcat' >copy-backup
@@ -46,6 +51,19 @@ is 'without --leave-space it is saved' 0 $?
 mount -o remount,size=400m backups
 run_unit
 is 'and so it is on a larger disk' 0 $?
+
+saved=$(sed -n 's/^saved //p' out)
+mv "$saved" large && rm backups/*
+for year in 2001 2002 2003 2004 2999; do cp large "backups/consens-${year}0101T000000Z.snapshot"; done
+echo BACKUP_KEEP=2 >>etc/backup.env
+leave_room_for() { mount -o "remount,size=$((351 * 1024 * 1024 + $1 * $(stat -c %s large)))" backups; } # FILES
+leave_room_for 5
+run_unit
+is 'short of space, only surplus backups go' '74 2003 2004 2999' "$? $(find backups -type f | cut -c 17-20 | sort | xargs)"
+cp large backups/consens-20000101T000000Z.snapshot
+leave_room_for 6
+run_unit
+is 'and the run succeeds if that is enough' 0 $?
 
 kill_nine 0
 rm -r consens-data* backups/* etc
