@@ -155,5 +155,6 @@ void swap_hear(struct swap *swap,
     facts[SWAP_SPLIT] &= has_followed;
     facts[SWAP_SILENT] = swap->silent != 0;
     // A cluster with other members, as force-new-cluster makes it, replies only with its Config.
-    facts[SWAP_FORMED] = swap->formed != 0 || facts[PEERS_OTHER];
+    // If it also calls, each call hides its last reply.
+    facts[SWAP_FORMED] = swap->formed != 0 || facts[PEERS_OTHER] || facts[PEERS_CALL];
 }
