@@ -319,11 +319,12 @@ serves "and serves" recovered
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
-grep -lE 'keys_deleted|deleted\.json|--sizes' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # restores/undo.sh runs these
+grep -lE 'keys_deleted|deleted\.json|--sizes|^consens (undo|rollback)' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # restores/undo.sh runs these
 grep -lE 'backup\.(env|pub|key)' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # backups/offsite.sh and deploy/timer.sh run these
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
     grep -vxE 'systemctl (enable --now consens-backup.timer|start consens-backup)' | # deploy/timer.sh runs these
+    grep -vx 'consens clear' | # rollback/rules.sh runs it
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these
