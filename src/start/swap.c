@@ -89,8 +89,9 @@ static void describe_import(const struct replica *replica,
     const struct wire_rank *ranks = replica_ranks(replica)->heard;
     uint64_t revision = kv_revision(replica_state(replica));
     uint64_t other = origin_revision_near(origin, revision);
-    bool is_apart = ranks[seat].group != 0 &&
-                    ranks[seat].group != ranks[replica_book(replica)->own_seat].group;
+    // A node that has served has no rank of its own to compare with.
+    uint64_t group = ranks[replica_book(replica)->own_seat].group;
+    bool is_apart = group != 0 && ranks[seat].group != 0 && ranks[seat].group != group;
     error_add(out, "; %s has revision %llu%s", replica_name(replica, seat),
               (unsigned long long)other,
               is_apart            ? " with another member list or cluster ID"
