@@ -257,8 +257,9 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 	@$(MAKE) --no-print-directory CC=clang VARIANT=fuzz $(FUZZERS)
 	@tests/tools/fuzz.sh --merge $(FUZZERS)
 
+# The scripts for TSan and the flood have goals of their own.
 SYSTEM_NAMES := tests/system/%.sh tests/system/*/%.sh
-SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_*), \
+SYSTEM_TESTS := $(filter-out $(call matching,$(SYSTEM_NAMES),lib lib_* tsan_* flood/*), \
     $(call chosen,$(SYSTEM_NAMES)))
 # A script with `# needs: root`, `tools`, `releases` or `time` in its first ten lines is for `make check-full`.
 # One that needs `more time` is for `make check-release`.
@@ -267,7 +268,7 @@ needing = $(shell awk 'FNR <= 10 && /$(NEEDS)$(1)/ { print FILENAME; nextfile }'
 SLOW_TESTS = $(call needing, more time)
 FULL_TESTS = $(filter-out $(SLOW_TESTS),$(call needing))
 system system-full system-slow: program $(CHAOS) $(SIM) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST)
-system: ## real processes: kill, pause, restart; ONLY='5*_http* released/*' chooses
+system: ## real processes: kill, pause, restart; ONLY='etcd/locks http/*' chooses
 	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(filter-out $(call needing),$(SYSTEM_TESTS))
 
 system-full: $(LIBCONSENS) released ## the system tests that need root, other tools, earlier releases or much time
@@ -281,7 +282,7 @@ ui: deps-ui program $(LOADTEST) ## the web page in Chromium, on real nodes; ONLY
 
 FLOOD_SECONDS ?= 6
 flood: program ## strangers flood all ports of a secure cluster for FLOOD_SECONDS=6: clients are served
-	@FLOOD_SECONDS=$(FLOOD_SECONDS) tests/flood/run.sh
+	@FLOOD_SECONDS=$(FLOOD_SECONDS) tests/system/flood/run.sh
 
 MISTAKES := $(filter-out %/lib.sh,$(call chosen,tests/mistakes/%.sh))
 TRIES ?= 1
@@ -290,13 +291,13 @@ mistakes: program ## what operators do to one machine: nothing is lost, the node
 	    tests/tools/each.sh $(MISTAKES) # they mostly wait
 
 kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults and OBJECTS_MB=1000; PARTS='run large'
-	@for part in $(or $(PARTS),run large); do TEST_TIMEOUT=1800 tests/tools/each.sh tests/kubernetes/$$part.sh || exit; done
+	@for part in $(or $(PARTS),run large); do TEST_TIMEOUT=1800 tests/tools/each.sh tests/deploy/kubernetes/$$part.sh || exit; done
 
 chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories checked: MINUTES=10 SEED=1
 	@tests/chaos/chaos.py --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
 robust: program ## etcd's guarantees and locks under faults: ROBUST_SECONDS=60 SEED=1 SECURE=1
-	@tests/robust/robust.py --program $(B)/consens --seconds $(or $(ROBUST_SECONDS),60) --seed $(or $(SEED),1) \
+	@tests/chaos/etcd/robust.py --program $(B)/consens --seconds $(or $(ROBUST_SECONDS),60) --seed $(or $(SEED),1) \
 	    $(if $(filter 1,$(SECURE)),--secure) --selftest
 
 chaos-liars: program $(CHAOS) $(LINCHECK) ## disks that lie, and a power loss: chaos must find what is lost
@@ -321,17 +322,17 @@ tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
 	    $(sort $(wildcard tests/system/tsan*.sh)) $(THREADED)
 
-TSAN_ETCD := 84_etcd_locks 85_etcd_json_h2 86_etcd_accounts 86_etcd_clients 88_etcd_ports 94_etcd_judge
+TSAN_ETCD := etcd/locks etcd/json_h2 etcd/accounts etcd/clients etcd/ports etcd/judge
 tsan-etcd: $(LOADTEST) ## system tests of etcd's API on four threads, under TSan
 	@$(MAKE) --no-print-directory VARIANT=tsan program
 	@CONSENS=build/tsan/consens CONSENS_THREADS=4 EACH_JOBS=$(JOBS) tests/tools/each.sh \
-	    tests/system/85_etcd_threads.sh $(TSAN_ETCD:%=tests/system/%.sh)
+	    tests/system/etcd/threads.sh $(TSAN_ETCD:%=tests/system/%.sh)
 
 sanitized: ## build all that check-full runs under ASan; ONLY as for `make unit`
 	@$(MAKE) --no-print-directory VARIANT=asan program $(REPLAYS) \
 	    $(patsubst $(B)/%,build/asan/%,$(UNIT_TESTS) $(SCENARIOS))
 
-ASAN_SYSTEM_TESTS := $(addprefix tests/system/,20_kill_nine.sh 10_first_minute.sh 56_rights.sh)
+ASAN_SYSTEM_TESTS := $(addprefix tests/system/,20_kill_nine.sh 10_first_minute.sh access/rights.sh)
 asan-system: ## the first minute, kill -9 and rights with nodes under ASan and UBSan
 	@$(MAKE) --no-print-directory VARIANT=asan program
 	@CONSENS=build/asan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh $(ASAN_SYSTEM_TESTS)

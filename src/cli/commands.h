@@ -35,7 +35,7 @@ struct remote;
 struct cli_command {
     const char *name;
     const char *about;       // one line, without an apostrophe
-    const char *example;     // the arguments of a typical call; 51_help.sh runs it
+    const char *example;     // the arguments of a typical call; a system test runs it
     const char *usage;       // the help before the options
     const char *notes;       // the help after them, or NULL
     const char *subcommands; // for completion, each followed by a space; or NULL

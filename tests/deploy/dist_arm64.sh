@@ -37,4 +37,4 @@ start 0
 passes 'the x86-64 program opens its directory' until_true 60 same_digests
 for i in 0 1 2; do kill_nine $i; done
 
-passes 'the released data' env CONSENS="$arm" TEST_TIMEOUT=900 "$project/tests/tools/each.sh" "$here"/96_{pinned,released}_data.sh
+passes 'the released data' env CONSENS="$arm" TEST_TIMEOUT=900 "$project/tests/tools/each.sh" "$here"/{released/pinned,96_released}_data.sh

@@ -25,4 +25,4 @@ is 'the manual lists the calls that failed' \
     "$(grep -oP '^\d+ +\K\w+(?=\(.* ENOSYS)|MADV_\w+(?=.* EINVAL)|\bSO_\w+(?=.* ENOPROTOOPT)' "$work/failures" | sort -u | xargs)"
 
 passes 'system tests of starts, connections, files and child processes' env CONSENS="$consens" "$work/old_kernel" \
-    tests/tools/each.sh tests/system/{20_kill_nine,40_start_errors,55_https,75_backup,90_client_port,93_jobs,93_sync}.sh
+    tests/tools/each.sh tests/system/{20_kill_nine,40_start_errors,http/https,75_backup,90_client_port,commands/jobs,deliver/sync}.sh

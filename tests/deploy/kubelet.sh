@@ -4,7 +4,7 @@
 # shellcheck source=tests/deploy/lib.sh
 . tests/deploy/lib.sh
 manual=config/docs/containers.md
-tests/kubernetes/tools.sh kube-apiserver kubectl kubelet helm || abort 'Kubernetes is installed'
+tests/deploy/kubernetes/tools.sh kube-apiserver kubectl kubelet helm || abort 'Kubernetes is installed'
 mapfile -t programs < <(PATH=build/kubernetes/bin:$PATH type -P helm kube{ctl,let,-{apiserver,controller-manager,scheduler,proxy}})
 mkdir "$work/bin" && cp -L "${programs[@]}" "$work/bin"
 prepare_image

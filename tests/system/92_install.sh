@@ -94,7 +94,7 @@ for command in $commands; do
     options=$(bash -c '. "$1"; COMP_WORDS=(consens "$2" --) COMP_CWORD=2; _consens; echo "${COMPREPLY[@]}"' \
         - "$bash" "$command")
     help=$("$consens" help "$command")
-    [ "$command" != etcd ] || continue # 86_as_etcd_settings.sh checks the flags of etcd
+    [ "$command" != etcd ] || continue # etcd/settings.sh checks the flags of etcd
     for option in $options; do
         [ "$option" = --help ] && continue
         grep -q -- "$option" <<<"$page" || missing+=" $command $option (man page)"

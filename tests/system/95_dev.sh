@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `consens dev`: starts a cluster, does each of its faults, stops all, and leaves nobody behind.
-# needs: more time; quicker: test_cli_dev.c and 51_readme.sh
+# needs: more time; quicker: test_cli_dev.c and manuals/readme.sh
 . "$(dirname "$0")/lib.sh"
 cd "$work" || exit 1
 

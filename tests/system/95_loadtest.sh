@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The load test against real nodes: over both ports, under faults, and past a liar.
-# needs: more time; quicker: test_loadtest_*.c and 93_commands_secure.sh
+# needs: more time; quicker: test_loadtest_*.c and commands/secure.sh
 . "$(dirname "$0")/lib.sh"
 loadtest=${LOADTEST:-$here/../../build/loadtest}
 export TMPDIR=$work # histories of bad runs stay: here they go with the rest

@@ -14,10 +14,7 @@ unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE C
 unset CONSENS_NODES CONSENS_HTTP CONSENS_SECRET CONSENS_INSECURE CONSENS_JOIN
 
 # Most tests of etcd's API use several threads on any machine. An earlier release only warns of the variable.
-case ${0##*/} in
-85_etcd_json.sh | 86_etcd_proxies.sh | 89_long_keys.sh) export CONSENS_THREADS=${CONSENS_THREADS:-1} ;;
-*etcd* | *takeover* | *patroni* | *many_watches* | *memory_budget* | tsan_*) export CONSENS_THREADS=${CONSENS_THREADS:-4} ;;
-esac
+with_threads() { export CONSENS_THREADS=${CONSENS_THREADS:-$1}; }
 
 # is_own PID: it is a descendant of this script, or an orphan in its process group. The number of a
 # process that has ended soon belongs to another test's.

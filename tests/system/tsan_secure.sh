@@ -5,6 +5,7 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
+with_threads 4
 export TSAN_OPTIONS="suppressions=$PWD/config/tsan.supp halt_on_error=0 exitcode=66"
 
 is "the program is built with ThreadSanitizer" 0 "$(grep -q __tsan_init "$consens"; echo $?)"

@@ -1,6 +1,7 @@
 # Three nodes built with ThreadSanitizer under a short concurrent load; the leader is killed and
 # started again, all stop. Any report fails. Run by `make tsan-system`, which builds them.
 . "$(dirname "$0")/lib.sh"
+with_threads 4
 export TSAN_OPTIONS="suppressions=$PWD/config/tsan.supp halt_on_error=0 exitcode=66"
 
 if ! grep -q __tsan_init "$consens"; then

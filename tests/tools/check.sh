@@ -82,59 +82,59 @@ tier_check_release() {
     step advice counts "${make[@]}" 'ONLY=advice/*' system-slow
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
-    step judge counts env REQUESTS=50000 bash tests/system/94_etcd_judge.sh
-    step judge-more counts env SEED=3 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
-    step judge-auth counts env REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
-    step judge-auth-newer counts env ETCD=testing SEED=2 REQUESTS=20000 bash tests/system/94_etcd_auth_judge.sh
-    step judge-newer counts env ETCD=testing SEED=2 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
-    step judge-newer-more counts env ETCD=testing SEED=4 REQUESTS=50000 bash tests/system/94_etcd_judge.sh
+    step judge counts env REQUESTS=50000 bash tests/system/etcd/judge.sh
+    step judge-more counts env SEED=3 REQUESTS=50000 bash tests/system/etcd/judge.sh
+    step judge-auth counts env REQUESTS=20000 bash tests/system/etcd/auth_judge.sh
+    step judge-auth-newer counts env ETCD=testing SEED=2 REQUESTS=20000 bash tests/system/etcd/auth_judge.sh
+    step judge-newer counts env ETCD=testing SEED=2 REQUESTS=50000 bash tests/system/etcd/judge.sh
+    step judge-newer-more counts env ETCD=testing SEED=4 REQUESTS=50000 bash tests/system/etcd/judge.sh
     step newer-nghttp2 counts tests/tools/newer_nghttp2.sh
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step etcd-files counts build/release/tests/unit/test_etcdfile_writer 1 2000
-    step etcd-snapshots counts env ETCD_DIRECTORY=testing FAULTS=all bash tests/system/86_etcd_snapshots.sh
-    step etcd-snapshots-large counts env KEYS=150000 VALUE_BYTES=7000 bash tests/system/86_etcd_snapshots.sh
-    step etcd-snapshots-many counts env KEYS=10000000 VALUE_BYTES=16 bash tests/system/86_etcd_snapshots.sh
-    step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
+    step etcd-snapshots counts env ETCD_DIRECTORY=testing FAULTS=all bash tests/system/etcd/snapshots.sh
+    step etcd-snapshots-large counts env KEYS=150000 VALUE_BYTES=7000 bash tests/system/etcd/snapshots.sh
+    step etcd-snapshots-many counts env KEYS=10000000 VALUE_BYTES=16 bash tests/system/etcd/snapshots.sh
+    step patroni counts env FAULTS=all bash tests/system/etcd/patroni.sh
     step kubernetes counts "${make[@]}" PARTS=run kubernetes
     step kubernetes-large counts "${make[@]}" PARTS=large kubernetes
-    step upgrade-at-work counts tests/kubernetes/upgrade.sh
+    step upgrade-at-work counts tests/deploy/kubernetes/upgrade.sh
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
     # shellcheck disable=SC2016 # the step fetches that etcd
-    step accounts-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && USERS=1000 bash tests/system/78_move_accounts.sh'
+    step accounts-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && USERS=1000 bash tests/system/swap/move_accounts.sh'
     # shellcheck disable=SC2016 # likewise
-    step restore-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && bash tests/system/78_restore_etcd.sh'
-    step takeover counts env FAULTS=all bash tests/system/87_takeover.sh
+    step restore-newer-etcd counts bash -c 'ETCD=$(tests/tools/etcd.sh) && export ETCD && bash tests/system/restores/restore_etcd.sh'
+    step takeover counts env FAULTS=all bash tests/system/swap/takeover.sh
     # shellcheck disable=SC2016 # the step fetches that etcd
-    step takeover-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) FAULTS=all bash tests/system/87_takeover.sh'
-    step takeover-crashes counts env FAULTS=all PARTS='crash renames full' bash tests/system/87_takeover_crashes.sh
-    step takeover-failures counts env FAULTS=all PARTS='broken three' bash tests/system/87_takeover_crashes.sh
-    step takeover-fetches counts env FAULTS=all PARTS='lagging left' bash tests/system/87_takeover_crashes.sh
+    step takeover-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) FAULTS=all bash tests/system/swap/takeover.sh'
+    step takeover-crashes counts env FAULTS=all PARTS='crash renames full' bash tests/system/swap/takeover_crashes.sh
+    step takeover-failures counts env FAULTS=all PARTS='broken three' bash tests/system/swap/takeover_crashes.sh
+    step takeover-fetches counts env FAULTS=all PARTS='lagging left' bash tests/system/swap/takeover_crashes.sh
     step swap-advice counts env PARTS=all bash tests/system/swap/advice.sh
     step swap counts env SEED=0 TRIALS=100 bash tests/system/swap/live.sh
     # shellcheck disable=SC2016 # the step fetches that etcd
     step swap-newer-etcd counts bash -c 'ETCD_BIN=$(tests/tools/etcd.sh) SEED=100 TRIALS=100 bash tests/system/swap/live.sh'
-    step move-at-work counts tests/kubernetes/move.sh
-    step kubeadm counts tests/kubernetes/kubeadm.sh
-    step chart counts tests/containers/helm.sh files life
-    step chart-rescue counts tests/containers/helm.sh rescue
-    step dockerfile counts tests/containers/dockerfile.sh
-    step many-watches counts env CONNECTIONS=17500 WATCHES=500000 bash tests/system/54_many_watches.sh
-    step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/64_slow_disks.sh
-    step waiting-nodes counts env FAULTS=all bash tests/system/79_recover_while_nodes_wait.sh
+    step move-at-work counts tests/deploy/kubernetes/move.sh
+    step kubeadm counts tests/deploy/kubernetes/kubeadm.sh
+    step chart counts tests/deploy/containers/helm.sh files life
+    step chart-rescue counts tests/deploy/containers/helm.sh rescue
+    step dockerfile counts tests/deploy/containers/dockerfile.sh
+    step many-watches counts env CONNECTIONS=17500 WATCHES=500000 bash tests/system/watches/many_watches.sh
+    step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/disks/slow_disks.sh
+    step waiting-nodes counts env FAULTS=all bash tests/system/restores/recover_while_nodes_wait.sh
     step undo counts env KEYS=100000 bash tests/system/restores/undo.sh
     step rollback counts env KEYS=100000 bash tests/system/rollback/rules.sh
     step rollback-model counts env ROUNDS=100 bash tests/system/rollback/model.sh
-    step rejoin counts env FAULTS=all bash tests/system/65_rejoin.sh
+    step rejoin counts env FAULTS=all bash tests/system/members/rejoin.sh
     step maintenance counts env FAULTS=all bash tests/system/maintenance/streams.sh
-    step upgrade-from-0.6.0 counts env FROM=bb73c27 bash tests/system/97_upgrade.sh
-    step upgrade-from-0.5.0 counts env FROM=4ccf815 bash tests/system/97_upgrade.sh
-    step same-as-older counts env RELEASES='0.6.0 0.5.0' bash tests/system/97_same_as_release.sh
-    step data-of-older counts env RELEASES=0.6.0 bash tests/system/96_pinned_data.sh
-    step recover-older counts env FORMATS=all bash tests/system/79_recover_released.sh
-    step max-level counts env FAULTS=all bash tests/system/97_max_level.sh
-    step restore-setting counts env FAULTS=all bash tests/system/79_restore_setting.sh
-    step recover-setting counts env FAULTS=all bash tests/system/79_recover_setting.sh
+    step upgrade-from-0.6.0 counts env FROM=bb73c27 bash tests/system/released/upgrade.sh
+    step upgrade-from-0.5.0 counts env FROM=4ccf815 bash tests/system/released/upgrade.sh
+    step same-as-older counts env RELEASES='0.6.0 0.5.0' bash tests/system/released/same_as_release.sh
+    step data-of-older counts env RELEASES=0.6.0 bash tests/system/released/pinned_data.sh
+    step recover-older counts env FORMATS=all bash tests/system/restores/recover_released.sh
+    step max-level counts env FAULTS=all bash tests/system/released/max_level.sh
+    step restore-setting counts env FAULTS=all bash tests/system/restores/restore_setting.sh
+    step recover-setting counts env FAULTS=all bash tests/system/restores/recover_setting.sh
     step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh
     step mistakes-a-to-h counts "${make[@]}" TRIES=10 ONLY='[a-h]*' mistakes
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes
@@ -155,12 +155,12 @@ tier_check_release() {
 
     step build-arm64 counts tests/tools/cross.sh
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
-    step build-deb counts tests/packages/build.sh
+    step build-deb counts tests/deploy/packages/build.sh
     for piece in package timer swap compose memory power kubelet; do
         step "machine-$piece" counts "tests/deploy/$piece.sh"
     done
-    step debian13-build counts tests/packages/debian13.sh tests/tools/check.sh check 'build*'
-    step debian13-check counts tests/packages/debian13.sh make check
+    step debian13-build counts tests/deploy/packages/debian13.sh tests/tools/check.sh check 'build*'
+    step debian13-check counts tests/deploy/packages/debian13.sh make check
     step clang-tidy plain "${make[@]}" clang-tidy
     step cppcheck plain "${make[@]}" cppcheck
 
@@ -195,8 +195,8 @@ tier_soak() {
     search chaos 80 make chaos MINUTES=1 SEED="$seed"
     search robust 80 make robust ROBUST_SECONDS=60 SEED="$seed"
     search lock-orders 15 build/release/tests/unit/test_etcd_lock_orders "$seed" 200
-    search judge-auth 15 env SEED="$seed" REQUESTS=3000 bash tests/system/94_etcd_auth_judge.sh
-    search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/94_etcd_judge.sh
+    search judge-auth 15 env SEED="$seed" REQUESTS=3000 bash tests/system/etcd/auth_judge.sh
+    search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/etcd/judge.sh
     search model 20 env SEED="$seed" REQUESTS=10000 bash tests/system/94_model.sh
     search rollback 25 env SEED="$seed" ROUNDS=30 bash tests/system/rollback/model.sh
     search client-sim 10 build/release/tests/unit/test_client_simulation "$seed" 100

@@ -61,7 +61,7 @@ mkdir -p "$times"
 declare -A usual_s
 while read -r seconds name; do usual_s[$name]=$seconds; done < <(grep '^[0-9]' "$tools/slowest.txt")
 mapfile -t programs < <(ls -S -- "$@" | while read -r program; do
-    seconds=${usual_s[${program##*/}]:-0}
+    seconds=${usual_s[${program#tests/system/}]:-${usual_s[${program##*/}]:-0}}
     [ -s "$times/${program//\//-}" ] && read -r seconds <"$times/${program//\//-}"
     echo "$seconds $program"
 done | sort -s -k1,1nr | cut -d ' ' -f 2-)

@@ -14,7 +14,7 @@ eslint)
     ;;
 openapi) exec node tests/ui/validate_openapi.mjs ;;
 proxies)
-    tests/kubernetes/tools.sh traefik
+    tests/deploy/kubernetes/tools.sh traefik
     PATH=$PATH:$PWD/build/kubernetes/bin PROXIES='nginx caddy traefik' exec tests/ui/run.sh test tests/ui/test_proxy_recipes.mjs
     ;;
 test) exec node --test-reporter=./tests/ui/reporter.mjs tests/ui/run.mjs "${files[@]}" ;;

@@ -1,4 +1,4 @@
-/* Lasting calls of etcd's API at moments that tests/system/etcd_watch.py cannot choose. */
+/* Lasting calls of etcd's API at moments that tests/system/etcd/etcd_watch.py cannot choose. */
 #include "base/level.h"
 #include "base/memory.h"
 #include "service/state.h"

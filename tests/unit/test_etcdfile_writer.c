@@ -1,6 +1,6 @@
 /*
  * Backups in etcd's format: what etcd would find in them, and what a restore gets back. The program
- * takes FIRST_SEED COUNT. Real etcd: tests/system/86_etcd_snapshots.sh.
+ * takes FIRST_SEED COUNT. Real etcd: tests/system/etcd/snapshots.sh.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 #include "etcd/file/writer.h"

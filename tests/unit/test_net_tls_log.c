@@ -1,4 +1,4 @@
-// The rate limit of the log of failed handshakes. tests/system/55_https.sh checks the words.
+// The rate limit of the log of failed handshakes. tests/system/http/https.sh checks the words.
 #include "net/tls_log.h"
 
 #include "unit/support/scratch.h"

@@ -1,4 +1,4 @@
-/* The addresses that NOTIFY_SOCKET may hold. tests/system/62_notify.sh shows when a node sends. */
+/* The addresses in NOTIFY_SOCKET. tests/system/hosting/notify.sh shows when a node sends. */
 #include "node/notify.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-// When the heap is trimmed. tests/flood and 50_http.sh show that the memory is released.
+// When the heap is trimmed. tests/system/flood and 50_http.sh show that the memory is released.
 #include "node/trim.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 // openapi.json against the router, the option parser and the tables, in both directions.
-// tests/system/openapi.py checks its schemas against real responses.
+// tests/system/http/openapi.py checks its schemas against real responses.
 #include "api/options.h"
 #include "base/level.h"
 #include "base/text.h"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # The advice for nodes that start as etcd keeps every write, unless it names the loss.
-# needs: more time; quicker: start/force.sh, 86_etcd_members.sh
+# needs: more time; quicker: start/force.sh, etcd/members.sh
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
+with_threads 4
 
 export ETCDCTL_API=3 no_proxy='*' CONSENS_LOG_SEGMENT=40M
 manual=$here/../../config/docs/as-etcd.md

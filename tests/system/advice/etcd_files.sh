@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # The advice of the native commands on a directory of etcd keeps its writes, or names the loss.
-# needs: more time; quicker: 39_founding.sh and 87_takeover.sh
+# needs: more time; quicker: start/founding.sh and swap/takeover.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+with_threads 4
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 has_keys() { all_as consens; is "$1" "$2" "$(ctl 0 get --prefix '' --keys-only | xargs)"; }
 fresh() { stop && rm -rf d0 && cp -a original d0; }
 

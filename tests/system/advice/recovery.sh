@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # After the loss of a majority, the advice leads to the newest survivor (M7, Z10, Z13).
-# needs: more time; quicker: 79_recover.sh and start/evidence.sh
+# needs: more time; quicker: restores/recover.sh and start/evidence.sh
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The advice around a restore keeps the writes after the backup, or says that they are lost (C9, C11).
-# needs: more time; quicker: 78_restore.sh
+# needs: more time; quicker: restores/restore.sh
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 

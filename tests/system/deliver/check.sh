@@ -3,8 +3,8 @@
 # shellcheck disable=SC2016,SC2119 # other shells expand these; the node needs no settings
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_deliver.sh
-. "$here/lib_deliver.sh"
+# shellcheck source=tests/system/deliver/lib_deliver.sh
+. "$here/deliver/lib_deliver.sh"
 one_node
 reload=(-- sh -c 'echo "$(cat d/a)" >>reloads')
 check='cd / && grep -q good "$CONSENS_STAGED_DIR/a" || exit 9'

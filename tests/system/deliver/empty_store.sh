@@ -3,8 +3,8 @@
 # shellcheck disable=SC2016,SC2119 # other shells expand these; the node needs no settings
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_deliver.sh
-. "$here/lib_deliver.sh"
+# shellcheck source=tests/system/deliver/lib_deliver.sh
+. "$here/deliver/lib_deliver.sh"
 one_node
 start_node() { start 0 && until_true 20 all_ready; }
 lose_data() { kill_nine 0 && rm -r "consens-data-${ports[0]}" && start_node; }

@@ -3,6 +3,7 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+with_threads 4
 ctl() { etcdctl --endpoints "$scheme://$(etcd_address 0)" --dial-timeout 20s --command-timeout 20s "${login[@]}" "$@" 2>&1; }
 has_read() { [ "$(ctl get k --print-value-only | tail -n 1)" = v ]; }
 

@@ -3,6 +3,7 @@
 # needs: more time; quicker: test_as_etcd.c and start/evidence.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+with_threads 4
 cd "$work" || exit 1
 free_ports 10 # three each of HTTP, etcd's API and peers; and a new peer port
 peers=("$(url 6)" "$(url 7)" "$(url 8)")

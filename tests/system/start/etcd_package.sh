@@ -4,6 +4,7 @@
 [ "${1:-}" = inside ] || exec unshare -mn bash "$0" inside
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+with_threads 4
 ip link set lo up
 chmod 755 "$work"
 install "$consens" "$work/consens"

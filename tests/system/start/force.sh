@@ -3,8 +3,8 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 force() { run_as consens 0 --force-new-cluster; }
 tells() { until_true 30 says 0 "$2"; is "$1" 0 $?; }
 has() { # WHAT, the names of the members

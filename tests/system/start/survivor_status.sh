@@ -3,8 +3,8 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 ask() { etcdctl --endpoints "$endpoint" --dial-timeout 20s --command-timeout 20s "$@" 2>&1; }
 lose_power() { kill -STOP "${pids[@]}" && for i in 0 1 2; do kill_nine $i; done; } 2>/dev/null
 has_status() { # MODE, the URL of the native port

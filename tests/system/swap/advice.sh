@@ -5,8 +5,8 @@
 # shellcheck disable=SC2119 # stop often takes no argument
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 
 tells() { until_true 30 says "$2" "$3"; is "$1" 0 $?; } # WHAT, member, PATTERN
 has() { # WHAT, member, the value of the key a

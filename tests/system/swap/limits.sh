@@ -3,8 +3,8 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 
 put_large() { head -c 1900000 /dev/zero | tr '\0' x | ctl 0 put large 2>&1; }
 

@@ -3,8 +3,8 @@
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 free_ports 6
 python3 -uB "$here/swap/trials.py" "$consens" "${SEED:-2}" "${TRIALS:-3}" "${ports[@]}"
 is 'no swap is refused, and no acknowledged write is lost' 0 $?

@@ -4,8 +4,8 @@
 # shellcheck disable=SC2119 # stop takes no argument here
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-# shellcheck source=tests/system/lib_takeover.sh
-. "$here/lib_takeover.sh"
+# shellcheck source=tests/system/swap/lib_takeover.sh
+. "$here/swap/lib_takeover.sh"
 
 names() { ctl 0 member list 2>/dev/null | cut -d, -f3 | xargs; }
 is_named() { answers 0 && [ "$(names)" = "$1" ]; }

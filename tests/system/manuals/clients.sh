@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# The commands of config/docs/tokens.md, and "Clients" of config/docs/security.md, run as they are written.
+# needs: tools
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/lib_secure.sh
+. "$here/lib_secure.sh"
+root=$(realpath "$here/../..")
+unset CURL_CA_BUNDLE CONSENS_FENCE
+secure_init 2 && start_all
+cd "$work" || exit 1
+ln -s "$consens" consens
+export PATH=$work:$PATH
+
+# Block N goes to the file N.LANGUAGE, with the addresses of this cluster.
+{ sed '/^## Rights/q' "$root/config/docs/tokens.md" && sed -n '/^## Clients/,/^## /p' "$root/config/docs/security.md"; } |
+    sed -e "s/kv1.example.org:3000/127.0.0.1:${ports[0]}/g" \
+        -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
+        -e "s/kv2.example.org:3000/127.0.0.1:${ports[1]}/g" |
+    awk '/^```/ { file = file ? "" : ++count "." substr($0, 4); next } file { print >file }'
+is 'each example has its check below' '1. 2. 3.sh 4.sh 5.python 6.js 7.python 8.c' "$(echo [0-9].*)"
+is 'no example has another address' '' "$(grep -l example.org [0-9].*)"
+[ "$failed" = 0 ] || exit
+
+is 'the commands for tokens' "$(grep -hv '^\$ ' 1. 2.)" "$(sed -n 's/^\$ //p' 1. 2. | bash -e 2>&1)"
+# shellcheck source=/dev/null
+. ./3.sh >put.out 2>&1
+is 'the command line' created "$(cat put.out)"
+is curl hello "$(sh 4.sh 2>curl.err)"
+is Python hello "$(/usr/bin/python3 5.python 2>&1)"
+is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 6.js 2>&1)"
+is pyzmq hello "$(/usr/bin/python3 7.python 2>&1)"
+cc -Wall -Werror -I"$root/include" 8.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
+is 'libconsens, without OpenSSL' hello "$(./example 2>&1)"

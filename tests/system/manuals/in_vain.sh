@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# Clients that do not get what they ask for: each recipe of recipes.md with the curl lines that stand there, where
+# it cannot succeed (recipes.c does that in C); and clients that have gone (in_vain.py).
+. "$(dirname "$0")/../lib.sh"
+recipes=$here/../../config/docs/recipes.md
+
+free_ports 1
+start 0
+until_true 20 all_ready
+is "a node is ready" 0 $?
+
+# follow HEADING [LINES]: runs the recipe's commands, or those that sed selects, with short waits. Prints each status.
+follow() {
+    local command
+    sed -n "/^## $1\$/,/^## /s/^\\$ //p" "$recipes" | sed -n "${2:-}p" |
+        sed "s/:[34]000/:${ports[0]}/; s/wait=60s/wait=50ms/" | while read -r command; do
+        (cd "$work" && eval "$command -s -m 20 -D head" >/dev/null </dev/null)
+        cut -d' ' -f2 "$work/head" | head -n1
+    done | xargs
+}
+statuses() { for path; do code "$(url 0)/$path" && echo; done | xargs; }
+
+put 0 locks/site holder >/dev/null
+is "a client without the lock can neither renew, write nor unlock" "412 400 400 400" "$(follow Lock)"
+is "it has no fence" "" "$(cat "$work/fence")"
+code -XDELETE "$(url 0)/locks/site" >/dev/null
+echo 0 >"$work/fence"
+is "a fence of 0 does not hold while nobody has the lock" "412 412 412" "$(follow Lock 2,4)"
+is "nor for a txn" 412 "$(code "$(url 0)/-/txn?fence=locks/site=0" -d '{"then": [["put", "site/config", ""]]}')"
+is "the lock is taken" 201 "$(follow Lock 1)"
+code -XDELETE "$(url 0)/locks/site" >/dev/null
+put 0 locks/site next >/dev/null
+is "a holder that has lost it changes nothing" "412 412 412" "$(follow Lock 2,4)"
+is "the next holder is undisturbed" "200 404" "$(statuses locks/site site/config)"
+
+put 0 leader other >/dev/null
+is "a candidate loses" "412 400 200 other" "$(follow 'Leader election') $(get 0 leader)"
+
+code -XDELETE "$(url 0)/leader" >/dev/null
+is "a candidate wins" 201 "$(follow 'Leader election' 1)"
+code -XDELETE "$(url 0)/leader" >/dev/null
+put 0 leader other >/dev/null
+is "it does not lead if its key is gone by then" 412 "$(follow 'Leader election' 2)"
+
+is "an expired host can neither add a service nor renew" "409 200 404" "$(follow 'Service registration' 2,4)"
+
+code -XPUT "$(url 0)/slots/[1-3]" -d '' >/dev/null 2>&1
+is "a fourth client gets no slot, and frees none" "412 404 200 404 3" "$(follow Semaphore) $(get 0 slots/ | wc -l)"
+
+is "an empty queue has nothing to claim" "200 400" "$(follow 'Work queue' 2,3)"
+is "a worker claims a job" "201 200 201" "$(follow 'Work queue' 1,3)"
+is "a second one cannot claim or remove it" "200 412 400 200 400" "$(follow 'Work queue' 2,6)"
+
+is "no page is kept without its article" "409 404" "$(follow Cache 2) $(statuses pages/7)"
+
+put 0 calls/ann text >/dev/null
+is "a call that cannot be counted is refused" "409 409" "$(follow 'Rate limiter')"
+is "an empty stock is not sold" "412 404" "$(follow 'Bounded counter' 2) $(statuses stock)"
+
+while IFS='|' read -r what expected got; do
+    is "$what" "$expected" "$got"
+done < <(timeout 120 /usr/bin/python3 "$here/manuals/in_vain.py" "${pids[0]}" "${ports[0]}" 2>&1 || echo "in_vain.py ends|0|$?")

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# README's blocks work when each is pasted whole, on the ports that they name, and print what their comments say.
+# So does the example of concepts.md. hosting/compose.sh runs the block for containers.
+# needs: root
+[ -n "${IS_ISOLATED:-}" ] || IS_ISOLATED=1 exec unshare --net bash "$0"
+ip link set lo up
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+readme=$here/../../README.md
+cd "$work" || exit 1
+mkdir build && ln -s "$consens" build/consens
+
+block() { awk -v word="$1" '/^```/ { if (index(text, word)) { printf "%s", text; exit } inside = !inside; text = ""; next }
+    inside { text = text $0 "\n" }' "$readme"; }
+
+paste_block() { # a word in it
+    local text
+    text=$(block "$1")
+    # A comment has no final newline to compare. `wait` shows that a node in the background exits.
+    is "the block with $1" "$(sed -n 's/.* # //p' <<<"$text" | tr -d '\n' | grep . || echo 'a block with results')" \
+        "$(TMPDIR=$work timeout 60 bash -c "set -e; $text"$'\nwait' 2>>node-pasted.log | tr -d '\n')"
+}
+
+run_dev() { # command
+    : >dev.out
+    bash -c "exec $1" >dev.out 2>>node-dev.log </dev/null &
+    dev=$!
+    helpers+=("$dev")
+    until_true 30 grep -q 'ready\.$' dev.out
+    is "$1" 0 $?
+}
+
+run_dev "$(sed -n '/^run:/{n;s/^\t@//p}' "$here/../../Makefile")"
+paste_block 'curl -XPUT'
+paste_block 'consens put'
+for _ in 1 2; do
+    paste_block --join
+    is 'three members are left' 3 "$(curl -s localhost:3000/-/members | jq '.members | length')"
+done
+kill "$dev" && wait "$dev"
+run_dev "$(grep -o 'build/consens dev 3 --etcd' "$readme")"
+paste_block etcdctl
+kill "$dev" && wait "$dev"
+
+concepts=$here/../../config/docs/concepts.md
+TMPDIR=$work run_dev "build/$(grep -oP 'consens dev [^\x60]+' "$concepts")"
+example=$(sed -En '/^\$ /,/^\x60{3}/{/^\x60{3}/!p}' "$concepts")
+is 'the example of concepts.md' "$(grep -v '^\$ ' <<<"$example" | tr -d '\n' | grep . || echo 'an example')" \
+    "$(sed -n 's/^\$ //p' <<<"$example" | timeout 60 bash -e 2>>node-pasted.log | tr -d '\n')"

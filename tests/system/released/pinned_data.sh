@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# The secure directories and the backup that a release wrote give the results that it gave (tests/released/0.*).
+# RELEASES names the folders.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+same=$here/../released/same
+cd "$work" || exit 1
+mkdir earlier current
+free_ports 5
+
+for release in ${RELEASES:-0.7.0}; do
+    pinned=$here/../released/$release
+    xz -dc "$pinned/results.json.xz" >earlier/open
+    "$same/record.py" "$consens" "$work/open" "$(IFS=, && echo "${ports[*]}")" "$pinned/open.txt" >current/open
+    is "$release: both directories and the backup open" 0 $?
+    "$same/compare.py" "$pinned/differences.txt" earlier current
+    is "$release: all differences are on the list" 0 $?
+done

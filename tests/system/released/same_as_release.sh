@@ -1,0 +1,83 @@
+#!/usr/bin/env bash
+# The same commands and requests go to the last release and to this build, and the earlier commands to this build's
+# nodes. Each difference in exit codes, statuses, fields or output must be listed in tests/released/same.
+# RELEASES names the releases to compare with, newest first.
+# needs: releases
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+same=$here/../released/same
+declare -A COMMITS=([0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
+read -ra releases <<<"${RELEASES:-0.7.0}"
+
+# The runs of each script. mixed-RELEASE has the commands of that release, and the nodes of this build.
+declare -A programs=([current]=$consens) runs=()
+for release in "${releases[@]}"; do
+    programs[$release]=$("$here/../released/build.sh" "${COMMITS[$release]}") || exit 1
+    for script in offline http etcd msgpack data; do runs[$script]+="$release "; done
+    for script in commands secure cluster added-in-0.6.0 added-in-0.7.0; do
+        [[ $script == added-in-* && $release < ${script#added-in-} ]] || runs[$script]+="$release mixed-$release "
+    done
+done
+for script in "${!runs[@]}"; do runs[$script]+=current; done
+scripts=("${!runs[@]}")
+cd "$work" || exit 1
+free_ports $((5 * ${#scripts[@]}))
+
+# All runs of a script get the same ports and the same directory, so they follow each other.
+record() { # script, ports
+    local run server
+    for run in ${runs[$1]}; do
+        mkdir -p "$run"
+        server=consens
+        [[ $run != mixed-* ]] || server=$consens
+        "$same/record.py" "${programs[${run#mixed-}]}" "$work/$1" "$2" "$same/$1.txt" "$server" >"$run/$1" || return
+    done
+}
+for i in "${!scripts[@]}"; do
+    record "${scripts[i]}" "$(IFS=, && echo "${ports[*]:5*i:5}")" &
+    helpers+=($!)
+done
+for i in "${!scripts[@]}"; do
+    wait "${helpers[i]}"
+    is "${scripts[i]}.txt runs on ${runs[${scripts[i]}]}" 0 $?
+done
+[ "$failed" = 0 ] || exit 1
+
+compare() { # WHAT LIST EARLIER CURRENT [OTHER-LIST...]
+    "$same/compare.py" "${@:2}"
+    is "$1: all differences are on the lists" 0 $?
+}
+for release in "${releases[@]}"; do
+    lists=() # of this release, and of the later ones
+    for later in "${!COMMITS[@]}"; do [[ $later < $release ]] || lists+=("$same/since-$later.txt"); done
+    compare "since $release" "$same/since-$release.txt" "$release" current "${lists[@]}"
+    compare "$release's commands" "$same/commands-of-$release.txt" "$release" "mixed-$release" "${lists[@]}"
+done
+
+# Each command of the help, and each subcommand of its usage lines, such as `member rm|promote`.
+subcommands() { # program
+    local command
+    for command in $("$1" help | sed '/^Quick start/,$d' | grep -oP '^  \K[a-z]+'); do
+        echo "$command"
+        "$1" help "$command" | grep -oP "^(usage:| {6}) consens $command \\K[a-z|]+" | tr '|' '\n' | sed "s/^/$command /"
+    done
+}
+for release in "${releases[@]}"; do
+    subcommands "${programs[$release]}" >all
+    like "$release has $(wc -l <all) commands and subcommands" '^member demote$' "$(<all)"
+    is "... and each has run against this build's nodes, or needs none" '' "$(while read -r command; do
+        grep -qE "^ \"~?\\$ .*consens ${command}[ \"]" "mixed-$release"/* "$release/offline" || echo "$command"
+    done <all)"
+done
+
+# notices WHAT SCRIPT SED: the comparison fails once this edit is made to the results.
+notices() {
+    rm -rf edited && cp -r current edited && sed -i "$3" "edited/$2"
+    like "the comparison notices $1" "^(changed|added) :: $2: " \
+        "$("$same/compare.py" "$same/since-$release.txt" "$release" edited "${lists[@]}")"
+}
+notices 'another exit code' commands 's/"exit": 3/"exit": 4/'
+notices 'another escape in the output of watch' commands 's/a\\\\x20b/a b/'
+notices 'another status' http 's/"status": 412/"status": 409/'
+notices 'a missing field' etcd '/"create_revision"/d'
+notices 'a new field' msgpack 's/"retryable":/"new": 1, &/'

@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# A node refuses to start with a libzmq that bypasses the program's accept4() or recv().
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+cd "$work" || exit 1
+free_ports 1
+read -r soname library < <(ldd "$consens" | awk '/libzmq/ { print $1, $3 }')
+
+# Copies libzmq into the directory NEW, and makes the copy import NEW in place of OLD.
+copy_library() { # OLD NEW
+    mkdir "$2" && "$here/start/change_import.py" "$library" "$2/$soname" "$1" "$2"
+}
+refuses() { # OLD NEW [NAME=VALUE...]
+    local out
+    out=$(timeout 30 env PORT="${ports[0]}" LD_LIBRARY_PATH="$work/$2" "${@:3}" "$consens" server 2>&1)
+    is "$2 for $1: exit code" 71 $?
+    like "the message names the library, the function and a remedy" \
+        "libzmq [0-9.]+ \($work/$2/$soname\) bypasses the $1\(\) .* Install " "$out"
+    is "no data directory was made" "" "$(compgen -G 'consens-data*')"
+}
+
+copy_library recv read
+refuses recv read
+
+# libc has no other name for accept4(), so a second library supplies one.
+"${CC:-gcc}" -shared -fPIC -o direct.so -x c - <<'END'
+#include <sys/syscall.h>
+#include <unistd.h>
+int direct(int listener, void *address, void *bytes, int flags)
+{
+    return syscall(SYS_accept4, listener, address, bytes, flags);
+}
+END
+copy_library accept4 direct
+refuses accept4 direct LD_PRELOAD="$work/direct.so"
+
+copy_library recv recv
+start 0 LD_LIBRARY_PATH="$work/recv"
+until_true 30 is_ready 0
+is "an unchanged copy passes" 0 $?
+is "and the test leaves nothing in the log" "" "$(grep -E 'self_test|refused|connection' node-0.log)"
