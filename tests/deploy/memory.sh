@@ -5,7 +5,7 @@
 . tests/deploy/lib.sh
 prepare_packages
 prepare_image
-boot "$work"/{build,tree} tests/system/memory/sockets.py
+boot "$work"/{build,tree} tests/system/memory/sockets.py tests/support/grpc_client.py
 budget_mib() { inside 'curl -s localhost:3000/-/status' | jq '.memory.budget_bytes / 1048576'; }
 
 must 'the service gets MemoryMax' 'dpkg -i build/deb/consens_*.deb

@@ -4,15 +4,19 @@
 Each second brings five gRPC connections, each with a login, ten watches, a lease and a lock attempt, 18 abandoned HTTP
 watches and long polls, and one command. The history and the tombstones are filled first."""
 import argparse
+import contextlib
 import json
 import os
 import pathlib
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import urllib.request
 
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import Channel
 from messages import CALLS, M, prefix
 import grpc
 
@@ -42,12 +46,11 @@ class Node:
             return json.load(response)
 
     def connect(self):
-        return grpc.insecure_channel(self.etcd, options=[("grpc.use_local_subchannel_pool", 1)])
+        return contextlib.closing(Channel(self.etcd, TIMEOUT_S, use_local_subchannel_pool=1))
 
     def call(self, channel, method, **fields):
         path, request, response = CALLS[method]
-        return channel.unary_unary(path, request.SerializeToString, response.FromString).future(
-            request(**fields), metadata=[("token", self.token)] if self.token else [], timeout=TIMEOUT_S, wait_for_ready=True)
+        return channel.start(path, request(**fields), response.FromString, token=self.token, wait_for_ready=True)
 
     def figures(self):
         process = pathlib.Path(f"/proc/{self.process.pid}")
@@ -64,7 +67,6 @@ class Node:
 
 def prepare(node):
     with node.connect() as channel:
-        grpc.channel_ready_future(channel).result(TIMEOUT_S)
         for turn in range(300):
             node.call(channel, "txn", success=[dict(put=dict(key=b"fill/%d/%d" % (turn, i))) for i in range(500)]).result()
             node.call(channel, "delete", **prefix(b"fill/")).result()
@@ -76,12 +78,9 @@ def prepare(node):
 def visit(node, number):
     """One connection, which leaves its watches, its lease and its lock behind."""
     with node.connect() as channel:
-        # AuthenticateRequest has the fields of a Put, and its response has the token where a Put has the value.
-        log_in = channel.unary_unary("/etcdserverpb.Auth/Authenticate", M.Put.SerializeToString, M.Put.FromString)
-        node.token = log_in(M.Put(key=b"root", value=PASSWORD.encode()), timeout=TIMEOUT_S).value.decode()
-        watches = channel.stream_stream("/etcdserverpb.Watch/Watch", M.Watch.SerializeToString)(
-            (M.Watch(create=prefix(b"app/%d/%d/" % (number, i))) for i in range(10)),
-            metadata=[("token", node.token)], timeout=TIMEOUT_S)
+        node.token = channel.call("Auth/Authenticate", {1: b"root", 2: PASSWORD.encode()})[2].decode()
+        watches = channel.stream("Watch/Watch", (M.Watch(create=prefix(b"app/%d/%d/" % (number, i))) for i in range(10)),
+                                 token=node.token)
         next(watches)
         lease = node.call(channel, "grant", ttl=10).result().id
         lock = node.call(channel, "lock", name=b"lock/%d" % (number % 20), lease=lease)

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import time
 
+from grpc_client import Channel
 from messages import CALLS, M
 import grpc  # after messages, which configures it
 
@@ -164,13 +165,8 @@ class Cluster:
     # ---- the etcd port ----
 
     def open_channel(self, node):
-        options = [("grpc.enable_http_proxy", 0), ("grpc.max_receive_message_length", -1),
-                   ("grpc.use_local_subchannel_pool", 1)]
-        target = f"127.0.0.1:{self.etcd_ports[node]}"
-        if not self.tls:
-            return grpc.insecure_channel(target, options)
-        with open(f"{self.directory}/ca.pem", "rb") as authority:
-            return grpc.secure_channel(target, grpc.ssl_channel_credentials(authority.read()), options)
+        return Channel(f"127.0.0.1:{self.etcd_ports[node]}", ca=self.tls and f"{self.directory}/ca.pem",
+                       use_local_subchannel_pool=1)
 
     def channel(self, node):
         return self.channels.get(node) or self.channels.setdefault(node, self.open_channel(node))
@@ -182,9 +178,9 @@ class Cluster:
     def call(self, node, kind, request, timeout):
         """Raises grpc.RpcError."""
         path, request_type, response_type = CALLS[kind]
-        method = self.channel(node).unary_unary(path, request_type.SerializeToString, response_type.FromString)
         try:
-            return method(request_type(**request), timeout=timeout, metadata=self.metadata)
+            return self.channel(node).call(path, request_type(**request), response_type.FromString, timeout=timeout,
+                                           token=self.token)
         except grpc.RpcError as error:
             self.note_error(node, error)
             raise
@@ -192,7 +188,5 @@ class Cluster:
     def watch(self, node, timeout):
         """Returns a queue for the requests, which None ends, and the responses."""
         requests = queue.SimpleQueue()
-        method = self.channel(node).stream_stream("/etcdserverpb.Watch/Watch", M.Watch.SerializeToString,
-                                                  M.WatchR.FromString)
-        return requests, method((M.Watch(**request) for request in iter(requests.get, None)), timeout=timeout,
-                                metadata=self.metadata)
+        return requests, self.channel(node).stream("Watch/Watch", (M.Watch(**each) for each in iter(requests.get, None)),
+                                                   M.WatchR.FromString, timeout=timeout, token=self.token)

@@ -7,15 +7,11 @@ import ssl
 import struct
 import time
 
+from grpc_client import DATA, PREFACE, RST_STREAM, frame, framed, headers
 from messages import M, prefix
 
-DATA, HEADERS, RST_STREAM, SETTINGS = 0, 1, 3, 4
-END_HEADERS, CANCEL = 4, 8
+CANCEL = 8
 NO_LEASE = 1 << 40
-
-
-def frame(kind, flags, stream, data):
-    return len(data).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + data
 
 
 def encoded(data):
@@ -32,26 +28,22 @@ class Dropper:
         creates = [M.Watch(create=dict(prefix(dice.choice([b"k/", b"q/", b"b/"])), start=load.past(dice), prev=1))
                    for _ in range(2)]
         return dice.choice([
-            ("etcdserverpb.Watch/Watch", creates + [M.Watch(progress={}), M.Watch(cancel=dict(n=0))]),
-            ("etcdserverpb.Lease/LeaseKeepAlive", [M.Number(n=NO_LEASE)] * dice.choice([1, 70])),
-            ("etcdserverpb.KV/Range", [M.Range(**prefix(dice.choice([b"k/", b"m/", b"b/"])),
+            ("Watch/Watch", creates + [M.Watch(progress={}), M.Watch(cancel=dict(n=0))]),
+            ("Lease/LeaseKeepAlive", [M.Number(n=NO_LEASE)] * dice.choice([1, 70])),
+            ("KV/Range", [M.Range(**prefix(dice.choice([b"k/", b"m/", b"b/"])),
                                                revision=dice.choice([0, load.past(dice)]))]),
-            ("etcdserverpb.KV/Txn", [M.Txn(**load.txn(dice, []))]),
-            ("etcdserverpb.KV/Put", [M.Put(key=b"r/p", value=b"x", prev=1)]),
-            ("v3lockpb.Lock/Lock", [M.Lock(name=b"r/l", lease=lease)]),
-            ("v3electionpb.Election/Campaign", [M.Lock(name=b"r/l", lease=lease)]),
-            ("v3electionpb.Election/Observe", [M.Lock(name=b"r/l")])])
+            ("KV/Txn", [M.Txn(**load.txn(dice, []))]),
+            ("KV/Put", [M.Put(key=b"r/p", value=b"x", prev=1)]),
+            ("/v3lockpb.Lock/Lock", [M.Lock(name=b"r/l", lease=lease)]),
+            ("/v3electionpb.Election/Campaign", [M.Lock(name=b"r/l", lease=lease)]),
+            ("/v3electionpb.Election/Observe", [M.Lock(name=b"r/l")])])
 
     def draw_grpc(self, dice, lease):
-        pieces = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"")]
+        pieces = [PREFACE]
         for stream in range(1, 2 * dice.randint(1, 6), 2):
             path, messages = self.draw_call(dice, lease)
-            fields = [(":method", "POST"), (":path", "/" + path), ("content-type", "application/grpc"),
-                      ("grpc-timeout", dice.choice(["2m", "20m", "9S"])), *self.cluster.metadata]
-            head = b"".join(b"\0%c%s%c%s" % (len(name), name.encode(), len(value), value.encode())
-                            for name, value in fields)
-            body = b"".join(struct.pack(">BI", 0, each.ByteSize()) + each.SerializeToString() for each in messages)
-            pieces += [frame(HEADERS, END_HEADERS, stream, head), frame(DATA, dice.randrange(2), stream, body)]
+            metadata = [("grpc-timeout", dice.choice(["2m", "20m", "9S"])), *self.cluster.metadata]
+            pieces += [headers(stream, path, metadata), frame(DATA, dice.randrange(2), stream, framed(*messages))]
             if dice.random() < .6:
                 pieces.append(frame(RST_STREAM, 0, dice.randrange(1, stream + 1, 2), struct.pack(">I", CANCEL)))
         return pieces

@@ -14,6 +14,7 @@ import threading
 import time
 import traceback
 
+sys.path.append(f"{sys.path[0]}/../../support")
 from checker import Checker, Record
 from cluster import Cluster, now
 from dropper import Dropper

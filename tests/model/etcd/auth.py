@@ -6,14 +6,17 @@ import collections
 import os
 import queue
 import random
+import sys
 import threading
 
 import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb
 
+sys.path.append(f"{sys.path[0]}/../../support")
 import auth_differences
 from auth_drawing import AuthDrawer, Login
 from drawing import covers
+from grpc_client import Channel
 from run import Difference, normalize
 from store import TIMEOUT_S
 
@@ -29,7 +32,7 @@ def describe(method):
         return "Auth", pb.LeaseGrantResponse  # the library lacks it; ID is `enabled`, and TTL is `authRevision`
     if method.startswith(("Auth", "User", "Role")):
         return "Auth", getattr(pb, f"Auth{method.removeprefix('Auth')}Response")
-    service = {"Watch": "Watch", "Status": "Maintenance"}.get(method, "Lease" if method.startswith("Lease") else "KV")
+    service = {"Status": "Maintenance"}.get(method, "Lease" if method.startswith("Lease") else "KV")
     return service, getattr(pb, f"{method}Response")
 
 
@@ -37,23 +40,15 @@ def error_of(error):
     return error.code().name, error.details()
 
 
-class Server:
-    def __init__(self, address):
-        self.channel = grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])
-
-    def start(self, method, requests, token, is_stream):
-        service, response_type = describe(method)
-        call = (self.channel.stream_stream if is_stream else self.channel.unary_unary)(
-            f"/etcdserverpb.{service}/{method}", lambda sent: sent if isinstance(sent, bytes) else sent.SerializeToString(),
-            response_type.FromString)
-        return call(requests, metadata=[("token", token)] if token else [], timeout=None if method == "Watch" else TIMEOUT_S)
-
+class Server(Channel):
     def ask(self, method, request, token):
         """The response, or the error's code and text."""
+        service, response_type = describe(method)
+        options = dict(parse=response_type.FromString, token=token, timeout=TIMEOUT_S)
         try:
             if method == "LeaseKeepAlive":
-                return next(self.start(method, iter([request]), token, True))
-            return self.start(method, request, token, False)
+                return next(self.stream(f"{service}/{method}", iter([request]), **options))
+            return self.call(f"{service}/{method}", request, **options)
         except grpc.RpcError as error:
             return error_of(error)
 
@@ -65,7 +60,7 @@ class Watch:
         self.request, self.events, self.created, self.ending = request, [], None, None
         self.changed, self.requests = threading.Condition(), queue.Queue()
         self.requests.put(pb.WatchRequest(create_request=request))
-        self.stream = server.start("Watch", iter(self.requests.get, None), token, True)
+        self.stream = server.stream("Watch/Watch", iter(self.requests.get, None), pb.WatchResponse.FromString, token=token)
         threading.Thread(target=self.read, daemon=True).start()
         self.wait_until(lambda: self.created)
 

@@ -4,17 +4,13 @@ import dataclasses
 from etcd3.etcdrpc import auth_pb2, rpc_pb2 as pb
 
 from drawing import prefix_end
+from grpc_client import pack  # the library's messages lack some fields, and have text where etcd has bytes
 
 USERS = ["root", "ann", "bob", "a b:ü"]
 ROLES = ["root", "app", "ann", "guest", "ü /"]
 PASSWORDS = ["first", "second", "a:b ü", "p" * 72]
 KEYS = [b"\0", b"a", b"a\0", b"a/", b"a/1", b"a/2", b"a0", b"b", b"b\xff", b"c", b"\xff"]
 LEASES = [1, 2, -3]
-
-
-def field(number, value):
-    """The library's messages lack some fields, and have text where etcd has bytes."""
-    return bytes([number << 3 | 2, len(value)]) + value
 
 
 @dataclasses.dataclass
@@ -64,7 +60,7 @@ class AuthDrawer:
         name = self.name(USERS)
         request = pb.AuthUserAddRequest(name=name, password=self.password(name))
         if name != "root" and self.once_in(6):
-            request.MergeFromString(field(3, self.chance.choice([b"", b"\x08\x01"])))  # options: no_password
+            request.MergeFromString(pack({3: self.chance.choice([{}, {1: 1}])}))  # options: no_password
         return "UserAdd", request
 
     def change_password(self):
@@ -86,7 +82,7 @@ class AuthDrawer:
         role, key, end = self.name(ROLES), *self.bounds().values()
         if self.granted and not self.once_in(4):
             role, key, end = self.chance.choice(self.granted)
-        return "RoleRevokePermission", field(1, role.encode()) + field(2, key) + field(3, end)
+        return "RoleRevokePermission", pack({1: role.encode(), 2: key, 3: end})
 
     def management(self):
         def of_user(method):

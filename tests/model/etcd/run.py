@@ -7,9 +7,11 @@ import itertools
 import os
 import random
 import re
+import sys
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
+sys.path.append(f"{sys.path[0]}/../../support")
 from drawing import Drawer, covers, list_writes
 from store import Store
 

@@ -5,13 +5,14 @@ import threading
 import grpc
 from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
 
+from grpc_client import Channel
+
 TIMEOUT_S = 30
 
 
 class Store:
     def __init__(self, address):
-        channel = grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0),
-                                                          ("grpc.max_receive_message_length", -1)])
+        channel = Channel(address).channel
         self.methods = {**vars(stubs.KVStub(channel)), **vars(stubs.LeaseStub(channel)),
                         **vars(stubs.ClusterStub(channel)), **vars(stubs.MaintenanceStub(channel))}
         self.changed = threading.Condition()

@@ -13,87 +13,25 @@ import time
 
 import grpc
 
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import Channel
+
 PATIENCE_S = 60
 NONE = 2**64 - 1  # the watch id -1
 
 
-def varint(number):
-    out = b""
-    number %= 2**64
-    while number >= 128:
-        out += bytes([number & 127 | 128])
-        number >>= 7
-    return out + bytes([number])
-
-
-def pack(fields):
-    """Encodes {field number: int, bytes or such a dict}."""
-    out = b""
-    for number, value in fields.items():
-        if isinstance(value, int):
-            out += varint(number << 3) + varint(value)
-        else:
-            data = pack(value) if isinstance(value, dict) else value
-            out += varint(number << 3 | 2) + varint(len(data)) + data
-    return out
-
-
-class Message:
-    """A decoded message, whose fields are read by number."""
-
-    def __init__(self, data):
-        self.data, self.at, self.fields = data, 0, {}
-        while self.at < len(data):
-            tag, value = self.take(), self.take()
-            if tag & 7 == 2:
-                value, self.at = data[self.at : self.at + value], self.at + value
-            self.fields.setdefault(tag >> 3, []).append(value)
-
-    def take(self):
-        number, shift = 0, 0
-        while True:
-            byte = self.data[self.at]
-            number, shift, self.at = number | (byte & 127) << shift, shift + 7, self.at + 1
-            if byte < 128:
-                return number
-
-    def __getitem__(self, number):
-        return self.fields.get(number, [0])[0]
-
-    def all(self, number):
-        return [Message(data) for data in self.fields.get(number, [])]
-
-    def part(self, number):
-        return Message(self[number] or b"")
-
-    @property
-    def revision(self):
-        return self.part(1)[3]
-
-
-class Node:
-    def __init__(self, address):
-        options = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
-        self.address = address
-        self.channel = grpc.insecure_channel(address, options)
-
-    def start(self, path, fields):
-        return self.channel.unary_unary(path, pack, Message).future(fields, timeout=PATIENCE_S)
-
-    def call(self, path, fields):
-        return self.start(path, fields).result()
-
+class Node(Channel):
     def put(self, key, value=b""):
-        return self.call("/etcdserverpb.KV/Put", {1: key, 2: value}).revision
+        return self.call("KV/Put", {1: key, 2: value}).revision
 
     def clear(self, key, end):
-        return self.call("/etcdserverpb.KV/DeleteRange", {1: key, 2: end}).revision
+        return self.call("KV/DeleteRange", {1: key, 2: end}).revision
 
     def grant(self, lease):
-        self.call("/etcdserverpb.Lease/LeaseGrant", {1: 60, 2: lease})
+        self.call("Lease/LeaseGrant", {1: 60, 2: lease})
 
     def keys(self, name):
-        found = self.call("/etcdserverpb.KV/Range", {1: name + b"/", 2: name + b"0"})
+        found = self.call("KV/Range", {1: name + b"/", 2: name + b"0"})
         return [pair[1] for pair in found.all(2)]
 
     def await_keys(self, name, count):
@@ -106,8 +44,7 @@ class Node:
 class Stream:
     def __init__(self, node, timeout=3 * PATIENCE_S):
         self.requests = queue.Queue()
-        method = node.channel.stream_stream("/etcdserverpb.Watch/Watch", pack, Message)
-        self.responses = method(iter(self.requests.get, None), timeout=timeout)
+        self.responses = node.stream("Watch/Watch", iter(self.requests.get, None), timeout=timeout)
 
     def ask(self, *requests):
         for request in requests:
@@ -184,7 +121,7 @@ def test_events(node):
     check("a range is replayed with previous values", puts + deletions, stream.events(4))
     stream.ask({1: {1: b"zb", 2: b"\0", 3: first, 5: b"\0", 6: 1}})
     check("a filter drops the puts", deletions, stream.events(2))
-    node.call("/etcdserverpb.KV/Compact", {1: first + 1})
+    node.call("KV/Compact", {1: first + 1})
     created = stream.ask({1: {1: b"zb1", 3: first}})[0]
     last = next(stream.responses)
     check("a compacted start", (1, 1, first + 1), (created[3], last[4], last[5]))
@@ -239,7 +176,7 @@ def test_lock(node, other):
         node.await_keys(b"m", len(waiting) + 1)
     waiting[0].cancel()
     check("a cancelled call leaves", [b"m/-1b", b"m/1a", b"m/1d"], node.await_keys(b"m", 3))
-    node.call("/etcdserverpb.Lease/LeaseRevoke", {1: 29})
+    node.call("Lease/LeaseRevoke", {1: 29})
     check("an expired waiter fails", (2, "mutex: session is expired"), error_of(waiting[1]))
     command = ["etcdctl", "--endpoints", node.address, "lock", "m", "echo", "locked"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as etcdctl:
@@ -276,9 +213,7 @@ def test_election(node, other):
     service = "/v3electionpb.Election/"
     nobody = error_of(node.start(service + "Leader", {1: b"e"}))
     check("no leader", (2, "election: no leader"), nobody)
-    observed = other.channel.unary_stream(service + "Observe", pack, Message)(
-        {1: b"e"}, timeout=PATIENCE_S
-    )
+    observed = other.stream(service + "Observe", {1: b"e"})
     first = node.call(service + "Campaign", {1: b"e", 2: 26, 3: b"one"})[2]
     values = [next(observed).part(2)[5]]
     second = other.start(service + "Campaign", {1: b"e", 2: 28, 3: b"three"})
@@ -295,7 +230,7 @@ def test_election(node, other):
 
 
 def main():
-    node, other = Node(sys.argv[2]), Node(sys.argv[3])
+    node, other = Node(sys.argv[2], PATIENCE_S), Node(sys.argv[3], PATIENCE_S)
     notified = Stream(other, timeout=None)  # it lasts as long as all tests
     start = notified.ask({1: {1: b"quiet", 4: 1}})[0].revision
     test_requests(node)
@@ -313,5 +248,4 @@ def main():
     check("a node that stops", (14, "etcdserver: server stopped"), error_of(notified.responses))
 
 
-if __name__ == "__main__":
-    main()
+main()

@@ -15,22 +15,19 @@ import sys
 import threading
 
 import grpc
-from etcd_watch import Message, pack
+
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import Channel, Message
 
 PID, ADDRESS, KEYS = int(sys.argv[1]), sys.argv[2], int(sys.argv[3]) * 10
 VALUE_BYTES = 100_000
 PATIENCE_S = 300
 ALL = {1: b"k/", 2: b"k0"}
 JSON_ALL = {"key": "ay8=", "range_end": "azA="}
-OPTIONS = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
 
 
 def check(name, expected, actual):
     print(f"ok {name}" if expected == actual else f"FAIL {name}: {str(actual)[:200]}", flush=True)
-
-
-def method(channel, name):
-    return channel.unary_unary(f"/etcdserverpb.KV/{name}", pack)
 
 
 def value_of(index, generation):
@@ -38,13 +35,12 @@ def value_of(index, generation):
 
 
 def fill(channel, generation):
-    put = method(channel, "Put")
     for first in range(0, KEYS, 50):
         requests = [
             {1: b"k/%05d" % i, 2: value_of(i, generation)}
             for i in range(first, min(first + 50, KEYS))
         ]
-        for sent in [put.future(request, timeout=PATIENCE_S) for request in requests]:
+        for sent in [channel.start("KV/Put", request) for request in requests]:
             sent.result()
 
 
@@ -53,7 +49,7 @@ def is_whole(values, generation):
 
 
 def values_of(response):
-    return [pair[5] for pair in Message(response).all(2)]
+    return [pair[5] for pair in response.all(2)]
 
 
 def json_values_of(response):
@@ -76,8 +72,8 @@ class SlowRange:
     def __init__(self):
         self.has_stalled, self.may_go_on = threading.Event(), threading.Event()
         with socket.create_server(("127.0.0.1", 0)) as listener:
-            self.channel = grpc.insecure_channel(f"127.0.0.1:{listener.getsockname()[1]}", OPTIONS)
-            self.call = method(self.channel, "Range").future(ALL, timeout=PATIENCE_S)
+            self.channel = Channel(f"127.0.0.1:{listener.getsockname()[1]}", PATIENCE_S)
+            self.call = self.channel.start("KV/Range", ALL)
             client = listener.accept()[0]
         host, port = ADDRESS.split(":")
         server = socket.create_connection((host, int(port)))
@@ -105,15 +101,15 @@ class SlowRange:
 
 
 def read_in_all_ways(channel):
-    whole = method(channel, "Range")(ALL, timeout=PATIENCE_S)
+    whole = channel.call("KV/Range", ALL)
     check("a range is whole", True, is_whole(values_of(whole), 0))
-    pieces = channel.unary_stream("/etcdserverpb.KV/RangeStream", pack, Message)(ALL)
+    pieces = channel.stream("KV/RangeStream", ALL)
     merged = Message(b"".join(piece[1] for piece in pieces))
-    check("RangeStream has the same fields", True, merged.fields == Message(whole).fields)
-    descending = method(channel, "Range")({**ALL, 5: 2}, timeout=PATIENCE_S)
+    check("RangeStream has the same fields", True, merged.fields == whole.fields)
+    descending = channel.call("KV/Range", {**ALL, 5: 2})
     check("a descending range is whole", True, is_whole(values_of(descending)[::-1], 0))
-    txn = Message(method(channel, "Txn")({2: {1: ALL}}, timeout=PATIENCE_S))
-    check("a range in a txn is whole", True, is_whole(values_of(txn.part(3)[1]), 0))
+    txn = channel.call("KV/Txn", {2: {1: ALL}})
+    check("a range in a txn is whole", True, is_whole(values_of(txn.part(3).part(1)), 0))
     connection = http.client.HTTPConnection(ADDRESS, timeout=PATIENCE_S)
     response = json.load(post(connection, "range", JSON_ALL))
     check("a JSON range is whole", True, is_whole(json_values_of(response), 0))
@@ -124,13 +120,13 @@ def read_in_all_ways(channel):
 
 def count_bytes(channel, index):
     if index % 5 != 0:
-        return len(method(channel, "Range")(ALL, timeout=PATIENCE_S))
+        return len(channel.call("KV/Range", ALL, bytes))
     response = post(http.client.HTTPConnection(ADDRESS, timeout=PATIENCE_S), "range", JSON_ALL)
     return sum(len(part) for part in iter(lambda: response.read(1 << 20), b""))
 
 
 def main():
-    channel = grpc.insecure_channel(ADDRESS, OPTIONS)
+    channel = Channel(ADDRESS, PATIENCE_S)
     fill(channel, 0)
     before_mib = peak_mib()
     read_in_all_ways(channel)

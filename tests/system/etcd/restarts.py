@@ -11,52 +11,47 @@ import sys
 import time
 
 import grpc
-from etcd_watch import Message, pack
+
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import Channel
 
 WRITERS = 4
 RUN_S = 120
 REFUSED_STREAM = "Received RST_STREAM with error code 7"
-OPTIONS = [
-    ("grpc.lb_policy_name", "round_robin"),
-    ("grpc.enable_http_proxy", 0),
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 100),
-]
+SETTINGS = dict(lb_policy_name="round_robin", initial_reconnect_backoff_ms=100, max_reconnect_backoff_ms=100)
 
 
-def send(call, request):
+def send(channel, method, request):
     try:
-        return call(request, timeout=30, wait_for_ready=True)
+        return channel.call(method, request, timeout=30, wait_for_ready=True)
     except grpc.RpcError as error:
         if error.details() != REFUSED_STREAM:
             raise
-    return call(request, timeout=30, wait_for_ready=True)
+    return channel.call(method, request, timeout=30, wait_for_ready=True)
 
 
 def results_of(channel, method, request):
     """Yields the revision or the error of each call."""
-    call = channel.unary_unary(f"/etcdserverpb.KV/{method}", pack, Message)
     deadline = time.monotonic() + RUN_S
     while not os.path.exists(sys.argv[1]) and time.monotonic() < deadline:
         try:
-            yield send(call, request).revision
+            yield send(channel, method, request).revision
         except grpc.RpcError as error:
             yield error.details()
         time.sleep(0.002)
 
 
 def write(channel):
-    return list(results_of(channel, "Put", {1: b"load"}))
+    return list(results_of(channel, "KV/Put", {1: b"load"}))
 
 
 def read(address):
-    with grpc.insecure_channel(address, OPTIONS) as channel:
-        return list(results_of(channel, "Range", {1: b"load", 7: 1}))
+    return list(results_of(Channel(address, **SETTINGS), "KV/Range", {1: b"load", 7: 1}))
 
 
 def main():
     addresses = sys.argv[2:]
-    channel = grpc.insecure_channel("ipv4:" + ",".join(addresses), OPTIONS)
+    channel = Channel("ipv4:" + ",".join(addresses), **SETTINGS)
     with concurrent.futures.ThreadPoolExecutor(WRITERS + len(addresses)) as pool:
         reads = pool.map(read, addresses)
         puts = sum(pool.map(write, [channel] * WRITERS), [])

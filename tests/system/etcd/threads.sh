@@ -34,15 +34,16 @@ like 'large requests' '^True 0$' "$(load --mix put --keys 4 --value-size 500000 
 stop
 start 0 && until_true 30 all_ready
 # Strangers get a quarter of the open files, plus 16: 99 connections.
-below 'the limit of strangers is that of the node' 104 "$(timeout 120 /usr/bin/python3 -S - "${etcd_ports[0]}" "$work/ca.pem" <<'PYTHON'
+below 'the limit of strangers is that of the node' 104 "$(PYTHONPATH=$here/../support timeout 120 /usr/bin/python3 -S - "${etcd_ports[0]}" "$work/ca.pem" <<'PYTHON'
 import select, socket, ssl, sys
+from grpc_client import PREFACE
 context = ssl.create_default_context(cafile=sys.argv[2])
 clients, ends = [], select.poll()
 for _ in range(150):
     plain = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
     plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     clients.append(context.wrap_socket(plain, server_hostname="127.0.0.1"))
-    clients[-1].sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+    clients[-1].sendall(PREFACE)
     assert clients[-1].recv(100)
     ends.register(clients[-1], select.POLLRDHUP)
 print(len(clients) - len(ends.poll(0)))

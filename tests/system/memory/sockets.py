@@ -8,10 +8,12 @@ import http.client
 import json
 import re
 import socket
-import struct
 import subprocess
 import sys
 import time
+
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import DATA, END_STREAM, WIDE_PREFACE, frame, framed, headers
 
 MIB = 1024 * 1024
 BUDGET_MIB = 512
@@ -80,25 +82,16 @@ def json_ranges():
     return offer(ETCD_PORT, request(b"POST /v3/kv/range", b'{"key":"ay8=","range_end":"azA="}'))
 
 
-def grpc_calls(path, message, flags):
-    def frame(kind, flags, stream, body):
-        return struct.pack(">IBI", len(body) << 8 | kind, flags, stream) + body
-
-    fields = {b":method": b"POST", b":scheme": b"http", b":authority": b"localhost",
-              b":path": b"/etcdserverpb." + path, b"content-type": b"application/grpc"}
-    headers = b"".join(b"\0%c%s%c%s" % (len(k), k, len(v), v) for k, v in fields.items())
-    window = struct.pack(">I", 1 << 30)
-    opening = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"\0\4" + window) + frame(8, 0, 0, window)
-    data = struct.pack(">BI", 0, len(message)) + message
-    return offer(ETCD_PORT, opening + frame(1, 4, 1, headers) + frame(0, flags, 1, data))
+def grpc_calls(method, message, flags):
+    return offer(ETCD_PORT, WIDE_PREFACE + headers(1, method) + frame(DATA, flags, 1, framed(message)))
 
 
 def grpc_ranges():
-    return grpc_calls(b"KV/Range", b"\x0a\2k/\x12\2k0", 1)
+    return grpc_calls("KV/Range", {1: b"k/", 2: b"k0"}, END_STREAM)
 
 
 def grpc_watchers():
-    sockets = grpc_calls(b"Watch/Watch", b"\x0a\x08\x0a\2k/\x12\2k0", 0)
+    sockets = grpc_calls("Watch/Watch", {1: {1: b"k/", 2: b"k0"}}, 0)
     for _ in range(40):
         call("PUT", "/k/0", VALUE)
     return sockets

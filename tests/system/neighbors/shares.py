@@ -19,6 +19,9 @@ import time
 
 import msgpack
 
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import Connection
+
 PROGRAM = sys.argv[1]
 PORT, ETCD_PORT = map(int, sys.argv[2:4])
 CLIENT_PORT = PORT + 20000
@@ -105,62 +108,23 @@ def json_watch(user, key=b"k"):
     return gateway("watch", user, create_request={"key": base64.b64encode(key).decode()})
 
 
-def field(number, data):
-    size = len(data)
-    return bytes([number * 8 + 2] + ([size] if size < 128 else [size & 127 | 128, size >> 7])) + data
-
-
-def framed(message):
-    return struct.pack(">BI", 0, len(message)) + message
-
-
-class Http2:
+class Http2(Connection):
     def __init__(self, user=None, source=HERE, one=None):
-        self.socket, self.token, self.stream = one or connect(ETCD_PORT, source), tokens.get(user), -1
-        window = struct.pack(">I", 1 << 30)
-        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + self.frame(4, 0, 0, b"\0\4" + window) +
-                            self.frame(8, 0, 0, window))
-
-    @staticmethod
-    def frame(kind, flags, stream, body):
-        return struct.pack(">IBI", len(body) << 8 | kind, flags, stream) + body
-
-    def post(self, path, data, kind="json", ends=True):
-        self.stream += 2
-        fields = {":method": "POST", ":scheme": "http", ":authority": "localhost", ":path": path,
-                  "content-type": "application/" + kind} | ({"authorization": self.token} if self.token else {})
-        head = "".join(f"\0{len(k):c}{k}{len(v):c}{v}" for k, v in fields.items()).encode()
-        self.socket.sendall(self.frame(1, 4, self.stream, head) + self.frame(0, ends, self.stream, data))
-        return self
-
-    def call(self, method, message, ends=True):
-        return self.post("/etcdserverpb." + method, framed(message), "grpc", ends)
-
-    def answer(self):
-        """The next data of the last stream; empty if it ends without."""
-        while True:
-            size, flags, stream = struct.unpack(">IBI", receive(self.socket, 9))
-            data, kind = receive(self.socket, size >> 8), size & 255
-            if stream == self.stream and (kind in (0, 3) or kind == 1 and flags & 1):
-                return data if kind == 0 else b""
+        super().__init__(one or connect(ETCD_PORT, source), [("authorization", tokens[user])] if user else [])
 
     def watch(self, key=b"k", is_new=True):
-        request = field(1, field(1, key))
-        if is_new:
-            self.call("Watch/Watch", request, False)
-        else:
-            self.socket.sendall(self.frame(0, 0, self.stream, framed(request)))
-        answer = self.answer()
+        request = {1: {1: key}}
+        answer = (self.call("Watch/Watch", request, ends=False) if is_new else self.send(request)).answer()
         return answer != b"" and b"consens top" not in answer
 
     def locks(self):
-        lease = bytes([1 + self.socket.fileno() % 127])
-        self.call("Lease/LeaseGrant", b"\x08\x7f\x10" + lease).answer()
-        return bool(self.call("Lease/LeaseKeepAlive", b"\x08" + lease, False).answer() and
-                    self.post("/v3lockpb.Lock/Lock", framed(field(1, os.urandom(8)) + b"\x10" + lease), "grpc").answer())
+        lease = 1 + self.socket.fileno() % 127
+        self.call("Lease/LeaseGrant", {1: 127, 2: lease}).answer()
+        return bool(self.call("Lease/LeaseKeepAlive", {1: lease}, ends=False).answer() and
+                    self.call("/v3lockpb.Lock/Lock", {1: os.urandom(8), 2: lease}).answer())
 
     def log_in(self, user, password="pw"):
-        return self.call("Auth/Authenticate", field(1, user.encode()) + field(2, password.encode()))
+        return self.call("Auth/Authenticate", {1: user.encode(), 2: password.encode()})
 
 
 class ZeroMq:

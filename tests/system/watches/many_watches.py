@@ -14,12 +14,12 @@ import urllib.request
 
 import msgpack
 
+sys.path.append(f"{sys.path[0]}/../../support")
+from grpc_client import FlowControlledConnection
+
 PID, HTTP, ETCD, CONNECTIONS, WATCHES = map(int, sys.argv[1:6])
 ZMQ = HTTP + 20000
 PROCESSES = 2
-DATA, HEADERS, RESET, SETTINGS, GOAWAY, WINDOW = 0, 1, 3, 4, 7, 8
-END_STREAM, END_HEADERS, ACK = 1, 4, 1
-WINDOW_MAX = 2**31 - 1
 
 
 def check(what, expected, got):
@@ -47,14 +47,6 @@ def report(what):
 def put(key):
     request = urllib.request.Request(f"http://127.0.0.1:{HTTP}/{key}", b"changed", method="PUT")
     urllib.request.urlopen(request, timeout=60).close()
-
-
-def number(n):
-    return bytes([n]) if n < 128 else bytes([n & 127 | 128]) + number(n >> 7)
-
-
-def field(tag, value):
-    return number(tag * 8 + 2) + number(len(value)) + value
 
 
 class Client:
@@ -110,78 +102,18 @@ class Zmq(Client):
         self.read_past(b"sync")
 
 
-class Grpc(Client):
-    """Like a real client, it waits at the limit of streams and at the end of a window."""
-
+class Grpc(FlowControlledConnection):
     def __init__(self, key):
-        super().__init__(ETCD)
-        self.streams_max, self.next_id, self.windows, self.replies = 1, 1, {0: 65535}, {}
-        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
-        self.send(SETTINGS, 0, 0, struct.pack(">HI", 4, WINDOW_MAX))
-        self.send(WINDOW, 0, 0, struct.pack(">I", WINDOW_MAX - 65535))
-        self.await_replies(self.watch([key]), 1)
-
-    def send(self, kind, flags, stream, payload):
-        self.socket.sendall(struct.pack(">IBI", len(payload) << 8 | kind, flags, stream) + payload)
-
-    def take_frame(self, kind, flags, stream, payload):
-        if kind == SETTINGS and not flags & ACK:
-            self.streams_max = dict(struct.iter_unpack(">HI", payload)).get(3, self.streams_max)
-            self.send(SETTINGS, ACK, 0, b"")
-        elif kind == WINDOW:
-            self.windows[stream] += int.from_bytes(payload, "big")
-        elif kind == DATA:
-            self.replies[stream] += payload
-
-    def take_frames(self):
-        self.receive()
-        at = 0
-        while len(self.input) - at >= 9:
-            head, flags, stream = struct.unpack_from(">IBI", self.input, at)
-            end = at + 9 + (head >> 8)
-            if end > len(self.input):
-                break
-            self.take_frame(head & 255, flags, stream, self.input[at + 9:end])
-            at = end
-        self.input = self.input[at:]
-
-    def call(self, path, messages, flags=0):
-        while len(self.replies) >= self.streams_max:
-            self.take_frames()
-        stream, self.next_id = self.next_id, self.next_id + 2
-        self.windows[stream], self.replies[stream] = 65535, bytearray()
-        kind = b"application/grpc"
-        self.send(HEADERS, END_HEADERS, stream,
-                  b"\x83\x86\4%c%s\x0f\x10%c%s" % (len(path), path, len(kind), kind))
-        data = b"".join(struct.pack(">BI", 0, len(one)) + one for one in messages)
-        for at in range(0, len(data), 16384):
-            part = data[at:at + 16384]
-            while min(self.windows[0], self.windows[stream]) < len(part):
-                self.take_frames()
-            self.windows[0] -= len(part)
-            self.windows[stream] -= len(part)
-            self.send(DATA, flags, stream, part)
-        return stream
+        super().__init__(Client(ETCD).socket)
+        self.watch([key]).responses(1)
 
     def watch(self, keys):
-        return self.call(b"/etcdserverpb.Watch/Watch", (field(1, field(1, key)) for key in keys))
-
-    def await_replies(self, stream, count):
-        """Returns the next messages of the stream."""
-        got, data = [], self.replies[stream]
-        while len(got) < count:
-            end = 5 + int.from_bytes(data[1:5], "big")
-            if len(data) < end:
-                self.take_frames()
-            else:
-                got.append(bytes(data[5:end]))
-                del data[:end]
-        return got
+        return self.call("Watch/Watch", *({1: {1: key}} for key in keys), ends=False)
 
 
 def await_change(client):
     if isinstance(client, Grpc):
-        return b"changed" in client.await_replies(1, 1)[0]
+        return b"changed" in client.responses(1)[0]
     client.read_past(b"Y2hhbmdlZA==" if isinstance(client, Json) else b"changed")
     return True
 
@@ -219,8 +151,8 @@ def open_many_streams():
     client = Grpc(b"first")
     for i in range(WATCHES // 5):
         client.watch([b"stream/%d" % i])
-    stream = client.call(b"/etcdserverpb.KV/Put", [field(1, b"k")], END_STREAM)
-    check(f"a put beside {WATCHES // 5} streams", 1, len(client.await_replies(stream, 1)))
+    client.call("KV/Put", {1: b"k"})
+    check(f"a put beside {WATCHES // 5} streams", 1, len(client.responses(1)))
     report("streams of one connection:")
     client.socket.close()
     check("their watches end with it", 0, await_metric("consens_watches", 0))
@@ -228,12 +160,11 @@ def open_many_streams():
 
 def open_many_watches():
     client = Grpc(b"first")
-    stream = client.watch(b"key/%d" % i for i in range(WATCHES))
-    client.await_replies(stream, WATCHES)
+    client.watch(b"key/%d" % i for i in range(WATCHES)).responses(WATCHES)
     check("watches of one stream", WATCHES + 1, await_metric("consens_watches", WATCHES + 1))
     report("watches of one stream:")
     put("key/7")
-    check("one of them gets its change", True, b"key/7" in client.await_replies(stream, 1)[0])
+    check("one of them gets its change", True, b"key/7" in client.responses(1)[0])
     client.socket.close()
     check("they end with it", 0, await_metric("consens_watches", 0))
 
