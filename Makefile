@@ -188,16 +188,17 @@ in = $(foreach name,$(2),$(or $(wildcard src/$(1)/$(name).c src/$(1)/*/$(name).c
     $(if $(wildcard src/$(1)/*.c),$(error HOT names $(name).c, which is not in src/$(1)))))
 HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
-    $(call in,service,authorizer dispatch postponed service access/callers members/obstacles) \
+    $(call in,service,authorizer dispatch postponed service access/callers members/unavailability) \
     $(call in,service/pending,barrier cluster long_polls responder waiters) \
     $(call in,service,access/usage keys/pacer keys/read_path keys/write_path results/reads) \
-    $(call in,base,bytes digest lanes memory recycler shared) $(call in,wire,caller) \
-    $(call in,etcd/grpc,fields filter grants hub loop response session stream totals) \
-    $(call in,etcd/api,call call_credential checks counters delivery keys kv scan selection watch watch_events writes) \
-    $(call in,etcd/proto,arena direct message) $(call in,front,inproc/inproc zmq/fanout) \
+    $(call in,base,bytes block_cache digest memory shared stream_mux) $(call in,wire,caller) \
+    $(call in,etcd/grpc,fields filter loop node_quotas response session stream stream_limits thread_state) \
+    $(call in,etcd/api,call call_credential checks counters keys kv range_response range_sender) \
+    $(call in,etcd/api,scan watch watch_events writes) \
+    $(call in,etcd/proto,arena fast_pack message) $(call in,front,inproc/inproc zmq/fanout) \
     $(call in,service/watch,chains watchers watches) \
-    $(call in,replica,apply growth inspect liveness proposals renewals reports) \
-    $(call in,replica,settle slot write_queue) \
+    $(call in,replica,apply write_quota inspect liveness proposals renewals reports) \
+    $(call in,replica,inflight slot write_queue) \
     $(call in,kv,expiry hash_index history history_trim items kv operations sessions state)
 # That path is many small functions, so more inlining spares a put 6 % of its instructions.
 LTO_FLAGS := -flto --param max-inline-insns-auto=80 --param inline-unit-growth=100

@@ -41,7 +41,7 @@ enum scan_flags {
     SCAN_WANTS_LAST = 4,   // a list that counts may skip all but its last `limit` keys
 };
 
-// Of a large range of etcd's API, which takes many requests (service/keys/holds.h).
+// Of a large range of etcd's API, which takes many requests (service/keys/revision_pins.h).
 struct scan_step {
     uint64_t id;         // of the range; 0: none
     uint64_t revision;   // that it needs until its end

@@ -1,8 +1,8 @@
 #include "base/bytes.h"
 
 #include "base/alloc.h"
+#include "base/block_cache.h"
 #include "base/check.h"
-#include "base/recycler.h"
 
 #include <stdlib.h>
 
@@ -17,7 +17,7 @@ void buffer_grow(struct cs_buffer *buffer, size_t bytes)
     while (capacity < wanted) {
         capacity *= 2;
     }
-    buffer->data = buffer->data == NULL ? recycler_alloc(capacity)
+    buffer->data = buffer->data == NULL ? block_cache_alloc(capacity)
                                         : alloc_resize(buffer->data, capacity);
     buffer->capacity_bytes = capacity;
 }
@@ -31,7 +31,7 @@ void buffer_append(struct cs_buffer *buffer, const void *data, size_t bytes)
 
 void buffer_fini(struct cs_buffer *buffer)
 {
-    recycler_free(buffer->data);
+    block_cache_free(buffer->data);
     buffer->data = NULL;
     buffer->bytes = 0;
     buffer->capacity_bytes = 0;

@@ -8,7 +8,7 @@
 #ifndef CONSENS_BASE_PROGRESS_H
 #define CONSENS_BASE_PROGRESS_H
 
-#include "base/validity.h"
+#include "base/cert_expiry.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -33,7 +33,7 @@ struct progress {
     _Atomic uint64_t cluster;
     uint64_t process_tag;
 
-    struct validity_report expiries[VALIDITY_SUBJECTS];
+    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS];
     atomic_uint grpc_connections;
     atomic_uint grpc_streams;
 };

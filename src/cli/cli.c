@@ -14,7 +14,7 @@
 #include "cli/pid_one.h"
 #include "client/request.h"
 #include "config/names.h"
-#include "config/program.h"
+#include "config/shell_command.h"
 
 #include <fcntl.h>
 #include <stdbool.h>
@@ -202,7 +202,7 @@ int cli_main(int argc, char **argv)
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
-    if (argc > 0 && program_is_etcd(argv[0])) {
+    if (argc > 0 && shell_command_is_etcd(argv[0])) {
         if (argc < 2 || strcmp(argv[1], "consens") != 0) {
             return run_command(cli_find_command("etcd"), argc, argv);
         }

@@ -3,7 +3,7 @@
  * sorts it, and finds this node in it.
  *
  * The founders of a cluster must derive the same list in the same order: their indexes in it are
- * their seats. Afterwards the list only gives addresses (start/seating.h).
+ * their seats. Afterwards the list only gives addresses (start/member_index.h).
  *
  * Thread: any.
  */

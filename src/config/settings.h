@@ -30,7 +30,7 @@ enum {
 #define SETTINGS_DATA_DEFAULT "./consens-data"
 #define SETTINGS_NAME_DEFAULT "n1" // of the node that CONSENS_HTTP alone describes
 
-struct as_etcd_given;
+struct as_etcd_raw_settings;
 struct error;
 struct fault_switch;
 struct keyring;
@@ -153,7 +153,7 @@ struct settings_source {
     // cluster or its secret is never skipped.
     struct error *out_skipped;
     bool has_etcd_data; // keys and values have the default limits of an etcd port
-    const struct as_etcd_given *as_etcd; // the node starts as etcd; or NULL
+    const struct as_etcd_raw_settings *as_etcd; // the node starts as etcd; or NULL
 };
 
 enum { SETTINGS_VARIABLES = 7 };

@@ -4,10 +4,10 @@
 #include "datadir/notes.h"
 #include "wal/fields.h"
 #include "wal/halted.h"
+#include "wal/last_served.h"
 #include "wal/members_file.h"
 #include "wal/restored.h"
 #include "wal/segment.h"
-#include "wal/shown.h"
 #include "wal/snapshot_files.h"
 
 #include <stdio.h>
@@ -39,8 +39,8 @@ struct datadir_name datadir_kept_name(enum datadir_kept kind, uint32_t number)
 bool datadir_is_node_file(const char *name)
 {
     static const char *const NAMES[] = {
-        SUPERBLOCK_NAME, SUPERBLOCK_PREPARE_NAME, HALTED_NAME,   MEMBERS_FILE_NAME,
-        SHOWN_NAME,      RESTORED_NOTE_NAME,      NOTE_REPLACED, TIMES_NAME};
+        SUPERBLOCK_NAME,  SUPERBLOCK_PREPARE_NAME, HALTED_NAME,   MEMBERS_FILE_NAME,
+        LAST_SERVED_NAME, RESTORED_NOTE_NAME,      NOTE_REPLACED, TIMES_NAME};
     enum segment_kind segment = SEGMENT_LOG;
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;

@@ -1,5 +1,5 @@
 /*
- * real_disk.h - the context of a `struct files` on a real disk, for files.c and opening.c.
+ * real_disk.h - the context of a `struct files` on a real disk, for files.c and open_directory.c.
  *
  * Thread: as in files.h.
  */

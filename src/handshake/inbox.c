@@ -10,8 +10,8 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "base/socket_memory.h"
-#include "handshake/bound.h"
 #include "handshake/frames.h"
+#include "handshake/listen_addresses.h"
 #include "handshake/routing_id.h"
 
 #include <errno.h>
@@ -42,7 +42,7 @@ enum {
 
 struct inbox {
     LIST_ENTRY(inbox) links;
-    struct bound bound;
+    struct listen_addresses bound;
     bool is_curve;
     bool is_for_clients;
     bool has_handover;
@@ -130,9 +130,9 @@ void inbox_prepare_context(void *zmq_context)
 struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
 {
     struct inbox *inbox = NULL;
-    struct bound bound = {0};
+    struct listen_addresses bound = {0};
     (void)pthread_mutex_lock(&lock);
-    if (bound_add(&bound, socket, settings->endpoint)) {
+    if (listen_addresses_add(&bound, socket, settings->endpoint)) {
         inbox = alloc_bytes(sizeof *inbox);
         *inbox = (struct inbox){.bound = bound,
                                 .is_curve = settings->is_curve,
@@ -150,7 +150,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
 bool inbox_bind(struct inbox *inbox, void *socket, const char *endpoint)
 {
     (void)pthread_mutex_lock(&lock);
-    bool is_bound = bound_add(&inbox->bound, socket, endpoint);
+    bool is_bound = listen_addresses_add(&inbox->bound, socket, endpoint);
     (void)pthread_mutex_unlock(&lock);
     return is_bound;
 }
@@ -394,7 +394,7 @@ int inbox_accept(const struct address *local, int descriptor)
 {
     (void)pthread_mutex_lock(&lock);
     struct inbox *inbox = LIST_FIRST(&inboxes);
-    while (inbox != NULL && !bound_has(&inbox->bound, local)) {
+    while (inbox != NULL && !listen_addresses_has(&inbox->bound, local)) {
         inbox = LIST_NEXT(inbox, links);
     }
     if (inbox == NULL || !inbox->is_for_clients) {

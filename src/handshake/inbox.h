@@ -4,8 +4,8 @@
  * libzmq's own limit, ZMQ_RCVHWM, counts only complete messages, of any size. It also aborts the
  * process: if a connection breaks while that limit has stopped it, libzmq still answers a buffered
  * PING ("Assertion failed: !_io_error"). So the ROUTER has no such limit, and the inbox applies
- * back-pressure inside recv() instead (guard.h). Each frame is charged to its connection when it
- * arrives, and released when the engine receives it.
+ * back-pressure inside recv() instead (preauth_limit.h). Each frame is charged to its connection
+ * when it arrives, and released when the engine receives it.
  *
  * Thread: the ROUTER's, except for the last three functions, which libzmq's I/O threads call.
  */
@@ -50,7 +50,7 @@ struct inbox;
  * passed inbox_prepare_context().
  */
 struct inbox *inbox_open(void *socket, const struct inbox_settings *settings);
-/* Binds it to a further address (bound.h). False: as above. */
+/* Binds it to a further address (listen_addresses.h). False: as above. */
 bool inbox_bind(struct inbox *inbox, void *socket, const char *endpoint);
 void inbox_close(struct inbox **inbox);
 

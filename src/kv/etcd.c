@@ -19,20 +19,20 @@ static bool is_open_to_account(const struct kv *kv,
            lease->terms.user == 0 || lease->terms.user == KV_LEASE_SHARED;
 }
 
-static enum kv_cause find_for_account(const struct kv *kv,
-                                      const struct account *account,
-                                      const struct lease *lease,
-                                      enum permission_type type,
-                                      struct kv_lease *out_lease)
+static enum kv_reason find_for_account(const struct kv *kv,
+                                       const struct account *account,
+                                       const struct lease *lease,
+                                       enum permission_type type,
+                                       struct kv_lease *out_lease)
 {
     if (!is_open_to_account(kv, account, lease)) {
-        return CAUSE_LEASE_FOREIGN;
+        return REASON_LEASE_FOREIGN;
     }
     if (kv->accounts.is_enabled && !account_covers_lease(account, lease, type)) {
-        return CAUSE_LEASE_FOREIGN;
+        return REASON_LEASE_FOREIGN;
     }
     *out_lease = lease->terms;
-    return CAUSE_NONE;
+    return REASON_NONE;
 }
 
 static bool may_share(const struct kv *kv, uint64_t id, const struct lease *lease)
@@ -43,29 +43,29 @@ static bool may_share(const struct kv *kv, uint64_t id, const struct lease *leas
            (!lease_find_prefix(lease, &prefix) || user_is_granted(user, prefix, true));
 }
 
-enum kv_cause
+enum kv_reason
 kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *out_lease)
 {
     const struct lease *lease = leases_find(&kv->items.leases, id);
     if (lease == NULL) {
-        return CAUSE_LEASE_MISSING;
+        return REASON_LEASE_MISSING;
     }
     const struct account *account = kv_account_by_id(kv, user);
     if (account != NULL) {
         return find_for_account(kv, account, lease, PERMISSION_WRITE, out_lease);
     }
     if (lease->terms.user != user && !is_admin(kv, user) && !may_share(kv, user, lease)) {
-        return CAUSE_LEASE_FOREIGN;
+        return REASON_LEASE_FOREIGN;
     }
     *out_lease = lease->terms;
-    return CAUSE_NONE;
+    return REASON_NONE;
 }
 
-enum kv_cause kv_look_at_lease(const struct kv *kv,
-                               uint64_t user,
-                               uint64_t id,
-                               bool shows_keys,
-                               struct kv_lease *out_lease)
+enum kv_reason kv_look_at_lease(const struct kv *kv,
+                                uint64_t user,
+                                uint64_t id,
+                                bool shows_keys,
+                                struct kv_lease *out_lease)
 {
     const struct lease *lease = leases_find(&kv->items.leases, id);
     const struct account *account = kv_account_by_id(kv, user);
@@ -76,7 +76,7 @@ enum kv_cause kv_look_at_lease(const struct kv *kv,
         return find_for_account(kv, account, lease, PERMISSION_READ, out_lease);
     }
     *out_lease = lease->terms;
-    return is_open_to_account(kv, account, lease) ? CAUSE_NONE : CAUSE_LEASE_FOREIGN;
+    return is_open_to_account(kv, account, lease) ? REASON_NONE : REASON_LEASE_FOREIGN;
 }
 
 uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id)

@@ -20,19 +20,19 @@ struct kv_lease {
 };
 
 /*
- * Finds a lease for this user (command.user). Returns CAUSE_NONE, CAUSE_LEASE_MISSING, or
- * CAUSE_LEASE_FOREIGN if the user may not name it (N2).
+ * Finds a lease for this user (command.user). Returns REASON_NONE, REASON_LEASE_MISSING, or
+ * REASON_LEASE_FOREIGN if the user may not name it (N2).
  */
-enum kv_cause kv_find_lease(const struct kv *kv,
-                            uint64_t user,
-                            uint64_t id,
-                            struct kv_lease *out_lease);
+enum kv_reason kv_find_lease(const struct kv *kv,
+                             uint64_t user,
+                             uint64_t id,
+                             struct kv_lease *out_lease);
 /* Likewise for a read. An account needs the right to read the keys, and only if they are shown. */
-enum kv_cause kv_look_at_lease(const struct kv *kv,
-                               uint64_t user,
-                               uint64_t id,
-                               bool shows_keys,
-                               struct kv_lease *out_lease);
+enum kv_reason kv_look_at_lease(const struct kv *kv,
+                                uint64_t user,
+                                uint64_t id,
+                                bool shows_keys,
+                                struct kv_lease *out_lease);
 /* The next greater id among a token's own leases, or among all for any other caller. 0: none. */
 uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id);
 /* Visits the lease's items that follow the key, in key order, until `visit` returns false. */

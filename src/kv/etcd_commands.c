@@ -31,9 +31,9 @@ void etcd_commands_expire(struct kv *kv,
     }
 }
 
-static void refuse(enum kv_cause cause, struct response *out_response)
+static void refuse(enum kv_reason cause, struct response *out_response)
 {
-    out_response->result.status = cause_status(cause);
+    out_response->result.status = reason_status(cause);
     out_response->trace.cause = (uint8_t)cause;
 }
 
@@ -48,9 +48,9 @@ static void grant_lease(struct kv *kv,
                                    .ttl_ms = (uint64_t)command->op.amount,
                                    .deadline_ms = time_ms + (uint64_t)command->op.amount};
     if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {
-        refuse(CAUSE_LEASE_TERMS, out_response);
+        refuse(REASON_LEASE_TERMS, out_response);
     } else if (leases_find(&kv->items.leases, terms.id) != NULL) {
-        refuse(CAUSE_LEASE_EXISTS, out_response);
+        refuse(REASON_LEASE_EXISTS, out_response);
     } else {
         // A save that is running began without it.
         leases_add(&kv->items.leases, &terms)->saved = kv->save_count;
@@ -65,8 +65,8 @@ static struct lease *
 find_lease(struct kv *kv, const struct command *command, struct response *out_response)
 {
     struct kv_lease terms;
-    enum kv_cause cause = kv_find_lease(kv, command->user, command->op.lease, &terms);
-    if (cause != CAUSE_NONE) {
+    enum kv_reason cause = kv_find_lease(kv, command->user, command->op.lease, &terms);
+    if (cause != REASON_NONE) {
         refuse(cause, out_response);
         return NULL;
     }
@@ -100,7 +100,7 @@ revoke_lease(struct kv *kv, const struct command *command, struct response *out_
 static void compact(struct kv *kv, int64_t mark, struct response *out_response)
 {
     if (mark < 0 || (uint64_t)mark < kv->compacted_revisions) {
-        refuse(CAUSE_COMPACTED, out_response);
+        refuse(REASON_COMPACTED, out_response);
         out_response->oldest_revision = kv_compaction_mark(kv);
     } else if ((uint64_t)mark > kv->revision) {
         out_response->result.status = CS_FUTURE_REVISION;

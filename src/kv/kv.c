@@ -179,8 +179,8 @@ add_user(struct kv *kv, const struct operation *operation, struct response *out_
     }
     kv_raise_level(kv, user_level(operation->value));
     if (kv_account_by_name(kv, user.name) != NULL) { // a certificate's CN would name both
-        out_response->result.status = cause_status(CAUSE_NAME_IN_USE);
-        out_response->trace.cause = CAUSE_NAME_IN_USE;
+        out_response->result.status = reason_status(REASON_NAME_IN_USE);
+        out_response->trace.cause = REASON_NAME_IN_USE;
         return;
     }
     const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, user.name);

@@ -18,7 +18,7 @@
 #include "base/digest.h"
 #include "base/level.h"
 #include "base/status.h"
-#include "kv/txn/cause.h"
+#include "kv/txn/refusal_reason.h"
 #include "wire/command.h"
 
 struct history;

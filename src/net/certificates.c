@@ -22,7 +22,7 @@ struct source {            // the files of one subject
     uint64_t tried_digest; // by the last attempt to load them
     bool is_stale;         // that attempt failed
     int64_t retry_s;       // when the files become valid; 0: only a change can help
-    struct validity validity;
+    struct cert_expiry validity;
     int64_t warned_s; // of expiry; 0: never
 };
 
@@ -36,7 +36,7 @@ struct certificates {
     struct identity identity;
     STACK_OF(X509) * client_cas; // NULL: not set
     STACK_OF(X509_CRL) * crls;   // likewise
-    struct source sources[VALIDITY_SUBJECTS];
+    struct source sources[CERT_EXPIRY_SUBJECTS];
     uint64_t keyring_generation;
     struct secrets secrets;
     int64_t issued_s;
@@ -74,13 +74,14 @@ use_identity(struct certificates *all, struct identity *identity, struct error *
     }
     identity_fini(&all->identity);
     all->identity = *identity;
-    all->sources[VALIDITY_CERTIFICATE].validity = pem_find_validity(identity->chain);
+    all->sources[CERT_EXPIRY_CERTIFICATE].validity = pem_find_validity(identity->chain);
     return true;
 }
 
 static bool is_valid_at(const struct identity *identity, int64_t now_s)
 {
-    const struct validity validity = pem_validity_of(sk_X509_value(identity->chain, 0));
+    const struct cert_expiry validity =
+        pem_validity_of(sk_X509_value(identity->chain, 0));
     return validity.from_s <= now_s && now_s <= validity.until_s;
 }
 
@@ -95,11 +96,11 @@ static bool check_dates(struct certificates *all,
     }
     int64_t from_s = pem_validity_of(sk_X509_value(next->chain, 0)).from_s;
     bool is_early = all->polled_s < from_s;
-    all->sources[VALIDITY_CERTIFICATE].retry_s = is_early ? from_s : 0;
-    return error_set(out_error, "%s (%s) %s", all->settings->tls_certificate,
-                     validity_setting(VALIDITY_CERTIFICATE, all->settings->as_etcd.is_on),
-                     is_early ? "is not valid yet, and will be loaded when it is"
-                              : "has expired");
+    all->sources[CERT_EXPIRY_CERTIFICATE].retry_s = is_early ? from_s : 0;
+    return error_set(
+        out_error, "%s (%s) %s", all->settings->tls_certificate,
+        cert_expiry_setting(CERT_EXPIRY_CERTIFICATE, all->settings->as_etcd.is_on),
+        is_early ? "is not valid yet, and will be loaded when it is" : "has expired");
 }
 
 static bool load_identity(struct certificates *all,
@@ -159,7 +160,7 @@ static bool load_client_cas(struct certificates *all,
     pem_free_crls(earlier_crls);
     pem_free_certificates(all->client_cas);
     all->client_cas = client_cas;
-    all->sources[VALIDITY_CLIENT_CA].validity = pem_find_validity(client_cas);
+    all->sources[CERT_EXPIRY_CLIENT_CA].validity = pem_find_validity(client_cas);
     (void)atomic_fetch_add(&all->generation, 1);
     return true;
 }
@@ -186,10 +187,11 @@ static bool maybe_issue(struct certificates *all, int64_t now_s, struct error *o
 
 /* ---- the operator's files ---------------------------------------------------------- */
 
-static const char *path_of(const struct settings *settings, enum validity_subject subject)
+static const char *path_of(const struct settings *settings,
+                           enum cert_expiry_subject subject)
 {
-    return subject == VALIDITY_CERTIFICATE ? settings->tls_certificate
-                                           : settings->tls_client_ca;
+    return subject == CERT_EXPIRY_CERTIFICATE ? settings->tls_certificate
+                                              : settings->tls_client_ca;
 }
 
 struct contents {
@@ -200,20 +202,20 @@ struct contents {
 
 // Compares contents, since neither time nor inode shows every change behind a symbolic link.
 static uint64_t read_contents(const struct settings *settings,
-                              enum validity_subject subject,
+                              enum cert_expiry_subject subject,
                               struct contents *out)
 {
     bool is_as_etcd = settings->as_etcd.is_on;
     *out = (struct contents){
-        .certificates = {.setting = validity_setting(subject, is_as_etcd),
+        .certificates = {.setting = cert_expiry_setting(subject, is_as_etcd),
                          .path = path_of(settings, subject)},
         .other = {.setting = "--client-crl-file", .path = settings->as_etcd.tls.crl}};
-    if (subject == VALIDITY_CERTIFICATE) {
+    if (subject == CERT_EXPIRY_CERTIFICATE) {
         out->other.setting = is_as_etcd ? "--key-file" : "server/tls/key";
         out->other.path = settings->tls_key;
     }
     pem_read(&out->certificates);
-    if (subject == VALIDITY_CERTIFICATE || out->other.path[0] != '\0') {
+    if (subject == CERT_EXPIRY_CERTIFICATE || out->other.path[0] != '\0') {
         pem_read(&out->other);
     }
     uint64_t digest =
@@ -230,7 +232,7 @@ static void contents_fini(struct contents *contents)
 }
 
 static bool load(struct certificates *all,
-                 enum validity_subject subject,
+                 enum cert_expiry_subject subject,
                  const struct contents *contents,
                  struct error *out_error)
 {
@@ -238,14 +240,14 @@ static bool load(struct certificates *all,
     source->tried_digest = source->seen_digest;
     source->retry_s = 0;
     source->is_stale =
-        subject == VALIDITY_CERTIFICATE
+        subject == CERT_EXPIRY_CERTIFICATE
             ? !load_identity(all, &contents->certificates, &contents->other, out_error)
             : !load_client_cas(all, &contents->certificates, &contents->other, out_error);
     return !source->is_stale;
 }
 
 static bool load_first(struct certificates *all,
-                       enum validity_subject subject,
+                       enum cert_expiry_subject subject,
                        struct error *out_error)
 {
     struct contents contents;
@@ -255,7 +257,7 @@ static bool load_first(struct certificates *all,
     return is_loaded;
 }
 
-static void maybe_reload(struct certificates *all, enum validity_subject subject)
+static void maybe_reload(struct certificates *all, enum cert_expiry_subject subject)
 {
     struct source *source = &all->sources[subject];
     struct contents contents;
@@ -268,7 +270,7 @@ static void maybe_reload(struct certificates *all, enum validity_subject subject
     if (is_due && load(all, subject, &contents, &error)) {
         source->warned_s = 0;
         log_line(LOG_LEVEL_INFO, "event=tls_reloaded setting=%s",
-                 validity_setting(subject, all->settings->as_etcd.is_on));
+                 cert_expiry_setting(subject, all->settings->as_etcd.is_on));
     } else if (is_due) {
         log_line(
             LOG_LEVEL_WARN,
@@ -280,17 +282,17 @@ static void maybe_reload(struct certificates *all, enum validity_subject subject
 
 // Logs a warning when it changes, and then daily.
 static void report(struct source *source,
-                   enum validity_subject subject,
+                   enum cert_expiry_subject subject,
                    int64_t now_s,
-                   struct validity_report *out)
+                   struct cert_expiry_report *out)
 {
     struct error warning;
-    uint32_t state = validity_find_state(source->validity, now_s);
+    uint32_t state = cert_expiry_find_state(source->validity, now_s);
     atomic_store(&out->until_s, source->validity.until_s);
     atomic_store(&out->is_stale, source->is_stale);
     bool has_changed = atomic_exchange(&out->state, state) != state;
     if ((has_changed || now_s - source->warned_s >= DAY_S) &&
-        validity_warn_of_time(out, subject, &warning)) {
+        cert_expiry_warn_of_time(out, subject, &warning)) {
         source->warned_s = now_s;
         log_line(LOG_LEVEL_WARN, "event=tls_expiry meaning=\"%s\"", warning.text);
     }
@@ -307,10 +309,10 @@ certificates_open(const struct settings *settings, int64_t now_s, struct error *
                                  .lock = PTHREAD_MUTEX_INITIALIZER,
                                  .generation = 1};
     bool is_open = settings->tls_certificate[0] != '\0'
-                       ? load_first(all, VALIDITY_CERTIFICATE, out_error)
+                       ? load_first(all, CERT_EXPIRY_CERTIFICATE, out_error)
                        : maybe_issue(all, now_s, out_error);
     if (!is_open || (settings->tls_client_ca[0] != '\0' &&
-                     !load_first(all, VALIDITY_CLIENT_CA, out_error))) {
+                     !load_first(all, CERT_EXPIRY_CLIENT_CA, out_error))) {
         certificates_close(&all);
     }
     return all;
@@ -333,7 +335,7 @@ void certificates_close(struct certificates **certificates)
 
 void certificates_refresh(struct certificates *certificates,
                           int64_t now_s,
-                          struct validity_report out[VALIDITY_SUBJECTS])
+                          struct cert_expiry_report out[CERT_EXPIRY_SUBJECTS])
 {
     const struct settings *settings = certificates->settings;
     struct error error;
@@ -344,7 +346,7 @@ void certificates_refresh(struct certificates *certificates,
     // etcd reads the files for each handshake, so its scripts expect a change to apply at once.
     bool is_due = now_s != certificates->polled_s || settings->as_etcd.is_on;
     certificates->polled_s = now_s;
-    for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
+    for (uint32_t subject = 0; subject < CERT_EXPIRY_SUBJECTS; subject++) {
         if (is_due && path_of(settings, subject)[0] != '\0') {
             maybe_reload(certificates, subject);
         }

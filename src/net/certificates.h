@@ -9,7 +9,7 @@
 #ifndef CONSENS_NET_CERTIFICATES_H
 #define CONSENS_NET_CERTIFICATES_H
 
-#include "base/validity.h"
+#include "base/cert_expiry.h"
 #include "config/settings.h"
 
 #include <openssl/types.h>
@@ -30,7 +30,7 @@ void certificates_close(struct certificates **certificates);
  */
 void certificates_refresh(struct certificates *certificates,
                           int64_t now_s,
-                          struct validity_report out[VALIDITY_SUBJECTS]);
+                          struct cert_expiry_report out[CERT_EXPIRY_SUBJECTS]);
 
 const struct settings *certificates_settings(const struct certificates *certificates);
 SSL *certificates_new_ssl(struct certificates *certificates, uint64_t *out_generation);

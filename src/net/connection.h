@@ -10,7 +10,7 @@
 #include "base/pool.h"
 #include "net/http.h"
 #include "net/ports.h"
-#include "net/strangers.h"
+#include "net/preauth.h"
 #include "net/tls.h"
 
 #include <netinet/in.h>
@@ -24,8 +24,8 @@ enum {
 
 TAILQ_HEAD(connection_list, connection);
 
-struct connection {           // starts zeroed, except `descriptor`
-    struct stranger stranger; // must come first
+struct connection {                // starts zeroed, except `descriptor`
+    struct preauth_entry stranger; // must come first
     TAILQ_ENTRY(connection) links;
     int descriptor;         // non-blocking
     struct port_role role;  // of the port that it came to

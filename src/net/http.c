@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "base/spare.h"
 #include "config/transport.h"
-#include "net/group.h"
+#include "net/civetweb_threads.h"
 #include "net/listen.h"
 #include "net/streams.h"
 #include "net/tls_flags.h"
@@ -111,7 +111,7 @@ start_threads(struct http *http, const struct ports *ports, struct error *out_er
                             sizeof out_error->text);
         return false;
     }
-    return group_start(http, out_error);
+    return civetweb_threads_start(http, out_error);
 }
 
 static void alert_workers(const struct http *http)
@@ -129,7 +129,7 @@ static void destroy(struct http *http)
     }
     atomic_store(&http->is_ending, true);
     alert_workers(http);
-    bool has_no_threads = http->group == NULL || group_stop(&http->group);
+    bool has_no_threads = http->group == NULL || civetweb_threads_stop(&http->group);
     streams_stop(&http->streams);
     if (!has_no_threads) {
         return;
@@ -201,7 +201,7 @@ struct http *http_start(const struct settings *settings,
     return http;
 }
 
-void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS])
+void http_refresh(struct http *http, struct cert_expiry_report out[CERT_EXPIRY_SUBJECTS])
 {
     if (http->certificates != NULL) {
         certificates_refresh(http->certificates, clock_wall_s(), out);

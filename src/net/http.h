@@ -16,11 +16,11 @@
 #define CONSENS_NET_HTTP_H
 
 #include "base/bytes.h"
+#include "base/cert_expiry.h"
 #include "base/error.h"
-#include "base/lanes.h"
 #include "base/limits.h"
 #include "base/shares.h"
-#include "base/validity.h"
+#include "base/stream_mux.h"
 #include "config/settings.h"
 
 #include <stdatomic.h>
@@ -146,7 +146,7 @@ struct http_stream {
     /* Appends a bounded part of the body. Not called until the client has taken the last part. */
     enum http_flow (*read)(struct http_stream *stream, struct cs_buffer *out);
     void (*destroy)(struct http_stream *stream);
-    struct lane
+    struct mux_stream
         lane; // to the engine; the server opens it before begin(); destroy() closes it
     size_t bytes;  // the memory that the front holds for it
     uint64_t user; // the server copies it from the plan
@@ -182,7 +182,7 @@ struct http_handler {
     void (*finish)(void *exchange);
 };
 
-struct channel; // channel.h
+struct h2_connection; // h2_connection.h
 
 struct http_fronts {
     const struct http_handler *handler; // of the HTTP port
@@ -191,7 +191,7 @@ struct http_fronts {
     const struct http_handler *etcd_handler;
     void *etcd_context;
     /* Takes a connection of that port that has begun HTTP/2. Any thread; it must not block. */
-    void (*take_channel)(void *context, struct channel *channel);
+    void (*take_channel)(void *context, struct h2_connection *channel);
     void *channel_context;
 };
 
@@ -209,7 +209,7 @@ struct http *http_start(const struct settings *settings,
                         int *out_exit_code,
                         struct error *out_error);
 /* Call several times a second. Renews or reloads the certificates, and reports their expiry. */
-void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS]);
+void http_refresh(struct http *http, struct cert_expiry_report out[CERT_EXPIRY_SUBJECTS]);
 /* The connections that have not yet sent a whole request head. */
 uint32_t http_count_strangers(const struct http *http);
 /* Gives running requests a second to reply, then closes all connections. Close channels first. */

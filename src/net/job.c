@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "base/plural.h"
 #include "base/socket.h"
-#include "net/crowding.h"
+#include "net/connection_limit.h"
 #include "net/render.h"
 #include "net/streams.h"
 
@@ -123,7 +123,7 @@ static enum job_outcome begin_reply(struct job *job)
     job->is_keep_alive = job->body.framing.is_keep_alive && job->body.is_whole &&
                          !job->refusal.must_close && !reply->must_close &&
                          !reply->is_stranger &&
-                         !crowding_must_close(&job->connection->share) &&
+                         !connection_limit_must_close(&job->connection->share) &&
                          !atomic_load(&job->host->http->is_stopping);
     const struct render_options options = {.now_s = clock_wall_s(),
                                            .is_head = !has_body || is_apart,

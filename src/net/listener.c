@@ -13,8 +13,8 @@
 #include "base/socket.h"
 #include "base/socket_memory.h"
 #include "base/spare.h"
-#include "net/channel.h"
-#include "net/crowding.h"
+#include "net/connection_limit.h"
+#include "net/h2_connection.h"
 #include "net/handshakes.h"
 #include "net/listen.h"
 #include "overrides/seam.h"
@@ -67,7 +67,7 @@ struct listener {
     // Under the lock:
     struct connection_list held[STATES]; // each ordered by since_ms
     size_t bytes[STATES];                // the memory of these connections
-    struct strangers strangers;
+    struct preauth strangers;
 };
 
 /* ---- holding a connection ---------------------------------------------------------- */
@@ -121,7 +121,7 @@ void listener_drop(struct listener *listener, struct connection *connection)
 static void close_held(struct listener *listener, struct connection *connection)
 {
     unlist(listener, connection);
-    strangers_remove(&listener->strangers, &connection->stranger);
+    preauth_remove(&listener->strangers, &connection->stranger);
     listener_drop(listener, connection);
 }
 
@@ -138,11 +138,11 @@ static void await_input(struct listener *listener, struct connection *connection
 static void hand_over(struct listener *listener, struct connection *connection)
 {
     unlist(listener, connection);
-    strangers_remove(&listener->strangers, &connection->stranger);
-    if (channel_is_wanted(connection)) {
+    preauth_remove(&listener->strangers, &connection->stranger);
+    if (h2_connection_is_wanted(connection)) {
         (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
         listener->workers.take_channel(listener->workers.channel_context,
-                                       channel_new(connection));
+                                       h2_connection_new(connection));
         listener_drop(listener, connection);
         return;
     }
@@ -171,7 +171,7 @@ static void await_handshake(struct listener *listener, struct connection *connec
     hold(listener, connection, HANDSHAKE);
     handshakes_add(
         &listener->handshakes, connection,
-        strangers_count_alike(&connection->stranger) >
+        preauth_count_alike(&connection->stranger) >
             smaller(listener->strangers.share, handshakes_share(&listener->handshakes)));
 }
 
@@ -343,13 +343,13 @@ static bool is_replaceable(const struct listener *listener,
 // Follows the order in listener.h. NULL: none can be replaced yet.
 static struct connection *find_victim(const struct listener *listener)
 {
-    const struct strangers *strangers = &listener->strangers;
-    struct connection *victim = (struct connection *)strangers_find_excess(strangers);
+    const struct preauth *strangers = &listener->strangers;
+    struct connection *victim = (struct connection *)preauth_find_excess(strangers);
     if (!is_replaceable(listener, victim)) {
         enum state first = strangers->count > strangers->share ? ESTABLISHED : IDLE;
         victim = find_oldest(listener, first, CLOSING);
         victim = victim != NULL && victim->state == IDLE
-                     ? crowding_find_idle(victim, listener->limits.grace_ms)
+                     ? connection_limit_find_idle(victim, listener->limits.grace_ms)
                      : victim;
     }
     return is_replaceable(listener, victim) ? victim : NULL;
@@ -359,7 +359,8 @@ static bool is_crowded(struct listener *listener)
 {
     uint32_t count = atomic_load(&listener->count);
     size_t bytes = listener->bytes[IDLE] + listener->bytes[LATER_HEAD];
-    return crowding_update(count, listener->strangers.count, bytes, &listener->counted) ||
+    return connection_limit_update(count, listener->strangers.count, bytes,
+                                   &listener->counted) ||
            count > listener->limits.connections;
 }
 
@@ -395,7 +396,7 @@ static void adopt(struct listener *listener,
     (void)atomic_fetch_add(&listener->count, 1);
     descriptors_count(DESCRIPTORS_HTTP, 1);
     socket_memory_add(descriptor);
-    strangers_add(&listener->strangers, &connection->stranger, address);
+    preauth_add(&listener->strangers, &connection->stranger, address);
     hold(listener, connection, SILENT);
     await_input(listener, connection);
 }

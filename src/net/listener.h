@@ -4,7 +4,7 @@
  * connection of the etcd port that begins HTTP/2 becomes a channel instead, and no longer counts.
  *
  * At the limit of connections, each new one replaces one that the listener holds:
- * 1. the oldest stranger of an address above its share (strangers.h);
+ * 1. the oldest stranger of an address above its share (preauth.h);
  * 2. the oldest stranger or closing connection, if all strangers together exceed one share;
  * 3. otherwise the one that has waited longest, so that idle clients cannot lock out new ones.
  *    Among idle ones, those of the address with the most connections go first.
@@ -40,7 +40,7 @@ struct listener_workers { // any thread may call these; they must not block
     void (*take)(void *context, struct connection *connection);
     void *context;
     /* Needed only with a port of etcd's API. */
-    void (*take_channel)(void *context, struct channel *channel);
+    void (*take_channel)(void *context, struct h2_connection *channel);
     void *channel_context;
 };
 

@@ -275,17 +275,17 @@ static int64_t seconds_of(const ASN1_TIME *time)
     return (int64_t)days * DAY_S + seconds;
 }
 
-struct validity pem_validity_of(const X509 *certificate)
+struct cert_expiry pem_validity_of(const X509 *certificate)
 {
-    return (struct validity){.from_s = seconds_of(X509_get0_notBefore(certificate)),
-                             .until_s = seconds_of(X509_get0_notAfter(certificate))};
+    return (struct cert_expiry){.from_s = seconds_of(X509_get0_notBefore(certificate)),
+                                .until_s = seconds_of(X509_get0_notAfter(certificate))};
 }
 
-struct validity pem_find_validity(const STACK_OF(X509) * certificates)
+struct cert_expiry pem_find_validity(const STACK_OF(X509) * certificates)
 {
-    struct validity first = {0};
+    struct cert_expiry first = {0};
     for (int i = 0; i < sk_X509_num(certificates); i++) {
-        const struct validity next = pem_validity_of(sk_X509_value(certificates, i));
+        const struct cert_expiry next = pem_validity_of(sk_X509_value(certificates, i));
         if (i == 0 || next.until_s < first.until_s) {
             first = next;
         }

@@ -7,7 +7,7 @@
 #define CONSENS_NET_PEM_H
 
 #include "base/bytes.h"
-#include "base/validity.h"
+#include "base/cert_expiry.h"
 
 #include <openssl/x509.h>
 
@@ -48,8 +48,8 @@ bool pem_parse_identity(const struct pem_file *certificate,
                         struct error *out_error);
 void identity_fini(struct identity *identity);
 
-struct validity pem_validity_of(const X509 *certificate);
+struct cert_expiry pem_validity_of(const X509 *certificate);
 /* Of the certificate that expires first. `certificates` may be NULL. */
-struct validity pem_find_validity(const STACK_OF(X509) * certificates);
+struct cert_expiry pem_find_validity(const STACK_OF(X509) * certificates);
 
 #endif

@@ -52,7 +52,7 @@ struct streams {
     // Private to the thread:
     struct stream_list running;
     struct stream_list ended; // kept until no epoll event can refer to them
-    struct trunk trunk;
+    struct mux_socket trunk;
     uint64_t unsent_bytes; // of all streams, in MEMORY_TRANSFERS
     uint64_t held_bytes;   // their other memory
     uint64_t starvation;   // a cursor
@@ -265,7 +265,7 @@ static void wake(void *owner)
 static void begin(struct stream *stream)
 {
     stream->all->held_bytes += stream->held_bytes;
-    lane_open(&stream->source->lane, &stream->all->trunk, wake, stream);
+    mux_stream_open(&stream->source->lane, &stream->all->trunk, wake, stream);
     connection_keep_alive(stream->connection, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
     LIST_INSERT_HEAD(&stream->all->running, stream, links);
@@ -450,7 +450,7 @@ static void *run(void *context)
                 take_event(stream, events[i].events);
             }
         }
-        trunk_receive(&all->trunk);
+        mux_socket_receive(&all->trunk);
         maybe_shed(all);
         uint64_t now_ms = clock_now_ms();
         if (now_ms >= ticked_ms + TICK_MS) {
@@ -460,7 +460,7 @@ static void *run(void *context)
         destroy_ended(all);
     }
     end_all(all);
-    trunk_fini(&all->trunk);
+    mux_socket_fini(&all->trunk);
     return NULL;
 }
 
@@ -470,7 +470,7 @@ struct streams *streams_start(void)
 {
     struct streams *all = alloc_zeroed(1, sizeof *all);
     all->poll = epoll_create1(EPOLL_CLOEXEC);
-    trunk_init(&all->trunk, all->poll, &all->trunk);
+    mux_socket_init(&all->trunk, all->poll, &all->trunk);
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     CHECK(pthread_mutex_init(&all->lock, NULL) == 0);
     struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL

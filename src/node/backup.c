@@ -4,7 +4,7 @@
 #include "base/plural.h"
 #include "base/text.h"
 #include "etcd/file/import.h"
-#include "etcd/file/native.h"
+#include "etcd/file/native_bucket.h"
 #include "etcd/file/snapshot.h"
 #include "kv/auth/accounts.h"
 #include "kv/records/record.h"
@@ -164,7 +164,8 @@ static void
 read_native(const struct backup_source *source, struct bolt *bolt, struct backup *backup)
 {
     struct survey *survey = backup->survey;
-    const struct kv *kv = backup->kv = native_load(bolt, source->meter, &backup->head);
+    const struct kv *kv = backup->kv =
+        native_bucket_load(bolt, source->meter, &backup->head);
     if (kv == NULL) {
         return;
     }
@@ -208,7 +209,8 @@ static int read_etcd(const struct backup_source *source,
 {
     struct bolt bolt;
     if (open_etcd(source, &bolt, out_backup)) {
-        (native_is_valid(&bolt) ? read_native : read_foreign)(source, &bolt, out_backup);
+        (native_bucket_is_valid(&bolt) ? read_native : read_foreign)(source, &bolt,
+                                                                     out_backup);
     }
     return close_etcd(source->path, &bolt, out_backup, out_error);
 }

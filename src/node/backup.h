@@ -7,7 +7,7 @@
 #define CONSENS_NODE_BACKUP_H
 
 #include "base/error.h"
-#include "base/meter.h"
+#include "base/progress_bar.h"
 #include "config/settings.h"
 #include "etcd/file/import.h"
 #include "kv/kv.h"
@@ -20,7 +20,7 @@ struct backup_source {
     const char *path;
     const struct settings *settings; // of the node that is to serve the data
     bool accepts_database;           // of etcd, without a hash
-    struct meter *meter;
+    struct progress_bar *meter;
     bool is_only_checked; // the state may be left out, to save memory
 };
 

@@ -9,7 +9,7 @@
 #include "kv/records/record.h"
 #include "node/backup.h"
 #include "node/directory.h"
-#include "node/explain.h"
+#include "node/halt_messages.h"
 #include "node/peering.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
@@ -17,7 +17,7 @@
 #include "node/takeover.h"
 #include "node/times_file.h"
 #include "replica/origin.h"
-#include "wal/shown.h"
+#include "wal/last_served.h"
 
 #include <string.h>
 
@@ -122,7 +122,8 @@ static void fill_wal_settings(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     uint32_t seat = 0;
-    uint32_t founder_count = seating_count_founders(&engine->membership.sources, &seat);
+    uint32_t founder_count =
+        member_index_count_founders(&engine->membership.sources, &seat);
     engine->wal_settings = (struct wal_settings){
         .segment_bytes = engine->settings->log_segment_bytes,
         .ready_segments = READY_SEGMENTS,
@@ -161,13 +162,13 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
         !starting_has(engine->starting, WAS_RUN)) {
         membership_warn_of_other_list(engine->settings, &engine->membership.seating);
     }
-    founding_prepare(engine);
+    bootstrap_prepare(engine);
     if (recovery->fault_count > 0 && engine_count_members(engine) == 1) {
-        explain_unrepairable(engine, out_error);
+        halt_message_unrepairable(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
     }
     log_adoption(engine);
-    explain_stale_start(engine);
+    halt_message_stale_start(engine);
     log_line(
         LOG_LEVEL_INFO,
         "event=recovered fresh=%d boot=%llu slots=%llu decided=%llu torn_blocks=%llu "
@@ -360,14 +361,14 @@ static enum engine_exit replay_some(struct engine *engine,
     }
     if (count_lost(engine) > lost_before) {
         // The core considers these slots intact and would vote with them.
-        explain_lost_in_replay(engine, *slot, out_error);
+        halt_message_lost_in_replay(engine, *slot, out_error);
         return ENGINE_EXIT_AGAIN;
     }
     bool is_lost = slice->entry_count == 0 && slice->fault.first != 0;
     cs_slot next = is_lost ? replica_replay_past(engine->replica, &slice->fault)
                            : replay_slice(engine, slice);
     if (next <= *slot) {
-        explain_unreadable(engine, *slot, out_error);
+        halt_message_unreadable(engine, *slot, out_error);
         return ENGINE_EXIT_DAMAGED;
     }
     *slot = next;
@@ -455,7 +456,7 @@ static void create_service(struct engine *engine, const char *version)
         .client_urls = etcd->client_urls,
         .initial_cluster = etcd->initial_cluster,
         .progress_interval_ms = (uint32_t)engine->settings->progress_interval_ms,
-        .shown_slot = shown_read(&engine->files, &engine->recovery.core),
+        .shown_slot = last_served_read(&engine->files, &engine->recovery.core),
     };
     const struct service_callbacks callbacks = callbacks_of_service(engine);
     engine->service = service_new(engine->replica, &settings, &callbacks);

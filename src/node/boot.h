@@ -13,14 +13,14 @@
 #include "config/settings.h"
 #include "front/zmq/router.h"
 #include "handshake/zap.h"
-#include "node/book_store.h"
+#include "node/bootstrap_warnings.h"
 #include "node/engine.h"
 #include "node/etcd_join.h"
-#include "node/finder.h"
-#include "node/founding.h"
+#include "node/members_writer.h"
 #include "node/membership.h"
 #include "node/operator_log.h"
 #include "node/own_urls.h"
+#include "node/peer_discovery.h"
 #include "node/realm.h"
 #include "node/security.h"
 #include "node/starting.h"
@@ -57,10 +57,10 @@ struct engine {
     struct error port_warning; // borrowed by the service
     struct membership membership;
     struct etcd_join etcd_join;
-    struct finder finder;
-    struct founding founding;
+    struct peer_discovery finder;
+    struct bootstrap founding;
     struct starting *starting; // owned by the server
-    struct book_store book_store;
+    struct members_writer book_store;
     struct files files;
     bool has_files;
     struct wal_settings wal_settings;

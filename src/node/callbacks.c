@@ -130,8 +130,8 @@ static void store_book(void *context, const struct address_book *book)
 {
     struct engine *engine = context;
     struct address_book noted = *book;
-    seating_note_listed(engine->settings, &noted);
-    book_store_put(&engine->book_store, &noted);
+    member_index_note_listed(engine->settings, &noted);
+    members_writer_put(&engine->book_store, &noted);
 }
 
 static void trace(void *context, const struct paxos_trace *trace)
@@ -195,19 +195,19 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
     };
 }
 
-static void describe(void *engine, struct security_figures *out)
+static void describe(void *engine, struct security_stats *out)
 {
     security_describe(engine, out);
-    founding_describe(engine, out);
+    bootstrap_describe(engine, out);
     const struct engine *own = engine;
-    realm_explain(&own->realm, clock_now_ms(), &out->warnings[FIGURES_WARNING_REALM]);
-    out->warnings[FIGURES_WARNING_RESTORE] =
+    realm_explain(&own->realm, clock_now_ms(), &out->warnings[NODE_STATS_WARNING_REALM]);
+    out->warnings[NODE_STATS_WARNING_RESTORE] =
         own->starting->notices[WARNING_OF_RESTORE].shown;
-    out->warnings[FIGURES_WARNING_RECOVER] =
+    out->warnings[NODE_STATS_WARNING_RECOVER] =
         own->starting->notices[WARNING_OF_RECOVER].shown;
-    out->warnings[FIGURES_WARNING_CLUSTERS] =
+    out->warnings[NODE_STATS_WARNING_CLUSTERS] =
         own->starting->notices[WARNING_OF_CLUSTERS].shown;
-    descriptors_explain(&out->warnings[FIGURES_WARNING_FILES]);
+    descriptors_explain(&out->warnings[NODE_STATS_WARNING_FILES]);
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         const struct peers_sent sent = peers_sent_to(own->peers, seat);
         out->peer_sent_bytes[seat] = sent.bytes;

@@ -10,18 +10,18 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "node/boot.h"
-#include "node/explain.h"
+#include "node/halt_messages.h"
 #include "node/readiness.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "node/takeover_import.h"
 #include "node/times_file.h"
-#include "paxos/disks.h"
+#include "paxos/sync_times.h"
 #include "replica/origin.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
 #include "wal/halted.h"
-#include "wal/shown.h"
+#include "wal/last_served.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -141,9 +141,9 @@ int engine_close(struct engine **engine_slot)
     bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
                        atomic_load(&engine->is_stop_requested);
     if (is_graceful) {
-        book_store_note_stop(&engine->book_store, engine->recovery.boot);
+        members_writer_note_stop(&engine->book_store, engine->recovery.boot);
     }
-    book_store_fini(&engine->book_store);
+    members_writer_fini(&engine->book_store);
     snapshot_thread_stop(&engine->snapshot_thread);
     enum wal_status status = wal_thread_stop(&engine->wal_thread);
     if (engine->wal != NULL) {
@@ -160,11 +160,11 @@ int engine_close(struct engine **engine_slot)
     }
     if (status == WAL_OK && engine->service != NULL && engine->urls.etcd[0] != '\0' &&
         replica_halt(engine->replica) == PAXOS_HALT_NONE) {
-        shown_write(&engine->files, engine->recovery.boot,
-                    service_shown_slot(engine->service));
+        last_served_write(&engine->files, engine->recovery.boot,
+                          service_shown_slot(engine->service));
     }
     routers_close(engine);
-    finder_fini(&engine->finder);
+    peer_discovery_fini(&engine->finder);
     peers_close(&engine->peers);
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
@@ -328,7 +328,7 @@ static void drain_frames(struct engine *engine)
         }
         bytes += frame.bytes;
         struct shared *owner = peers_share_frame(engine->peers);
-        finder_take_call(engine, frame, owner, now_ms);
+        peer_discovery_take_call(engine, frame, owner, now_ms);
         shared_release(&owner);
     }
     poll_set_ask(&engine->input.set, engine->input.frames);
@@ -338,7 +338,7 @@ static void drain_lost_peers(struct engine *engine)
 {
     uint32_t seat = 0;
     while (peers_receive_lost(engine->peers, &seat)) {
-        finder_note_lost(engine, seat, clock_now_ms());
+        peer_discovery_note_lost(engine, seat, clock_now_ms());
     }
 }
 
@@ -351,14 +351,14 @@ static void reconnect_peers(struct engine *engine)
         poll_set_replace_socket(&engine->input.set, engine->input.frames,
                                 peers_socket(engine->peers));
     }
-    finder_tick(engine, clock_now_ms());
+    peer_discovery_tick(engine, clock_now_ms());
 }
 
 static void drain_replies(struct engine *engine)
 {
     struct cs_view frame = {0};
     while (peers_receive_reply(engine->peers, &frame)) {
-        finder_take_reply(engine, frame, clock_now_ms());
+        peer_discovery_take_reply(engine, frame, clock_now_ms());
     }
 }
 
@@ -430,8 +430,8 @@ static void turn(struct engine *engine)
     routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
     warning_log_update(&engine->warning_log, engine->service, now_ms);
-    founding_watch(engine);
-    book_store_tick(&engine->book_store, now_ms);
+    bootstrap_watch(engine);
+    members_writer_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
     etcd_join_watch(engine, now_ms);
     starting_watch(engine, now_ms);
@@ -486,7 +486,7 @@ static void halt(struct engine *engine)
         reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
     bool rejoins = is_removed && starting_rejoins(engine->starting);
     bool is_refused = reason == PAXOS_HALT_WIPED && engine->settings->as_etcd.is_on;
-    explain_halt(engine, &why);
+    halt_message_halt(engine, &why);
     enum log_level level = is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR;
     log_line(level, "event=halt reason=%s", paxos_halt_name(reason));
     if (!rejoins) {

@@ -5,8 +5,8 @@
 #include "kv/store/member_table.h"
 #include "node/boot.h"
 #include "paxos/member.h"
-#include "replica/tickets.h"
-#include "replica/whereabouts.h"
+#include "replica/learner_admission.h"
+#include "replica/peer_addresses.h"
 
 enum { LOOK_MS = 200 };
 
@@ -36,7 +36,7 @@ explain_refusal(const struct engine *engine, uint32_t ticket, struct error *out)
         "etcdctl member list shows its peer URL under another name, use that "
         "name or remove that member. Otherwise ",
         name);
-    findings_add_way_in(engine->settings, out);
+    disk_facts_add_way_in(engine->settings, out);
 }
 
 /* ---- addresses from MemberUpdate ---- */
@@ -62,13 +62,13 @@ static void follow_own_entry(struct engine *engine, const struct member_entry *e
     struct cs_view url = {0};
     while (entry_urls_take(&rest, &url)) {
         char endpoint[CARD_ADDRESS_BYTES];
-        tickets_write_address(url, endpoint);
+        learner_admission_write_address(url, endpoint);
         bool is_served = serves(own_node(engine)->peer, endpoint);
         for (uint32_t i = 0; i < etcd->peer_listener_count; i++) {
             is_served = is_served || serves(etcd->peer_listeners[i], endpoint);
         }
         if (is_served) {
-            tickets_set_address(engine->replica, endpoint);
+            learner_admission_set_address(engine->replica, endpoint);
             return;
         }
     }
@@ -85,8 +85,8 @@ static void try_listed(struct engine *engine, const char *name)
         if (view_begins_with(item, view_of_text(name)) && item.bytes > bytes &&
             item.data[bytes - 1] == '=') {
             char endpoint[CARD_ADDRESS_BYTES];
-            tickets_write_address(view_of(item.data + bytes, item.bytes - bytes),
-                                  endpoint);
+            learner_admission_write_address(
+                view_of(item.data + bytes, item.bytes - bytes), endpoint);
             (void)replica_tell_address(engine->replica, name, endpoint, false);
             return;
         }
@@ -99,7 +99,7 @@ static void follow_updates(struct engine *engine)
     for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
         const struct card *card = replica_card(replica, seat);
         char endpoint[CARD_ADDRESS_BYTES];
-        if (!tickets_find_update(replica, card, endpoint)) {
+        if (!learner_admission_find_update(replica, card, endpoint)) {
             try_listed(engine, card->name);
         } else if (seat == replica_book(replica)->own_seat) {
             follow_own_entry(
@@ -125,7 +125,7 @@ void etcd_join_watch(struct engine *engine, uint64_t now_ms)
         id_is_none(engine->recovery.base.origin) && !settings->is_join;
     realm_set_token(&engine->realm, is_founding ? settings->as_etcd.cluster_token : NULL);
     follow_updates(engine);
-    uint32_t refusal = tickets_refusal(engine->replica);
+    uint32_t refusal = learner_admission_refusal(engine->replica);
     if (refusal != PAXOS_TICKET_NONE) {
         struct error why = {0};
         explain_refusal(engine, refusal, &why);

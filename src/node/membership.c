@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/boot.h"
-#include "node/explain.h"
+#include "node/halt_messages.h"
 #include "node/join.h"
 #include "paxos/member.h"
 #include "replica/origin.h"
@@ -28,11 +28,11 @@ uint32_t engine_count_members(const struct engine *engine)
 /* ---- at a start ---- */
 
 /* The book of an earlier attempt does not replace the URL: it may be that of another cluster. */
-enum engine_exit membership_ask_to_join(struct seating_sources *sources,
+enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
                                         struct error *out_error)
 {
     const struct settings *settings = sources->settings;
-    const struct card own = seating_own_card(settings);
+    const struct card own = member_index_own_card(settings);
     const uint64_t began_ms = clock_now_ms();
     uint64_t until_ms = began_ms + JOIN_PATIENCE_MS;
     uint64_t log_at_ms = began_ms;
@@ -70,10 +70,10 @@ enum engine_exit membership_ask_to_join(struct seating_sources *sources,
 }
 
 /* True if this node knows one of the listed members, or if they know its present address. */
-static bool is_in_touch(const struct seating_sources *sources,
+static bool is_in_touch(const struct member_index_sources *sources,
                         const struct address_book *listed)
 {
-    const struct card own = seating_own_card(sources->settings);
+    const struct card own = member_index_own_card(sources->settings);
     const struct address_book *stored = &sources->stored;
     bool is_known = stored->cards[stored->own_seat].name[0] == '\0'; // it cannot tell
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -111,7 +111,7 @@ static bool is_wiped_member(const struct paxos_config *config,
            paxos_config_find(config, card_name_digest(cards[0].name)) < PAXOS_MEMBERS_MAX;
 }
 
-void membership_ask_url(struct seating_sources *sources, struct hearing *hearing)
+void membership_ask_url(struct member_index_sources *sources, struct peer_facts *hearing)
 {
     const struct paxos_config *config = &sources->config;
     bool *facts = hearing->start.facts;
@@ -130,7 +130,7 @@ void membership_ask_url(struct seating_sources *sources, struct hearing *hearing
     facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
     facts[URL_ABSENT] = is_absent(sources->settings, &listing.book);
     hearing->other = listing.cluster_id;
-    facts[DISK_STAYED] = hearing_has_stayed(hearing, listing.cluster_id);
+    facts[DISK_STAYED] = peer_facts_has_stayed(hearing, listing.cluster_id);
     if (!facts[URL_OTHER]) {
         sources->told = listing.book;
     }
@@ -153,7 +153,7 @@ void membership_warn_of_other_list(const struct settings *settings,
     if (settings->node_count > 1 &&
         (listed != seating->members || listed_count != settings->node_count)) {
         struct error names = {0};
-        seating_add_names(&seating->book, seating->members, &names);
+        member_index_add_names(&seating->book, seating->members, &names);
         log_line(LOG_LEVEL_WARN,
                  "event=members_differ meaning=\"the settings list other nodes than the "
                  "members, which are %s. Settings only give addresses: a node becomes a "
@@ -229,7 +229,7 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
 static enum engine_exit halt_as_clone(struct engine *engine)
 {
     struct error why = {0};
-    explain_clone(engine, &why);
+    halt_message_clone(engine, &why);
     log_line(LOG_LEVEL_ERROR, "event=halt reason=%s", paxos_halt_name(PAXOS_HALT_TWIN));
     log_message("%s", why.text);
     int error = halted_write(&engine->files, why.text);

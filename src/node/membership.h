@@ -8,20 +8,20 @@
 #define CONSENS_NODE_MEMBERSHIP_H
 
 #include "node/engine.h"
-#include "start/hearing.h"
+#include "start/peer_facts.h"
 
 struct membership {
-    struct seating_sources sources;
+    struct member_index_sources sources;
     struct seating seating;
     uint64_t started_ms;      // of the first turn
     uint32_t logged_obstacle; // enum paxos_obstacle
 };
 
 /* Waits for the members at the URL of --join. */
-enum engine_exit membership_ask_to_join(struct seating_sources *sources,
+enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
                                         struct error *out_error);
 /* For a directory with a Config: finds the facts URL_*. */
-void membership_ask_url(struct seating_sources *sources, struct hearing *hearing);
+void membership_ask_url(struct member_index_sources *sources, struct peer_facts *hearing);
 void membership_warn_of_other_list(const struct settings *settings,
                                    const struct seating *seating);
 

@@ -217,7 +217,7 @@ log_warnings(struct operator_log *logged, const struct replica *replica, uint64_
     logged->warnings_next_ms = now_ms + ADVICE_EVERY_MS;
 }
 
-// Only a retention that somebody has set counts; misses.h watches over the default.
+// Only a retention that somebody has set counts; history_misses.h watches over the default.
 static void log_history_cut(struct operator_log *logged,
                             const struct replica *replica,
                             const struct settings *settings,

@@ -1,12 +1,12 @@
 #include "node/recover.h"
 
 #include "base/clock.h"
-#include "node/book_store.h"
 #include "node/directory.h"
+#include "node/members_writer.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
-#include "start/hearing.h"
+#include "start/peer_facts.h"
 #include "wal/restored.h"
 #include "wire/card.h"
 
@@ -45,7 +45,7 @@ static struct paxos_config draw_config(const struct settings *settings,
 static bool write_cluster(const struct files *stage, void *context, struct error *out_why)
 {
     const struct recover_job *job = context;
-    const struct survivor *survivor = job->survivor;
+    const struct offline_replay *survivor = job->survivor;
     struct snapshot_head head = survivor->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
@@ -60,7 +60,7 @@ static bool write_cluster(const struct files *stage, void *context, struct error
     memcpy(book.cards[book.own_seat].name, job->settings->nodes[book.own_seat].name,
            CARD_NAME_BYTES);
     int error = restored_format_member(stage, &base, &config);
-    error = error != 0 ? error : book_store_write(stage, &book);
+    error = error != 0 ? error : members_writer_write(stage, &book);
     return error == 0 ? state_file_write(stage, survivor->kv, &head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
@@ -88,7 +88,7 @@ int recover_read(struct recover_job *job, struct error *out_error)
 {
     const struct settings *settings = job->settings;
     struct address_book book;
-    book_store_read(job->files, &book);
+    members_writer_read(job->files, &book);
     const char *name = book.cards[book.own_seat].name;
     const char *given = settings->nodes[settings->node_index].name;
     // The new Config gives the node the name of its settings, so a mistake would rename it.
@@ -100,8 +100,8 @@ int recover_read(struct recover_job *job, struct error *out_error)
             settings->data_directory, name, given);
         return ENGINE_EXIT_DIRECTORY;
     }
-    int code = survivor_read_locked(job->files, settings->data_directory, job->survivor,
-                                    out_error);
+    int code = offline_replay_read_locked(job->files, settings->data_directory,
+                                          job->survivor, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }

@@ -10,7 +10,7 @@
 
 #include "config/settings.h"
 #include "datadir/inspect.h"
-#include "node/survivor.h"
+#include "node/offline_replay.h"
 
 struct recover_chance {
     struct paxos_id incarnation; // both are random
@@ -21,7 +21,7 @@ struct recover_chance {
 struct recover_job {
     const struct settings *settings;
     const struct files *files; // locked and settled
-    struct survivor *survivor;
+    struct offline_replay *survivor;
     struct recover_chance chance;
     bool renames;             // the settings' name is meant to replace the directory's
     uint64_t jump;            // of the revision, after recover_read()

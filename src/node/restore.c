@@ -31,7 +31,7 @@ int restore_write(const struct files *files,
                   struct kv *kv,
                   const struct snapshot_head *head,
                   struct paxos_id incarnation,
-                  struct meter *meter,
+                  struct progress_bar *meter,
                   struct error *out_error)
 {
     struct wal_base base = snapshot_base_of(head);
@@ -72,7 +72,7 @@ bool restore_write_cleared(const struct files *files,
 static int write_directory(const struct settings *settings,
                            struct kv *kv,
                            const struct snapshot_head *head,
-                           struct meter *meter,
+                           struct progress_bar *meter,
                            struct error *out_error)
 {
     struct files files;

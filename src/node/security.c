@@ -7,7 +7,8 @@
 #include "node/routers.h"
 
 _Static_assert((int)SECRETS_MAX <= (int)SERVICE_ROOTS_MAX, "a root token for each");
-_Static_assert((int)SECRET_FINGERPRINT_BYTES <= (int)FIGURES_FINGERPRINT_BYTES, "fits");
+_Static_assert((int)SECRET_FINGERPRINT_BYTES <= (int)NODE_STATS_FINGERPRINT_BYTES,
+               "fits");
 
 static void set_roots(struct service *service, const struct secrets *secrets)
 {
@@ -31,7 +32,7 @@ void security_update(struct engine *engine)
     routers_follow_secret(engine, clock_now_ms());
 }
 
-void security_describe(void *engine, struct security_figures *out)
+void security_describe(void *engine, struct security_stats *out)
 {
     const struct engine *own = engine;
     const struct secrets *secrets = &own->security.secrets;
@@ -40,19 +41,20 @@ void security_describe(void *engine, struct security_figures *out)
         secret_fingerprint(&secrets->lines[i], out->fingerprints[i]);
     }
     if (own->settings->keyring != NULL) {
-        keyring_explain(own->settings->keyring, &out->warnings[FIGURES_WARNING_SECRET]);
+        keyring_explain(own->settings->keyring,
+                        &out->warnings[NODE_STATS_WARNING_SECRET]);
     }
-    const struct validity_report *expiries = own->progress->expiries;
-    for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
-        validity_add_warnings(&expiries[subject], subject,
-                              &out->warnings[FIGURES_WARNING_CERTIFICATE]);
+    const struct cert_expiry_report *expiries = own->progress->expiries;
+    for (uint32_t subject = 0; subject < CERT_EXPIRY_SUBJECTS; subject++) {
+        cert_expiry_add_warnings(&expiries[subject], subject,
+                                 &out->warnings[NODE_STATS_WARNING_CERTIFICATE]);
     }
-    out->certificate_expiry_s = (uint64_t)expiries[VALIDITY_CERTIFICATE].until_s;
-    out->client_ca_expiry_s = (uint64_t)expiries[VALIDITY_CLIENT_CA].until_s;
+    out->certificate_expiry_s = (uint64_t)expiries[CERT_EXPIRY_CERTIFICATE].until_s;
+    out->client_ca_expiry_s = (uint64_t)expiries[CERT_EXPIRY_CLIENT_CA].until_s;
     out->client_handshakes_refused = refusals_count_all(CURVE_PORT_CLIENT) +
                                      refusals_count_all(CURVE_PORT_CLIENT_SECURE);
     out->peer_handshakes_refused = refusals_count_all(CURVE_PORT_PEER);
     if (own->peers != NULL) {
-        (void)peers_explain(own->peers, &out->warnings[FIGURES_WARNING_PEERS]);
+        (void)peers_explain(own->peers, &out->warnings[NODE_STATS_WARNING_PEERS]);
     }
 }

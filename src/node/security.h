@@ -8,7 +8,7 @@
 #define CONSENS_NODE_SECURITY_H
 
 #include "crypto/secret.h"
-#include "service/reports/figures.h"
+#include "service/reports/node_stats.h"
 
 struct engine;
 
@@ -20,6 +20,6 @@ struct security {
 /* Call once the service exists, and then at the beginning of each turn. */
 void security_update(struct engine *engine);
 /* See service_callbacks.describe. */
-void security_describe(void *engine, struct security_figures *out);
+void security_describe(void *engine, struct security_stats *out);
 
 #endif

@@ -16,15 +16,15 @@
 #include "config/transport.h"
 #include "crypto/keyring.h"
 #include "front/rest/rest.h"
-#include "handshake/guard.h"
-#include "node/announce.h"
+#include "handshake/preauth_limit.h"
 #include "node/auto_tls.h"
+#include "node/bootstrap_warnings.h"
 #include "node/engine.h"
 #include "node/etcd_port.h"
-#include "node/founding.h"
 #include "node/notify.h"
 #include "node/readiness.h"
 #include "node/resources.h"
+#include "node/start_log.h"
 #include "node/starting.h"
 #include "node/trim.h"
 #include "overrides/pid_cache.h"
@@ -122,7 +122,7 @@ static void *run_engine(void *context)
     if (engine_load(run->engine, run->zmq_context, run->version, &run->exit_code,
                     &error)) {
         CHECK(sem_wait(&run->http_started) == 0);
-        announce_ready(run->settings, run->version, engine_count_members(run->engine));
+        start_log_ready(run->settings, run->version, engine_count_members(run->engine));
         readiness_begin(run->engine);
         run->exit_code = engine_run(run->engine);
     } else {
@@ -160,10 +160,10 @@ static int wait_for_signal(struct run *run)
         if (transport_has_tls(run->settings) || keyring != NULL) {
             http_refresh(run->http, run->progress.expiries);
             usage.stranger_count =
-                http_count_strangers(run->http) + guard_count_strangers();
+                http_count_strangers(run->http) + preauth_limit_count_strangers();
         }
         if (atomic_load(&run->progress.is_over)) {
-            founding_refresh(run->engine);
+            bootstrap_refresh(run->engine);
         } else if (is_heard) {
             is_heard = notify_send(NOTIFY_BUSY);
         }
@@ -200,7 +200,7 @@ static int wait_for_engine(struct run *run)
     if (!atomic_load(&run->progress.is_over)) {
         exit_now(run->exit_code);
     }
-    founding_refresh(run->engine); // a node that has just joined may be about to restart
+    bootstrap_refresh(run->engine); // a node that has just joined may be about to restart
     return is_stopping && run->exit_code == ENGINE_EXIT_AGAIN ? ENGINE_EXIT_OK
                                                               : run->exit_code;
 }
@@ -234,7 +234,7 @@ static int serve_once(void *context, struct starting *starting, const char *vers
                       .version = version,
                       .main_thread = pthread_self()};
     block_signals(&run.signals);
-    announce_start(settings, version);
+    start_log_start(settings, version);
     // Lock the directory first: "directory in use" explains more than "port in use".
     run.engine = engine_open(starting, &run.progress, &code, &error);
     if (run.engine == NULL) {

@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "node/boot.h"
 #include "node/directory.h"
-#include "node/explain.h"
+#include "node/halt_messages.h"
 #include "node/probe.h"
 #include "node/recover.h"
 #include "node/takeover.h"
@@ -29,7 +29,7 @@ static enum start_action step(struct starting *starting,
     }
     const struct start_plan plan = start_step(&starting->found.hearing.start, phase, 0);
     if (plan.action == DO_REFUSE || plan.action == DO_YIELD) {
-        *code = findings_explain(&starting->found, plan.reason, NULL, out_error);
+        *code = disk_facts_explain(&starting->found, plan.reason, NULL, out_error);
     }
     return plan.action;
 }
@@ -42,7 +42,7 @@ static int pass_on_book(const struct settings *settings,
                         const struct files *stage)
 {
     struct address_book book;
-    book_store_read(old, &book);
+    members_writer_read(old, &book);
     struct card *own = &book.cards[book.own_seat];
     if (settings->node_count > 1 || own->name[0] == '\0') {
         return 0;
@@ -53,7 +53,7 @@ static int pass_on_book(const struct settings *settings,
             book.cards[seat] = (struct card){0}; // a seat that this node had earlier
         }
     }
-    return book_store_write(stage, &book);
+    return members_writer_write(stage, &book);
 }
 
 static enum engine_exit enter_stage(struct starting *starting,
@@ -132,7 +132,7 @@ enum engine_exit starting_look(struct starting *starting,
                                const struct settings *settings,
                                struct error *out_error)
 {
-    struct findings *found = &starting->found;
+    struct disk_facts *found = &starting->found;
     enum engine_exit code =
         starting->next == DO_COMMIT
             ? commit_stage(starting, settings->data_directory, out_error)
@@ -145,20 +145,20 @@ enum engine_exit starting_look(struct starting *starting,
         takeover_rename(&starting->renamed);
     }
     settings = starting->renamed.node_count > 0 ? &starting->renamed : settings;
-    hearing_take_settings(&found->hearing, settings);
-    code = code == ENGINE_EXIT_OK ? findings_take_paths(found, out_error) : code;
+    peer_facts_take_settings(&found->hearing, settings);
+    code = code == ENGINE_EXIT_OK ? disk_facts_take_paths(found, out_error) : code;
     if (step(starting, START_LOOKED, &code, out_error) == DO_STAGE) {
         code = enter_stage(starting, settings, out_error);
     }
     if (starting_has(starting, WAS_STAGED)) {
-        hearing_take_settings(&found->hearing, &starting->staged);
+        peer_facts_take_settings(&found->hearing, &starting->staged);
     }
     return code;
 }
 
 static enum engine_exit read_disk(struct engine *engine, struct error *out_error)
 {
-    int error = findings_take_disk(&engine->starting->found, &engine->files);
+    int error = disk_facts_take_disk(&engine->starting->found, &engine->files);
     return directory_check(engine->settings->data_directory, error, out_error);
 }
 
@@ -176,7 +176,7 @@ enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 /* A directory that cannot be recovered stays as it is. The node runs on it, if it has its name. */
 static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
-    struct survivor survivor = {0};
+    struct offline_replay survivor = {0};
     struct recover_job job = {engine->settings, &engine->files, &survivor,
                               .chance = recover_draw_chance(),
                               .renames = engine->starting->is_renamed};
@@ -217,7 +217,7 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
     const struct settings *settings = engine->settings;
     struct datadir_change change = {.fate = FATE_RECOVERY};
     if (starting_has(engine->starting, SET_OUTSIDER) || settings->node_count == 1) {
-        book_store_read(
+        members_writer_read(
             &engine->files,
             &engine->membership.sources.told); // the settings lack the survivor
     }
@@ -242,8 +242,8 @@ replace_files(struct engine *engine, enum start_action action, struct error *out
                               out_error);
     }
     if (action == DO_RESTORE) {
-        return restoring_write(&starting->restoring, &starting->found, &engine->files,
-                               out_error);
+        return restore_setting_write(&starting->restoring, &starting->found,
+                                     &engine->files, out_error);
     }
     if (action == DO_IMPORT) {
         return takeover_import(engine, out_error);
@@ -256,8 +256,8 @@ replace_files(struct engine *engine, enum start_action action, struct error *out
 enum engine_exit starting_prepare(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
-    struct seating_sources *sources = &engine->membership.sources;
-    int error = findings_drop_outlived(&starting->found, &engine->files);
+    struct member_index_sources *sources = &engine->membership.sources;
+    int error = disk_facts_drop_outlived(&starting->found, &engine->files);
     enum engine_exit code =
         directory_check(engine->settings->data_directory, error, out_error);
     if (code == ENGINE_EXIT_OK && starting->next != DO_NOTHING) {
@@ -266,7 +266,7 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
     }
     starting->next = DO_NOTHING;
     sources->settings = engine->settings;
-    book_store_load(&engine->book_store, &engine->files, &sources->stored);
+    members_writer_load(&engine->book_store, &engine->files, &sources->stored);
     facts_of(starting)[SEAT_GIVEN] = sources->is_reseated = starting->is_reseated;
     if (starting->is_reseated) {
         sources->told = starting->book;
@@ -279,7 +279,7 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
 /* A note blocks for two syncs, once for each value. */
 static void note(struct engine *engine, const struct start_plan *plan)
 {
-    int error = findings_note(&engine->starting->found, &engine->files, plan);
+    int error = disk_facts_note(&engine->starting->found, &engine->files, plan);
     if (error != 0) {
         log_line(LOG_LEVEL_WARN, "event=file_not_written reason=\"%s\"",
                  files_strerror(error).text);
@@ -289,12 +289,12 @@ static void note(struct engine *engine, const struct start_plan *plan)
 enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
-    struct hearing *hearing = &starting->found.hearing;
-    struct seating_sources *sources = &engine->membership.sources;
+    struct peer_facts *hearing = &starting->found.hearing;
+    struct member_index_sources *sources = &engine->membership.sources;
     enum engine_exit code = ENGINE_EXIT_OK;
     sources->config = engine->recovery.core.config;
     sources->incarnation = engine->recovery.incarnation;
-    hearing_take_config(hearing, &sources->config, engine->recovery.base.origin);
+    peer_facts_take_config(hearing, &sources->config, engine->recovery.base.origin);
     enum start_action action = step(starting, START_OPENED, &code, out_error);
     if (action == DO_ASK_TO_JOIN) {
         code = membership_ask_to_join(sources, out_error);
@@ -312,11 +312,11 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    if (seating_choose(sources, &engine->membership.seating)) {
-        hearing_take_seating(hearing, &engine->membership.seating);
+    if (member_index_choose(sources, &engine->membership.seating)) {
+        peer_facts_take_seating(hearing, &engine->membership.seating);
     } else {
         facts_of(starting)[DISK_MISPLACED] = true;
-        explain_misplaced(engine, &starting->found.detail);
+        halt_message_misplaced(engine, &starting->found.detail);
     }
     while ((action = step(starting, START_SEATED, &code, out_error)) == DO_ASK_PORT) {
         facts_of(starting)[PORT_DIALED] =
@@ -340,8 +340,8 @@ static void notify(struct engine *engine, const struct start_plan *plan, uint64_
             notice->shown.text[0] = '\0';
             continue;
         }
-        (void)findings_explain(&engine->starting->found, plan->warnings[i],
-                               replica_book(engine->replica), &text);
+        (void)disk_facts_explain(&engine->starting->found, plan->warnings[i],
+                                 replica_book(engine->replica), &text);
         if (strcmp(text.text, notice->shown.text) != 0) {
             *notice = (struct start_notice){.shown = text, .changed_ms = now_ms};
         }
@@ -362,7 +362,7 @@ static void act(struct engine *engine, const struct start_plan *plan)
     if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
         struct error why;
         engine->exit_code =
-            (int)findings_explain(&starting->found, plan->reason, NULL, &why);
+            (int)disk_facts_explain(&starting->found, plan->reason, NULL, &why);
         log_line(LOG_LEVEL_ERROR, "event=halt reason=%s",
                  plan->reason == WHY_PARTIAL_LOG ? "unreadable" : "replaced");
         log_message("%s", why.text);
@@ -375,7 +375,7 @@ static void act(struct engine *engine, const struct start_plan *plan)
 void starting_watch(struct engine *engine, uint64_t now_ms)
 {
     struct starting *starting = engine->starting;
-    struct hearing *hearing = &starting->found.hearing;
+    struct peer_facts *hearing = &starting->found.hearing;
     // A node that is about to vote or to serve must act on each message.
     bool is_regular = now_ms >= starting->watch_ms;
     if ((!is_regular && starting_has(starting, SEAT_FOLLOWS) &&
@@ -388,10 +388,10 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
     }
     if (is_regular && starting_has(starting, SET_RESTORE) &&
         !starting_has(starting, DISK_CONFIG)) {
-        restoring_look(&starting->restoring, &starting->found, now_ms);
+        restore_setting_look(&starting->restoring, &starting->found, now_ms);
     }
     const struct start_plan plan =
-        hearing_step(hearing, engine->replica, &engine->membership.seating, now_ms);
+        peer_facts_step(hearing, engine->replica, &engine->membership.seating, now_ms);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
         notify(engine, &plan, now_ms);
@@ -414,9 +414,9 @@ void starting_end(struct engine *engine)
         replica != NULL && replica_halt(replica) == PAXOS_HALT_RESEATED;
     if (starting->is_reseated) {
         const struct paxos_config *config = paxos_latest_of(replica_core(replica));
-        seating_move(replica_book(replica), config, replica_halt_peer(replica),
-                     &starting->book);
+        member_index_move(replica_book(replica), config, replica_halt_peer(replica),
+                          &starting->book);
         // The replica keeps no card for the member that has this node's former seat.
-        seating_complete(&engine->membership.seating.book, config, &starting->book);
+        member_index_complete(&engine->membership.seating.book, config, &starting->book);
     }
 }

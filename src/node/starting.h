@@ -7,8 +7,8 @@
 #ifndef CONSENS_NODE_STARTING_H
 #define CONSENS_NODE_STARTING_H
 
-#include "node/findings.h"
-#include "node/restoring.h"
+#include "node/disk_facts.h"
+#include "node/restore_setting.h"
 
 struct engine;
 
@@ -19,14 +19,14 @@ struct start_notice {
 };
 
 struct starting { // begins as zero, and lasts as long as the process
-    struct findings found;
+    struct disk_facts found;
     enum start_action next; // is done before the log is opened
     bool may_found;
     bool is_renamed;         // for the recovery of this run (Z18)
     struct settings renamed; // from then on; before, it has no nodes
     bool is_reseated;        // the next run takes the own seat of `book` (Z6)
     struct address_book book;
-    struct restoring restoring;
+    struct restore_setting restoring;
     struct start_notice notices[START_WARNINGS];
     uint64_t watch_ms; // of the next regular step
     // While the node runs on a stage (Z14):

@@ -7,7 +7,7 @@
 #define CONSENS_NODE_STATE_FILE_H
 
 #include "base/error.h"
-#include "base/meter.h"
+#include "base/progress_bar.h"
 #include "kv/kv.h"
 #include "snapshot/reader.h"
 
@@ -38,7 +38,7 @@ bool state_file_write(const struct files *files,
 bool state_file_write_shown(const struct files *files,
                             struct kv *kv,
                             const struct snapshot_head *head,
-                            struct meter *meter,
+                            struct progress_bar *meter,
                             struct error *out_error);
 
 #endif

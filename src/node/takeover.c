@@ -6,10 +6,10 @@
 #include "config/names.h"
 #include "datadir/notes.h"
 #include "fs/owner.h"
-#include "node/book_store.h"
 #include "node/directory.h"
-#include "node/findings.h"
-#include "node/neighbors.h"
+#include "node/disk_facts.h"
+#include "node/members_writer.h"
+#include "node/nearby_data.h"
 #include "node/probe.h"
 #include "node/takeover_files.h"
 #include "paxos/member.h"
@@ -72,7 +72,7 @@ static void set_advertised(struct settings *settings, const char *address)
 }
 
 static enum engine_exit
-read_own_files(struct findings *found, struct own_files *out, struct error *out_error)
+read_own_files(struct disk_facts *found, struct own_files *out, struct error *out_error)
 {
     const char *path = found->hearing.settings->data_directory;
     struct files files;
@@ -88,8 +88,8 @@ read_own_files(struct findings *found, struct own_files *out, struct error *out_
         return error == ENOENT || error == ENOTDIR ? ENGINE_EXIT_OK
                                                    : ENGINE_EXIT_DIRECTORY;
     }
-    error = findings_take_disk(found, &files);
-    book_store_read(&files, &book);
+    error = disk_facts_take_disk(found, &files);
+    members_writer_read(&files, &book);
     out->card = book.cards[book.own_seat];
     (void)note_read(&files, NOTE_URL, &out->outdated_url);
     files_close_directory(&files);
@@ -306,10 +306,10 @@ static enum engine_exit choose(struct settings *settings,
                                struct error *out_error)
 {
     struct takeover *takeover = settings->takeover;
-    struct findings found = {0};
+    struct disk_facts found = {0};
     struct own_files own;
     bool *facts = found.hearing.start.facts;
-    hearing_take_settings(&found.hearing, settings);
+    peer_facts_take_settings(&found.hearing, settings);
     enum engine_exit code = read_own_files(&found, &own, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
@@ -320,15 +320,15 @@ static enum engine_exit choose(struct settings *settings,
         !files->is_closed && etcd_directory_has_segments(takeover->etcd.wal_path);
     facts[FILES_MOVED] = files->has_kept;
     facts[FILES_NESTED] = files->has_nested;
-    facts[FILES_IN_MEMBER] = neighbors_is_member(settings->as_etcd.directory);
-    facts[FILES_IN_NATIVE] = neighbors_has_node(settings->as_etcd.directory);
+    facts[FILES_IN_MEMBER] = nearby_data_is_member(settings->as_etcd.directory);
+    facts[FILES_IN_NATIVE] = nearby_data_has_node(settings->as_etcd.directory);
     const struct start_plan plan = start_step(&found.hearing.start, START_AS_ETCD, 0);
     if (plan.action == DO_REFUSE) {
         (void)error_set(&found.detail, "%s",
                         files->has_nested ? "member"
                         : files->has_snap ? "snap and wal"
                                           : "wal");
-        return findings_explain(&found, plan.reason, NULL, out_error);
+        return disk_facts_explain(&found, plan.reason, NULL, out_error);
     }
     if (plan.action == DO_TAKE_OVER || plan.action == DO_ASK_PORT) {
         return begin_takeover(settings, &found.hearing.start, out_error);

@@ -12,7 +12,7 @@
 #include "node/takeover.h"
 #include "node/takeover_files.h"
 #include "node/takeover_rank.h"
-#include "replica/ranks.h"
+#include "replica/takeover_order.h"
 #include "wal/restored.h"
 
 #include <errno.h>
@@ -201,7 +201,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    struct findings *found = &engine->starting->found;
+    struct disk_facts *found = &engine->starting->found;
     bool is_whole = execute_log(settings, backup, &found->failure);
     if (settings->node_count > 1) {
         kv_import_align(backup->kv, ETCD_IMPORT_TIME_MS);
@@ -212,7 +212,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
     found->hearing.start.facts[SEAT_ALONE] = settings->node_count == 1;
     const struct start_plan plan = start_step(&found->hearing.start, START_READ, 0);
     if (plan.action == DO_REFUSE) {
-        return findings_explain(found, plan.reason, NULL, out_error);
+        return disk_facts_explain(found, plan.reason, NULL, out_error);
     }
     if (plan.action == DO_IMPORT) {
         code = write_state(engine, backup, out_error);
@@ -270,10 +270,10 @@ static bool is_unchanged(const struct takeover *takeover,
 static int store_book(struct engine *engine)
 {
     struct address_book stored;
-    book_store_put(&engine->book_store, replica_book(engine->replica));
-    book_store_fini(&engine->book_store);
-    engine->book_store = (struct book_store){0};
-    book_store_load(&engine->book_store, &engine->files, &stored);
+    members_writer_put(&engine->book_store, replica_book(engine->replica));
+    members_writer_fini(&engine->book_store);
+    engine->book_store = (struct members_writer){0};
+    members_writer_load(&engine->book_store, &engine->files, &stored);
     return stored.cards[stored.own_seat].name[0] != '\0' ? 0 : EIO;
 }
 

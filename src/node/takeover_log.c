@@ -168,7 +168,7 @@ static void keep_what_all_check(const Pb__TxnRequest *txn)
 
 static enum cs_status apply_txn(struct execution *run, const Pb__TxnRequest *txn)
 {
-    const struct plan_terms terms = {LEVEL_IMPORTS, LATE_ALL_POSSIBLE,
+    const struct plan_terms terms = {LEVEL_IMPORTS, DEFERRED_ALL_POSSIBLE,
                                      .has_account = true};
     struct command command =
         command_of(run->account, (struct operation){.number = OP_TXN});

@@ -2,7 +2,7 @@
 #include "overrides/seam.h"
 
 #include "base/socket_memory.h"
-#include "handshake/guard.h"
+#include "handshake/preauth_limit.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -98,7 +98,7 @@ const char *seam_take_unused(void)
 int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int flags)
 {
     atomic_store(&has_accepted, true);
-    return guard_accept(descriptor, out, bytes, flags);
+    return preauth_limit_accept(descriptor, out, bytes, flags);
 }
 
 // libzmq's calls arrive here too, and go to the guard of its handshakes. The code in net
@@ -109,7 +109,7 @@ ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags)
         if (!atomic_load(&has_received)) { // a store each time would slow other cores
             atomic_store(&has_received, true);
         }
-        return guard_recv(descriptor, out, bytes, flags);
+        return preauth_limit_recv(descriptor, out, bytes, flags);
     }
     return (ssize_t)own_receive(own_context, out, bytes);
 }

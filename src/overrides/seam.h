@@ -26,14 +26,14 @@ void seam_replace_recv(size_t (*receive)(void *context, void *out, size_t bytes)
                        void *context);
 
 /*
- * Accepts a non-blocking socket with libc's accept4(). The program's own (handshake/guard.h) would
- * hide the socket from TSan.
+ * Accepts a non-blocking socket with libc's accept4(). The program's own
+ * (handshake/preauth_limit.h) would hide the socket from TSan.
  */
 int seam_accept_client(int descriptor, struct sockaddr_storage *out_address);
 
 /*
- * libzmq's calls of accept4() and recv() go to handshake/guard.h. This names one of the two that no
- * thread has called since the last time, or returns NULL.
+ * libzmq's calls of accept4() and recv() go to handshake/preauth_limit.h. This names one of the two
+ * that no thread has called since the last time, or returns NULL.
  */
 const char *seam_take_unused(void);
 

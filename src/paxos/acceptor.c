@@ -74,10 +74,10 @@ void acceptor_anticipate(struct paxos_core *core, uint32_t seat)
     struct paxos_ballot ballot = reply->my_ballot;
     bool is_writing = reply->happy && ballot_equal(reply->leader, ballot) &&
                       ballot_less(reply->promised, ballot);
-    if (is_writing && disks_is_slow(core, seat) && core->roster.is_switched &&
+    if (is_writing && sync_times_is_slow(core, seat) && core->roster.is_switched &&
         core->role >= PAXOS_FOLLOWER && ballot_less(core->promised, ballot) &&
         !ballot_less(ballot, core->election.leader) &&
-        is_ballot_of(contacts_at(core, seat), seat, ballot)) {
+        is_ballot_of(known_members_at(core, seat), seat, ballot)) {
         adopt_promise(core, ballot);
     }
 }
@@ -89,7 +89,7 @@ void acceptor_receive_prepare(struct paxos_core *core,
     bool is_switched = core->roster.is_switched;
     bool has_config = message->type == PAXOS_PREPARE_MEMBERS && !is_switched;
     const struct paxos_config *config =
-        has_config ? &message->prepare.config : contacts_at(core, message->from);
+        has_config ? &message->prepare.config : known_members_at(core, message->from);
     if (!is_ballot_of(config, message->from, ballot) ||
         (!is_switched && !members_admit_prepare(core, message))) {
         return;

@@ -1,5 +1,5 @@
 #include "paxos/core.h"
-#include "paxos/fitness.h"
+#include "paxos/member_health.h"
 
 /*
  * The leader's side of changing members (Z3, Z4, Z6). A settled leader changes one member by taking
@@ -33,7 +33,7 @@ void changes_maybe_settle(struct paxos_core *core)
     core->roster.settled = core->proposer.ballot;
     core->proposer.settled_ms = core->now_ms;
     if (core->config.generation > 0) {
-        roster_send(core, contacts_peers(core) | core->proposer.departed);
+        config_exchange_send(core, known_members_peers(core) | core->proposer.departed);
     }
 }
 
@@ -43,7 +43,7 @@ bool changes_can_switch(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         promised |= (uint32_t)core->peers[seat].has_promised << seat;
     }
-    return core->role == PAXOS_LEADER && (contacts_members(core) & ~promised) == 0;
+    return core->role == PAXOS_LEADER && (known_members_in_config(core) & ~promised) == 0;
 }
 
 static bool may_change(const struct paxos_core *core)
@@ -78,7 +78,7 @@ static uint32_t find_working(const struct paxos_core *core)
 {
     uint32_t working = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        working |= (uint32_t)fitness_is_voting(core, seat) << seat;
+        working |= (uint32_t)member_health_is_voting(core, seat) << seat;
     }
     return working & paxos_config_voters(&core->config);
 }
@@ -97,7 +97,7 @@ static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
     const struct slot_log *log = &core->log;
-    return fitness_of(core, seat) == FITNESS_WHOLE && peer->is_streaming &&
+    return member_health_of(core, seat) == FITNESS_WHOLE && peer->is_streaming &&
            peer->has_acked && peer->acked >= log->base &&
            log->length - peer->acked <= core->settings.window_entries &&
            log_bytes_between(log, peer->acked, log->length) <=
@@ -252,7 +252,7 @@ static bool is_done(const struct paxos_config *config, uint32_t kind, uint32_t s
 static enum fitness find_needed(const struct paxos_core *core, uint32_t seat)
 {
     enum fitness least = seat == core->settings.seat ? FITNESS_LASTING : FITNESS_FOR_NOW;
-    return fitness_of(core, seat) > least ? fitness_of(core, seat) : least;
+    return member_health_of(core, seat) > least ? member_health_of(core, seat) : least;
 }
 
 static void refuse(const struct paxos_core *core,
@@ -272,7 +272,8 @@ static void refuse(const struct paxos_core *core,
 static bool
 may_promote(struct paxos_core *core, uint32_t seat, struct paxos_change *change)
 {
-    if (fitness_of(core, seat) == FITNESS_WHOLE && !mask_has(fitness_probe(core), seat)) {
+    if (member_health_of(core, seat) == FITNESS_WHOLE &&
+        !mask_has(member_health_probe(core), seat)) {
         return false;
     }
     if (!has_caught_up(core, seat)) {
@@ -288,7 +289,7 @@ static bool may_leave(struct paxos_core *core, uint32_t seat, struct paxos_chang
     uint32_t voters = paxos_config_voters(&core->config);
     uint32_t others = voters & ~(1u << seat);
     uint32_t working = find_working(core);
-    uint32_t fit = fitness_find(core, find_needed(core, seat));
+    uint32_t fit = member_health_find(core, find_needed(core, seat));
     if (others == voters) {
         return true;
     }
@@ -300,7 +301,7 @@ static bool may_leave(struct paxos_core *core, uint32_t seat, struct paxos_chang
         refuse(core, PAXOS_VERDICT_DOWN, lowest(others & ~fit), change);
     }
     return change->verdict == PAXOS_VERDICT_NONE &&
-           quorum_accepts(others, fit & fitness_probe(core));
+           quorum_accepts(others, fit & member_health_probe(core));
 }
 
 static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t seat)
@@ -411,6 +412,6 @@ void changes_receive(struct paxos_core *core, const struct paxos_message *messag
             core_send_now(core, PAXOS_CHANGE_REPLY, message->from);
         out->ballot = message->ballot;
         out->change = change;
-        out->change.trouble = fitness_word_for(core, message->from, change.trouble);
+        out->change.trouble = member_health_word_for(core, message->from, change.trouble);
     }
 }

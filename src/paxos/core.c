@@ -137,7 +137,7 @@ uint32_t core_seat_of(const struct paxos_core *core, struct paxos_ballot ballot)
         return NO_SEAT;
     }
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (contacts_at(core, seat)->node[seat] == ballot.node) {
+        if (known_members_at(core, seat)->node[seat] == ballot.node) {
             return seat;
         }
     }
@@ -162,7 +162,7 @@ static void receive_persisted(struct paxos_core *core, const struct paxos_event 
         core->durable_token = event->token;
     }
     core->disk.block = event->block > core->disk.block ? event->block : core->disk.block;
-    disks_note_finished(core, event->sync_us);
+    sync_times_note_finished(core, event->sync_us);
     while (core->unsynced_count > 0 &&
            core->unsynced[core->unsynced_first].token <= core->durable_token) {
         const struct unsynced *record = &core->unsynced[core->unsynced_first];
@@ -398,11 +398,11 @@ static void receive_message(struct paxos_core *core, const struct paxos_message 
     }
     if (message->type == PAXOS_ROSTER) {
         if (ballots_are_sound(core, message) && rivals_admit(core, message)) {
-            roster_receive(core, message);
+            config_exchange_receive(core, message);
         }
         return;
     }
-    roster_answer_stranger(core, message);
+    config_exchange_answer_stranger(core, message);
     if (!is_sound(core, message) || !rivals_admit(core, message) ||
         receive_identity(core, message) || !core->is_start_durable ||
         !gate_admit(core, message)) {
@@ -419,7 +419,7 @@ static void receive_tick(struct paxos_core *core)
         gate_tick(core);
     }
     if (core->now_ms >= core->roster.next_ms) {
-        roster_tick(core);
+        config_exchange_tick(core);
     }
     if (core->role == PAXOS_FORMING) {
         return;
@@ -430,7 +430,7 @@ static void receive_tick(struct paxos_core *core)
     if (core->now_ms >= core->next_resend_ms) {
         core->next_resend_ms =
             core->now_ms + core->settings.resend_ms / RESEND_DIVISOR + 1;
-        fitness_tick(core);
+        member_health_tick(core);
         repair_tick(core);
         proposer_tick(core);
         sync_tick(core);
@@ -477,7 +477,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
         }
         break;
     case PAXOS_EVENT_DISK_SLOW:
-        disks_note_running(core, event->sync_us);
+        sync_times_note_running(core, event->sync_us);
         break;
     case PAXOS_EVENT_DISK_ROOM:
         core->disk.is_full = event->has_room == 0;
@@ -526,7 +526,7 @@ static void begin_effects(struct paxos_core *core, struct paxos_effects *effects
     }
     // Evict now, not at the end of the step: the caller still reads the entries that the step's
     // messages refer to. A cluster of one has no lagging peers to keep entries for.
-    uint64_t kept_bytes = contacts_peers(core) != 0 ? core->settings.ring_bytes : 0;
+    uint64_t kept_bytes = known_members_peers(core) != 0 ? core->settings.ring_bytes : 0;
     log_trim_bytes(&core->log, kept_bytes, core->drop_limit);
 }
 
@@ -552,7 +552,7 @@ static void check_invariants(struct paxos_core *core)
         CHECK(ballot_equal(core->accepted, core->proposer.ballot));
         CHECK(ballot_equal(core->promised, core->proposer.ballot));
         CHECK(log->length >= core->proposer.sync_length);
-        CHECK(contacts_has_vote(core));
+        CHECK(known_members_has_vote(core));
     }
     core->last_promised = core->promised;
     core->last_accepted = core->accepted;

@@ -10,8 +10,8 @@
 
 #include "base/check.h"
 #include "base/marks.h"
-#include "paxos/disks.h"
 #include "paxos/state.h"
+#include "paxos/sync_times.h"
 
 /* ---- quorum.c ---- */
 bool ballot_is_none(struct paxos_ballot ballot);
@@ -43,36 +43,38 @@ void config_admit(struct paxos_config *config,
 /* A node number above those of the founders, which are 1 to PAXOS_MEMBERS_MAX. */
 uint32_t config_node_of(struct paxos_id incarnation);
 
-/* ---- contacts.c ---- */
+/* ---- known_members.c ---- */
 /* Masks in paxos_latest_of(); before forming, the founders. */
-uint32_t contacts_members(const struct paxos_core *core);
-uint32_t contacts_voters(const struct paxos_core *core);
+uint32_t known_members_in_config(const struct paxos_core *core);
+uint32_t known_members_voters(const struct paxos_core *core);
 /* Mask of the other nodes in that Config or in this node's own. */
-uint32_t contacts_peers(const struct paxos_core *core);
+uint32_t known_members_peers(const struct paxos_core *core);
 /* The Config that names the node with which this one exchanges messages at an index. */
-const struct paxos_config *contacts_at(const struct paxos_core *core, uint32_t seat);
+const struct paxos_config *known_members_at(const struct paxos_core *core, uint32_t seat);
 /* True if this directory is a voter in paxos_latest_of(). */
-bool contacts_has_vote(const struct paxos_core *core);
+bool known_members_has_vote(const struct paxos_core *core);
 /* Mask of the peers that replied to a heartbeat within the stall time. */
-uint32_t contacts_answering(const struct paxos_core *core);
+uint32_t known_members_answering(const struct paxos_core *core);
 /* Another node holds this Config with this accepted ballot (Z5). */
-void contacts_hear(struct paxos_core *core,
-                   const struct paxos_config *config,
-                   struct paxos_ballot ballot);
+void known_members_hear(struct paxos_core *core,
+                        const struct paxos_config *config,
+                        struct paxos_ballot ballot);
 /* Forgets such a Config once its holder is silent. */
-void contacts_expire(struct paxos_core *core);
+void known_members_expire(struct paxos_core *core);
 /* Drops that Config at once. */
-void contacts_forget_heard(struct paxos_core *core);
+void known_members_forget_heard(struct paxos_core *core);
 /* Makes `config` this node's own, unless its generation is 0. Call it when `accepted` changes. */
-void contacts_install(struct paxos_core *core, const struct paxos_config *config);
+void known_members_install(struct paxos_core *core, const struct paxos_config *config);
 
-/* ---- roster.c ---- */
+/* ---- config_exchange.c ---- */
 /* Sends this node's Config to the members in the mask. */
-void roster_send(struct paxos_core *core, uint32_t seats);
-void roster_tick(struct paxos_core *core);
-void roster_receive(struct paxos_core *core, const struct paxos_message *message);
+void config_exchange_send(struct paxos_core *core, uint32_t seats);
+void config_exchange_tick(struct paxos_core *core);
+void config_exchange_receive(struct paxos_core *core,
+                             const struct paxos_message *message);
 /* Tells a directory that is no contact who the members are. The message may have any indexes. */
-void roster_answer_stranger(struct paxos_core *core, const struct paxos_message *message);
+void config_exchange_answer_stranger(struct paxos_core *core,
+                                     const struct paxos_message *message);
 
 /* ---- changes.c ---- */
 /* True if this node leads, and a quorum has acknowledged its ballot (Z4). */
@@ -183,29 +185,30 @@ bool core_install_staged(struct paxos_core *core, struct paxos_ballot ballot);
 struct paxos_digest
 staging_chain_at(const struct staging *staging, const struct slot_log *log, cs_slot slot);
 
-/* ---- fitness.c ---- */
+/* ---- member_health.c ---- */
 enum fitness {       // in rising order
     FITNESS_NONE,    // it does not store writes
     FITNESS_FOR_NOW, // it does, but its disk is full or damaged
     FITNESS_LASTING, // it can go on, although the state exceeds its limit (S9)
     FITNESS_WHOLE,
 };
-enum fitness fitness_of(const struct paxos_core *core, uint32_t seat);
+enum fitness member_health_of(const struct paxos_core *core, uint32_t seat);
 /* Mask of the members that are at least this fit. */
-uint32_t fitness_find(const struct paxos_core *core, enum fitness least);
+uint32_t member_health_find(const struct paxos_core *core, enum fitness least);
 /* True if it replies to heartbeats; and if it would promise, too. */
-bool fitness_is_running(const struct paxos_core *core, uint32_t seat);
-bool fitness_is_voting(const struct paxos_core *core, uint32_t seat);
+bool member_health_is_running(const struct paxos_core *core, uint32_t seat);
+bool member_health_is_voting(const struct paxos_core *core, uint32_t seat);
 /* This node's trouble, or the given one, as far as the release at `seat` can read it. */
-uint32_t fitness_report(const struct paxos_core *core, uint32_t seat);
-uint32_t fitness_word_for(const struct paxos_core *core, uint32_t seat, uint32_t trouble);
-void fitness_tick(struct paxos_core *core);
+uint32_t member_health_report(const struct paxos_core *core, uint32_t seat);
+uint32_t
+member_health_word_for(const struct paxos_core *core, uint32_t seat, uint32_t trouble);
+void member_health_tick(struct paxos_core *core);
 /*
  * A leader calls this with each repetition of a request. Returns the mask of the members that have
  * stored a slot that is newer than the request.
  */
-uint32_t fitness_probe(struct paxos_core *core);
-bool fitness_wants_entry(const struct paxos_core *core);
+uint32_t member_health_probe(struct paxos_core *core);
+bool member_health_wants_entry(const struct paxos_core *core);
 
 /* ---- forming.c ---- */
 /* Member 0 takes the next step of forming the cluster (C8), if one is due. */
@@ -273,22 +276,22 @@ bool members_admit_prepare(struct paxos_core *core, const struct paxos_message *
 /* Adopts the Config of a Prepare. It becomes durable with the promise (M3). */
 void members_adopt(struct paxos_core *core, const struct paxos_config *config);
 
-/* ---- links.c ---- */
+/* ---- round_trips.c ---- */
 /* A heartbeat was sent to the peer; the peer replied to one; its connection closed. */
-void links_begin_round(struct paxos_core *core, uint32_t seat);
-void links_note_reply(struct paxos_core *core, uint32_t seat, uint64_t round);
-void links_note_closed(struct paxos_core *core, uint32_t seat);
+void round_trips_begin_round(struct paxos_core *core, uint32_t seat);
+void round_trips_note_reply(struct paxos_core *core, uint32_t seat, uint64_t round);
+void round_trips_note_closed(struct paxos_core *core, uint32_t seat);
 /* The round's wait for replies is over. */
-void links_end_round(struct paxos_core *core);
+void round_trips_end_round(struct paxos_core *core);
 /* How long a round waits for a reply over a link with this round trip (E9). */
-uint32_t links_patience_ms(uint32_t round_trip_ms);
+uint32_t round_trips_patience_ms(uint32_t round_trip_ms);
 /* The longest round trip to the members in this mask (E9). */
-uint32_t links_longest_ms(const struct paxos_core *core, uint32_t seats);
+uint32_t round_trips_longest_ms(const struct paxos_core *core, uint32_t seats);
 /*
  * True if `due_ms` has passed and nothing that the peer had sent by then is still in flight. Sends
  * a marker to find out (A11).
  */
-bool links_is_overdue(struct paxos_core *core, uint32_t seat, uint64_t due_ms);
+bool round_trips_is_overdue(struct paxos_core *core, uint32_t seat, uint64_t due_ms);
 
 /* ---- election.c ---- */
 void election_tick(struct paxos_core *core);
@@ -306,27 +309,27 @@ void election_note_promise(struct paxos_core *core, struct paxos_ballot ballot);
 /* False for nodes that must not or should not lead (E5). */
 bool election_is_eligible(const struct paxos_core *core);
 
-/* ---- disks.c; disks.h has the rest ---- */
+/* ---- sync_times.c; sync_times.h has the rest ---- */
 /* The sync in flight has taken this long so far; a sync has finished. */
-void disks_note_running(struct paxos_core *core, uint64_t sync_us);
-void disks_note_finished(struct paxos_core *core, uint64_t sync_us);
+void sync_times_note_running(struct paxos_core *core, uint64_t sync_us);
+void sync_times_note_finished(struct paxos_core *core, uint64_t sync_us);
 /* The longest of the median, the latest sync and the sync in flight. */
-uint32_t disks_present_us(const struct disk *disk);
+uint32_t sync_times_present_us(const struct disk *disk);
 /* A member has reported that value, or UINT32_MAX. */
-void disks_note_report(struct paxos_core *core, uint32_t seat, uint32_t disk_us);
+void sync_times_note_report(struct paxos_core *core, uint32_t seat, uint32_t disk_us);
 /* True if the member's syncs have lately taken long enough for a needless one to matter. */
-bool disks_is_slow(const struct paxos_core *core, uint32_t seat);
-bool disks_is_stuck(const struct paxos_core *core);
+bool sync_times_is_slow(const struct paxos_core *core, uint32_t seat);
+bool sync_times_is_stuck(const struct paxos_core *core);
 /* True if this node's disk is stuck or full, so that a record may never reach it. */
-bool disks_is_blocked(const struct paxos_core *core);
+bool sync_times_is_blocked(const struct paxos_core *core);
 /* How long this member's disk may take for a new ballot, also if it alone is slow. */
-uint64_t disks_longest_wait_ms(const struct paxos_core *core, uint32_t seat);
+uint64_t sync_times_longest_wait_ms(const struct paxos_core *core, uint32_t seat);
 /* The same, but 0 if that disk may be stuck (Z12). */
-uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat);
+uint64_t sync_times_excuse_ms(const struct paxos_core *core, uint32_t seat);
 /* True if the sync in flight is stuck, or takes far longer than those of a quorum (E5). */
-bool disks_is_late(const struct paxos_core *core);
+bool sync_times_is_late(const struct paxos_core *core);
 /* True if this leader's disk is stuck, or far slower than the successor's and the others' (E6). */
-bool disks_is_outrun(const struct paxos_core *core, uint32_t heir);
+bool sync_times_is_outrun(const struct paxos_core *core, uint32_t heir);
 
 /* ---- acceptor.c ---- */
 void acceptor_receive_prepare(struct paxos_core *core,

@@ -17,8 +17,8 @@ bool election_is_eligible(const struct paxos_core *core)
     const struct election *election = &core->election;
     return core->role >= PAXOS_FOLLOWER && !election->is_resigning &&
            !members_abstains(core) && !core->is_behind && core->pull.slot == 0 &&
-           contacts_has_vote(core) && core->now_ms >= election->cool_until_ms &&
-           !disks_is_late(core);
+           known_members_has_vote(core) && core->now_ms >= election->cool_until_ms &&
+           !sync_times_is_late(core);
 }
 
 /* Follows the largest ballot that a node claims as its own (E1). */
@@ -70,7 +70,7 @@ static bool is_phase_one_stalled(const struct paxos_core *core)
         return waited_ms >= core->settings.stall_ms; // no disk explains this wait
     }
     return waited_ms >= paxos_stall_ms(core) &&
-           (disks_is_late(core) ||
+           (sync_times_is_late(core) ||
             waited_ms >= paxos_member_stall_ms(core, core->settings.seat));
 }
 
@@ -88,7 +88,7 @@ static bool is_candidate_happy(const struct paxos_core *core)
                         !ballot_less(core->election.my_ballot, peer->reply.promised);
         support |= (uint32_t)supports << seat;
     }
-    uint32_t voters = contacts_voters(core);
+    uint32_t voters = known_members_voters(core);
     return core->role == PAXOS_LEADER ? quorum_accepts(voters, support)
                                       : quorum_promises(core, voters, support);
 }
@@ -133,11 +133,12 @@ static uint32_t count_yielded_rounds(const struct paxos_core *core)
     for (uint32_t seat = core->settings.seat + 1; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_replied && !peer->reply.gated &&
-            peer->reply.disk_us != UINT32_MAX && mask_has(contacts_voters(core), seat)) {
+            peer->reply.disk_us != UINT32_MAX &&
+            mask_has(known_members_voters(core), seat)) {
             rounds += HEAD_START_ROUNDS;
         }
     }
-    return disks_is_slow(core, core->settings.seat) ? rounds : 0;
+    return sync_times_is_slow(core, core->settings.seat) ? rounds : 0;
 }
 
 /* True if all nodes heard are unhappy and form a quorum (E4). */
@@ -159,7 +160,7 @@ static bool should_take_over(const struct paxos_core *core)
         }
         unhappy |= (uint32_t)!peer->reply.gated << seat;
     }
-    return quorum_promises(core, contacts_voters(core), unhappy);
+    return quorum_promises(core, known_members_voters(core), unhappy);
 }
 
 /*
@@ -257,9 +258,9 @@ static void start_round(struct paxos_core *core)
     election_count_heard(core, core->settings.heartbeat_ms);
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         core->peers[seat].has_replied = false;
-        if (mask_has(contacts_peers(core), seat)) {
+        if (mask_has(known_members_peers(core), seat)) {
             core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round = election->round;
-            links_begin_round(core, seat);
+            round_trips_begin_round(core, seat);
         }
     }
     note_own_lead(core); // a single node needs no reply
@@ -272,8 +273,8 @@ static uint64_t find_patience_ms(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         missing &= ~((uint32_t)core->peers[seat].has_replied << seat);
     }
-    uint32_t wait_ms = links_patience_ms(links_longest_ms(core, missing));
-    bool is_connected = (missing & contacts_answering(core)) != 0;
+    uint32_t wait_ms = round_trips_patience_ms(round_trips_longest_ms(core, missing));
+    bool is_connected = (missing & known_members_answering(core)) != 0;
     if (is_connected && wait_ms < core->settings.patience_min_ms) {
         wait_ms = core->settings.patience_min_ms;
     }
@@ -290,7 +291,7 @@ void election_tick(struct paxos_core *core)
         election->is_overtime = true;
         return;
     }
-    links_end_round(core);
+    round_trips_end_round(core);
     if (has_had_round(election)) {
         follow_largest(core);
         return_to_promised(core);
@@ -326,13 +327,13 @@ void election_receive_heartbeat(struct paxos_core *core,
     reply->block = core->disk.block;
     reply->abstains = members_abstains(core);
     reply->gated = core->role < PAXOS_FOLLOWER || reply->abstains;
-    reply->trouble = fitness_report(core, message->from);
+    reply->trouble = member_health_report(core, message->from);
     reply->happy = election->is_happy && !reply->gated;
-    reply->disk_us = disks_present_us(&core->disk);
+    reply->disk_us = sync_times_present_us(&core->disk);
     // This node is unfit to succeed a leader (E6).
     if (election->is_resigning || core->is_behind || core->pull.slot != 0 ||
-        core->now_ms < election->cool_until_ms || disks_is_late(core) ||
-        core->disk.is_full || (core->is_too_small && !contacts_has_vote(core))) {
+        core->now_ms < election->cool_until_ms || sync_times_is_late(core) ||
+        core->disk.is_full || (core->is_too_small && !known_members_has_vote(core))) {
         reply->disk_us = UINT32_MAX;
     }
 }
@@ -346,7 +347,7 @@ static void compare_decided(struct paxos_core *core, const struct paxos_message 
     const struct paxos_heartbeat_reply *reply = &message->heartbeat_reply;
     if (reply->decided >= core->log.base && reply->decided <= core->log.decided &&
         !digest_equal(reply->decided_chain, log_chain_at(&core->log, reply->decided)) &&
-        reply->decided > 0 && mask_has(contacts_voters(core), message->from)) {
+        reply->decided > 0 && mask_has(known_members_voters(core), message->from)) {
         core_halt(core, PAXOS_HALT_DIVERGED, message->from);
     }
 }
@@ -360,8 +361,8 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
                                     .promised = reply->promised};
     gate_note(core, message->from, shown);
     compare_decided(core, message);
-    links_note_reply(core, message->from, reply->round);
-    disks_note_report(core, message->from, reply->disk_us);
+    round_trips_note_reply(core, message->from, reply->round);
+    sync_times_note_report(core, message->from, reply->disk_us);
     election->heard_now |= 1u << message->from;
     election->heard_now |= (uint32_t)!reply->gated << (HEARD_VOTERS + message->from);
     if (reply->round != election->round) {
@@ -383,7 +384,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
 void election_peer_lost(struct paxos_core *core, uint32_t seat)
 {
     struct election *election = &core->election;
-    links_note_closed(core, seat);
+    round_trips_note_closed(core, seat);
     if (core->role < PAXOS_FOLLOWER || seat != core_seat_of(core, election->leader) ||
         seat == core->settings.seat || election->fast_rounds > 0) {
         return;

@@ -48,7 +48,7 @@ static void note_answer(struct paxos_core *core, const struct paxos_message *mes
     uint64_t grown = fetch->piece_entries + fetch->piece_entries / 8 + 1;
     most = fetch->piece_entries > 0 && grown < most ? grown : most;
     fetch->piece_entries = (uint32_t)(count < 1 ? 1 : count < most ? count : most);
-    bool is_far = links_longest_ms(core, 1u << message->from) >= FAR_MS;
+    bool is_far = round_trips_longest_ms(core, 1u << message->from) >= FAR_MS;
     fetch->streak += is_far && fetch->streak < 2 * (FETCH_PIECES - 1);
 }
 
@@ -85,8 +85,8 @@ bool fetch_is_under_way(struct paxos_core *core)
     const struct fetch *fetch = &core->fetch;
     cs_slot last = fetch->asked != 0 ? fetch->asked : fetch->goal;
     return fetch->is_active && !fetch->is_waiting && core->log.decided < last &&
-           !links_is_overdue(core, fetch->seat,
-                             fetch->sent_ms + core->settings.resend_ms);
+           !round_trips_is_overdue(core, fetch->seat,
+                                   fetch->sent_ms + core->settings.resend_ms);
 }
 
 void fetch_start(struct paxos_core *core, uint32_t seat, cs_slot goal)
@@ -279,7 +279,7 @@ static uint32_t furthest_peer(const struct paxos_core *core)
         const struct peer *peer = &core->peers[seat];
         // A new learner may have joined with entries that a cluster of clones has decided (G7).
         bool is_checked =
-            mask_has(contacts_voters(core), seat) || peer->reply.abstains == 0;
+            mask_has(known_members_voters(core), seat) || peer->reply.abstains == 0;
         if (peer->has_replied && is_checked && peer->reply.decided > core->log.decided &&
             (best == NO_SEAT || peer->reply.decided > core->peers[best].reply.decided)) {
             best = seat;
@@ -298,7 +298,7 @@ void fetch_tick(struct paxos_core *core)
     uint32_t best = furthest_peer(core);
     // Fetched entries void a Promise that waits for the disk. On a slow one, none would ever leave.
     bool is_promising =
-        core->durable_token < core->fetch.promise_token && !disks_is_blocked(core);
+        core->durable_token < core->fetch.promise_token && !sync_times_is_blocked(core);
     bool is_behind =
         best != NO_SEAT && core->log.decided == election->lag_decided && !is_promising;
     election->lag_rounds = is_behind ? election->lag_rounds + 1 : 0;
@@ -309,7 +309,7 @@ void fetch_tick(struct paxos_core *core)
     uint32_t leader = core_seat_of(core, core->promised);
     bool may_come = election->lag_rounds > 0 && leader != NO_SEAT &&
                     core->peers[leader].has_replied &&
-                    !links_is_overdue(core, leader, election->lag_since_ms);
+                    !round_trips_is_overdue(core, leader, election->lag_since_ms);
     if (election->lag_rounds >= 2 && !may_come) {
         election->lag_rounds = 0;
         fetch_start(core, best, core->peers[best].reply.decided);

@@ -38,7 +38,7 @@ void gate_tick(struct paxos_core *core)
         election_count_heard(core, HELLO_OPEN_MS); // election rounds have not begun yet
     }
     bool is_unnamed = members_is_unnamed(core);
-    uint32_t peers = contacts_peers(core);
+    uint32_t peers = known_members_peers(core);
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (mask_has(peers, seat) && is_unnamed) {
             members_ask(core, seat);
@@ -69,7 +69,7 @@ void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark sh
     struct paxos_watermark *seen = &core->peers[seat].seen;
     raise_watermark(seen, shown);
     // The disk keeps watermarks by index, for the members of the Config beside them.
-    if (id_equal(contacts_at(core, seat)->incarnation[seat],
+    if (id_equal(known_members_at(core, seat)->incarnation[seat],
                  core->config.incarnation[seat])) {
         core->watermarks[seat] = *seen;
     }
@@ -78,7 +78,7 @@ void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark sh
 /* True if Config lists exactly the author's directory (G1). */
 static bool is_member(const struct paxos_core *core, const struct paxos_hello *hello)
 {
-    return core->config_is_durable && config_lists(contacts_at(core, hello->author),
+    return core->config_is_durable && config_lists(known_members_at(core, hello->author),
                                                    hello->author, hello->incarnation);
 }
 
@@ -156,7 +156,7 @@ gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t t
         reply->known_incarnation =
             is_appointee(core, hello)
                 ? hello->incarnation
-                : contacts_at(core, hello->author)->incarnation[hello->author];
+                : known_members_at(core, hello->author)->incarnation[hello->author];
     }
     if (is_member(core, hello) && core->config.is_guest == 0) {
         reply->seen = peer->seen;
@@ -179,7 +179,7 @@ static void relay_hello(struct paxos_core *core, const struct paxos_message *mes
     peer->relayed_nonce = message->hello.nonce;
     peer->relayed_ms = core->now_ms;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (mask_has(contacts_peers(core), seat) && seat != message->from) {
+        if (mask_has(known_members_peers(core), seat) && seat != message->from) {
             struct paxos_message *relayed = core_send_now(core, PAXOS_HELLO, seat);
             relayed->hello = message->hello;
             relayed->hello.relayed = 1;
@@ -207,7 +207,8 @@ static bool confirms_rival(const struct paxos_core *core,
 {
     const struct peer *peer = &core->peers[message->hello.author];
     uint32_t relay = message->from;
-    return config_lists(contacts_at(core, relay), relay, message->from_incarnation) &&
+    return config_lists(known_members_at(core, relay), relay,
+                        message->from_incarnation) &&
            message->hello.boot > peer->seen.boot && core->now_ms >= peer->direct_until_ms;
 }
 
@@ -277,7 +278,7 @@ static bool remembers_more(const struct paxos_core *core,
 bool gate_is_needed(const struct paxos_core *core)
 {
     return core->config.is_guest != 0 ||
-           contacts_voters(core) != 1u << core->settings.seat;
+           known_members_voters(core) != 1u << core->settings.seat;
 }
 
 bool gate_is_vouched(const struct paxos_core *core)
@@ -286,7 +287,7 @@ bool gate_is_vouched(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         vouchers |= (uint32_t)core->peers[seat].vouched << seat;
     }
-    return quorum_promises(core, contacts_voters(core), vouchers);
+    return quorum_promises(core, known_members_voters(core), vouchers);
 }
 
 static void count_voucher(struct paxos_core *core, const struct paxos_hello_reply *reply)
@@ -418,7 +419,7 @@ bool gate_admit(struct paxos_core *core, const struct paxos_message *message)
 {
     // Only the directory in Config counts, regardless of the sender's address (G1).
     bool is_named = id_equal(message->cluster_id, core->config.cluster_id) &&
-                    config_lists(contacts_at(core, message->from), message->from,
+                    config_lists(known_members_at(core, message->from), message->from,
                                  message->from_incarnation) &&
                     id_equal(message->to_incarnation, core->settings.incarnation);
     if (!is_named || message->epoch != core->config.epoch) {

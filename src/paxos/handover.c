@@ -32,7 +32,8 @@ static bool is_fit(const struct paxos_core *core, uint32_t seat, cs_slot slot)
     uint32_t heard = core->election.heard_now | core->election.heard_last;
     return seat != core->settings.seat && peer->is_streaming && peer->has_acked &&
            peer->acked >= slot && (heard >> seat & 1u) != 0 &&
-           peer->reply.disk_us != UINT32_MAX && mask_has(contacts_voters(core), seat);
+           peer->reply.disk_us != UINT32_MAX &&
+           mask_has(known_members_voters(core), seat);
 }
 
 /* The peer with the fastest disk among those that have all decided slots, or NO_SEAT. */
@@ -94,7 +95,7 @@ static bool should_give_up(const struct paxos_core *core)
         const struct peer *peer = &core->peers[seat];
         adopting |= (uint32_t)(peer->is_streaming && !peer->has_acked) << seat;
     }
-    bool is_patient = (adopting & contacts_voters(core) & election_heard(core)) != 0;
+    bool is_patient = (adopting & known_members_voters(core) & election_heard(core)) != 0;
     uint32_t doublings = is_patient ? count_stall_doublings(core) : 0;
     return has_waited(core, paxos_stall_ms(core) << doublings);
 }
@@ -108,7 +109,8 @@ static void maybe_resign(struct paxos_core *core)
     }
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have free space.
-    bool is_burdened = (core->disk.is_full || disks_is_outrun(core, heir)) && !is_pausing;
+    bool is_burdened =
+        (core->disk.is_full || sync_times_is_outrun(core, heir)) && !is_pausing;
     bool gives_up = should_give_up(core);
     if (gives_up) {
         note_given_up(core);
@@ -161,7 +163,7 @@ static void hand_over_to(struct paxos_core *core, uint32_t heir)
     uint64_t window = core->settings.window_entries;
     bool is_free = core->proposer.handover_target == NO_SEAT &&
                    core->now_ms >= core->election.handover_again_ms;
-    if (is_free && mask_has(fitness_probe(core), heir) &&
+    if (is_free && mask_has(member_health_probe(core), heir) &&
         is_fit(core, heir, length > window ? length - window : 0)) {
         start_handover(core, heir);
         handover_continue(core);

@@ -90,7 +90,7 @@ void leader_start_stream(struct paxos_core *core, uint32_t seat)
     if (peer->promise.decided > log->length) {
         // The peer has fetched decisions that this log lacks: a larger ballot made them (P2).
         // A node without a vote may have joined with any directory, so it proves nothing (Z5).
-        if (mask_has(contacts_voters(core), seat)) {
+        if (mask_has(known_members_voters(core), seat)) {
             proposer_step_down(core, core->proposer.ballot, PAXOS_TRACE_OVERTAKEN);
         }
         return;
@@ -221,7 +221,7 @@ static void pump_peer(struct paxos_core *core, uint32_t seat)
         peer->has_promised = false;
         return;
     }
-    if (!peer->has_begun && !mask_has(contacts_voters(core), seat) &&
+    if (!peer->has_begun && !mask_has(known_members_voters(core), seat) &&
         !changes_is_settled(core)) {
         return; // its admission may yet be overtaken (Z7)
     }
@@ -382,11 +382,11 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     bool is_behind = !peer->has_acked || peer->acked < peer->sent;
     bool is_due = core->now_ms >= peer->sent_ms + resend_ms;
     // A slow disk delays the ack, and would delay the new promise as well (E10).
-    uint64_t disk_ms = disks_longest_wait_ms(core, seat);
+    uint64_t disk_ms = sync_times_longest_wait_ms(core, seat);
     disk_ms = disk_ms > core->settings.stall_ms ? disk_ms - core->settings.stall_ms : 0;
     if (is_behind &&
-        links_is_overdue(core, seat,
-                         peer->progress_ms + RESENDS_MAX * resend_ms + disk_ms)) {
+        round_trips_is_overdue(core, seat,
+                               peer->progress_ms + RESENDS_MAX * resend_ms + disk_ms)) {
         restart_stream(core, seat);
     } else if (is_behind && is_due) {
         leader_probe(core, seat);

@@ -297,7 +297,7 @@ bool core_install_staged(struct paxos_core *core, struct paxos_ballot ballot)
         log_append(&core->log, &staging->entries[i]);
     }
     core->accepted = ballot;
-    contacts_install(core, &staging->config);
+    known_members_install(core, &staging->config);
     if (core->config.is_guest != 0) {
         core->config.is_guest = 0; // promoted to member by this record (M4)
         core_trace(core, PAXOS_TRACE_MEMBER, core->settings.seat, ballot,

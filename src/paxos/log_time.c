@@ -18,7 +18,7 @@ static uint64_t silence_max_ms(const struct paxos_core *core)
                             : settings->heartbeat_ms;
     // One extra heartbeat covers the rounds' jitter. Distant peers lengthen rounds (E9).
     return SILENT_ROUNDS * round_ms + settings->heartbeat_ms +
-           links_patience_ms(links_longest_ms(core, UINT32_MAX));
+           round_trips_patience_ms(round_trips_longest_ms(core, UINT32_MAX));
 }
 
 static void run_from(struct paxos_core *core, uint64_t time_ms)

@@ -55,7 +55,7 @@ bool members_is_unnamed(const struct paxos_core *core)
 {
     uint32_t seat = core->settings.seat;
     return core->config.is_guest != 0 &&
-           !config_lists(contacts_at(core, seat), seat, core->settings.incarnation);
+           !config_lists(known_members_at(core, seat), seat, core->settings.incarnation);
 }
 
 bool members_hears_its_name(const struct paxos_core *core)
@@ -231,7 +231,7 @@ void members_tick(struct paxos_core *core)
     // No learner is appointed once the switch may be in the log (Z11).
     bool may_be_switched = proposer->has_proposed_switch || core->roster.is_unapplied ||
                            core->last_decided < proposer->sync_length;
-    if (quorum_promises(core, contacts_voters(core), ready) && is_settled &&
+    if (quorum_promises(core, known_members_voters(core), ready) && is_settled &&
         !may_be_switched && core->effects->persist.kind == PAXOS_PERSIST_NONE) {
         core->naming = guests;
         proposer_take_over(core);

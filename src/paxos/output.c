@@ -19,7 +19,7 @@ void paxos_stamp(const struct paxos_core *core,
     out_message->epoch = core->config.epoch;
     out_message->cluster_id = core->config.cluster_id;
     out_message->from_incarnation = core->settings.incarnation;
-    out_message->to_incarnation = contacts_at(core, to)->incarnation[to];
+    out_message->to_incarnation = known_members_at(core, to)->incarnation[to];
     out_message->boot = core->settings.boot;
 }
 

@@ -94,7 +94,7 @@ void proposer_take_over(struct paxos_core *core)
     core_persist(core, PAXOS_PERSIST_PROMISE, 0, 0);
     core->promise_token = core->last_token;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (mask_has(contacts_peers(core), seat)) {
+        if (mask_has(known_members_peers(core), seat)) {
             proposer_send_prepare(core, seat, true);
         }
     }
@@ -125,7 +125,7 @@ static bool has_quorum(const struct paxos_core *core, const struct paxos_config 
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         bool counts =
             core->peers[seat].has_promised &&
-            config_lists(config, seat, contacts_at(core, seat)->incarnation[seat]);
+            config_lists(config, seat, known_members_at(core, seat)->incarnation[seat]);
         promised |= (uint32_t)counts << seat;
     }
     return quorum_promises(core, paxos_config_voters(config), promised);
@@ -289,12 +289,12 @@ static uint64_t wish_patience_ms(const struct paxos_core *core)
         }
         bool is_awaited = !core->peers[seat].has_promised &&
                           mask_has(voters & election_heard(core), seat);
-        if (is_awaited && disks_excuse_ms(core, seat) > excuse_ms) {
-            excuse_ms = disks_excuse_ms(core, seat);
+        if (is_awaited && sync_times_excuse_ms(core, seat) > excuse_ms) {
+            excuse_ms = sync_times_excuse_ms(core, seat);
         }
     }
     uint64_t wait_ms = core->settings.resend_ms + PATIENCE_TRIPS * disk_us / 1000 +
-                       links_patience_ms(links_longest_ms(core, voters));
+                       round_trips_patience_ms(round_trips_longest_ms(core, voters));
     uint64_t most_ms = core->settings.stall_ms / 2;
     wait_ms = wait_ms < most_ms ? wait_ms : most_ms;
     return wait_ms > excuse_ms ? wait_ms : excuse_ms;
@@ -399,7 +399,7 @@ void proposer_receive_promise(struct paxos_core *core,
         return; // not a vote (P5); the node later gets the leader's log like any other
     }
     if (promise->config.generation > 0) {
-        contacts_hear(core, &promise->config, promise->accepted);
+        known_members_hear(core, &promise->config, promise->accepted);
     }
     if (!is_for_us(core, message)) {
         return; // that Config has ended the ballot
@@ -423,7 +423,8 @@ void proposer_receive_nack(struct paxos_core *core, const struct paxos_message *
     // A larger promise ends this ballot (A10). An equal one means that this node's log contradicts
     // decided entries (A2), if a voter says so (Z5). A node that kept preparing could not follow.
     int order = paxos_ballot_compare(message->nack.promised, core->proposer.ballot);
-    if (order > 0 || (order == 0 && mask_has(contacts_voters(core), message->from))) {
+    if (order > 0 ||
+        (order == 0 && mask_has(known_members_voters(core), message->from))) {
         proposer_step_down(core, message->nack.promised, PAXOS_TRACE_STEP_DOWN);
     }
 }
@@ -499,7 +500,7 @@ void proposer_tick(struct paxos_core *core)
     bool is_durable = core->durable_token >= core->promise_token;
     for (uint32_t seat = 0; seat < core->seat_count && is_durable; seat++) {
         const struct peer *peer = &core->peers[seat];
-        if (mask_has(contacts_peers(core), seat) && !peer->has_promised &&
+        if (mask_has(known_members_peers(core), seat) && !peer->has_promised &&
             core->now_ms >= peer->prepare_sent_ms + core->settings.resend_ms) {
             proposer_send_prepare(core, seat, false); // until it promises (A9)
         }
@@ -507,8 +508,8 @@ void proposer_tick(struct paxos_core *core)
     if (core->role == PAXOS_PREPARING && proposer->phase == PHASE_FETCH &&
         core->staging.is_active && staging_end(&core->staging) < proposer->sync_length &&
         core_disk_keeps_up(core, core->settings.message_bytes) &&
-        links_is_overdue(core, proposer->best_seat,
-                         proposer->fetch_sent_ms + core->settings.resend_ms)) {
+        round_trips_is_overdue(core, proposer->best_seat,
+                               proposer->fetch_sent_ms + core->settings.resend_ms)) {
         send_fetch(core);
     }
     if (proposer->wish.until_ms != 0) {

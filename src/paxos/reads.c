@@ -115,7 +115,7 @@ static void confirm(struct paxos_core *core)
     bool narrows =
         core->now_ms < core->reads.widen_ms && group->round % FULL_ROUND_PERIOD != 0;
     core->reads.spare_seats =
-        narrows ? contacts_members(core) & ~find_confirming(core) : 0;
+        narrows ? known_members_in_config(core) & ~find_confirming(core) : 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (!group->remote[seat].is_waiting) {
             continue;
@@ -192,13 +192,13 @@ static void pump_follower(struct paxos_core *core)
     }
     // The leader may need two rounds for its reply.
     uint64_t due_ms = reads->asked_ms + core->settings.read_retry_ms +
-                      2 * (uint64_t)links_longest_ms(core, election_heard(core));
+                      2 * (uint64_t)round_trips_longest_ms(core, election_heard(core));
     if (!reads->is_asking || !ballot_equal(reads->asked_ballot, core->election.leader)) {
         reads->is_asking = true;
         reads->counter++;
         reads->asked_id = reads->last_id;
         reads->asked_ballot = core->election.leader;
-    } else if (!links_is_overdue(core, leader, due_ms)) {
+    } else if (!round_trips_is_overdue(core, leader, due_ms)) {
         return;
     }
     // An overdue request is repeated unchanged, so that a slow reply still counts (R3).

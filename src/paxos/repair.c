@@ -61,7 +61,7 @@ static uint32_t find_sound(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         sound |= (uint32_t)(core->peers[seat].reply.abstains == 0) << seat;
     }
-    return sound & contacts_peers(core);
+    return sound & known_members_peers(core);
 }
 
 /* True if the first part of a copy is staged. Any peer may supply the next part. */
@@ -78,7 +78,8 @@ static bool has_part(const struct paxos_core *core)
 static void maybe_halt(struct paxos_core *core)
 {
     struct repair *repair = &core->repair;
-    bool can_others_lead = quorum_promises(core, contacts_voters(core), find_sound(core));
+    bool can_others_lead =
+        quorum_promises(core, known_members_voters(core), find_sound(core));
     if (can_others_lead) {
         repair->search.sweeps = 0; // count only sweeps while they cannot lead
     }
@@ -119,7 +120,7 @@ static cs_slot first_wanted(const struct paxos_core *core)
  */
 static void ask_next(struct paxos_core *core, bool skips_lacking, uint32_t late)
 {
-    uint32_t peers = contacts_peers(core);
+    uint32_t peers = known_members_peers(core);
     struct repair *repair = &core->repair;
     struct search *search = &repair->search;
     if (peers == 0) {
@@ -143,8 +144,8 @@ void repair_tick(struct paxos_core *core)
     struct repair *repair = &core->repair;
     maybe_halt(core);
     if (!repair->is_active ||
-        !links_is_overdue(core, repair->search.seat,
-                          repair->search.asked_ms + core->settings.resend_ms)) {
+        !round_trips_is_overdue(core, repair->search.seat,
+                                repair->search.asked_ms + core->settings.resend_ms)) {
         return;
     }
     if (!repair->is_traced) {

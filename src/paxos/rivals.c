@@ -17,7 +17,7 @@ bool rivals_is_one(const struct paxos_core *core,
 {
     uint64_t known = core->peers[seat].seen.boot;
     return known != 0 && boot != known && core->config_is_durable &&
-           config_lists(contacts_at(core, seat), seat, incarnation);
+           config_lists(known_members_at(core, seat), seat, incarnation);
 }
 
 static bool has_rival(const struct paxos_core *core, uint32_t seat)
@@ -125,7 +125,7 @@ void rivals_note_copy(struct paxos_core *core, const struct paxos_message *messa
     }
     rival->copy_until_ms = core->now_ms + RIVAL_ALIVE_MS;
     if (message->roster.name == config_complete(core).name[message->from] &&
-        !config_lists(contacts_at(core, message->from), message->from,
+        !config_lists(known_members_at(core, message->from), message->from,
                       message->from_incarnation) &&
         peer->has_replied && peer->heard_ms > rival->copy_since_ms + RIVAL_ALIVE_MS) {
         rivals_note_clone(core, message->from);
@@ -143,7 +143,7 @@ static bool is_silent(const struct paxos_core *core, uint32_t seat)
 /* True if other voters are heard, and with this node they are a quorum. */
 static bool hears_quorum(const struct paxos_core *core)
 {
-    uint32_t voters = contacts_voters(core);
+    uint32_t voters = known_members_voters(core);
     uint32_t own = 1u << core->settings.seat;
     uint32_t heard = own;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
@@ -159,7 +159,7 @@ bool paxos_trusts_roster(const struct paxos_core *core,
     if (message->roster.is_reply != 0) {
         return true;
     }
-    if (config_lists(contacts_at(core, seat), seat, message->from_incarnation)) {
+    if (config_lists(known_members_at(core, seat), seat, message->from_incarnation)) {
         return !rivals_is_one(core, seat, message->from_incarnation, message->boot);
     }
     // Any later Config of this cluster is known to a voter of each quorum (Z4).
@@ -170,8 +170,8 @@ bool paxos_trusts_roster(const struct paxos_core *core,
 
 struct paxos_move paxos_move_of(const struct paxos_core *core, uint32_t seat)
 {
-    uint32_t voters = contacts_voters(core);
-    uint32_t absent = ~(contacts_answering(core) | 1u << core->settings.seat);
+    uint32_t voters = known_members_voters(core);
+    uint32_t absent = ~(known_members_answering(core) | 1u << core->settings.seat);
     return (struct paxos_move){
         .is_silent = is_silent(core, seat),
         .is_minority = !mask_has(voters, seat) || !quorum_accepts(voters, absent),
@@ -184,7 +184,7 @@ bool paxos_has_other_quorum(const struct paxos_core *core,
     uint32_t heard = message->roster.answering | 1u << message->from;
     return ballot_less(core->promised, message->ballot) ||
            (message->roster.answering != 0 &&
-            quorum_accepts(contacts_voters(core), heard));
+            quorum_accepts(known_members_voters(core), heard));
 }
 
 bool paxos_is_reply(const struct paxos_message *message)

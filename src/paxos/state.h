@@ -98,7 +98,7 @@ struct unsynced { // a record that is not durable yet, and the node's state afte
     struct paxos_ballot accepted;
 };
 
-struct peer_link {             // links.c
+struct peer_link {             // round_trips.c
     uint32_t round_trip_ms;    // of heartbeats; 0: short or unknown
     uint64_t timed_round;      // its reply gives the next sample; 0: none
     uint64_t timed_ms;         // when that round began
@@ -108,12 +108,12 @@ struct peer_link {             // links.c
 };
 
 struct sync_peak {    // the longest sync that a member has reported (E10)
-    uint64_t period;  // of time: disks.c has its length
+    uint64_t period;  // of time: sync_times.c has its length
     uint32_t now_us;  // in that period
     uint32_t last_us; // in the one before
 };
 
-struct peer_pace {     // how a member's log follows the decided slots (fitness.c)
+struct peer_pace {     // how a member's log follows the decided slots (member_health.c)
     cs_slot durable;   // its length ...
     uint64_t grown_ms; // ... since then, while it lacked decided slots
     cs_slot goal;      // the slot that was decided ...
@@ -381,7 +381,7 @@ struct roster {
     struct hearsay hearsay;
     struct paxos_ballot settled; // the largest ballot known to be settled
     uint64_t led_until_ms;       // a member has reported a settled ballot lately
-    uint64_t next_ms;            // of roster_tick()
+    uint64_t next_ms;            // of config_exchange_tick()
     uint32_t answering;          // mask: the peers that answered at the last one
     uint64_t change_again_ms;    // after a change that was dropped
     bool is_called;              // a member has sent a ROSTER since startup (Z8)

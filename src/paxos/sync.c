@@ -211,8 +211,8 @@ void sync_tick(struct paxos_core *core)
     const struct staging *staging = &core->staging;
     if (core->role == PAXOS_FOLLOWER && staging->is_active &&
         !ballot_is_none(staging->ballot) &&
-        links_is_overdue(core, core_seat_of(core, staging->ballot),
-                         staging->fetch_sent_ms + core->settings.resend_ms)) {
+        round_trips_is_overdue(core, core_seat_of(core, staging->ballot),
+                               staging->fetch_sent_ms + core->settings.resend_ms)) {
         fetch_rest(core);
     }
 }

@@ -9,7 +9,7 @@ static uint32_t find_voters(const struct paxos_core *core)
 {
     bool votes = core->role >= PAXOS_FOLLOWER && !members_abstains(core);
     uint32_t heard = election_heard(core) >> HEARD_VOTERS;
-    return (heard | (uint32_t)votes << core->settings.seat) & contacts_voters(core);
+    return (heard | (uint32_t)votes << core->settings.seat) & known_members_voters(core);
 }
 
 static bool is_quorum_heard(const struct paxos_core *core)
@@ -23,7 +23,7 @@ static bool is_quorum_heard(const struct paxos_core *core)
     // A recovering node is about to vote if it hears enough voters.
     uint32_t voters = find_voters(core);
     voters |= (uint32_t)!members_abstains(core) << core->settings.seat;
-    return quorum_accepts(contacts_voters(core), voters);
+    return quorum_accepts(known_members_voters(core), voters);
 }
 
 static uint64_t next_tick_ms(const struct paxos_core *core)
@@ -64,12 +64,12 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         .decided = core->log.decided,
         .sync_length = core->role == PAXOS_LEADER ? core->proposer.sync_length : 0,
         .can_propose = leader_can_propose(core, 0),
-        .wants_entry = fitness_wants_entry(core),
+        .wants_entry = member_health_wants_entry(core),
         .can_switch = !core->roster.is_switched && changes_can_switch(core),
         .is_switched = core->roster.is_switched,
-        .members = contacts_members(core),
-        .voters = contacts_voters(core),
-        .peers = contacts_peers(core),
+        .members = known_members_in_config(core),
+        .voters = known_members_voters(core),
+        .peers = known_members_peers(core),
         .quorum_heard = is_quorum_heard(core),
         .heard_mask = election_heard(core),
         .voter_mask = find_voters(core),
@@ -94,7 +94,7 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
 
 uint32_t paxos_leader_of_peers(const struct paxos_core *core)
 {
-    uint32_t heard = election_heard(core) & contacts_peers(core);
+    uint32_t heard = election_heard(core) & known_members_peers(core);
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
         uint32_t leader = core_seat_of(core, reply->leader);
@@ -170,7 +170,7 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
 
 uint32_t paxos_answering_of(const struct paxos_core *core, uint32_t seat)
 {
-    return seat == core->settings.seat ? contacts_answering(core)
+    return seat == core->settings.seat ? known_members_answering(core)
                                        : core->peers[seat].answering;
 }
 

@@ -71,7 +71,8 @@ void lookup_start(struct lookup *lookup)
     lookup->has_started = true;
 }
 
-static void take_preferred(struct lookup *lookup, int error, struct search *search)
+static void
+take_preferred(struct lookup *lookup, int error, struct address_choice *search)
 {
     struct query *query = task_data(lookup->preferred);
     if (error != 0) {
@@ -80,7 +81,7 @@ static void take_preferred(struct lookup *lookup, int error, struct search *sear
                             sizeof query->why.text);
     }
     if (query->is_found) {
-        search_set(search, SEARCH_NAME, &query->list);
+        address_choice_set(search, ADDRESS_CHOICE_NAME, &query->list);
     } else if (!lookup->is_failure_logged) {
         log_line(LOG_LEVEL_WARN, "event=peer_unknown peer=%s reason=\"%s\"", lookup->peer,
                  query->why.text);
@@ -88,7 +89,7 @@ static void take_preferred(struct lookup *lookup, int error, struct search *sear
     lookup->is_failure_logged = !query->is_found;
 }
 
-bool lookup_take(struct lookup *lookup, struct search *search)
+bool lookup_take(struct lookup *lookup, struct address_choice *search)
 {
     int error = 0;
     bool has_preferred = task_take(lookup->preferred, &error);
@@ -98,7 +99,7 @@ bool lookup_take(struct lookup *lookup, struct search *search)
     bool has_rest = task_take(lookup->rest, &error);
     if (has_rest && error == 0) {
         const struct query *query = task_data(lookup->rest);
-        search_set(search, SEARCH_NAME_REST, &query->list);
+        address_choice_set(search, ADDRESS_CHOICE_NAME_REST, &query->list);
     }
     return has_preferred || has_rest;
 }

@@ -5,10 +5,10 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "base/text.h"
+#include "peers/address_choice.h"
 #include "peers/dealer.h"
 #include "peers/dialing.h"
 #include "peers/lookup.h"
-#include "peers/search.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -33,7 +33,7 @@ struct peer {
     void *urgent;          // a second dealer, for frames that must not queue
     void *monitor;         // a PAIR socket with events of the dealer's connections
     struct lookup *lookup; // NULL: the address is numeric
-    struct search search;
+    struct address_choice search;
     uint32_t port;
     struct address listener;
     struct address address;        // that is dialled; port 0: none yet
@@ -158,8 +158,9 @@ struct peer *peer_open(void *zmq_context,
         address.prefers_ipv6 = settings->is_ipv6_only;
         peer->lookup = lookup_new(&address, peer->name);
     } else {
-        search_set(&peer->search, SEARCH_NAME, &(struct address_list){1, {address.ip}});
-        CHECK(search_step(&peer->search, SEARCH_SILENT, 0, &address.ip));
+        address_choice_set(&peer->search, ADDRESS_CHOICE_NAME,
+                           &(struct address_list){1, {address.ip}});
+        CHECK(address_choice_step(&peer->search, ADDRESS_CHOICE_SILENT, 0, &address.ip));
         dial_at(peer, address.ip);
     }
     return peer;
@@ -204,7 +205,7 @@ const struct address *peer_address(const struct peer *peer)
 /* Behind NAT a hint may lead to anybody, who gets nothing but the name query. */
 static bool may_send(const struct peer *peer)
 {
-    return peer->is_up || !search_is_guess(&peer->search);
+    return peer->is_up || !address_choice_is_guess(&peer->search);
 }
 
 static bool peer_send(struct peer *peer, struct cs_view frame)
@@ -260,7 +261,7 @@ static void note_stranger(struct peer *peer, const char *meaning)
 {
     peer->is_stranger = true;
     peer->fits_until_ms = 0;
-    if (search_note_stranger(&peer->search, meaning)) {
+    if (address_choice_note_stranger(&peer->search, meaning)) {
         log_line(LOG_LEVEL_WARN, "event=peer_mistaken peer=%s address=%s meaning=\"%s\"",
                  peer->name, peer->text, meaning);
     }
@@ -296,7 +297,7 @@ bool peer_is_roaming(const struct peer *peer)
 
 void peer_hint(struct peer *peer, struct in6_addr ip)
 {
-    search_hint(&peer->search, ip, peer->now_ms);
+    address_choice_hint(&peer->search, ip, peer->now_ms);
 }
 
 static void take_name(struct peer *peer, const char *response, int bytes)
@@ -315,7 +316,7 @@ static void take_name(struct peer *peer, const char *response, int bytes)
         peer->is_secure = suffix_bytes > 0;
         peer->is_stranger = false;
         dialing_succeed(&peer->dialing);
-        if (!search_had_stranger(&peer->search)) {
+        if (!address_choice_had_stranger(&peer->search)) {
             log_up(peer);
         }
     } else if (!is_expected) {
@@ -468,35 +469,35 @@ bool peer_explain(const struct peer *peer, struct error *out)
     return dialing_explain(&peer->dialing, peer->name, peer->now_ms, out);
 }
 
-static enum search_sign find_sign(const struct peer *peer)
+static enum address_choice_sign find_sign(const struct peer *peer)
 {
     if (peer->is_up && (!peer->is_missed || peer->now_ms < peer->fits_until_ms)) {
-        return SEARCH_HEARD;
+        return ADDRESS_CHOICE_HEARD;
     }
-    return peer->is_stranger     ? SEARCH_STRANGER
-           : peer->is_up         ? SEARCH_NAMED
-           : peer->has_connected ? SEARCH_CONNECTED
-                                 : SEARCH_SILENT;
+    return peer->is_stranger     ? ADDRESS_CHOICE_STRANGER
+           : peer->is_up         ? ADDRESS_CHOICE_NAMED
+           : peer->has_connected ? ADDRESS_CHOICE_CONNECTED
+                                 : ADDRESS_CHOICE_SILENT;
 }
 
 /* Returns true if the peer is heard. Otherwise it may dial another address. */
 static bool follow_search(struct peer *peer)
 {
     struct in6_addr ip;
-    enum search_sign sign = find_sign(peer);
+    enum address_choice_sign sign = find_sign(peer);
     peer->has_connected = false;
     if (peer->lookup != NULL) {
         (void)lookup_take(peer->lookup, &peer->search);
     }
-    if (search_step(&peer->search, sign, peer->now_ms, &ip)) {
+    if (address_choice_step(&peer->search, sign, peer->now_ms, &ip)) {
         mark_lost(peer);
         peer->reply.bytes = 0;
         dial_at(peer, ip);
-    } else if (sign == SEARCH_HEARD) {
+    } else if (sign == ADDRESS_CHOICE_HEARD) {
         peer->is_stranger = false;
         log_up(peer);
     }
-    return sign == SEARCH_HEARD;
+    return sign == ADDRESS_CHOICE_HEARD;
 }
 
 /* True if the handshake that followed the last zmq_connect() has had its time. */

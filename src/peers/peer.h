@@ -3,7 +3,8 @@
  *
  * An empty frame asks the listening node for its name. Until the expected node has responded, a
  * missing connection is reopened every 2 s. Frames are sent meanwhile too, except to a hint. While
- * the peer is not heard, its host name is resolved as often, and search.h chooses the address.
+ * the peer is not heard, its host name is resolved as often, and address_choice.h chooses the
+ * address.
  *
  * The listening node may also reply to a frame, on either connection. PEER_REPLY_MARK precedes such
  * a reply, which distinguishes it from a name, and from the frames of a socket that is connected to

@@ -4,9 +4,9 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "config/transport.h"
-#include "handshake/bound.h"
-#include "handshake/guard.h"
 #include "handshake/inbox.h"
+#include "handshake/listen_addresses.h"
+#include "handshake/preauth_limit.h"
 #include "peers/dealer.h"
 #include "wire/peer_message.h"
 
@@ -28,12 +28,12 @@ enum {
 
 enum { BINDINGS_MAX = 1 + AS_ETCD_PEER_LISTENERS_MAX };
 
-_Static_assert((int)BINDINGS_MAX <= (int)BOUND_ADDRESSES_MAX, "one inbox serves all");
+_Static_assert((int)BINDINGS_MAX <= (int)LISTEN_ADDRESSES_MAX, "one inbox serves all");
 
 struct binding {
     char endpoint[SETTINGS_TEXT_BYTES];
-    char bound[TEXT_BYTES]; // the endpoint as libzmq names it
-    struct guard *guard;    // only with CURVE
+    char bound[TEXT_BYTES];      // the endpoint as libzmq names it
+    struct preauth_limit *guard; // only with CURVE
 };
 
 struct peer_port {
@@ -80,7 +80,7 @@ static bool is_curve(const struct peer_port *port)
 static void close_guards(struct peer_port *port)
 {
     for (uint32_t i = 0; i < port->binding_count; i++) {
-        guard_close(&port->bindings[i].guard);
+        preauth_limit_close(&port->bindings[i].guard);
     }
 }
 
@@ -101,7 +101,7 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
     for (uint32_t i = 0; i < port->binding_count; i++) {
         struct binding *binding = &port->bindings[i];
         if (binding->guard == NULL) {
-            binding->guard = guard_open(CURVE_PORT_PEER, binding->endpoint);
+            binding->guard = preauth_limit_open(CURVE_PORT_PEER, binding->endpoint);
         }
     }
 }
@@ -475,7 +475,7 @@ static bool follow_keys(struct peer_port *port, bool has_secure_peer)
     drain_unused(port);
     for (uint32_t i = 0; i < port->binding_count; i++) {
         if (port->bindings[i].guard != NULL) {
-            guard_review(port->bindings[i].guard, port->now_ms);
+            preauth_limit_review(port->bindings[i].guard, port->now_ms);
         }
     }
     return must_change;

@@ -84,9 +84,9 @@ static void note_command(struct replica *replica, struct slot_run *run)
     replica->backlog.work_before += run->response.work;
     bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
     if (is_own) {
-        settle_note_applied(&replica->settling, run->origin->request_id);
+        inflight_note_applied(&replica->settling, run->origin->request_id);
     } else {
-        renewed_maybe_send(replica, run);
+        renewal_results_maybe_send(replica, run);
     }
     replica->observer.command_applied(replica->observer.context, run->command,
                                       &run->response,
@@ -183,7 +183,7 @@ void apply_decided(struct replica *replica)
         take_step(replica);
     }
     if (replica->applied == replica->view.decided) {
-        settle_requeue(&replica->settling, &replica->writes, &replica->observer);
+        inflight_requeue(&replica->settling, &replica->writes, &replica->observer);
     }
 }
 

@@ -87,7 +87,7 @@ static void forget_seats(struct replica *replica, uint32_t seats)
         if (mask_has(seats, seat)) {
             replica->saving.fetching_until_ms[seat] = 0;
             replica->stats.peers[seat] = (struct peer_stats){0};
-            replica->paths[seat] = (struct path){0};
+            replica->paths[seat] = (struct mtu_path){0};
             reports_forget(replica, seat);
             receiver_forget(replica, seat);
         }
@@ -128,7 +128,7 @@ void effects_step(struct replica *replica,
         replica->callbacks.stepped(replica->callbacks.context, replica->core, event,
                                    effects, &replica->view);
     }
-    settle_note_step(&replica->settling, &replica->view, event, decided_before);
+    inflight_note_step(&replica->settling, &replica->view, event, decided_before);
     keep_payloads(replica, event, payloads);
     note_replaced(replica, length_before);
     persist(replica);
@@ -141,7 +141,7 @@ void effects_step(struct replica *replica,
     }
     payloads_drop(&replica->payloads, replica->view.base);
     liveness_note_freshness(replica);
-    figures_note_leader(replica);
+    peer_stats_note_leader(replica);
     const struct read_barriers barriers = {
         .asked_id = event->type == PAXOS_EVENT_READ ? effects->read_id : 0,
         .ready_id = effects->read_ready_id,

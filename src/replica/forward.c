@@ -14,7 +14,7 @@
  *     time (G2); nothing is refused then.
  *   - Commands that are still queued when a leadership ends are refused, not proposed later.
  *   - A follower may repeat a frame, with its number. It puts a write into a new frame only if the
- *     old one was refused or can no longer be applied (settle.c). Any other write waits until it is
+ *     old one was refused or can no longer be applied (inflight.c). Any other write waits until it is
  *     applied, or has an unknown outcome at its deadline.
  */
 #include "base/check.h"
@@ -60,7 +60,7 @@ static void send_forward(struct replica *replica)
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
         item->sequence = forwarding->sequence;
-        settle_add(&replica->settling, item, WRITE_SENT, forwarding->ballot);
+        inflight_add(&replica->settling, item, WRITE_SENT, forwarding->ballot);
     }
     send_frame(replica, forwarding->sequence, pack.payload);
 }
@@ -74,7 +74,7 @@ static void refuse_large(struct replica *replica)
     for (uint32_t left = replica->writes.own_count; left > 0; left--) {
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
-        if (item->command_bytes > PATHS_SMALL_BYTES || item->is_repeated) {
+        if (item->command_bytes > MTU_PROBE_SMALL_BYTES || item->is_repeated) {
             replica->observer.write_refused(replica->observer.context,
                                             item->origin.request_id, CS_NO_LEADER);
         } else {
@@ -86,7 +86,7 @@ static void refuse_large(struct replica *replica)
 void forward_queue(struct replica *replica)
 {
     CHECK(replica->writes.foreign_count == 0);
-    if (may_forward(replica) && paths_is_losing(replica, replica->view.leader_seat)) {
+    if (may_forward(replica) && mtu_probe_is_losing(replica, replica->view.leader_seat)) {
         refuse_large(replica);
     }
     while (!TAILQ_EMPTY(&replica->writes.items) && may_forward(replica)) {
@@ -100,7 +100,7 @@ static void repeat_last(struct replica *replica)
     uint32_t leader = replica->view.leader_seat;
     struct batch_builder *batch = &replica->writes.builder;
     struct repetition last =
-        settle_pack_last(&replica->settling, replica->view.leader, batch);
+        inflight_pack_last(&replica->settling, replica->view.leader, batch);
     // Behind a wrong MTU each try would block the connection, also for this node's votes (E11).
     bool is_futile = last.is_large && last.was_repeated &&
                      replica->paths[leader].passed_ms < forwarding->overdue_ms;
@@ -167,12 +167,12 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
     }
     for (uint32_t i = 0; i < refused->request_count; i++) {
         struct write_item *item =
-            settle_find(&replica->settling, refused->request_ids[i]);
+            inflight_find(&replica->settling, refused->request_ids[i]);
         if (item == NULL || item->state != WRITE_SENT ||
             item->sequence != refused->sequence) {
             continue;
         }
-        settle_forget(&replica->settling, item);
+        inflight_forget(&replica->settling, item);
         if (refused->status == CS_OVERLOADED || refused->status == CS_DISK_FULL ||
             refused->status == CS_MEMORY_FULL) {
             replica->observer.write_refused(replica->observer.context,

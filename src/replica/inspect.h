@@ -8,7 +8,7 @@
 #define CONSENS_REPLICA_INSPECT_H
 
 #include "kv/kv.h"
-#include "replica/returning.h"
+#include "replica/rejoin.h"
 #include "wal/wal.h"
 #include "wire/card.h"
 #include "wire/exposition.h"
@@ -54,11 +54,11 @@ struct replica_settings {
     uint64_t segment_bytes; // of a log file, for the disk budget (S10)
     uint64_t snapshot_part_bytes; // sent to a peer in one frame: n * 4 KiB; 0: 1 MiB
     uint64_t state_bytes_max;     // the memory limit of kv_bytes() (S9); 0: none
-    uint64_t quota_bytes;      // etcd's limit, which excludes kv_surplus_bytes(); 0: none
-    uint32_t checkpoint_slots; // between comparisons of states; 0: CHECKPOINT_SLOTS
+    uint64_t quota_bytes; // etcd's limit, which excludes kv_etcd_quota_bytes(); 0: none
+    uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
     const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
     const char *swap_advice;      // why that waits, or ""; the node keeps it current
-    struct returning returning;   // the replica updates its copy
+    struct rejoin returning;      // the replica updates its copy
     bool expects_returning; // server/rejoin: former members may start on old volumes
     bool is_unlisted;       // the list of founders omits this node; for messages only
     bool needs_entry;       // it was started as etcd (Z15)
@@ -69,7 +69,7 @@ struct replica_settings {
 const struct replica_settings *replica_settings_of(const struct replica *replica);
 /* Never NULL; its name is "" while it is unknown. A vacated seat keeps its last card. */
 const struct card *replica_card(const struct replica *replica, uint32_t seat);
-const struct returning *replica_returning(const struct replica *replica);
+const struct rejoin *replica_returning(const struct replica *replica);
 /* Until then, the node tells its peers that their cluster has been serving (Z16). */
 void replica_stay_until(struct replica *replica, uint64_t until_ms);
 const struct address_book *replica_book(const struct replica *replica);

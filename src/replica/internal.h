@@ -13,15 +13,15 @@
 #include "paxos/search.h"
 #include "replica/budget.h"
 #include "replica/checkpoints.h"
+#include "replica/inflight.h"
+#include "replica/learner_admission.h"
 #include "replica/liveness.h"
-#include "replica/paths.h"
+#include "replica/mtu_probe.h"
 #include "replica/payloads.h"
-#include "replica/ranks.h"
+#include "replica/peer_addresses.h"
 #include "replica/replica.h"
-#include "replica/settle.h"
 #include "replica/slot.h"
-#include "replica/tickets.h"
-#include "replica/whereabouts.h"
+#include "replica/takeover_order.h"
 #include "wire/peer_message.h"
 
 /* ---- proposals.c: submitted writes, and the cluster level ---- */
@@ -75,11 +75,11 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
 void forward_refuse_all(struct replica *replica);
 void forward_refuse_orphans(struct replica *replica);
 
-/* ---- renewed.c: results of renewals for followers that cannot apply them (T6) ---- */
+/* ---- renewal_results.c: results of renewals for followers that cannot apply them (T6) ---- */
 
 /* Call for each command of another process, after it has been applied. */
-void renewed_maybe_send(struct replica *replica, const struct slot_run *run);
-void renewed_receive(struct replica *replica, const struct wire_renewed *renewed);
+void renewal_results_maybe_send(struct replica *replica, const struct slot_run *run);
+void renewal_results_receive(struct replica *replica, const struct wire_renewed *renewed);
 
 /* ---- log_repair.c: decided slots that the disk has lost; paxos/repair.c has the others ---- */
 
@@ -208,7 +208,7 @@ void apply_flush(struct replica *replica);
 /* Gives a restored state its first revision, as soon as there is a Config (C10). */
 void apply_enter_cluster(struct replica *replica);
 
-/* ---- growth.c: writes that make the state larger (S9) ---- */
+/* ---- write_quota.c: writes that make the state larger (S9) ---- */
 
 struct growth { // upper bounds of the growth by proposed writes that are not applied yet
     uint64_t older_bytes; // in slots up to older_last
@@ -219,7 +219,7 @@ struct growth { // upper bounds of the growth by proposed writes that are not ap
 };
 
 /* `count` writes of `bytes` in total have been proposed. */
-void growth_note_proposed(struct replica *replica, uint32_t count, uint64_t bytes);
+void write_quota_note_proposed(struct replica *replica, uint32_t count, uint64_t bytes);
 
 /* ---- snapshot_receiver.c: a snapshot from a peer ---- */
 
@@ -363,12 +363,12 @@ bool space_ends_holds(const struct replica *replica);
 /* True if the log cannot be compacted and has begun its last segment. */
 bool space_is_for_deletes(const struct replica *replica);
 
-/* ---- figures.c ---- */
+/* ---- peer_stats.c ---- */
 
-void figures_note_sent(struct replica *replica, const struct paxos_message *message);
+void peer_stats_note_sent(struct replica *replica, const struct paxos_message *message);
 /* Of replica.frame. */
-void figures_note_received(struct replica *replica, size_t frame_bytes);
-void figures_note_leader(struct replica *replica);
+void peer_stats_note_received(struct replica *replica, size_t frame_bytes);
+void peer_stats_note_leader(struct replica *replica);
 
 /* ---- reports.c: digests and size limits of the nodes' states (S8, S9) ---- */
 
@@ -541,7 +541,9 @@ struct replica {
     uint64_t other_release_ms;
     uint32_t halt; // enum paxos_halt; nothing is sent once it is set
     uint32_t halt_peer;
-    uint64_t stranded_until_ms; // stranded.c: this node's voter serves another cluster
+    uint64_t
+        // old_cluster_calls.c: this node's voter serves another cluster
+        stranded_until_ms;
     uint64_t stranded_calls_until_ms; // such a node has called this one
 
     void *core_memory;
@@ -566,7 +568,7 @@ struct replica {
     struct saving saving;
     struct sender sender;
     struct receiver receiver;
-    struct ranks ranks;
+    struct takeover_order ranks;
     struct space space;
     struct growth growth;
     struct reports reports;
@@ -575,8 +577,8 @@ struct replica {
     struct freshness freshness;
     struct output output;
     struct members members;
-    struct tickets tickets;
-    struct path paths[PAXOS_MEMBERS_MAX];
+    struct learner_admission tickets;
+    struct mtu_path paths[PAXOS_MEMBERS_MAX];
 
     struct wire_frame frame; // the one being received; too large for the stack
 };

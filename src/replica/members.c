@@ -160,7 +160,7 @@ find_ground(const struct replica *replica, uint32_t seat, const struct claim *cl
         strcmp(choose_address(book, seat, claim->card), dialed) == 0) {
         return TRIAL_KNOWN;
     }
-    const char *told = whereabouts_told(replica, seat);
+    const char *told = peer_addresses_told(replica, seat);
     bool is_last_run = has_stopped_cleanly(replica, seat, claim);
     bool is_listed = strcmp(claim->card->peer, book->listed[seat]) == 0 ||
                      (told != NULL && strcmp(claim->card->peer, told) == 0);
@@ -195,7 +195,7 @@ may_call_back(struct replica *replica, uint32_t seat, const struct claim *claim)
 static bool maybe_try_told(struct replica *replica, uint32_t seat)
 {
     struct contact *contact = &replica->members.contacts[seat];
-    const char *told = whereabouts_told(replica, seat);
+    const char *told = peer_addresses_told(replica, seat);
     if (told == NULL || is_on_trial(contact) || contact->route.is_applicant ||
         replica->now_ms < contact->trial.until_ms) {
         return false;
@@ -332,7 +332,7 @@ static bool screen_own_card(struct replica *replica,
         *tried = *card; // the member may restart during its trial
     }
     if (is_member && card->boot == book->cards[seat].boot) {
-        whereabouts_note_call(replica, seat);
+        peer_addresses_note_call(replica, seat);
     }
     bool is_trusted = paxos_trusts_roster(replica->core, message);
     replica->members.sender.may_be_dialed =
@@ -371,7 +371,7 @@ static void take_cards(struct replica *replica, const struct paxos_message *mess
              !paxos_member_of(replica->core, message->from).is_answering) &&
             field_same_id(card.incarnation,
                           replica->members.contacts[message->from].directory)) {
-            (void)tickets_find_update(replica, &card, card.peer);
+            (void)learner_admission_find_update(replica, &card, card.peer);
         }
         if (i == 0 && !screen_own_card(replica, message, &card, &reader)) {
             return;
@@ -544,9 +544,9 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
         }
         changed |= (uint32_t)review_trial(replica, seat) << seat;
         changed |= (uint32_t)maybe_try_told(replica, seat) << seat;
-        changed |= (uint32_t)whereabouts_maybe_end_fallback(replica, seat) << seat;
+        changed |= (uint32_t)peer_addresses_maybe_end_fallback(replica, seat) << seat;
     }
-    whereabouts_note_step(replica);
+    peer_addresses_note_step(replica);
     if (event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_ROSTER) {
         take_cards(replica, event->message);
         changed = others;

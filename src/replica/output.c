@@ -89,21 +89,21 @@ void output_send(struct replica *replica, const struct paxos_message *message)
     }
     if (message->type == PAXOS_ROSTER) {
         struct paxos_message roster = *message;
-        roster.roster.ticket = tickets_choose(replica, message);
+        roster.roster.ticket = learner_admission_choose(replica, message);
         wire_pack_roster(frame, &roster, members_pack_cards(replica, message->to));
-    } else if (returning_carries_mark(message)) {
+    } else if (rejoin_carries_mark(message)) {
         struct paxos_message marked = *message;
-        returning_mark(&replica->settings.returning, &marked, replica->now_ms);
+        rejoin_mark(&replica->settings.returning, &marked, replica->now_ms);
         pack(replica, &marked, frame);
     } else {
         pack(replica, message, frame);
     }
-    figures_note_sent(replica, message);
+    peer_stats_note_sent(replica, message);
     if (paxos_is_reply(message)) {
         if (callbacks->reply_peer != NULL) {
             callbacks->reply_peer(callbacks->context, view_of_buffer(frame));
         }
-    } else if ((paxos_is_urgent(message) || paths_is_marker(message)) &&
+    } else if ((paxos_is_urgent(message) || mtu_probe_is_marker(message)) &&
                callbacks->send_urgent != NULL) {
         callbacks->send_urgent(callbacks->context, message->to, view_of_buffer(frame));
     } else {

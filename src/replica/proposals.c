@@ -4,8 +4,8 @@
  */
 #include "base/check.h"
 #include "base/level.h"
-#include "paxos/disks.h"
 #include "paxos/log_time.h"
+#include "paxos/sync_times.h"
 #include "replica/internal.h"
 
 enum {
@@ -37,7 +37,7 @@ void replica_withdraw(struct replica *replica, struct write_item *item)
     if (item->state == WRITE_QUEUED) {
         write_queue_remove(&replica->writes, item);
     } else if (item->state != WRITE_IDLE) {
-        settle_forget(&replica->settling, item);
+        inflight_forget(&replica->settling, item);
     }
 }
 
@@ -63,7 +63,8 @@ static void note_proposed(struct replica *replica, uint32_t count)
         if (item->is_foreign) {
             write_item_destroy(&replica->writes, &item);
         } else {
-            settle_add(&replica->settling, item, WRITE_PROPOSED, replica->view.promised);
+            inflight_add(&replica->settling, item, WRITE_PROPOSED,
+                         replica->view.promised);
         }
     }
 }
@@ -88,7 +89,7 @@ static bool propose_batch(struct replica *replica)
     CHECK(slot > replica->applied);
     renewals_note_proposed(replica, slot, pack.count);
     note_proposed(replica, pack.count);
-    growth_note_proposed(replica, pack.count, pack.payload.bytes);
+    write_quota_note_proposed(replica, pack.count, pack.payload.bytes);
     replica->settling.slot_seats = 0;
     replica->gather_until_ms = replica->now_ms + find_gather_ms(replica);
     return true;
@@ -248,13 +249,13 @@ uint64_t proposals_next_expiry_ms(const struct replica *replica)
 }
 
 /*
- * Asks for an empty slot if only that can settle writes (settle.c), or if a snapshot is wanted and
- * the log has no slot to save.
+ * Asks for an empty slot if only that can settle writes (inflight.c), or if a snapshot is wanted
+ * and the log has no slot to save.
  */
 static void ask_for_slot(struct replica *replica)
 {
     struct settling *settling = &replica->settling;
-    bool is_needed = settle_needs_slot(settling, replica->view.leader, replica->now_ms);
+    bool is_needed = inflight_needs_slot(settling, replica->view.leader, replica->now_ms);
     cs_slot begin = has_restored_base(replica) ? replica->saving.base.slot : 0;
     // Elections and restarts fill the log without adding a slot, and only a newer snapshot compacts
     // it.

@@ -14,7 +14,7 @@ enum {
     ALLOWED_MIN_MS = 100, // tiny TTLs do not slow all others down
     // A long queue makes nodes refuse renewals, which the leader then never sees.
     QUEUED_MS = 1000,
-    // The writes that the previous leader has lost return only after this slot (settle.c).
+    // The writes that the previous leader has lost return only after this slot (inflight.c).
     FIRST_SLOT_MS = 250,
     STOPPED_MS = 1, // a limit that has always been reached
 };

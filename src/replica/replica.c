@@ -7,7 +7,7 @@
 #include "kv/memory/compact.h"
 #include "kv/pace.h"
 #include "replica/internal.h"
-#include "replica/stranded.h"
+#include "replica/old_cluster_calls.h"
 #include "wal/fields.h"
 #include "wal/superblock.h"
 
@@ -89,7 +89,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->liveness.quorum_ms = settings->core.now_ms;
     replica->liveness.missed_leader = NO_SEAT;
     replica->forwarding.promised_at_start = recovered->promised;
-    settle_init(&replica->settling, recovered);
+    inflight_init(&replica->settling, recovered);
     output_init(&replica->output, &settings->core);
     payloads_init(&replica->payloads, settings->core.ring_entries, recovered->base);
     write_queue_init(&replica->writes);
@@ -220,11 +220,12 @@ static void receive_core(struct replica *replica, struct shared *owner)
         .now_ms = replica->now_ms,
         .message = message,
     };
-    if (!paths_admit(replica, message) || !whereabouts_admit(replica, message) ||
-        !stranded_admit(replica, message) || !tickets_admit(replica, message) ||
-        !ranks_admit(replica, message) ||
-        !returning_admits(&replica->settings.returning, replica->core, message,
-                          replica->now_ms)) {
+    if (!mtu_probe_admit(replica, message) || !peer_addresses_admit(replica, message) ||
+        !old_cluster_calls_admit(replica, message) ||
+        !learner_admission_admit(replica, message) ||
+        !takeover_order_admit(replica, message) ||
+        !rejoin_admits(&replica->settings.returning, replica->core, message,
+                       replica->now_ms)) {
         return;
     }
     if (message->type == PAXOS_FETCH && message->fetch.first <= replica->view.base &&
@@ -233,7 +234,7 @@ static void receive_core(struct replica *replica, struct shared *owner)
     }
     const struct event_payloads payloads = {replica->frame.payloads, owner};
     effects_step(replica, &event, &payloads);
-    whereabouts_note_message(replica, message);
+    peer_addresses_note_message(replica, message);
     if (replica->halt == PAXOS_HALT_NONE && replica->effects.has_entries) {
         log_repair_receive(replica, message, replica->frame.payloads);
     }
@@ -260,7 +261,7 @@ void replica_on_frame(struct replica *replica,
         }
         return;
     }
-    figures_note_received(replica, bytes.bytes);
+    peer_stats_note_received(replica, bytes.bytes);
     if (frame->kind == WIRE_CORE) {
         receive_core(replica, owner);
         return;
@@ -279,7 +280,7 @@ void replica_on_frame(struct replica *replica,
         forward_receive_refusal(replica, refused);
     } else if (frame->kind == WIRE_RENEWED &&
                is_for_us(replica, renewed->from, renewed->to, renewed->cluster_id)) {
-        renewed_receive(replica, renewed);
+        renewal_results_receive(replica, renewed);
     } else if (frame->kind == WIRE_SNAPSHOT_ASK &&
                is_for_us(replica, ask->from, ask->to, ask->cluster_id)) {
         sender_take_ask(replica, ask);
@@ -290,7 +291,7 @@ void replica_on_frame(struct replica *replica,
                is_for_us(replica, report->from, report->to, report->cluster_id)) {
         reports_receive(replica, report);
     } else if (frame->kind == WIRE_RANK) {
-        ranks_receive(replica, &frame->rank);
+        takeover_order_receive(replica, &frame->rank);
     } else {
         replica->stats.frames_dropped++;
     }
@@ -461,11 +462,11 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
         replica->has_ticked = true;
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_TICK}, now_ms);
         log_repair_tick(replica);
-        ranks_tick(replica);
+        takeover_order_tick(replica);
         receiver_tick(replica);
         output_note_watermarks(replica);
     }
-    paths_tick(replica);
+    mtu_probe_tick(replica);
 }
 
 bool replica_flush_slots(struct replica *replica, uint64_t now_ms)

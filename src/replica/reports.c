@@ -2,7 +2,7 @@
  * reports.c - exchanges state reports between the nodes: the digest after each checkpoint, to
  * detect a wrong state (S8), and the size limit of the state (S9).
  */
-#include "kv/surplus.h"
+#include "kv/etcd_quota.h"
 #include "replica/internal.h"
 
 enum {
@@ -18,7 +18,7 @@ static uint64_t memory_limit(const struct replica *replica)
     uint64_t bytes_max =
         settings->state_bytes_max > 0 ? settings->state_bytes_max : UINT64_MAX;
     uint64_t quota = settings->quota_bytes > 0
-                         ? settings->quota_bytes + kv_surplus_bytes(replica->kv)
+                         ? settings->quota_bytes + kv_etcd_quota_bytes(replica->kv)
                          : UINT64_MAX;
     return quota < bytes_max ? quota : bytes_max;
 }

@@ -25,7 +25,7 @@ enum write_state {
 struct write_item {
     union {
         TAILQ_ENTRY(write_item) in_queue;
-        LIST_ENTRY(write_item) in_flight; // SENT, PROPOSED: see settle.h
+        LIST_ENTRY(write_item) in_flight; // SENT, PROPOSED: see inflight.h
         struct write_item *next_spare;
     };
     enum write_state state;

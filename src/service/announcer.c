@@ -3,8 +3,8 @@
 #include "kv/etcd.h"
 #include "kv/store/urls.h"
 #include "paxos/member.h"
-#include "service/members/obstacles.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
+#include "service/members/unavailability.h"
 #include "wire/announcement.h"
 
 static const char OLD_RELEASE[] =
@@ -63,9 +63,9 @@ static bool wants_to_announce(const struct announcer *announcer)
     uint8_t value[URL_BYTES_MAX];
     return view_compare(find_stored(announcer), pack(announcer, value)) != 0 &&
            has_level(replica) &&
-           obstacles_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER |
-                                       OBSTACLE_NO_STATE | OBSTACLE_RECEIVING |
-                                       OBSTACLE_NO_LEADER) == 0;
+           unavailability_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER |
+                                            OBSTACLE_NO_STATE | OBSTACLE_RECEIVING |
+                                            OBSTACLE_NO_LEADER) == 0;
 }
 
 /* The outcome is ignored: the state shows whether another attempt is needed. */
@@ -164,7 +164,7 @@ static bool must_wait(const struct announcer *announcer, const struct request *r
 
 static bool has_old_member(const struct replica *replica)
 {
-    SEATS_FOREACH(seat, replica_view(replica)->members)
+    MEMBER_SET_FOREACH(seat, replica_view(replica)->members)
     {
         struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         if (member.is_known && member.level < LEVEL_ETCD) {
@@ -206,12 +206,13 @@ static enum cs_status status_without_leader(const struct announcer *announcer,
 static enum cs_status status_at_deadline(const struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;
-    uint32_t obstacles = obstacles_find(replica, OBSTACLES_LATE | OBSTACLE_LEARNER);
+    uint32_t obstacles =
+        unavailability_find(replica, UNAVAILABILITY_LATE | OBSTACLE_LEARNER);
     if (!announcer_is_current(announcer)) {
         return CS_STARTING;
     }
     if (obstacles != 0) {
-        return obstacles_status(obstacles);
+        return unavailability_status(obstacles);
     }
     return is_level_too_low(replica) ? CS_OLD_RELEASE : CS_TIMED_OUT;
 }

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "service/access/rights.h"
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 #include "wire/branches.h"
 
 enum { BEHIND_MS = 500 }; // a node that lags this much is catching up
@@ -93,7 +93,7 @@ static void refuse_stranger(struct authorizer *authorizer,
 
 static bool can_decide(const struct replica *replica)
 {
-    return obstacles_find(replica, OBSTACLES_HOPELESS) == 0;
+    return unavailability_find(replica, UNAVAILABILITY_HOPELESS) == 0;
 }
 
 static void

@@ -1,28 +1,28 @@
 /* dispatch.c - the way of a new request: postponed, checked, and passed on by its kind. */
 #include "base/text.h"
 #include "paxos/member.h"
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 #include "service/pending/cluster.h"
 #include "service/reports/etcd_metrics.h"
 #include "service/reports/health.h"
 #include "service/state.h"
 
-static void describe(const struct service *service, struct security_figures *out)
+static void describe(const struct service *service, struct security_stats *out)
 {
     const struct service_callbacks *callbacks = &service->responder.callbacks;
     if (callbacks->describe != NULL) {
         callbacks->describe(callbacks->context, out);
     }
     if (service->settings.etcd_url != NULL && service->settings.etcd_url[0] != '\0') {
-        misses_warn(&service->responder.misses, service->replica,
-                    &out->warnings[FIGURES_WARNING_HISTORY]);
+        history_misses_warn(&service->responder.misses, service->replica,
+                            &out->warnings[NODE_STATS_WARNING_HISTORY]);
     }
     out->usage = &service->responder.usage;
 }
 
 static uint32_t collect_warnings(const struct service *service, struct cs_buffer *out)
 {
-    struct security_figures figures = {0};
+    struct security_stats figures = {0};
     describe(service, &figures);
     return warnings_collect(service->replica, &service->settings, &figures, out);
 }
@@ -72,7 +72,7 @@ static void serve_local(struct service *service,
                         const struct requester *from,
                         const struct request *request)
 {
-    struct security_figures figures = {0};
+    struct security_stats figures = {0};
     const struct user *user = callers_user_of(&service->callers, &from->identity);
     struct cs_buffer warnings = {0};
     uint32_t warning_count = 0;
@@ -159,7 +159,7 @@ static void dispatch(struct service *service,
             serve_cluster(service, from);
         } else if (request->command.op.number == OP_CALLERS ||
                    request->command.op.number == OP_BRAKE) {
-            inquiries_add(&service->inquiries, from, request);
+            top_and_brake_add(&service->inquiries, from, request);
         } else {
             serve_local(service, from, request);
         }
@@ -250,7 +250,7 @@ static void check_and_serve(struct service *service,
     from.identity.is_etcd = request->is_etcd;
     from.identity.awaits_leader = announcer_awaits_leader(request);
     request->command.is_patient = request->wait_ms > 0;
-    uint32_t obstacles = obstacles_of_request(service->replica, request);
+    uint32_t obstacles = unavailability_of_request(service->replica, request);
     if (request->command.op.number == OP_ANNOUNCE) {
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
@@ -260,7 +260,7 @@ static void check_and_serve(struct service *service,
             &service->responder, &from, CS_FORBIDDEN,
             "only etcd's API changes the member table: use etcdctl member");
     } else if (obstacles != 0) {
-        responder_refuse(&service->responder, &from, obstacles_status(obstacles));
+        responder_refuse(&service->responder, &from, unavailability_status(obstacles));
     } else if (service->brakes.count == 0 || passes_brakes(service, &from, request)) {
         dispatch(service, &from, request);
     }
@@ -280,7 +280,8 @@ void service_on_request(struct service *service,
     if (replica_halt(service->replica) != PAXOS_HALT_NONE) {
         return; // the process is about to exit, which the client will notice
     }
-    if (request->caller.scan.id != 0 && holds_note(&service->holds, client, request)) {
+    if (request->caller.scan.id != 0 &&
+        revision_pins_note(&service->holds, client, request)) {
         return;
     }
     if (request->caller.undo_step >= UNDO_KEEP) {

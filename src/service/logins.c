@@ -68,7 +68,7 @@ static struct login_room *open_room(struct logins *logins)
 {
     if (logins->room == NULL) {
         logins->room = alloc_zeroed(1, sizeof *logins->room);
-        struct guesses *guesses = &logins->room->queue.guesses;
+        struct password_cache *guesses = &logins->room->queue.guesses;
         for (size_t i = 0; i < sizeof guesses->salt / sizeof *guesses->salt; i++) {
             guesses->salt[i] = logins->responder->callbacks.draw();
         }
@@ -86,7 +86,7 @@ static struct login *add(struct logins *logins,
     struct login *login = alloc_zeroed(1, sizeof *login + given->user.bytes);
     login->from = *from;
     login->guesser =
-        guesser_of(&logins->room->queue.guesses, &request->caller, given->user);
+        password_sender_of(&logins->room->queue.guesses, &request->caller, given->user);
     login->number = ++logins->room->last_number;
     login->deadline_ms = now_of(logins) + request->timeout_ms;
     login->action = given->action;
@@ -231,13 +231,13 @@ static void judge(struct logins *logins, struct login *login)
         deny(logins, login, AUTH_PASSWORD_UNUSED);
         return;
     }
-    login->guess = guess_of(&room->queue.guesses, name_of(login), login->password,
-                            hash_of(logins, account));
-    enum guess_result result =
-        guesses_try(&room->queue.guesses, &login->guess, login->guesser, now_of(logins));
-    if (result == GUESS_OPEN) {
+    login->guess = password_attempt_of(&room->queue.guesses, name_of(login),
+                                       login->password, hash_of(logins, account));
+    enum password_attempt_result result = password_cache_try(
+        &room->queue.guesses, &login->guess, login->guesser, now_of(logins));
+    if (result == PASSWORD_ATTEMPT_OPEN) {
         login_queue_move(&room->queue, login, LOGIN_QUEUED);
-    } else if (result == GUESS_RIGHT && account != NULL) {
+    } else if (result == PASSWORD_ATTEMPT_RIGHT && account != NULL) {
         admit(logins, login, account);
     } else {
         deny(logins, login, AUTH_BAD_PASSWORD);
@@ -369,11 +369,12 @@ prepare_check(struct logins *logins, struct login *login, struct password_job *j
     struct login_room *room = logins->room;
     const struct cs_view hash = hash_of(
         logins, kv_account_by_name(replica_state(logins->replica), name_of(login)));
-    login->guess = guess_of(&room->queue.guesses, name_of(login), login->password, hash);
+    login->guess =
+        password_attempt_of(&room->queue.guesses, name_of(login), login->password, hash);
     login_queue_gather(&room->queue, &login->guess);
     for (uint32_t i = 0; i < LIMIT_THREADS; i++) {
         if (room->jobs[i].is_running &&
-            guess_is_same(&room->jobs[i].guess, &login->guess)) {
+            password_attempt_is_same(&room->jobs[i].guess, &login->guess)) {
             return false;
         }
     }
@@ -382,12 +383,12 @@ prepare_check(struct logins *logins, struct login *login, struct password_job *j
 }
 
 /* Responds to the logins with this guess, or queues them again if it has no result. */
-static void judge_all(struct logins *logins, const struct guess *guess)
+static void judge_all(struct logins *logins, const struct password_attempt *guess)
 {
     struct login_queue *queue = &logins->room->queue;
     login_queue_gather(queue, guess);
     for (uint32_t i = queue->counts[LOGIN_CHECKING]; i-- > 0;) {
-        if (guess_is_same(&queue->stages[LOGIN_CHECKING][i]->guess, guess)) {
+        if (password_attempt_is_same(&queue->stages[LOGIN_CHECKING][i]->guess, guess)) {
             judge(logins, queue->stages[LOGIN_CHECKING][i]);
         }
     }
@@ -450,7 +451,7 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
     }
     bool is_right = job->has_succeeded && !own->is_decoy;
     uint64_t took_ms = now_of(logins) - own->started_ms;
-    guesses_store(&room->queue.guesses, &own->guess, is_right);
+    password_cache_store(&room->queue.guesses, &own->guess, is_right);
     if (!is_right) {
         room->pause_until_ms = now_of(logins) + smaller(took_ms, PAUSE_MAX_MS);
         // Waiting this long costs a caller as many guesses as all threads then check at once.
@@ -567,7 +568,7 @@ void logins_flush(struct logins *logins)
     }
     pass_barriers(logins);
     for (uint32_t i = 0; i < TURN_STEPS && room->queue.counts[LOGIN_READY] > 0 &&
-                         now_of(logins) >= guesses_next_ms(&room->queue.guesses);
+                         now_of(logins) >= password_cache_next_ms(&room->queue.guesses);
          i++) {
         judge(logins, login_queue_choose(&room->queue, LOGIN_READY));
     }
@@ -587,7 +588,7 @@ uint64_t logins_next_ms(const struct logins *logins)
         return now_of(logins);
     }
     uint64_t next_ms = room->deadlines_ms; // which also ends a pause
-    uint64_t budget_ms = guesses_next_ms(&room->queue.guesses);
+    uint64_t budget_ms = password_cache_next_ms(&room->queue.guesses);
     next_ms =
         room->queue.counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms : next_ms;
     return next_ms > now_of(logins) ? next_ms : now_of(logins);

@@ -3,7 +3,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "kv/auth/accounts.h"
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 #include "wire/password.h"
 
 #include <openssl/crypto.h>
@@ -135,7 +135,8 @@ bool password_callers_replace(struct password_callers *passwords,
     login.command.op.key =
         password_unpack(request->caller.credential, &login.command.op.value);
     // An operator needs the status most when there is no quorum.
-    if (request_is_local(request) && obstacles_find(replica, OBSTACLES_HOPELESS) != 0) {
+    if (request_is_local(request) &&
+        unavailability_find(replica, UNAVAILABILITY_HOPELESS) != 0) {
         login.consistency = REQUEST_LOCAL;
     }
     logins_add(passwords->logins, &from, &login);

@@ -144,7 +144,7 @@ static void note_received(void *context, const struct peer_note *note)
     if (note->is_answer && note->id == PEER_REPORTS_NOTE_ID) {
         peer_reports_receive(&service->peer_reports, note);
     } else {
-        inquiries_receive(&service->inquiries, note);
+        top_and_brake_receive(&service->inquiries, note);
     }
 }
 
@@ -198,14 +198,14 @@ static void connect_parts(struct service *service)
     service->reads.times.barrier = barrier;
     service->reads.times.wall_us =
         service->settings.records_times ? responder->callbacks.wall_us : NULL;
-    service->holds = (struct holds){.replica = replica, .responder = responder};
+    service->holds = (struct revision_pins){.replica = replica, .responder = responder};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
                                           .polls = polls,
                                           .barrier = barrier};
     service->writes.failure.storage = &service->storage;
     service->writes.pacer.responder = responder;
-    places_init(&service->writes.places);
+    queue_positions_init(&service->writes.places);
     undo_init(&service->undo, &service->writes);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
     service->changes =
@@ -298,13 +298,13 @@ void service_destroy(struct service **service_slot)
     password_callers_fini(&service->passwords);
     login_tokens_fini(&service->callers.logins);
     undo_fini(&service->undo);
-    holds_fini(&service->holds);
+    revision_pins_fini(&service->holds);
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
-    inquiries_fini(&service->inquiries);
+    top_and_brake_fini(&service->inquiries);
     usage_fini(&service->responder.usage);
-    places_fini(&service->writes.places);
+    queue_positions_fini(&service->writes.places);
     buffer_fini(&service->writes.failure.found);
     buffer_fini(&service->writes.failure.results);
     buffer_fini(&service->reads.memory.page);
@@ -375,7 +375,7 @@ void service_on_tick(struct service *service, uint64_t now_ms)
 {
     replica_on_tick(service->replica, now_ms);
     expire(service, now_ms);
-    inquiries_expire(&service->inquiries, now_ms);
+    top_and_brake_expire(&service->inquiries, now_ms);
 }
 
 static void refuse_held(struct responder *responder, enum cs_status status)
@@ -421,7 +421,7 @@ static void maybe_take_leave(struct service *service)
         member_changes_note_removed(&service->changes);
         responder_finish_all(&service->responder);
         dispatch_refuse_postponed(service);
-        inquiries_expire(&service->inquiries, UINT64_MAX);
+        top_and_brake_expire(&service->inquiries, UINT64_MAX);
         logins_refuse_all(&service->logins);
         watches_stop(&service->watches, UINT32_MAX);
     }
@@ -437,12 +437,12 @@ void service_flush(struct service *service, uint64_t now_ms)
 {
     struct replica *replica = service->replica;
     waiters_count_memory(&service->responder.waiters);
-    holds_flush(&service->holds, now_ms);
+    revision_pins_flush(&service->holds, now_ms);
     if (!replica_flush_slots(replica, now_ms)) {
         maybe_take_leave(service);
         return;
     }
-    misses_sample(&service->responder.misses, replica);
+    history_misses_sample(&service->responder.misses, replica);
     revocation_flush(&service->revocation);
     slow_log_flush(&service->responder.slow, &service->responder.usage,
                    &service->responder.callbacks, now_ms);
@@ -475,7 +475,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     }
     if (is_revision_complete(replica)) {
         watches_flush(&service->watches);
-        bursts_flush(&service->watches);
+        large_revisions_flush(&service->watches);
     }
 }
 
@@ -535,7 +535,7 @@ struct timeline *service_timeline(struct service *service)
 void service_stop(struct service *service, uint64_t now_ms)
 {
     refuse_held(&service->responder, CS_STOPPING); // clients can retry on another node
-    inquiries_expire(&service->inquiries, UINT64_MAX);
+    top_and_brake_expire(&service->inquiries, UINT64_MAX);
     admission_stop(&service->admission);
     logins_refuse_all(&service->logins);
     replica_stop(service->replica, now_ms);

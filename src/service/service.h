@@ -18,7 +18,7 @@
 #include "replica/replica.h"
 
 struct password_job;
-struct security_figures;
+struct security_stats;
 struct service;
 struct timeline;
 struct traffic;
@@ -47,8 +47,8 @@ struct service_callbacks {
     void (*audit)(void *context, enum log_share share, const char *line);
     // See log_is_behind(). May be NULL.
     bool (*is_log_behind)(void);
-    // Fills in the figures (figures.h). May be NULL.
-    void (*describe)(void *context, struct security_figures *out);
+    // Fills in the figures (node_stats.h). May be NULL.
+    void (*describe)(void *context, struct security_stats *out);
     // Runs a job of bcrypt on another thread, until service_on_password(). False: it cannot. NULL:
     // the node offers no accounts.
     bool (*start_password)(void *context, const struct password_job *job);

@@ -9,12 +9,12 @@
 #include "service/access/expiry_log.h"
 #include "service/admin/backups.h"
 #include "service/admin/handover.h"
-#include "service/admin/inquiries.h"
 #include "service/admin/member_changes.h"
+#include "service/admin/top_and_brake.h"
 #include "service/announcer.h"
 #include "service/authorizer.h"
-#include "service/keys/holds.h"
 #include "service/keys/read_path.h"
+#include "service/keys/revision_pins.h"
 #include "service/keys/undo.h"
 #include "service/keys/write_path.h"
 #include "service/password_callers.h"
@@ -33,14 +33,14 @@ struct service {
     struct long_polls polls;
     struct barrier barrier;
     struct read_path reads;
-    struct holds holds;
+    struct revision_pins holds;
     struct write_path writes;
     struct undo undo;
     struct handovers handovers;
     struct member_changes changes;
     struct backups backups;
     struct brakes brakes;
-    struct inquiries inquiries;
+    struct top_and_brake inquiries;
     struct peer_reports peer_reports;
     struct watches watches;
     struct admission admission;

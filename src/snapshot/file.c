@@ -42,8 +42,8 @@ read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
     size_t done = 0;
     if (file->meter != NULL && file->meter->is_on) {
         int64_t total = size_of(context, handle);
-        meter_show(file->meter, file->step, file->read_bytes,
-                   total > 0 ? (uint64_t)total : 0);
+        progress_bar_show(file->meter, file->step, file->read_bytes,
+                          total > 0 ? (uint64_t)total : 0);
         file->read_bytes += bytes;
     }
     while (done < bytes) {
@@ -72,7 +72,9 @@ void snapshot_file_init(struct snapshot_file *file, const char *path)
     };
 }
 
-void snapshot_file_show(struct snapshot_file *file, struct meter *meter, const char *step)
+void snapshot_file_show(struct snapshot_file *file,
+                        struct progress_bar *meter,
+                        const char *step)
 {
     file->meter = meter;
     file->step = step;

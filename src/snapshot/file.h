@@ -6,13 +6,13 @@
 #ifndef CONSENS_SNAPSHOT_FILE_H
 #define CONSENS_SNAPSHOT_FILE_H
 
-#include "base/meter.h"
+#include "base/progress_bar.h"
 #include "snapshot/reader.h"
 
 struct snapshot_file {
     const char *path;
-    struct files files;  // opens this file for any name
-    struct meter *meter; // NULL: none
+    struct files files;         // opens this file for any name
+    struct progress_bar *meter; // NULL: none
     const char *step;
     uint64_t read_bytes;
 };
@@ -21,7 +21,7 @@ struct snapshot_file {
 void snapshot_file_init(struct snapshot_file *file, const char *path);
 /* Reports the progress of the following reads as this step. */
 void snapshot_file_show(struct snapshot_file *file,
-                        struct meter *meter,
+                        struct progress_bar *meter,
                         const char *step);
 
 /*

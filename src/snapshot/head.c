@@ -28,7 +28,7 @@
  *  152      zeros up to 4 KiB
  *
  * The index has 24 bytes per piece: its XXH3-128 and its size. Readers ignore its padding, in which
- * a recovered backup has a label (cli/admin/recover_figures.h).
+ * a recovered backup has a label (cli/admin/recover_position.h).
  */
 #include "snapshot/head.h"
 

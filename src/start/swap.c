@@ -66,7 +66,7 @@ static void
 hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bool *facts)
 {
     const struct paxos_settings *core = &replica_settings_of(replica)->core;
-    const struct ranks *ranks = replica_ranks(replica);
+    const struct takeover_order *ranks = replica_ranks(replica);
     uint32_t heard = 0;
     for (uint32_t seat = 0; seat < core->member_count; seat++) {
         heard |= (uint32_t)(now_ms < ranks->until_ms[seat]) << seat;

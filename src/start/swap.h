@@ -8,7 +8,7 @@
 
 #include "base/error.h"
 #include "replica/inspect.h"
-#include "replica/ranks.h"
+#include "replica/takeover_order.h"
 
 struct swap {
     uint32_t best;     // the seat with the best log of those that are heard

@@ -12,7 +12,7 @@
  */
 #include "base/alloc.h"
 #include "wal/catalog.h"
-#include "wal/ready.h"
+#include "wal/preallocation.h"
 #include "wal/recovery.h"
 #include "wal/restored.h"
 #include "wal/rewrite.h"
@@ -355,7 +355,7 @@ open_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
         status = stale_set_membership(wal, out);
     }
     if (status == WAL_OK) {
-        status = ready_tidy(wal, catalog, out->staleness);
+        status = preallocation_tidy(wal, catalog, out->staleness);
     }
     if (status == WAL_OK) {
         status = rewrite_end(wal, &result);
@@ -367,7 +367,7 @@ open_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
         status = remove_old_snapshots(wal);
     }
     if (status == WAL_OK) {
-        status = ready_prepare(wal);
+        status = preallocation_prepare(wal);
     }
     if (status == WAL_OK) {
         describe(wal, out);

@@ -6,7 +6,7 @@
 
 #include "base/alloc.h"
 #include "wal/internal.h"
-#include "wal/ready.h"
+#include "wal/preallocation.h"
 
 #include "base/check.h"
 
@@ -159,7 +159,7 @@ static enum wal_status begin_segment(struct wal *wal, struct wal_segment *next)
 
 enum wal_status wal_next_segment(struct wal *wal)
 {
-    enum wal_status status = ready_ensure(wal);
+    enum wal_status status = preallocation_ensure(wal);
     if (status == WAL_OK) {
         status = wal_sync(wal);
     }

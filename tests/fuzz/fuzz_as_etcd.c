@@ -29,8 +29,9 @@ int getaddrinfo(const char *restrict name,
     return EAI_NONAME;
 }
 
-static bool
-read_words(struct cs_view input, struct as_etcd_given *given, struct error *out_error)
+static bool read_words(struct cs_view input,
+                       struct as_etcd_raw_settings *given,
+                       struct error *out_error)
 {
     static char text[TEXT_BYTES];
     char *lists[2][WORDS_MAX + 1] = {0};
@@ -68,7 +69,7 @@ static void check_settings(const struct settings *settings)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
-    static struct as_etcd_given given;
+    static struct as_etcd_raw_settings given;
     static struct settings settings;
     const struct settings_source source = {.as_etcd = &given};
     struct error error = {0};

@@ -11,7 +11,7 @@
 
 #include "etcd/file/builder.h"
 #include "etcd/file/layout.h"
-#include "etcd/file/native.h"
+#include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "kv/records/record.h"
 #include "kv/records/save.h"
@@ -46,7 +46,7 @@ static void add_record(const struct state_record *record)
     struct kv_item item;
     size_t bytes = STATE_RECORD_HEAD_BYTES + record->fields.bytes;
     if (record->type != KV_RECORD_ITEM && record->type != KV_RECORD_EXPIRING) {
-        memcpy(add_row(NATIVE_RECORD, row_count, bytes)->value,
+        memcpy(add_row(NATIVE_BUCKET_RECORD, row_count, bytes)->value,
                record->fields.data - STATE_RECORD_HEAD_BYTES, bytes);
         return;
     }
@@ -54,11 +54,11 @@ static void add_record(const struct state_record *record)
     struct sample *row = add_row(0, item.modified_revision, etcd_pack_item(&item, NULL));
     (void)etcd_pack_item(&item, row->value);
     if (record->type == KV_RECORD_EXPIRING) {
-        row = add_row(NATIVE_TERMS, item.modified_revision,
-                      NATIVE_TERMS_BYTES + item.owner.bytes);
+        row = add_row(NATIVE_BUCKET_TERMS, item.modified_revision,
+                      NATIVE_BUCKET_TERMS_BYTES + item.owner.bytes);
         store_u64(row->value, item.ttl_ms);
         store_u64(row->value + sizeof item.ttl_ms, item.deadline_ms);
-        memcpy(row->value + NATIVE_TERMS_BYTES, item.owner.data, item.owner.bytes);
+        memcpy(row->value + NATIVE_BUCKET_TERMS_BYTES, item.owner.data, item.owner.bytes);
     }
 }
 
@@ -79,7 +79,7 @@ static struct cs_digest make_rows(void)
     kv_save_begin(kv, &records);
     CHECK(kv_save_next(kv, SIZE_MAX) == KV_SAVE_DONE);
     row_count = 0;
-    snapshot_pack_head(add_row(NATIVE_HEAD, 0, SNAPSHOT_HEAD_BYTES)->value,
+    snapshot_pack_head(add_row(NATIVE_BUCKET_HEAD, 0, SNAPSHOT_HEAD_BYTES)->value,
                        &(struct snapshot_head){.slot = 1});
     for (struct cs_view rest = view_of_buffer(&records);
          state_record_take(&rest, &record);) {
@@ -128,7 +128,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     struct cs_digest digest = make_rows();
     struct builder builder = {0};
-    struct meter meter = {0};
+    struct progress_bar meter = {0};
     struct snapshot_head head;
     struct bolt bolt;
     int descriptor = memfd_create("etcd.db", MFD_CLOEXEC);
@@ -141,8 +141,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     builder_begin(&builder, builder.page_count, write_bytes, &descriptor);
     build(&builder);
     CHECK(bolt_open(&bolt, descriptor, builder.page_count * BUILDER_PAGE_BYTES));
-    CHECK(native_is_valid(&bolt));
-    struct kv *kv = native_load(&bolt, &meter, &head);
+    CHECK(native_bucket_is_valid(&bolt));
+    struct kv *kv = native_bucket_load(&bolt, &meter, &head);
     CHECK(kv != NULL ? kv_digest(kv).low == digest.low
                      : bytes > 0 && bolt.why.text[0] != '\0');
     kv_destroy(&kv);

@@ -35,7 +35,7 @@ check_leaf(struct walk *walk, const Pb__Step *step, const Pb__StepResult *result
     CHECK(index < walk->outline->leaf_count);
     CHECK(walk->outline->leaves[index].step == step);
     CHECK(walk->outline->leaves[index].result == result);
-    if (walk->outline->leaves[index].source != LATE_NEVER &&
+    if (walk->outline->leaves[index].source != DEFERRED_NEVER &&
         step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
         return;
     }
@@ -156,9 +156,9 @@ static void check_plan(const Pb__TxnRequest *txn,
 {
     static struct branches_storage storage;
     struct branches branches;
-    const enum late_scope scope = level == LEVEL_GUARDS && truths % 3 == 0
-                                      ? LATE_ALL_POSSIBLE
-                                      : LATE_NAMED_REVISIONS;
+    const enum deferred_scope scope = level == LEVEL_GUARDS && truths % 3 == 0
+                                          ? DEFERRED_ALL_POSSIBLE
+                                          : DEFERRED_NAMED_REVISIONS;
     struct plan plan;
     struct cs_buffer packed = {0};
     const char *reason = NULL;

@@ -12,7 +12,7 @@
 
 #include "base/digest.h"
 #include "base/log.h"
-#include "node/book_store.h"
+#include "node/members_writer.h"
 #include "support/disk.h"
 #include "wal/members_file.h"
 
@@ -66,8 +66,8 @@ static void load(struct cs_view content)
     sim_disk_set_capacity(disk, DISK_BYTES);
     const struct files files = sim_disk_files(disk);
     CHECK(content.bytes == 0 || members_file_write(&files, content) == 0);
-    struct book_store store = {0};
-    book_store_load(&store, &files, &book);
+    struct members_writer store = {0};
+    members_writer_load(&store, &files, &book);
     if (store.newest.bytes == 0) {
         check_empty(&book);
     } else {
@@ -75,7 +75,7 @@ static void load(struct cs_view content)
         check_texts(&book);
         check_same(content, view_of_buffer(&store.newest));
     }
-    book_store_fini(&store);
+    members_writer_fini(&store);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)

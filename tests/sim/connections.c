@@ -2,7 +2,7 @@
 
 #include "base/extremes.h"
 #include "paxos/member.h"
-#include "replica/paths.h"
+#include "replica/mtu_probe.h"
 
 enum {
     RETRANSMIT_MS = 200, // Linux's shortest timeout; it doubles with each attempt
@@ -197,7 +197,7 @@ static void tend_link(struct connections *connections, uint32_t from, uint32_t t
     }
     replica_on_peer_lost(replica, to, connections->machines->world->now_us / MS);
     if (!connections->skips_tests) {
-        paths_note_closed(replica, to);
+        mtu_probe_note_closed(replica, to);
     }
 }
 

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "paxos/member.h"
-#include "replica/paths.h"
+#include "replica/mtu_probe.h"
 
 #include <stdlib.h>
 
@@ -126,7 +126,7 @@ static void put(struct mtu *self, uint32_t index, size_t value_bytes)
 
 static void judge_warnings(struct mtu *self, uint32_t index)
 {
-    uint32_t lossy = paths_find_lossy(self->machines.at[index].replica);
+    uint32_t lossy = mtu_probe_find_lossy(self->machines.at[index].replica);
     self->has_warned |= lossy != 0;
     if (lossy != 0 && self->connections.lost_us == 0) {
         FAIL(self, "E11", "n%u warns, although no large frame was lost", index);
@@ -290,7 +290,7 @@ static void play_slow(struct mtu *self, uint32_t leader)
         put(self, leader, VALUE_BYTES);
         pass(self, 100 * MS);
         for (uint32_t i = 0; i < count; i++) {
-            paths_note_closed(self->machines.at[leader].replica, i);
+            mtu_probe_note_closed(self->machines.at[leader].replica, i);
         }
         pass(self, 7 * SECOND);
         if (self->written_us[leader] < began_us || self->leaders > 0) {

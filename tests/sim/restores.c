@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "kv/records/record.h"
+#include "node/offline_replay.h"
 #include "node/restore.h"
 #include "node/state_file.h"
-#include "node/survivor.h"
 #include "replica/origin.h"
 #include "service/members/advice.h"
 #include "sim/machines.h"
@@ -271,7 +271,8 @@ static uint64_t draw_pause_us(struct restores *self)
 /* ---- recover ---- */
 
 /* The rule that `consens recover` prints. */
-static bool is_better(const struct survivor *left, const struct survivor *right)
+static bool is_better(const struct offline_replay *left,
+                      const struct offline_replay *right)
 {
     if (left->decided > right->length || right->decided > left->length) {
         return left->decided > right->length;
@@ -280,7 +281,7 @@ static bool is_better(const struct survivor *left, const struct survivor *right)
     return order != 0 ? order > 0 : left->length > right->length;
 }
 
-static void write_file(struct restores *self, const struct survivor *survivor)
+static void write_file(struct restores *self, const struct offline_replay *survivor)
 {
     struct file *file = &self->files[++self->file_count];
     struct error error;
@@ -301,8 +302,8 @@ static void write_file(struct restores *self, const struct survivor *survivor)
 /* M7: the best file of a quorum of stopped voters has all that their cluster acknowledged. */
 static void recover(struct restores *self)
 {
-    static struct survivor best;
-    static struct survivor next;
+    static struct offline_replay best;
+    static struct offline_replay next;
     uint32_t count = self->machines.count;
     uint32_t first = draw_machine(self)->seat;
     uint32_t voters = 0;
@@ -312,7 +313,7 @@ static void recover(struct restores *self)
         struct error error;
         machine_crash(machine, draw_pause_us(self));
         uint64_t writes = sim_disk_counters_of(machine->disk).writes;
-        if (survivor_read_files(&machine->files, &next, &error) != 0) {
+        if (offline_replay_read_files(&machine->files, &next, &error) != 0) {
             continue;
         }
         if (sim_disk_counters_of(machine->disk).writes != writes) {

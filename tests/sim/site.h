@@ -7,8 +7,8 @@
 #ifndef CONSENS_TESTS_SIM_SITE_H
 #define CONSENS_TESTS_SIM_SITE_H
 
-#include "node/findings.h"
-#include "node/survivor.h"
+#include "node/disk_facts.h"
+#include "node/offline_replay.h"
 #include "sim/machines.h"
 
 enum {
@@ -20,7 +20,7 @@ enum {
     SITE_ACTIONS = DO_COMMIT + 1,
 };
 
-struct write_set {
+struct site_writes {
     bool has[SITE_WRITES_MAX]; // by ticket
 };
 
@@ -35,10 +35,10 @@ struct site_cluster {
 };
 
 struct site_process { // as struct starting
-    struct findings found;
+    struct disk_facts found;
     struct settings settings;
     struct settings staged;
-    struct seating_sources sources;
+    struct member_index_sources sources;
     struct seating seating;
     struct start_plan plan; // the last one
     enum start_action next;
@@ -70,7 +70,7 @@ struct site_server {
     bool is_copy;      // the directory was copied, and has not served since
     bool is_replacing;
     struct paxos_id incarnation; // before the replacement
-    struct write_set before;     // these writes must survive the replacement
+    struct site_writes before;   // these writes must survive the replacement
     uint64_t served_since_us;
     uint64_t served_us;               // its last acknowledgment in this run; 0: none
     uint64_t apart_us[SITE_SERVERS];  // when it last did not reach each other server
@@ -107,8 +107,8 @@ struct site {
     uint32_t cluster_count;
     uint32_t write_count;
     uint64_t sent_us[SITE_WRITES_MAX];
-    struct write_set acknowledged;
-    struct write_set wiped; // the operator has destroyed their last copy
+    struct site_writes acknowledged;
+    struct site_writes wiped; // the operator has destroyed their last copy
 };
 
 #define SITE_FAIL(site, rule, ...)                                                       \
@@ -194,7 +194,9 @@ bool site_is_serving(const struct site *site, const struct site_server *server);
 /* True if the first server runs, dials the address of the second, and no partition is between. */
 bool site_dials(const struct site_server *from, const struct site_server *to);
 /* Reads a settled copy of its directory, which stays in `scratch`. False: it has no data. */
-bool site_read(struct site *site, const struct site_server *server, struct survivor *out);
+bool site_read(struct site *site,
+               const struct site_server *server,
+               struct offline_replay *out);
 
 /* Before a run, and after each of its turns. */
 void site_judge_run(struct site_server *server, const struct paxos_config *config);

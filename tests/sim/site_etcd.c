@@ -4,7 +4,7 @@
 #include "datadir/notes.h"
 #include "datadir/replace.h"
 #include "kv/records/import.h"
-#include "node/book_store.h"
+#include "node/members_writer.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "node/takeover_rank.h"
@@ -136,9 +136,9 @@ bool site_etcd_choose(struct site *site, struct site_server *server)
     bool *facts = process->found.hearing.start.facts;
     uint32_t own = 1u << (server - site->servers);
     struct datadir_name kept;
-    hearing_take_settings(&process->found.hearing, &process->settings);
+    peer_facts_take_settings(&process->found.hearing, &process->settings);
     CHECK(datadir_settle(&server->machine->files, &kept) == 0);
-    CHECK(findings_take_disk(&process->found, &server->machine->files) == 0);
+    CHECK(disk_facts_take_disk(&process->found, &server->machine->files) == 0);
     facts[FILES_SNAP] = facts[FILES_ETCD] = member->has_files;
     facts[FILES_MOVED] = member->has_moved;
     while (site_step(site, server, START_AS_ETCD) == DO_ASK_PORT) {
@@ -275,7 +275,7 @@ void site_etcd_finish(void *context, struct machine *machine)
     }
     struct site_member *member = site_member_of(site, server);
     SITE_TRACE(site, server, "%s", "moves etcd's files");
-    CHECK(book_store_write(&machine->files, replica_book(machine->replica)) == 0);
+    CHECK(members_writer_write(&machine->files, replica_book(machine->replica)) == 0);
     CHECK(note_remove(&machine->files, NOTE_IMPORTING) == 0);
     server->process.is_pending = member->has_files = false;
     member->has_moved = true;

@@ -17,7 +17,7 @@ struct site_log {
     uint64_t index;
     uint32_t members; // mask of servers
     uint32_t marked;  // ... that have the alarm CORRUPT
-    struct write_set writes;
+    struct site_writes writes;
 };
 
 struct site_member {

@@ -53,16 +53,18 @@ static struct files copy_disk(struct site *site, const struct site_server *serve
 }
 
 /* A restored directory without START is only a copy of the backup. */
-static bool read_files(const struct files *files, struct survivor *out)
+static bool read_files(const struct files *files, struct offline_replay *out)
 {
     struct wal_recovery log;
     struct error why;
     out->kv = NULL;
     return datadir_find_usage(files, &log) == USAGE_STARTED &&
-           survivor_read_files(files, out, &why) == 0;
+           offline_replay_read_files(files, out, &why) == 0;
 }
 
-bool site_read(struct site *site, const struct site_server *server, struct survivor *out)
+bool site_read(struct site *site,
+               const struct site_server *server,
+               struct offline_replay *out)
 {
     const struct files files = copy_disk(site, server);
     return read_files(&files, out);
@@ -71,10 +73,10 @@ bool site_read(struct site *site, const struct site_server *server, struct survi
 static void add_place(const struct site *site,
                       const struct files *files,
                       const char *place,
-                      struct write_set *set)
+                      struct site_writes *set)
 {
     struct files inside;
-    struct survivor survivor;
+    struct offline_replay survivor;
     CHECK(files->open_inside(files->context, place, &inside) == 0);
     (void)read_files(&inside, &survivor);
     for (uint32_t i = 1; i <= site->write_count; i++) {
@@ -87,7 +89,7 @@ static void add_place(const struct site *site,
 
 /* Adds what `consens recover FILE` can save from the directory, and from its kept files. */
 static void
-add_disk(struct site *site, const struct site_server *server, struct write_set *set)
+add_disk(struct site *site, const struct site_server *server, struct site_writes *set)
 {
     const struct files files = copy_disk(site, server);
     struct datadir_listing listing;
@@ -124,7 +126,7 @@ void site_judge_old_files(struct site *site, struct site_server *server)
 {
     server->incarnation = read_incarnation(site, server);
     server->is_replacing = true;
-    server->before = (struct write_set){0};
+    server->before = (struct site_writes){0};
     if (!is_readmitted(server)) {
         add_disk(site, server, &server->before);
     }
@@ -132,7 +134,7 @@ void site_judge_old_files(struct site *site, struct site_server *server)
 
 void site_judge_new_files(struct site *site, struct site_server *server)
 {
-    struct write_set after = {0};
+    struct site_writes after = {0};
     if (!server->is_replacing) {
         return;
     }
@@ -151,8 +153,8 @@ void site_judge_new_files(struct site *site, struct site_server *server)
 
 void site_judge_disks(struct site *site, const struct site_server *doomed)
 {
-    struct write_set kept = {0};
-    struct write_set lost = {0};
+    struct site_writes kept = {0};
+    struct site_writes lost = {0};
     for (uint32_t i = 0; i < SITE_SERVERS; i++) {
         const struct site_server *server = &site->servers[i];
         if (server->is_used) {
@@ -174,7 +176,7 @@ static void
 inherit(struct site *site, const struct site_server *server, struct site_cluster *cluster)
 {
     const struct files files = copy_disk(site, server);
-    struct write_set old = {0};
+    struct site_writes old = {0};
     add_place(site, &files, datadir_find_kept(&files).text, &old);
     for (uint32_t i = 1; i <= site->write_count; i++) {
         cluster->owed_us[i] = old.has[i] ? 1 : 0;
@@ -422,8 +424,8 @@ static bool is_given_up(const struct site *site,
 static void judge_survivor(struct site *site, const struct site_server *server)
 {
     const char *value = server->process.settings.recover;
-    struct survivor own;
-    struct survivor theirs;
+    struct offline_replay own;
+    struct offline_replay theirs;
     if (server->has_outlived) {
         SITE_FAIL(site, "setting-left", "%s has served with server/recover, and recovers",
                   label(server));

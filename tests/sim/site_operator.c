@@ -257,7 +257,7 @@ static void move(struct site *site, struct site_server *server)
 
 static void save_backup(struct site *site, struct site_server *server)
 {
-    struct survivor survivor;
+    struct offline_replay survivor;
     if (site_read(site, server, &survivor)) {
         SITE_TRACE(site, server, "%s", "gives a backup");
         sim_disk_keep_image(site->scratch);

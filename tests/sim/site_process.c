@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "datadir/notes.h"
 #include "datadir/replace.h"
-#include "node/book_store.h"
+#include "node/members_writer.h"
 #include "node/recover.h"
 #include "node/restore.h"
 #include "node/state_file.h"
@@ -31,12 +31,12 @@ static bool *facts_of(struct site_server *server)
 enum start_action
 site_step(struct site *site, struct site_server *server, enum start_phase phase)
 {
-    struct hearing *hearing = &server->process.found.hearing;
+    struct peer_facts *hearing = &server->process.found.hearing;
     const struct start_plan plan =
         phase != START_RUNNING
             ? start_step(&hearing->start, phase, 0)
-            : hearing_step(hearing, server->machine->replica, &server->process.seating,
-                           site->world->now_us / MS);
+            : peer_facts_step(hearing, server->machine->replica, &server->process.seating,
+                              site->world->now_us / MS);
     site_note_plan(site, server, &plan);
     server->process.plan = plan;
     server->has_exited = plan.action == DO_REFUSE || plan.action == DO_YIELD;
@@ -107,7 +107,7 @@ static bool was_interrupted(struct site *site, struct site_server *server)
 static bool
 recover(struct site *site, struct site_server *server, const struct settings *settings)
 {
-    struct survivor survivor = {0};
+    struct offline_replay survivor = {0};
     struct recover_job job = {settings, &server->machine->files, &survivor,
                               .chance.wall_us = WALL_US + site->world->now_us};
     struct error why;
@@ -135,8 +135,8 @@ static bool write_backup(const struct files *stage, void *context, struct error 
 {
     struct site *site = context;
     const struct files files = sim_disk_files(site->backup);
-    struct survivor backup;
-    CHECK(survivor_read_files(&files, &backup, out_why) == 0);
+    struct offline_replay backup;
+    CHECK(offline_replay_read_files(&files, &backup, out_why) == 0);
     backup.head.digest = backup.head.state;
     backup.head.digest.high ^= site->backup_number;
     restore_prepare(backup.kv, &backup.head, "", ORIGIN_JUMP_BY_CLOCK);
@@ -167,7 +167,7 @@ replace_files(struct site *site, struct site_server *server, enum start_action a
     if (action == DO_SET_ASIDE) {
         change.fate = FATE_RECOVERY;
         if (facts_of(server)[SET_OUTSIDER] || process->settings.node_count == 1) {
-            book_store_read(files, &process->sources.told);
+            members_writer_read(files, &process->sources.told);
         }
     } else if (action == DO_RESTORE) {
         change.fill = write_backup;
@@ -220,23 +220,23 @@ static bool commit_stage(struct site_server *server)
 static bool look(struct site *site, struct site_server *server)
 {
     struct site_process *process = &server->process;
-    struct findings *found = &process->found;
+    struct disk_facts *found = &process->found;
     const struct files files = sim_disk_files(server->machine->disk);
     struct datadir_name kept;
     if (process->next == DO_COMMIT && !commit_stage(server)) {
         return false;
     }
-    hearing_take_settings(&found->hearing, &process->settings);
+    peer_facts_take_settings(&found->hearing, &process->settings);
     // A process that runs on a stage holds the directory's lock, so nothing settles it.
     if ((!server->has_stage && datadir_settle(&files, &kept) != 0) ||
-        findings_take_disk(found, &files) != 0) {
+        disk_facts_take_disk(found, &files) != 0) {
         return false;
     }
     if (site_step(site, server, START_LOOKED) == DO_STAGE && !enter_stage(server)) {
         return false;
     }
     if (server->has_stage) {
-        hearing_take_settings(&found->hearing, &process->staged);
+        peer_facts_take_settings(&found->hearing, &process->staged);
     }
     return !server->has_exited;
 }
@@ -244,21 +244,21 @@ static bool look(struct site *site, struct site_server *server)
 static bool prepare(struct site *site, struct site_server *server)
 {
     struct site_process *process = &server->process;
-    struct findings *found = &process->found;
+    struct disk_facts *found = &process->found;
     const struct files *files = &server->machine->files;
-    process->sources = (struct seating_sources){.settings = found->hearing.settings};
-    if (findings_take_disk(found, files) != 0) {
+    process->sources = (struct member_index_sources){.settings = found->hearing.settings};
+    if (disk_facts_take_disk(found, files) != 0) {
         return false;
     }
     facts_of(server)[FILES_PENDING] = process->is_pending;
     enum start_action action = site_step(site, server, START_LOCKED);
-    if (action == DO_REFUSE || findings_drop_outlived(found, files) != 0 ||
+    if (action == DO_REFUSE || disk_facts_drop_outlived(found, files) != 0 ||
         !replace_files(site, server, action != DO_NOTHING ? action : process->next) ||
-        findings_take_disk(found, files) != 0) {
+        disk_facts_take_disk(found, files) != 0) {
         return false;
     }
     process->next = DO_NOTHING;
-    book_store_read(files, &process->sources.stored);
+    members_writer_read(files, &process->sources.stored);
     facts_of(server)[SEAT_GIVEN] = process->sources.is_reseated = process->is_reseated;
     if (process->is_reseated) {
         process->sources.told = process->book;
@@ -271,15 +271,15 @@ static bool take_seat(struct site *site,
                       const struct wal_recovery *recovery)
 {
     struct site_process *process = &server->process;
-    struct hearing *hearing = &process->found.hearing;
+    struct peer_facts *hearing = &process->found.hearing;
     process->sources.config = recovery->core.config;
     process->sources.incarnation = recovery->incarnation;
-    hearing_take_config(hearing, &recovery->core.config, recovery->base.origin);
+    peer_facts_take_config(hearing, &recovery->core.config, recovery->base.origin);
     if (site_step(site, server, START_OPENED) == DO_REFUSE) {
         return false;
     }
-    if (seating_choose(&process->sources, &process->seating)) {
-        hearing_take_seating(hearing, &process->seating);
+    if (member_index_choose(&process->sources, &process->seating)) {
+        peer_facts_take_seating(hearing, &process->seating);
     } else {
         facts_of(server)[DISK_MISPLACED] = true;
     }
@@ -330,10 +330,10 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
 static void open_log(struct site *site, struct site_server *server)
 {
     struct machine *machine = server->machine;
-    const struct seating_sources *sources = &server->process.sources;
+    const struct member_index_sources *sources = &server->process.sources;
     struct wal_settings settings = machine_draw_log_settings(machine);
     struct wal_recovery recovery;
-    settings.is_alone = seating_count_founders(sources, &settings.seat) == 1 &&
+    settings.is_alone = member_index_count_founders(sources, &settings.seat) == 1 &&
                         !sources->settings->is_join;
     settings.is_restart = facts_of(server)[WAS_RUN];
     if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
@@ -394,9 +394,9 @@ static void end_run(struct site_server *server, bool is_again)
     process->is_reseated = replica_halt(replica) == PAXOS_HALT_RESEATED;
     if (process->is_reseated) {
         const struct paxos_config *config = paxos_latest_of(replica_core(replica));
-        seating_move(replica_book(replica), config, replica_halt_peer(replica),
-                     &process->book);
-        seating_complete(&process->seating.book, config, &process->book);
+        member_index_move(replica_book(replica), config, replica_halt_peer(replica),
+                          &process->book);
+        member_index_complete(&process->seating.book, config, &process->book);
     }
     process->is_again = is_again;
     server->has_exited = !is_again;
@@ -434,7 +434,7 @@ static void take_step(struct site *site, struct site_server *server, uint64_t no
         facts[FILES_BAD] = site->backup_number == 0;
     }
     enum start_action action = site_step(site, server, START_RUNNING);
-    CHECK(findings_note(&process->found, &server->machine->files, &process->plan) == 0);
+    CHECK(disk_facts_note(&process->found, &server->machine->files, &process->plan) == 0);
     if (server->has_exited || action >= DO_RESTART) {
         site_judge_plan(site, server);
         process->next = action;

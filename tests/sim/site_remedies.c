@@ -42,7 +42,7 @@ static struct site_server *find_survivor(struct site *site)
 {
     struct site_server *best = NULL;
     struct survivor_log newest = {0};
-    struct survivor found;
+    struct offline_replay found;
     EACH(server, site)
     {
         if (server->has_exited || server->cluster == NULL || server->left != NULL ||

@@ -6,10 +6,10 @@
 
 /* A directory that has followed no leader is only a copy of some member's files of etcd. */
 static void
-add_writes(struct site *site, const struct site_server *server, struct write_set *set)
+add_writes(struct site *site, const struct site_server *server, struct site_writes *set)
 {
     const struct site_member *member = site_member_of(site, server);
-    struct survivor own;
+    struct offline_replay own;
     bool has_followed = site_read(site, server, &own) && own.accepted.round != 0;
     for (uint32_t i = 1; i <= site->write_count; i++) {
         set->has[i] |=
@@ -21,8 +21,8 @@ add_writes(struct site *site, const struct site_server *server, struct write_set
 
 void site_judge_loss(struct site *site, const struct site_server *doomed)
 {
-    struct write_set kept = {0};
-    struct write_set lost = {0};
+    struct site_writes kept = {0};
+    struct site_writes lost = {0};
     EACH(server, site)
     {
         add_writes(site, server, server == doomed ? &lost : &kept);

@@ -4,7 +4,7 @@
 #include "kv/pace.h"
 #include "kv/state.h"
 #include "replica/internal.h"
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 #include "service/watch/chains.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"

@@ -21,7 +21,7 @@ enum { WORDS_MAX = 32, MANUAL_BYTES = 64 * 1024 };
 #define TLS  "--listen-client-urls https://127.0.0.1:1 --cert-file c --key-file k "
 #define YAML "--config-file etcd.yml"
 
-static struct as_etcd_given given;
+static struct as_etcd_raw_settings given;
 static struct settings settings;
 static struct error error;
 static struct scratch_run run;

@@ -15,7 +15,7 @@
 // NOLINTBEGIN(concurrency-mt-unsafe,cert-env33-c)
 
 static char directory[64];
-static struct copy copy;
+static struct key_set copy;
 static struct skipped skipped = {.command = "test", .prefix = "p/"};
 static struct target_dir dir;
 static struct error error;
@@ -51,7 +51,7 @@ static int leave(void **state)
     char command[128];
     (void)state;
     target_dir_fini(&dir);
-    copy_fini(&copy);
+    key_set_fini(&copy);
     skipped_fini(&skipped);
     (void)snprintf(command, sizeof command, "rm -r %s", directory);
     return chdir("/") == 0 ? system(command) : -1;
@@ -59,7 +59,7 @@ static int leave(void **state)
 
 static void add_bytes(struct cs_view name, struct cs_view value, uint64_t created)
 {
-    copy_append(&copy, &(struct copy_pair){name, value, created});
+    key_set_append(&copy, &(struct key_set_pair){name, value, created});
 }
 
 static void add(const char *name, const char *value)
@@ -134,7 +134,7 @@ static void the_longest_and_deepest_paths_are_written_and_removed(void **state)
     assert_true(update());
     assert_int_equal(skipped.count, 0);
     assert_false(update());
-    copy_fini(&copy);
+    key_set_fini(&copy);
     assert_true(update());
     expire_versions();
     assert_prints("ls up/.d.consens up/d/ | xargs",

@@ -8,27 +8,27 @@
 #include <cmocka.h>
 #include <errno.h>
 
-static struct log_figures
+static struct log_position
 log_of(const char *path, uint32_t round, cs_slot length, cs_slot decided)
 {
-    return (struct log_figures){.path = path,
-                                .cluster = {"c"},
-                                .has_ballot = true,
-                                .accepted = {1, round, 0},
-                                .length = length,
-                                .decided = decided};
+    return (struct log_position){.path = path,
+                                 .cluster = {"c"},
+                                 .has_ballot = true,
+                                 .accepted = {1, round, 0},
+                                 .length = length,
+                                 .decided = decided};
 }
 
-static struct log_figures unlabeled(const char *path, cs_slot length, uint64_t chain)
+static struct log_position unlabeled(const char *path, cs_slot length, uint64_t chain)
 {
-    return (struct log_figures){.path = path,
-                                .cluster = {"c"},
-                                .is_backup = true,
-                                .length = length,
-                                .head.chain.low = chain};
+    return (struct log_position){.path = path,
+                                 .cluster = {"c"},
+                                 .is_backup = true,
+                                 .length = length,
+                                 .head.chain.low = chain};
 }
 
-static struct log_figures cut(struct log_figures log)
+static struct log_position cut(struct log_position log)
 {
     log.is_partial = true;
     return log;
@@ -36,22 +36,22 @@ static struct log_figures cut(struct log_figures log)
 
 /* In every rotation of the files. `path` is "none" for a refusal. */
 static void
-expect(const char *path, const char *words, struct log_figures *all, size_t count)
+expect(const char *path, const char *words, struct log_position *all, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct error why;
-        const struct log_figures *best = recover_choose(all, count, &why);
+        const struct log_position *best = recover_choose(all, count, &why);
         assert_string_equal(best != NULL ? best->path : "none", path);
         assert_non_null(strstr(why.text, words));
-        struct log_figures first = all[0];
+        struct log_position first = all[0];
         memmove(all, all + 1, (count - 1) * sizeof *all);
         all[count - 1] = first;
     }
 }
 
 #define EXPECT(path, words, ...)                                                         \
-    expect(path, words, (struct log_figures[]){__VA_ARGS__},                             \
-           sizeof((struct log_figures[]){__VA_ARGS__}) / sizeof(struct log_figures))
+    expect(path, words, (struct log_position[]){__VA_ARGS__},                            \
+           sizeof((struct log_position[]){__VA_ARGS__}) / sizeof(struct log_position))
 
 static void the_ballot_counts_before_the_length(void **state)
 {
@@ -73,8 +73,8 @@ static void a_decision_beyond_the_best_log_wins(void **state)
 static void different_clusters_are_refused(void **state)
 {
     (void)state;
-    struct log_figures foreign = log_of("b", 2, 6, 6);
-    struct log_figures old = log_of("c", 2, 7, 7);
+    struct log_position foreign = log_of("b", 2, 6, 6);
+    struct log_position old = log_of("c", 2, 7, 7);
     foreign.cluster.text[0] = 'd';
     old.cluster.text[0] = '\0';
     EXPECT("none", "different clusters", log_of("a", 2, 5, 5), old, foreign);
@@ -103,7 +103,7 @@ static void a_damaged_log_does_not_win_by_its_ballot_alone(void **state)
 static void a_label_never_overwrites_the_index(void **state)
 {
     (void)state;
-    struct log_figures figures = {.head = {.chunk_count = 166, .file_bytes = 1 << 20}};
+    struct log_position figures = {.head = {.chunk_count = 166, .file_bytes = 1 << 20}};
     assert_int_equal(recover_write_label(-1, &figures), EBADF);
     figures.head.chunk_count++; // leaves 16 bytes of padding
     assert_int_equal(recover_write_label(-1, &figures), 0);

@@ -74,8 +74,8 @@ static void check_rows(const struct settings_node *own,
         struct address local;
         struct error error;
         assert_true(address_read("", rows->local, &local, &error));
-        const struct arrival arrival =
-            arrival_of(view_of_text(rows->authority), 0, &local);
+        const struct local_address arrival =
+            local_address_of(view_of_text(rows->authority), 0, &local);
         const struct member_urls urls =
             member_urls_choose(own, &arrival, report, report->member_count - 1);
         assert_string_equal(urls.client, rows->expected);

@@ -3,7 +3,7 @@
 
 #include "base/memory.h"
 #include "etcd/api/call.h"
-#include "etcd/api/selection.h"
+#include "etcd/api/range_response.h"
 #include "front/zmq/internal.h"
 #include "kv/kv.h"
 
@@ -376,26 +376,26 @@ static void a_selection_holds_only_what_it_counts(void **state)
     (void)state;
     enum { KEYS = 1000 };
     struct arena arena = {0};
-    struct selection selection;
+    struct range_response selection;
     Pb__RangeRequest request = PB__RANGE_REQUEST__INIT;
     request.key = message_bytes(view_of_text("a"));
     request.sort_target = PB__RANGE_REQUEST__TARGET__MOD;
     request.sort_order = PB__RANGE_REQUEST__ORDER__DESCEND;
     for (request.limit = 0; request.limit <= 1; request.limit++) {
-        selection_init(&selection, &request, &arena);
+        range_response_init(&selection, &request, &arena);
         for (uint64_t i = 1; i <= KEYS; i++) {
             struct cs_view last_key;
-            selection_add(&selection, &(struct key_result){.item_revision = i},
-                          &last_key);
+            range_response_add(&selection, &(struct key_result){.item_revision = i},
+                               &last_key);
         }
-        selection_keep(&selection);
+        range_response_keep(&selection);
         uint64_t count = request.limit == 0 ? KEYS : 1;
-        assert_int_equal(selection_row_count(&selection), count);
+        assert_int_equal(range_response_row_count(&selection), count);
         assert_in_range(selection.rows.capacity_bytes + selection.owned.bytes, 1,
-                        selection_bytes(&selection));
-        assert_in_range(selection_bytes(&selection), 1, 2048 + 200 * count);
-        assert_in_range(selection_scratch_bytes(&selection), 1, 16 * count);
-        selection_fini(&selection);
+                        range_response_bytes(&selection));
+        assert_in_range(range_response_bytes(&selection), 1, 2048 + 200 * count);
+        assert_in_range(range_response_scratch_bytes(&selection), 1, 16 * count);
+        range_response_fini(&selection);
     }
     arena_fini(&arena);
 }

@@ -2,8 +2,8 @@
  * Reading etcd's files: what is carried over, what does not fit, and what is refused as damaged.
  */
 #include "etcd/file/import.h"
+#include "etcd/file/latest_rows.h"
 #include "etcd/file/layout.h"
-#include "etcd/file/newest.h"
 #include "kv/auth/accounts.h"
 #include "kv/etcd.h"
 #include "node/restore.h"
@@ -133,9 +133,9 @@ static void a_lease_starts_again_at_its_checkpoint_or_with_its_whole_ttl(void **
     struct kv_lease lease;
     (void)write_sample(false);
     assert_int_equal(read_file(), 0);
-    assert_int_equal(kv_find_lease(backup.kv, 0, (uint64_t)-5, &lease), CAUSE_NONE);
+    assert_int_equal(kv_find_lease(backup.kv, 0, (uint64_t)-5, &lease), REASON_NONE);
     assert_int_equal(lease.deadline_ms - backup.head.time_ms, 60000);
-    assert_int_equal(kv_find_lease(backup.kv, 0, 7, &lease), CAUSE_NONE);
+    assert_int_equal(kv_find_lease(backup.kv, 0, 7, &lease), REASON_NONE);
     assert_int_equal(lease.deadline_ms - backup.head.time_ms, 40000);
     assert_int_equal(lease.ttl_ms, 600000);
 }
@@ -190,11 +190,11 @@ static void several_passes_find_the_same_rows_as_one(void **state)
     struct bolt bolt;
     assert_true(bolt_open(&bolt, file.descriptor, write_sample(false)));
     for (uint64_t deletions_per_pass = 1; deletions_per_pass <= 4; deletions_per_pass++) {
-        struct newest newest;
+        struct latest_rows newest;
         uint64_t sum = 0;
-        assert_true(newest_find(&newest, &bolt, deletions_per_pass, NULL));
-        newest_walk(&newest, &bolt, NULL, count_change, &sum);
-        newest_fini(&newest);
+        assert_true(latest_rows_find(&newest, &bolt, deletions_per_pass, NULL));
+        latest_rows_walk(&newest, &bolt, NULL, count_change, &sum);
+        latest_rows_fini(&newest);
         assert_int_equal(sum, 4000 + 9000 + 10 + 11 + 3 * 12);
     }
 }

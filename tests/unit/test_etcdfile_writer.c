@@ -6,9 +6,9 @@
 #include "etcd/file/writer.h"
 
 #include "base/memory.h"
-#include "etcd/file/census.h"
+#include "etcd/file/backup_totals.h"
 #include "etcd/file/import.h"
-#include "etcd/file/native.h"
+#include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "etcd/file/snapshot.h"
 #include "kv/etcd.h"
@@ -119,7 +119,7 @@ static bool collect(struct etcd_output *to, struct cs_view bytes, struct error *
 
 static void open_file(void)
 {
-    struct meter meter = {0};
+    struct progress_bar meter = {0};
     bool has_hash = false;
     scratch_write_bytes("db", file.data, file.bytes);
     (void)close(bolt.descriptor);
@@ -175,10 +175,10 @@ static struct cs_digest digest_records(struct kv *state)
 /* The records also cover what the state's digest does not: tombstones and the level. */
 static void expect_same_state(void)
 {
-    struct meter meter = {0};
+    struct progress_bar meter = {0};
     struct snapshot_head head;
-    assert_true(native_is_valid(&bolt));
-    struct kv *loaded = native_load(&bolt, &meter, &head);
+    assert_true(native_bucket_is_valid(&bolt));
+    struct kv *loaded = native_bucket_load(&bolt, &meter, &head);
     assert_string_equal(bolt.why.text, "");
     const struct cs_digest digests[] = {digest_records(kv), digest_records(loaded)};
     assert_memory_equal(&digests[0], &digests[1], sizeof digests[0]);
@@ -214,7 +214,7 @@ static void expect_item(const struct kv_item *row)
     }
     struct kv_lease real;
     struct etcd_lease lease = find_lease(row->lease);
-    if (kv_find_lease(kv, 0, row->lease, &real) == CAUSE_NONE) {
+    if (kv_find_lease(kv, 0, row->lease, &real) == REASON_NONE) {
         assert_int_equal(row->lease, item.lease);
         assert_int_equal(lease.ttl_s, (real.ttl_ms + 999) / 1000);
         assert_int_equal(lease.left_s, 0);
@@ -421,7 +421,7 @@ static void no_lease_of_a_ttl_has_the_id_of_a_real_one(void **state)
 {
     (void)state;
     (void)PUT("key", .ttl_ms = 1001);
-    grant(CENSUS_FIRST_LEASE, 60000);
+    grant(BACKUP_TOTALS_FIRST_LEASE, 60000);
     save_and_convert();
     struct bolt_cursor cursor;
     struct bolt_row row;
@@ -429,7 +429,8 @@ static void no_lease_of_a_ttl_has_the_id_of_a_real_one(void **state)
     assert_true(bolt_cursor_open(&cursor, &bolt, "key") &&
                 bolt_cursor_next(&cursor, &row) && etcd_unpack_change(&row, &change));
     bolt_cursor_close(&cursor);
-    assert_true((change.item.lease ^ CENSUS_FIRST_LEASE) >> SOURCE_PLACE_BITS != 0);
+    assert_true(
+        (change.item.lease ^ BACKUP_TOTALS_FIRST_LEASE) >> BACKUP_READER_PLACE_BITS != 0);
     assert_int_equal(find_lease(change.item.lease).ttl_s, 2);
     expect_all();
 }
@@ -484,7 +485,7 @@ static void the_bucket_is_void_once_bbolt_has_committed(void **state)
     store_u64(file.data + BOLT_AT_CHECKSUM, bolt_meta_checksum(file.data));
     file.bytes -= ETCD_HASH_BYTES;
     open_file();
-    assert_false(native_is_valid(&bolt));
+    assert_false(native_bucket_is_valid(&bolt));
 }
 
 static void damage_one_chunk(void)

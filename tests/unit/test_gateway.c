@@ -114,7 +114,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
     return &only_link;
 }
 
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane)
 {
     return etcd_link_open(etcd, -1, lane);
 }

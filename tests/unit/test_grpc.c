@@ -4,8 +4,8 @@
 #include "etcd/grpc/grpc.h"
 
 #include "base/log.h"
-#include "etcd/grpc/totals.h"
-#include "net/channel.h"
+#include "etcd/grpc/node_quotas.h"
+#include "net/h2_connection.h"
 #include "unit/support/grpc_client.h"
 
 #include <poll.h>
@@ -298,16 +298,16 @@ static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
     struct totals totals = {.thread_count = 2};
     struct hub busy = {.totals = &totals};
     struct hub other = {.totals = &totals};
-    assert_true(totals_take(&busy, QUOTA_POOLED, 4, true));
-    assert_false(totals_must_wake(&busy));
-    assert_false(totals_take(&busy, QUOTA_POOLED, 1, false));
-    assert_false(totals_take(&other, QUOTA_POOLED, 1, false));
-    totals_release(&busy, QUOTA_POOLED, 2);
-    assert_false(totals_take(&busy, QUOTA_POOLED, 1, true));
-    assert_true(totals_must_wake(&busy));
-    totals_withdraw(&other);
-    assert_true(totals_take(&other, QUOTA_POOLED, 1, true));
-    assert_true(totals_take(&busy, QUOTA_POOLED, 1, true));
+    assert_true(node_quotas_take(&busy, QUOTA_POOLED, 4, true));
+    assert_false(node_quotas_must_wake(&busy));
+    assert_false(node_quotas_take(&busy, QUOTA_POOLED, 1, false));
+    assert_false(node_quotas_take(&other, QUOTA_POOLED, 1, false));
+    node_quotas_release(&busy, QUOTA_POOLED, 2);
+    assert_false(node_quotas_take(&busy, QUOTA_POOLED, 1, true));
+    assert_true(node_quotas_must_wake(&busy));
+    node_quotas_withdraw(&other);
+    assert_true(node_quotas_take(&other, QUOTA_POOLED, 1, true));
+    assert_true(node_quotas_take(&busy, QUOTA_POOLED, 1, true));
     assert_int_equal(totals.taken[QUOTA_POOLED], 4);
 }
 
@@ -315,7 +315,7 @@ static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
 static int connect_to(struct grpc *grpc)
 {
     int ends[2];
-    struct channel *channel = calloc(1, sizeof *channel);
+    struct h2_connection *channel = calloc(1, sizeof *channel);
     assert_non_null(channel);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     channel->descriptor = ends[0];

@@ -90,8 +90,8 @@ static void a_turn_takes_few_parts_however_fast_the_engine_is(void **state)
     sink->announce(sink, MESSAGE_BYTES);
     fake.is_held = false;
     fake.part_count = PARTS;
-    assert_true(hub_has_work(&hub));
-    hub_advance(&hub);
+    assert_true(thread_state_has_work(&hub));
+    thread_state_advance(&hub);
     assert_in_range(PARTS - fake.part_count, 1, 8);
     rig_settle(&session, NULL);
     assert_int_equal(fake.part_count, 0);

@@ -221,7 +221,7 @@ static void a_broken_link_delays_readiness_only_up_to_a_limit(void **state)
     (void)state;
     struct tamper tamper;
     uint32_t seat = start_behind_a_cut(&tamper);
-    nodes_run(tamper.nodes, WHEREABOUTS_PATIENCE_MS - 3000);
+    nodes_run(tamper.nodes, PEER_ADDRESSES_PATIENCE_MS - 3000);
     expect(tamper.nodes, seat, OP_READY, CS_STARTING, "at most 30 s");
     nodes_run(tamper.nodes, 2000);
     expect(tamper.nodes, seat, OP_READY, CS_OK, "");

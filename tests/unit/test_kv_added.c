@@ -69,7 +69,7 @@ static void the_suffix_must_fit_into_a_key(void **state)
                        "{'then':[['add','%0*d',''],['add','%0*d','']]}", bytes, 7, bytes,
                        7);
         assert_int_equal(txn_rig_apply(kv, json, "").trace.cause,
-                         bytes == 999 ? CAUSE_NONE : CAUSE_ADDED_TWICE);
+                         bytes == 999 ? REASON_NONE : REASON_ADDED_TWICE);
     }
     assert_int_equal(kv_item_count(kv), 2);
     kv_destroy(&kv);
@@ -81,7 +81,7 @@ static void entries_of_the_first_level_are_refused_as_they_were(void **state)
     struct kv *kv = txn_rig_new(LEVEL_FIRST);
     struct response response = txn_rig_apply(kv, TWO_ADDS, "");
     assert_int_equal(response.result.status, CS_WRITTEN_TWICE);
-    assert_int_equal(response.trace.cause, CAUSE_ADDED_TWICE);
+    assert_int_equal(response.trace.cause, REASON_ADDED_TWICE);
     assert_int_equal(kv_item_count(kv), 0);
     kv_destroy(&kv);
 }

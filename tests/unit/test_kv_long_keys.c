@@ -2,7 +2,7 @@
 #include "base/level.h"
 #include "kv/records/load.h"
 #include "kv/records/save.h"
-#include "kv/txn/cause.h"
+#include "kv/txn/refusal_reason.h"
 #include "unit/support/txn_rig.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"
@@ -140,9 +140,9 @@ static void a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits(void **state
         steps[i] = (struct operation){.number = OP_LIST,
                                       .listing = {.owner = owner, .limit = 1}};
     }
-    assert_int_equal(apply(kv, txn_of(NULL, LISTS)).trace.cause, CAUSE_NONE);
+    assert_int_equal(apply(kv, txn_of(NULL, LISTS)).trace.cause, REASON_NONE);
     assert_int_equal(apply(kv, txn_of(NULL, LISTS + 1)).trace.cause,
-                     CAUSE_VISITS_TOO_MANY);
+                     REASON_VISITS_TOO_MANY);
     kv_destroy(&kv);
 }
 

@@ -218,7 +218,7 @@ static void a_request_that_visits_too_many_keys_changes_nothing(void **state)
     assert_string_equal(run("{'if':[" ALL "," ALL "],'then':[['put','a','']," COUNT
                             "," COUNT ",['list','a']]}"),
                         "too_many");
-    assert_int_equal(response.trace.cause, CAUSE_VISITS_TOO_MANY);
+    assert_int_equal(response.trace.cause, REASON_VISITS_TOO_MANY);
     assert_string_equal(run("{'if':[" ALL "," ALL "," ALL ",['exists','a']],'else':"
                             "{'if':[" ALL "," ALL "],'then':[['put','a','']]}}"),
                         "too_many");
@@ -246,7 +246,7 @@ static void a_request_that_reads_too_much_changes_nothing(void **state)
     put_large("b", LIMIT_VALUE_BYTES, 6);
     uint64_t revision = kv_revision(kv);
     THEN("['clear','b',{'prev_item':true}]", "too_many");
-    assert_int_equal(response.trace.cause, CAUSE_READS_TOO_MUCH);
+    assert_int_equal(response.trace.cause, REASON_READS_TOO_MUCH);
     THEN("['clear','a'],['list','',{'limit':6}]", "too_many");
     struct operation put = OPERATION(PUT, "c");
     struct operation get = OPERATION(GET, "c");

@@ -150,10 +150,10 @@ static void https_only_users_have_no_key(void **state)
     assert_int_equal(apply(0, removing("one")), CS_DELETED);
 }
 
-static void assert_refused(struct command command, enum kv_cause cause)
+static void assert_refused(struct command command, enum kv_reason cause)
 {
     struct cs_digest before = kv_digest(kv);
-    assert_int_equal(apply(0, command), cause_status(cause));
+    assert_int_equal(apply(0, command), reason_status(cause));
     assert_int_equal(response.trace.cause, cause);
     assert_true(kv_digest(kv).low == before.low);
 }
@@ -162,15 +162,15 @@ static void a_name_a_hash_and_a_key_belong_to_one_user(void **state)
 {
     (void)state;
     struct user other = user_of("ann");
-    assert_refused(adding(other), CAUSE_NONE); // the same request again
+    assert_refused(adding(other), REASON_NONE); // the same request again
     other.is_admin = true;
-    assert_refused(adding(other), CAUSE_NAME_IN_USE);
+    assert_refused(adding(other), REASON_NAME_IN_USE);
     other.name = view_of_text("eve");
     other.digests.key[0]++;
-    assert_refused(adding(other), CAUSE_SECRET_IN_USE);
+    assert_refused(adding(other), REASON_SECRET_IN_USE);
     other.digests.key[0]--;
     other.digests.hash[0]++;
-    assert_refused(adding(other), CAUSE_SECRET_IN_USE);
+    assert_refused(adding(other), REASON_SECRET_IN_USE);
     assert_int_equal(apply(0, adding(user_of("root"))), CS_MALFORMED);
 }
 
@@ -185,9 +185,9 @@ static void a_replacement_is_a_removal_and_an_addition_or_nothing(void **state)
                      LEVEL_REPLACED_USERS);
     kv_raise_level(kv, LEVEL_REPLACED_USERS);
     other.grants[other.grant_count++] = other.grants[0];
-    assert_refused(adding(other), CAUSE_NONE);
+    assert_refused(adding(other), REASON_NONE);
     other.digests = user_of("bob").digests;
-    assert_refused(adding(other), CAUSE_SECRET_IN_USE);
+    assert_refused(adding(other), REASON_SECRET_IN_USE);
     assert_int_equal(apply(ann, numbered(putting("a"), session, 1)), CS_CREATED);
     assert_int_equal(kv_user_removals(kv), 0);
 
@@ -212,7 +212,7 @@ static void the_number_of_users_is_limited(void **state)
         (void)snprintf(name, sizeof name, "u%d", i);
         (void)add(name);
     }
-    assert_refused(adding(user_of("eve")), CAUSE_TOO_MANY_USERS);
+    assert_refused(adding(user_of("eve")), REASON_TOO_MANY_USERS);
     assert_int_equal(apply(0, removing("ann")), CS_DELETED);
     (void)add("eve");
 }
@@ -265,7 +265,7 @@ static void a_retry_in_a_session_gets_its_first_result_and_changes_nothing(void 
     assert_int_equal(apply(0, numbered(removing("eve"), session, 3)), CS_DELETED);
     assert_int_equal(apply(0, numbered(adding(user_of("eve")), session, 2)), CS_CREATED);
     assert_null(kv_user_by_name(kv, view_of_text("eve")));
-    assert_refused(numbered(adding(admin), session, 1), CAUSE_NAME_IN_USE);
+    assert_refused(numbered(adding(admin), session, 1), REASON_NAME_IN_USE);
 }
 
 static void a_full_cluster_refuses_a_new_token_but_no_revocation(void **state)

@@ -3,7 +3,7 @@
  * A name is looked up by a thread that the asking one never waits for, not even to end.
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): RTLD_NEXT
-#include "peers/lookup.h"
+#include "unit/support/lookup_names.h"
 
 #include "base/clock.h"
 #include "unit/support/few_threads.h"

@@ -140,10 +140,10 @@ static void write_crl(long serial)
 // Returns whether the files are in effect.
 static bool settle(void)
 {
-    struct validity_report expiries[VALIDITY_SUBJECTS] = {0};
+    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS] = {0};
     certificates_refresh(certificates, clock_wall_s(), expiries);
     certificates_refresh(certificates, clock_wall_s(), expiries);
-    return !expiries[VALIDITY_CLIENT_CA].is_stale;
+    return !expiries[CERT_EXPIRY_CLIENT_CA].is_stale;
 }
 
 static void a_client_that_is_named_like_its_ca_passes_all_other_checks(void **state)

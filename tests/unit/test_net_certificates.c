@@ -17,7 +17,7 @@
 
 static struct settings settings;
 static struct certificates *certificates;
-static struct validity_report expiries[VALIDITY_SUBJECTS];
+static struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS];
 static int64_t now_s;
 
 static int set_up(void **state)
@@ -92,9 +92,9 @@ static bool is_signed_by(X509 *served, X509 *named)
 
 static void expect_issued_at(int64_t issued_s)
 {
-    assert_int_equal(expiries[VALIDITY_CERTIFICATE].until_s,
+    assert_int_equal(expiries[CERT_EXPIRY_CERTIFICATE].until_s,
                      issued_s + (int64_t)30 * DAY_S);
-    assert_int_equal(expiries[VALIDITY_CERTIFICATE].state, VALIDITY_GOOD);
+    assert_int_equal(expiries[CERT_EXPIRY_CERTIFICATE].state, CERT_EXPIRY_GOOD);
 }
 
 static void the_certificate_is_renewed_daily_and_after_a_clock_jump(void **state)
@@ -161,8 +161,8 @@ static void an_unusable_pair_is_a_warning_and_the_previous_one_stays(void **stat
     tls_rig_join("own.pem", "new.pem", NULL);
     scratch_write("clients", "");
     settle();
-    assert_true(serves(is_same, "old") && expiries[VALIDITY_CERTIFICATE].is_stale);
-    assert_int_equal(expiries[VALIDITY_CLIENT_CA].until_s,
+    assert_true(serves(is_same, "old") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
+    assert_int_equal(expiries[CERT_EXPIRY_CLIENT_CA].until_s,
                      0); // it does not wait for the pair
     tls_rig_join("own.key", "new.key", NULL);
     tls_rig_join("own.pem", "new.pem", "ca.pem");
@@ -170,10 +170,10 @@ static void an_unusable_pair_is_a_warning_and_the_previous_one_stays(void **stat
     assert_int_equal(stat("own.pem", &status), 0);
     assert_int_equal(truncate("own.pem", status.st_size - 100), 0);
     settle();
-    assert_true(serves(is_same, "old") && expiries[VALIDITY_CERTIFICATE].is_stale);
+    assert_true(serves(is_same, "old") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
     tls_rig_join("own.pem", "new.pem", "ca.pem");
     settle();
-    assert_true(serves(is_same, "new") && !expiries[VALIDITY_CERTIFICATE].is_stale);
+    assert_true(serves(is_same, "new") && !expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
 }
 
 static void rewrite_start(const char *name, long from_now_s)
@@ -197,13 +197,13 @@ static void a_valid_certificate_is_replaced_only_by_a_valid_one(void **state)
     open_with("own.pem", "own.key", "");
     tls_rig_issue("own", "own", "ca", -1);
     settle();
-    assert_true(serves(is_same, "first") && expiries[VALIDITY_CERTIFICATE].is_stale);
+    assert_true(serves(is_same, "first") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
     tls_rig_join("own.key", "new.key", NULL);
     rewrite_start("new", DAY_S);
     settle();
-    assert_true(serves(is_same, "first") && expiries[VALIDITY_CERTIFICATE].is_stale);
+    assert_true(serves(is_same, "first") && expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
     pass((int64_t)2 * DAY_S);
-    assert_true(serves(is_same, "own") && !expiries[VALIDITY_CERTIFICATE].is_stale);
+    assert_true(serves(is_same, "own") && !expiries[CERT_EXPIRY_CERTIFICATE].is_stale);
 }
 
 static void the_first_expiry_of_each_file_is_reported(void **state)
@@ -213,14 +213,15 @@ static void the_first_expiry_of_each_file_is_reported(void **state)
     tls_rig_join("clients", "ca.pem", "brief.pem");
     open_with("old.pem", "old.key", "clients");
     pass(0);
-    assert_int_equal((expiries[VALIDITY_CERTIFICATE].until_s - now_s + 600) / DAY_S, 100);
-    assert_int_equal(expiries[VALIDITY_CLIENT_CA].state, VALIDITY_GOOD);
+    assert_int_equal((expiries[CERT_EXPIRY_CERTIFICATE].until_s - now_s + 600) / DAY_S,
+                     100);
+    assert_int_equal(expiries[CERT_EXPIRY_CLIENT_CA].state, CERT_EXPIRY_GOOD);
     pass((int64_t)45 * DAY_S);
-    assert_int_equal(expiries[VALIDITY_CERTIFICATE].state, VALIDITY_GOOD);
-    assert_int_equal(expiries[VALIDITY_CLIENT_CA].state, VALIDITY_ENDS_SOON);
+    assert_int_equal(expiries[CERT_EXPIRY_CERTIFICATE].state, CERT_EXPIRY_GOOD);
+    assert_int_equal(expiries[CERT_EXPIRY_CLIENT_CA].state, CERT_EXPIRY_ENDS_SOON);
     pass((int64_t)45 * DAY_S);
-    assert_int_equal(expiries[VALIDITY_CERTIFICATE].state, VALIDITY_ENDS_SOON);
-    assert_int_equal(expiries[VALIDITY_CLIENT_CA].state, VALIDITY_PAST);
+    assert_int_equal(expiries[CERT_EXPIRY_CERTIFICATE].state, CERT_EXPIRY_ENDS_SOON);
+    assert_int_equal(expiries[CERT_EXPIRY_CLIENT_CA].state, CERT_EXPIRY_PAST);
 }
 
 static void write_odd_files(void)

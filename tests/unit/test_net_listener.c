@@ -3,7 +3,7 @@
 #include "net/listener.h"
 
 #include "base/clock.h"
-#include "net/channel.h"
+#include "net/h2_connection.h"
 #include "net/listen.h"
 #include "unit/support/taken.h"
 
@@ -40,9 +40,9 @@ static int set_up(void **state)
 }
 
 static struct port etcd; // used if its role says so
-static struct channel *_Atomic taken_channel;
+static struct h2_connection *_Atomic taken_channel;
 
-static void take_channel(void *context, struct channel *channel)
+static void take_channel(void *context, struct h2_connection *channel)
 {
     (void)context;
     atomic_store(&taken_channel, channel);
@@ -403,10 +403,10 @@ static void only_http_2_on_the_etcd_port_becomes_a_channel(void **state)
     for (int i = 0; i < SOON_MS && atomic_load(&taken_channel) == NULL; i++) {
         (void)poll(NULL, 0, 1);
     }
-    struct channel *channel = atomic_exchange(&taken_channel, NULL);
+    struct h2_connection *channel = atomic_exchange(&taken_channel, NULL);
     assert_non_null(channel);
     assert_true(view_is_text(view_of_buffer(&channel->input), PREFACE "SM"));
-    channel_destroy(&channel);
+    h2_connection_destroy(&channel);
     expect_closed(client);
 }
 

@@ -64,7 +64,7 @@ static enum http_flow read_stream(struct http_stream *stream, struct cs_buffer *
 
 static void destroy_stream(struct http_stream *stream)
 {
-    lane_close(&stream->lane);
+    mux_stream_close(&stream->lane);
     free(stream);
     open_count--;
 }
@@ -485,7 +485,7 @@ static void only_a_single_cn_of_a_verified_certificate_is_a_name(void **state)
 static void removing_a_ca_ends_all_that_its_clients_have_open(void **state)
 {
     (void)state;
-    struct validity_report expiries[VALIDITY_SUBJECTS] = {0};
+    struct cert_expiry_report expiries[CERT_EXPIRY_SUBJECTS] = {0};
     SSL *kept = prepare("alice");
     SSL *waiting = prepare("alice");
     SSL *streaming = prepare("alice");

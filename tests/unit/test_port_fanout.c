@@ -16,8 +16,8 @@ enum { LANES = 4 }; // they alternate between two trunks
 static struct {
     void *context;
     void *router;
-    struct trunk trunks[2];
-    struct lane lanes[LANES];
+    struct mux_socket trunks[2];
+    struct mux_stream lanes[LANES];
     struct client *senders[LANES];
     struct clients clients;
     struct fanout fanout;
@@ -35,12 +35,13 @@ static int set_up(void **state)
     rig.router = zmq_socket(rig.context, ZMQ_ROUTER);
     assert_int_equal(zmq_bind(rig.router, ENDPOINT), 0);
     clients_init(&rig.clients, false);
-    trunk_init(&rig.trunks[0], -1, NULL);
-    trunk_init(&rig.trunks[1], -1, NULL);
+    mux_socket_init(&rig.trunks[0], -1, NULL);
+    mux_socket_init(&rig.trunks[1], -1, NULL);
     for (int i = 0; i < LANES; i++) {
         uint8_t name[32];
-        lane_open(&rig.lanes[i], &rig.trunks[i % 2], wake, NULL);
-        assert_true(lane_send(&rig.lanes[i], rig.context, ENDPOINT, view_of_text("?")));
+        mux_stream_open(&rig.lanes[i], &rig.trunks[i % 2], wake, NULL);
+        assert_true(
+            mux_stream_send(&rig.lanes[i], rig.context, ENDPOINT, view_of_text("?")));
         size_t bytes = (size_t)zmq_recv(rig.router, name, 16, 0);
         bytes += (size_t)zmq_recv(rig.router, name + bytes, 16, 0);
         rig.senders[i] = clients_get(&rig.clients, view_of(name, bytes));
@@ -53,10 +54,10 @@ static int tear_down(void **state)
 {
     (void)state;
     for (int i = 0; i < LANES; i++) {
-        lane_close(&rig.lanes[i]);
+        mux_stream_close(&rig.lanes[i]);
     }
-    trunk_fini(&rig.trunks[0]);
-    trunk_fini(&rig.trunks[1]);
+    mux_socket_fini(&rig.trunks[0]);
+    mux_socket_fini(&rig.trunks[1]);
     clients_fini(&rig.clients);
     assert_int_equal(zmq_close(rig.router), 0);
     assert_int_equal(zmq_ctx_term(rig.context), 0);
@@ -81,8 +82,8 @@ static const void *expect(int lane, uint64_t revision, const char *item)
 {
     uint64_t id = 0;
     struct response event;
-    trunk_receive(&rig.trunks[lane % 2]);
-    struct cs_view bytes = lane_take(&rig.lanes[lane], &id);
+    mux_socket_receive(&rig.trunks[lane % 2]);
+    struct cs_view bytes = mux_stream_take(&rig.lanes[lane], &id);
     assert_true(response_unpack(bytes, &event));
     assert_int_equal(id, 100 + lane);
     assert_int_equal(event.revision, revision);
@@ -114,7 +115,7 @@ static void a_trunk_gets_one_message(void **state)
     }
     fanout_flush(&rig.fanout, rig.router);
     assert_int_equal(zmq_recv(rig.trunks[0].socket, &byte, 1, 0),
-                     2 * sizeof(struct lane_event));
+                     2 * sizeof(struct mux_stream_event));
     assert_int_equal(zmq_recv(rig.trunks[0].socket, &byte, 1, ZMQ_DONTWAIT), -1);
 }
 
@@ -123,9 +124,9 @@ static void an_event_is_unread_until_its_own_lane_drops_it(void **state)
     (void)state;
     add(0, 7, "1");
     add(2, 7, "1");
-    lane_close(&rig.lanes[0]);
+    mux_stream_close(&rig.lanes[0]);
     fanout_flush(&rig.fanout, rig.router);
-    trunk_receive(&rig.trunks[0]);
+    mux_socket_receive(&rig.trunks[0]);
     assert_int_equal(rig.senders[0]->events->bytes, 0);
     assert_int_not_equal(rig.senders[2]->events->bytes, 0);
 }

@@ -536,7 +536,7 @@ print_numbers(uint32_t status, uint32_t statuses, uint32_t cause, uint32_t cause
         print("status %u %s\n", status, status_word((enum cs_status)status));
     }
     for (; cause < causes; cause++) {
-        print("cause %u %s\n", cause, status_word(cause_status((enum kv_cause)cause)));
+        print("cause %u %s\n", cause, status_word(reason_status((enum kv_reason)cause)));
     }
 }
 

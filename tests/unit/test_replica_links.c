@@ -157,7 +157,7 @@ static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void *
     (void)state;
     rig.loses_forwards = rig.loses_markers = true;
     uint64_t lost = send_to(rig.follower, put_of(1));
-    paths_note_closed(rig.nodes->node[rig.follower].replica, rig.leader);
+    mtu_probe_note_closed(rig.nodes->node[rig.follower].replica, rig.leader);
     nodes_run(rig.nodes, 1600);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
 
@@ -285,7 +285,7 @@ static void a_link_that_is_losing_large_frames_gets_only_small_writes(void **sta
 {
     (void)state;
     rig.nodes->node[rig.follower].replica->paths[rig.leader] =
-        (struct path){.losses = 1, .closed_ms = rig.nodes->now_ms};
+        (struct mtu_path){.losses = 1, .closed_ms = rig.nodes->now_ms};
     assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 1), CS_NO_LEADER);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
     assert_int_equal(rig.large_forwards, 0);

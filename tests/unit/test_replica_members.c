@@ -401,7 +401,7 @@ static void address_from_the_url_is_only_tried_and_only_for_a_silent_member(void
     nodes_run(nodes, 500);
     assert_string_equal(route, "told");
     assert_string_equal(replica_peer_address(at(0), 2), "told");
-    nodes_run(nodes, WHEREABOUTS_TOLD_MS + SILENT_MS);
+    nodes_run(nodes, PEER_ADDRESSES_TOLD_MS + SILENT_MS);
     assert_string_equal(route, "n3");
     assert_int_equal(nodes->node[0].books_stored, stored);
 }

@@ -1,5 +1,5 @@
 /* Credentials in the three modes, and credentials that a node does not know yet (U2). */
-#include "service/reports/figures.h"
+#include "service/reports/node_stats.h"
 #include "service/state.h"
 #include "unit/support/secure_rig.h"
 
@@ -258,14 +258,14 @@ static void a_handshake_is_refused_only_after_a_barrier(void **state)
     assert_int_equal(service_identify(service, &stranger, NULL), SERVICE_UNKNOWN);
 }
 
-static void describe(void *context, struct security_figures *out)
+static void describe(void *context, struct security_stats *out)
 {
     (void)context;
-    *out = (struct security_figures){.secret_count = 2,
-                                     .fingerprints = {"aa", "bb"},
-                                     .certificate_expiry_s = 1234,
-                                     .client_handshakes_refused = 5};
-    (void)error_set(&out->warnings[FIGURES_WARNING_CERTIFICATE], "it expires");
+    *out = (struct security_stats){.secret_count = 2,
+                                   .fingerprints = {"aa", "bb"},
+                                   .certificate_expiry_s = 1234,
+                                   .client_handshakes_refused = 5};
+    (void)error_set(&out->warnings[NODE_STATS_WARNING_CERTIFICATE], "it expires");
 }
 
 static void the_figures_of_the_node_reach_status_and_metrics(void **state)

@@ -153,9 +153,9 @@ static void malformed_reports_of_peers_yield_valid_json(void **state)
 {
     (void)state;
     struct cs_buffer sum = {0};
-    inquiry_merge(view_of_text("[\n7\n{\"nodes\":1,\"brakes\":[1,[],{\"nodes\":[]}]}\n"
-                               "{\"callers\":{\"work_us\":5},\"x\":[]}"),
-                  &sum);
+    top_json_merge(view_of_text("[\n7\n{\"nodes\":1,\"brakes\":[1,[],{\"nodes\":[]}]}\n"
+                                "{\"callers\":{\"work_us\":5},\"x\":[]}"),
+                   &sum);
     json_t *report = in_json_load(view_of_buffer(&sum));
     assert_true(json_is_array(json_object_get(report, "nodes")));
     json_decref(report);

@@ -1,7 +1,7 @@
 /* Requests that remove, promote and demote members, and the reports that follow the members. */
 #include "kv/state.h"
 #include "replica/internal.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 #include "service/state.h"
 #include "unit/support/nodes.h"
 
@@ -130,7 +130,7 @@ static void a_removed_leader_responds_and_leaves_a_gap(void **state)
     expect(order(1, OP_MEMBER_REMOVE, "n1"), CS_NOT_FOUND, "");
     expect(order(1, OP_MEMBER_PROMOTE, "n1"), CS_NOT_FOUND, "");
     expect(order_view(1, OP_MEMBER_REMOVE, view_of("n3\0x", 4), 3000), CS_NOT_FOUND, "");
-    assert_int_equal(seats_of_members(nodes->node[1].replica), 6);
+    assert_int_equal(member_set_of_members(nodes->node[1].replica), 6);
 }
 
 static void a_working_voter_stays_while_another_is_down(void **state)

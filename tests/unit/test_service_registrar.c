@@ -1,7 +1,7 @@
 /* The member table, and the admission of nodes that start as etcd (Z15). */
 #include "kv/store/member_table.h"
 #include "replica/internal.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 #include "unit/support/nodes.h"
 #include "wire/cluster.h"
 
@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-enum { ID = 77, JOIN_MS = 1500, REFUSAL_MS = TICKETS_PATIENCE_MS + JOIN_MS };
+enum { ID = 77, JOIN_MS = 1500, REFUSAL_MS = LEARNER_ADMISSION_PATIENCE_MS + JOIN_MS };
 
 static struct nodes *nodes;
 
@@ -118,7 +118,7 @@ static void an_added_learner_waits_for_its_promotion(void **state)
     restart_as_etcd(2);
     assert_int_equal(reserve(ID, "http://n3", true), CS_OK);
     join(2, JOIN_MS);
-    assert_int_equal(seats_membership(first(), 2), MEMBERSHIP_REPLICA);
+    assert_int_equal(member_kind_of(first(), 2), MEMBER_KIND_REPLICA);
     assert_int_equal(ask(OP_MEMBER_PROMOTE, view_of_text("n3"), view_of(NULL, 0)), CS_OK);
     nodes_run(nodes, JOIN_MS);
     assert_int_equal(replica_view(first())->voters, 7);
@@ -133,7 +133,8 @@ static void a_removed_member_stays_out_until_it_is_added(void **state)
     join(2, REFUSAL_MS);
     assert_null(find("n3"));
     assert_int_equal(replica_view(first())->members, 3);
-    assert_int_equal(tickets_refusal(nodes->node[2].replica), PAXOS_TICKET_NO_ENTRY);
+    assert_int_equal(learner_admission_refusal(nodes->node[2].replica),
+                     PAXOS_TICKET_NO_ENTRY);
     assert_int_equal(reserve(ID, "http://n3", false), CS_OK);
     nodes_run(nodes, JOIN_MS);
     assert_int_equal(find("n3")->id, ID);
@@ -152,7 +153,8 @@ static void a_name_at_another_address_replaces_no_member(void **state)
     assert_int_equal(reserve(ID, "http://n3", false), CS_OK);
     nodes_kill(nodes, 2);
     join(2, REFUSAL_MS);
-    assert_int_equal(tickets_refusal(nodes->node[2].replica), PAXOS_TICKET_NAME_TAKEN);
+    assert_int_equal(learner_admission_refusal(nodes->node[2].replica),
+                     PAXOS_TICKET_NAME_TAKEN);
     assert_memory_equal(&paxos_config_of(replica_core(first()))->incarnation[2],
                         &directory, sizeof directory);
 }
@@ -163,7 +165,7 @@ static void a_wiped_member_returns_with_its_id(void **state)
     restart_as_etcd(3);
     nodes_kill(nodes, 2);
     join(2, REFUSAL_MS);
-    assert_int_equal(seats_membership(nodes->node[2].replica, 2), MEMBERSHIP_VOTER);
+    assert_int_equal(member_kind_of(nodes->node[2].replica, 2), MEMBER_KIND_VOTER);
     assert_int_equal(find("n3")->id, cluster_member_id(view_of_text("n3")));
 }
 
@@ -180,7 +182,7 @@ static void the_next_leader_completes_an_admission(void **state)
         const struct replica *added = nodes->node[3].replica;
         const struct member_entry *entry =
             member_table_find_id(kv_member_table(replica_state(added)), ID);
-        assert_int_equal(seats_membership(added, 3), MEMBERSHIP_VOTER);
+        assert_int_equal(member_kind_of(added, 3), MEMBER_KIND_VOTER);
         assert_int_equal(entry->stage, ENTRY_STARTED);
         nodes_free(&nodes);
     }

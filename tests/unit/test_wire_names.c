@@ -1,6 +1,6 @@
 /* The names of callers, in a brake's order and beside a password. */
-#include "wire/inquiry.h"
 #include "wire/password.h"
+#include "wire/top_json.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@ static struct brake_order order;
 
 static bool read_order(const char *caller, int rate)
 {
-    char json[2 * INQUIRY_BYTES_MAX];
+    char json[2 * TOP_JSON_BYTES_MAX];
     struct error error = {0};
     (void)snprintf(json, sizeof json, "{\"caller\":\"%s\",\"seconds\":9,\"rate\":%d}",
                    caller, rate);
@@ -49,7 +49,7 @@ static void a_brake_refuses_what_would_match_nobody(void **state)
 static void a_brake_has_limits(void **state)
 {
     (void)state;
-    char name[INQUIRY_BYTES_MAX] = "";
+    char name[TOP_JSON_BYTES_MAX] = "";
     memset(name, 'a', sizeof name - 1);
     assert_false(read_order(name, 1));
     name[BRAKE_CALLER_BYTES] = '\0';

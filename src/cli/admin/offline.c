@@ -1,9 +1,9 @@
 #include "cli/admin/offline.h"
 
 #include "cli/commands.h"
-#include "config/etcd/given.h"
-#include "node/book_store.h"
+#include "config/etcd/raw_settings.h"
 #include "node/directory.h"
+#include "node/members_writer.h"
 #include "node/takeover_files.h"
 
 #include <string.h>
@@ -17,7 +17,7 @@ static void read_name(const char *data_dir, char out_name[SETTINGS_NAME_BYTES])
     (void)directory_settle(path, FOR_RESCUE, &unused);
     if (files_inspect_directory(&files, path, unused.text, sizeof unused.text) == 0) {
         struct address_book book;
-        book_store_read(&files, &book);
+        members_writer_read(&files, &book);
         memcpy(out_name, book.cards[book.own_seat].name, SETTINGS_NAME_BYTES);
     }
     files_close_directory(&files);
@@ -32,7 +32,7 @@ static bool has_files_of_etcd(const char *data_dir)
     return files.has_snap || files.has_wal;
 }
 
-static bool give(struct as_etcd_given *given,
+static bool give(struct as_etcd_raw_settings *given,
                  const char *name,
                  const char *text,
                  struct error *out_error)
@@ -45,7 +45,7 @@ int offline_load(const struct settings_source *source,
                  struct settings *out_settings,
                  struct error *out_error)
 {
-    static struct as_etcd_given given;
+    static struct as_etcd_raw_settings given;
     struct settings_source changed = *source;
     if (data_dir != NULL) {
         if (source->data != NULL || source->http != NULL || data_dir[0] == '\0') {

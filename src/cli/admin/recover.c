@@ -12,12 +12,12 @@
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "cli/output.h"
-#include "config/program.h"
 #include "config/settings.h"
+#include "config/shell_command.h"
 #include "kv/records/record.h"
 #include "node/directory.h"
+#include "node/offline_replay.h"
 #include "node/state_file.h"
-#include "node/survivor.h"
 #include "snapshot/file.h"
 
 #include <errno.h>
@@ -36,7 +36,7 @@ struct recovery {
     bool is_json;
     struct output output;
     int write_error; // errno of the staging file
-    struct survivor survivor;
+    struct offline_replay survivor;
 };
 
 /* ---- a `struct files` that writes to the staging file ------------------------------ */
@@ -129,11 +129,11 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
         return error_set(out_error, "%s failed verification after it was written: %s",
                          output->path, report.error);
     }
-    const struct survivor *survivor = &recovery->survivor;
-    const struct log_figures figures = {.head = report.head,
-                                        .accepted = survivor->accepted,
-                                        .decided = survivor->decided,
-                                        .is_partial = survivor->damage.text[0] != '\0'};
+    const struct offline_replay *survivor = &recovery->survivor;
+    const struct log_position figures = {.head = report.head,
+                                         .accepted = survivor->accepted,
+                                         .decided = survivor->decided,
+                                         .is_partial = survivor->damage.text[0] != '\0'};
     int error = recover_write_label(output->staging, &figures);
     if (error != 0) {
         return error_set(out_error, "%s cannot be written: %s", output->path,
@@ -148,7 +148,7 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
 static void add_argument(struct error *out, const char *argument)
 {
     error_add(out, " ");
-    program_add_word(out, argument, TEXT_ALPHANUMERIC "_-+./:=@,");
+    shell_command_add_word(out, argument, TEXT_ALPHANUMERIC "_-+./:=@,");
 }
 
 static void add_option(struct error *out, const char *name, const char *value)
@@ -164,7 +164,7 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
     const struct settings *settings = &recovery->settings;
     struct error command = {0};
     if (recovery->data_dir != NULL) {
-        program_add_command(&command);
+        shell_command_add_command(&command);
     }
     error_add(&command, "%s snapshot restore",
               recovery->data_dir != NULL ? "" : "consens");
@@ -189,7 +189,7 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
 static struct error describe_loss(const struct recovery *recovery)
 {
     const struct settings *settings = &recovery->settings;
-    const struct survivor *survivor = &recovery->survivor;
+    const struct offline_replay *survivor = &recovery->survivor;
     struct error loss = {0};
     error_add(&loss, "Writes after revision %llu are lost, if there were any",
               (unsigned long long)survivor->head.revision);
@@ -239,7 +239,7 @@ static const char CHOICE[] =
 
 static void put_survivor(struct json *json, const struct recovery *recovery)
 {
-    const struct survivor *survivor = &recovery->survivor;
+    const struct offline_replay *survivor = &recovery->survivor;
     const struct settings *settings = &recovery->settings;
     struct error ballot = {0};
     format_ballot(survivor->accepted, &ballot);
@@ -272,7 +272,7 @@ static bool print_json(const struct recovery *recovery)
 
 static bool print_text(const struct recovery *recovery)
 {
-    const struct survivor *survivor = &recovery->survivor;
+    const struct offline_replay *survivor = &recovery->survivor;
     const struct settings *settings = &recovery->settings;
     FILE *stream = output_messages(&recovery->output);
     struct error ballot = {0};
@@ -391,7 +391,7 @@ open_output(struct recovery *recovery, const char *path, struct error *out_error
 
 static int check_damage(const struct recovery *recovery, struct error *out_error)
 {
-    const struct survivor *survivor = &recovery->survivor;
+    const struct offline_replay *survivor = &recovery->survivor;
     bool has_slots = survivor->head.slot > 0;
     if (survivor->damage.text[0] == '\0' || (recovery->is_partial && has_slots)) {
         return CLI_OK;
@@ -414,8 +414,8 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
 {
     int code = open_output(recovery, path, out_error);
     if (code == CLI_OK) {
-        code = survivor_read(recovery->settings.data_directory, &recovery->survivor,
-                             out_error);
+        code = offline_replay_read(recovery->settings.data_directory, &recovery->survivor,
+                                   out_error);
     }
     if (code == CLI_OK) {
         code = check_damage(recovery, out_error);

@@ -10,10 +10,10 @@
 
 /* Ballots and slots of different clusters are unrelated. */
 static bool
-check_clusters(const struct log_figures *all, size_t count, struct error *out_error)
+check_clusters(const struct log_position *all, size_t count, struct error *out_error)
 {
-    const struct log_figures *known = NULL;
-    for (const struct log_figures *one = all; one < all + count; one++) {
+    const struct log_position *known = NULL;
+    for (const struct log_position *one = all; one < all + count; one++) {
         if (one->cluster.text[0] == '\0') {
             continue;
         }
@@ -30,8 +30,8 @@ check_clusters(const struct log_figures *all, size_t count, struct error *out_er
 }
 
 /* Such a log adds nothing, and its length is not that of its ballot's log. */
-static bool is_cut_before_a_decision(const struct log_figures *log,
-                                     const struct log_figures *all,
+static bool is_cut_before_a_decision(const struct log_position *log,
+                                     const struct log_position *all,
                                      size_t count)
 {
     for (size_t i = 0; i < count && log->is_partial; i++) {
@@ -43,11 +43,11 @@ static bool is_cut_before_a_decision(const struct log_figures *log,
 }
 
 /* The best log by ballot, then by length (P2), of those that have decided this slot. NULL: none. */
-static const struct log_figures *
-find_best(const struct log_figures *all, size_t count, cs_slot slot)
+static const struct log_position *
+find_best(const struct log_position *all, size_t count, cs_slot slot)
 {
-    const struct log_figures *best = NULL;
-    for (const struct log_figures *one = all; one < all + count; one++) {
+    const struct log_position *best = NULL;
+    for (const struct log_position *one = all; one < all + count; one++) {
         if (!one->has_ballot || one->decided < slot ||
             is_cut_before_a_decision(one, all, count)) {
             continue;
@@ -61,7 +61,8 @@ find_best(const struct log_figures *all, size_t count, cs_slot slot)
     return best;
 }
 
-static bool is_same_backup(const struct log_figures *one, const struct log_figures *other)
+static bool is_same_backup(const struct log_position *one,
+                           const struct log_position *other)
 {
     return one->is_backup && other->is_backup && one->length == other->length &&
            field_same_chain(one->head.chain, other->head.chain) &&
@@ -72,8 +73,8 @@ static bool is_same_backup(const struct log_figures *one, const struct log_figur
  * Adds a sentence on why `other` is not newer, or fails if that is unknown. Length and log time
  * alone prove nothing: a deposed leader's log may be the longest and lack acknowledged writes.
  */
-static bool explain(const struct log_figures *best,
-                    const struct log_figures *other,
+static bool explain(const struct log_position *best,
+                    const struct log_position *other,
                     struct error *why)
 {
     int order = paxos_ballot_compare(best->accepted, other->accepted);
@@ -109,21 +110,21 @@ static bool explain(const struct log_figures *best,
     return true;
 }
 
-const struct log_figures *
-recover_choose(const struct log_figures *all, size_t count, struct error *out_why)
+const struct log_position *
+recover_choose(const struct log_position *all, size_t count, struct error *out_why)
 {
     out_why->text[0] = '\0';
     if (!check_clusters(all, count, out_why)) {
         return NULL;
     }
     // A node can fetch decided slots of a later ballot than the one it has accepted (A8).
-    const struct log_figures *best = all;
-    for (const struct log_figures *next = find_best(all, count, 0); next != NULL;) {
+    const struct log_position *best = all;
+    for (const struct log_position *next = find_best(all, count, 0); next != NULL;) {
         best = next;
         next = best->length < UINT64_MAX ? find_best(all, count, best->length + 1) : NULL;
     }
     bool has_clusters = true;
-    for (const struct log_figures *one = all; one < all + count; one++) {
+    for (const struct log_position *one = all; one < all + count; one++) {
         if (one != best && !explain(best, one, out_why)) {
             return NULL;
         }
@@ -142,7 +143,7 @@ recover_choose(const struct log_figures *all, size_t count, struct error *out_wh
     return best;
 }
 
-static bool print_json(const struct log_figures *best, const char *why)
+static bool print_json(const struct log_position *best, const char *why)
 {
     struct cs_buffer line = {0};
     struct json json = json_over(&line);
@@ -153,7 +154,7 @@ static bool print_json(const struct log_figures *best, const char *why)
     return json_print_line(&json);
 }
 
-static bool print_text(const struct log_figures *best, const char *why)
+static bool print_text(const struct log_position *best, const char *why)
 {
     (void)printf("newest: %s\n", best->path);
     if (!best->is_backup) {
@@ -168,14 +169,14 @@ int recover_print_newest(const struct cli_arguments *files,
                          struct error *out_error)
 {
     size_t count = (size_t)files->count;
-    struct log_figures *all = alloc_zeroed(count, sizeof *all);
+    struct log_position *all = alloc_zeroed(count, sizeof *all);
     int code = CLI_OK;
     for (size_t i = 0; i < count && code == CLI_OK; i++) {
-        code = recover_read_figures(files->values[i], &all[i], out_error);
+        code = recover_read_position(files->values[i], &all[i], out_error);
     }
     if (code == CLI_OK) {
         struct error why;
-        const struct log_figures *best = recover_choose(all, count, &why);
+        const struct log_position *best = recover_choose(all, count, &why);
         if (best == NULL) {
             *out_error = why;
             code = CLI_CONFLICT;

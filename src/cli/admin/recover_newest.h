@@ -6,12 +6,12 @@
 #ifndef CONSENS_CLI_ADMIN_RECOVER_NEWEST_H
 #define CONSENS_CLI_ADMIN_RECOVER_NEWEST_H
 
-#include "cli/admin/recover_figures.h"
+#include "cli/admin/recover_position.h"
 #include "cli/options.h"
 
 /* Returns the newest of one or more, or NULL if their figures do not decide. Says why. */
-const struct log_figures *
-recover_choose(const struct log_figures *all, size_t count, struct error *out_why);
+const struct log_position *
+recover_choose(const struct log_position *all, size_t count, struct error *out_why);
 
 /* Compares one or more reports or backups, and prints the result. Returns an exit code. */
 int recover_print_newest(const struct cli_arguments *files,

@@ -6,9 +6,9 @@
 #include "base/state_record.h"
 #include "base/text.h"
 #include "cli/admin/offline.h"
+#include "cli/admin/snapshot_etcd_info.h"
 #include "cli/admin/snapshot_save.h"
 #include "cli/admin/snapshot_series.h"
-#include "cli/admin/snapshot_survey.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
@@ -158,11 +158,11 @@ static int verify_file(const char *path, bool is_json)
     struct snapshot_file file;
     struct snapshot_report report;
     snapshot_file_init(&file, path);
-    struct meter meter = meter_of_stderr();
+    struct progress_bar meter = progress_bar_of_stderr();
     snapshot_file_show(&file, &meter, "verifying");
     enum wal_status status = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report);
     snapshot_file_show(&file, NULL, NULL);
-    meter_clear(&meter);
+    progress_bar_clear(&meter);
     struct summary summary = {.report = &report,
                               .healed = report.repaired_count + report.bad_spares};
     bool is_snapshot = status == WAL_OK || report.lost_count > 0;
@@ -188,7 +188,7 @@ static int verify_etcd_file(const struct given *given, const char *path)
     struct settings settings = {0};
     struct error error = {0};
     struct backup backup = {0};
-    struct meter meter = meter_of_stderr();
+    struct progress_bar meter = progress_bar_of_stderr();
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .accepts_database = given->accepts_database,
@@ -198,10 +198,11 @@ static int verify_etcd_file(const struct given *given, const char *path)
     if (code == 0) {
         code = backup_read(&source, &backup, &error);
     }
-    meter_clear(&meter);
+    progress_bar_clear(&meter);
     int output = CLI_OK;
     if (backup.survey != NULL) {
-        (given->remote.is_json ? survey_print_json : survey_print_text)(backup.survey);
+        (given->remote.is_json ? etcd_info_print_json
+                               : etcd_info_print_text)(backup.survey);
         output = console_flush(CLI_OK);
     }
     if (code != 0) {
@@ -259,7 +260,7 @@ static int restore_file(const struct given *given, const char *path)
     struct error error = {0};
     struct backup backup = {0};
     struct restored seed = {0};
-    struct meter meter = meter_of_stderr();
+    struct progress_bar meter = progress_bar_of_stderr();
     struct restore_order order = {.word = given->word, .meter = &meter};
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
@@ -276,14 +277,14 @@ static int restore_file(const struct given *given, const char *path)
     if (code == 0) {
         code = restore_directory(&settings, &backup, &order, &seed, &error);
     }
-    meter_clear(&meter);
+    progress_bar_clear(&meter);
     if (code == 0) {
         print_restored(&settings, &seed);
     }
     if (backup.survey != NULL && code == 0) {
-        survey_print_omissions(backup.survey, stdout);
+        etcd_info_print_omissions(backup.survey, stdout);
     } else if (backup.survey != NULL) {
-        survey_print_misfits(backup.survey, stderr);
+        etcd_info_print_misfits(backup.survey, stderr);
     }
     if (code != 0) {
         log_message("consens snapshot: %s%s", error.text,

@@ -2,7 +2,7 @@
  * snapshot_convert.c - `consens snapshot convert`: writes a backup as a snapshot of etcd.
  */
 #include "base/log.h"
-#include "base/meter.h"
+#include "base/progress_bar.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/output.h"
@@ -20,7 +20,7 @@
 struct conversion {
     struct etcd_output etcd; // must come first
     struct output output;
-    struct meter meter;
+    struct progress_bar meter;
     bool has_write_error;
 };
 
@@ -42,8 +42,8 @@ write_bytes(struct etcd_output *etcd, struct cs_view bytes, struct error *error)
         (output->bytes == 0 &&
          !output_begin(output, etcd->bytes + sizeof etcd->hash, error)) ||
         !output_write(output, bytes.data, bytes.bytes, error);
-    meter_show(&conversion->meter, "writing", output->bytes,
-               etcd->bytes + sizeof etcd->hash);
+    progress_bar_show(&conversion->meter, "writing", output->bytes,
+                      etcd->bytes + sizeof etcd->hash);
     return !conversion->has_write_error;
 }
 
@@ -77,7 +77,7 @@ static int report(const struct conversion *conversion)
 static int write_file(struct snapshot_reader *reader, const char *target)
 {
     struct conversion conversion = {.etcd.write = write_bytes,
-                                    .meter = meter_of_stderr()};
+                                    .meter = progress_bar_of_stderr()};
     struct etcd_output *etcd = &conversion.etcd;
     struct error error = {0};
     int code = CLI_IO_ERROR;
@@ -91,7 +91,7 @@ static int write_file(struct snapshot_reader *reader, const char *target)
             code = CLI_OK;
         }
     }
-    meter_clear(&conversion.meter);
+    progress_bar_clear(&conversion.meter);
     if (code == CLI_OK) {
         code = report(&conversion);
     } else {

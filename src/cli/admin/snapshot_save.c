@@ -379,11 +379,11 @@ static int verify(const struct save *save)
                     "snapshot verify\"");
         return CLI_OK;
     }
-    struct meter meter = meter_of_stderr();
+    struct progress_bar meter = progress_bar_of_stderr();
     snapshot_file_init(&file, save->output.staged);
     snapshot_file_show(&file, &meter, "verifying");
     bool is_valid = snapshot_file_verify(&file, SNAPSHOT_ANY_TYPE, &report) == WAL_OK;
-    meter_clear(&meter);
+    progress_bar_clear(&meter);
     return is_valid ? CLI_OK : fail_damaged(save);
 }
 

@@ -10,7 +10,7 @@
 #include "cli/remote/etcd_url.h"
 #include "client/request.h"
 #include "wire/in_json.h"
-#include "wire/inquiry.h"
+#include "wire/top_json.h"
 
 #include <poll.h>
 #include <unistd.h>

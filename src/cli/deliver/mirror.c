@@ -45,7 +45,7 @@ static void forget_listing(struct mirror *mirror)
 {
     consens_future_destroy(&mirror->future);
     consens_request_destroy(&mirror->list);
-    copy_fini(&mirror->next);
+    key_set_fini(&mirror->next);
 }
 
 static void fail(struct mirror *mirror, int code, const char *reason)
@@ -114,9 +114,9 @@ static void replace_copy(struct mirror *mirror)
     if (mirror->next.count == 0 && (!mirror->has_copy || mirror->copy.count > 0)) {
         report_line(mirror->remote->command, "no key begins with \"%s\"", mirror->prefix);
     }
-    copy_fini(&mirror->copy);
+    key_set_fini(&mirror->copy);
     mirror->copy = mirror->next;
-    mirror->next = (struct copy){0};
+    mirror->next = (struct key_set){0};
     mirror->has_copy = true;
 }
 
@@ -186,11 +186,11 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
     mirror->is_mixed = mirror->is_mixed || page->revision != mirror->next.revision;
     for (uint32_t i = 0; i < page->item_count; i++) {
         const struct consens_item *item = page->items[i];
-        const struct copy_pair pair = {
+        const struct key_set_pair pair = {
             .name = view_of((const char *)item->key + skip, item->key_bytes - skip),
             .value = view_of(item->value, item->value_bytes),
             .created_revision = item->created_revision};
-        copy_append(&mirror->next, &pair);
+        key_set_append(&mirror->next, &pair);
     }
 }
 
@@ -391,7 +391,7 @@ void mirror_close(struct mirror *mirror)
     forget_listing(mirror);
     consens_future_destroy(&mirror->watch);
     consens_client_destroy(&mirror->client);
-    copy_fini(&mirror->copy);
+    key_set_fini(&mirror->copy);
     free(mirror->prefix);
     mirror->prefix = NULL;
 }

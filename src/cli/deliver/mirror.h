@@ -13,7 +13,7 @@
 #ifndef CONSENS_CLI_DELIVER_MIRROR_H
 #define CONSENS_CLI_DELIVER_MIRROR_H
 
-#include "cli/deliver/copy.h"
+#include "cli/deliver/key_set.h"
 #include "cli/deliver/report.h"
 #include "cli/remote/remote.h"
 
@@ -23,7 +23,7 @@ enum { MIRROR_KEYS_MAX = 100 * 1000, MIRROR_BYTES_MAX = 256 * 1024 * 1024 };
 
 struct mirror {
     char *prefix;
-    struct copy copy;
+    struct key_set copy;
     bool has_copy;
     bool is_changed; // by the last listing
     int code; // not CLI_OK: there is no copy after --wait, and the error was printed
@@ -37,7 +37,7 @@ struct mirror {
     consens_client_t *client;
     consens_request_t *list;
     consens_future_t *future; // NULL: idle
-    struct copy next;
+    struct key_set next;
     uint64_t began_ms;
     bool is_mixed; // the pages of `next` are of several revisions
     enum { MIRROR_PAGE, MIRROR_CHECK, MIRROR_PAST } awaited; // by `future`

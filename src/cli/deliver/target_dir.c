@@ -3,7 +3,7 @@
 #include "cli/deliver/target_dir.h"
 
 #include "cli/deliver/permissions.h"
-#include "cli/deliver/store.h"
+#include "cli/deliver/version_store.h"
 #include "fs/files.h"
 
 #include <errno.h>
@@ -93,7 +93,7 @@ static int open_parent(const struct target_dir *dir)
         if (path[i] != '/' || access(path, F_OK) == 0) {
             continue;
         }
-        errno = version_make_directory(AT_FDCWD, path, ANYONE);
+        errno = disk_tree_make_directory(AT_FDCWD, path, ANYONE);
         if (errno != 0 && errno != EEXIST) {
             return -1;
         }
@@ -124,11 +124,12 @@ find_current(struct target_dir *dir, uint64_t *out_number, struct error *out_err
         if (errno != EINVAL) {
             return errno == ENOENT || fail(dir, errno, out_error);
         }
-        if (store_list_names(dir->parent, dir->name, count_name, &count) && count == 0) {
+        if (version_store_list_names(dir->parent, dir->name, count_name, &count) &&
+            count == 0) {
             return true;
         }
     } else if (strncmp(link, dir->store_name, bytes) == 0 && link[bytes] == '/') {
-        *out_number = store_number_of(link + bytes + 1, "");
+        *out_number = version_store_number_of(link + bytes + 1, "");
     }
     return *out_number != 0 ||
            refuse(dir,
@@ -170,7 +171,7 @@ static bool open_store(struct target_dir *dir, struct error *out_error)
     if (!find_current(dir, &current, out_error)) {
         return false;
     }
-    int error = version_make_directory(dir->parent, dir->store_name, ANYONE);
+    int error = disk_tree_make_directory(dir->parent, dir->store_name, ANYONE);
     if (error != 0 && error != EEXIST) {
         return fail(dir, error, out_error);
     }
@@ -183,7 +184,7 @@ static bool open_store(struct target_dir *dir, struct error *out_error)
                   dir->store_name);
         return false;
     }
-    dir->store = version_open(dir->parent, dir->store_name);
+    dir->store = disk_tree_open(dir->parent, dir->store_name);
     if (dir->store >= 0 && error == 0 &&
         faccessat(dir->parent, dir->name, F_OK, 0) == 0) {
         permissions_admit_all(dir->store); // the permissions of DIR decide
@@ -220,8 +221,8 @@ bool target_dir_claim(struct target_dir *dir, struct error *out_error)
 
 static void discard_unfinished(const struct target_dir *dir)
 {
-    version_discard_stage(dir->store);
-    version_discard(dir->store, "check");
+    disk_tree_discard_stage(dir->store);
+    disk_tree_discard(dir->store, "check");
     (void)unlinkat(dir->store, "link", 0);
 }
 
@@ -229,22 +230,24 @@ static void discard_unfinished(const struct target_dir *dir)
 static int write_version(const struct target_dir *dir,
                          uint64_t number,
                          const struct tree *tree,
-                         const struct version_base *base)
+                         const struct disk_tree_base *base)
 {
-    char link[NAME_MAX + 1 + sizeof(struct store_name)];
-    struct store_name name = store_name_of(number, "");
+    char link[NAME_MAX + 1 + sizeof(struct version_store_name)];
+    struct version_store_name name = version_store_name_of(number, "");
     (void)snprintf(link, sizeof link, "%s/%s", dir->store_name, name.text);
-    int error = version_stage(dir->store, tree, dir->file_mode, base);
+    int error = disk_tree_stage(dir->store, tree, dir->file_mode, base);
     if (error == 0) {
-        error = store_write_note(dir, store_name_of(number, STORE_MANIFEST).text,
-                                 view_of_buffer(&tree->manifest));
+        error = version_store_write_note(
+            dir, version_store_name_of(number, VERSION_STORE_MANIFEST).text,
+            view_of_buffer(&tree->manifest));
     }
-    int root = version_open(dir->store, VERSION_STAGED);
-    error = error == 0 ? store_write_origin(dir, number, root, base->is_model) : error;
+    int root = disk_tree_open(dir->store, DISK_TREE_STAGED);
+    error = error == 0 ? version_store_write_origin(dir, number, root, base->is_model)
+                       : error;
     (void)close(root);
     if (error == 0 &&
         (symlinkat(link, dir->store, "link") != 0 ||
-         renameat(dir->store, VERSION_STAGED, dir->store, name.text) != 0)) {
+         renameat(dir->store, DISK_TREE_STAGED, dir->store, name.text) != 0)) {
         error = errno;
     }
     return error;
@@ -252,7 +255,7 @@ static int write_version(const struct target_dir *dir,
 
 /* EAGAIN: the switch would undo a change of permissions that was made meanwhile. */
 static int prepare_switch(const struct target_dir *dir,
-                          const struct store_present *present)
+                          const struct version_store_present *present)
 {
     uint64_t permissions = 0;
     if (fsync(dir->store) != 0) {
@@ -263,8 +266,9 @@ static int prepare_switch(const struct target_dir *dir,
         return EAGAIN;
     }
     if (present->number != 0) {
-        (void)utimensat(dir->store, store_name_of(present->number, STORE_MANIFEST).text,
-                        NULL, 0);
+        (void)utimensat(
+            dir->store,
+            version_store_name_of(present->number, VERSION_STORE_MANIFEST).text, NULL, 0);
     } else if (unlinkat(dir->parent, dir->name, AT_REMOVEDIR) != 0 && errno != ENOENT) {
         return errno; // DIR is no longer empty, or is a mount point
     }
@@ -274,13 +278,13 @@ static int prepare_switch(const struct target_dir *dir,
 /* Replaces the present version by the one after the highest. */
 static int publish(struct target_dir *dir,
                    const struct tree *tree,
-                   const struct store_present *present)
+                   const struct version_store_present *present)
 {
     uint64_t next = present->highest + 1;
     bool is_needed = false;
     int error = write_version(dir, next, tree, &present->base);
     if (error == 0 && present->is_changed && dir->has_reload) {
-        error = store_write_note(dir, "reload", view_of_text(""));
+        error = version_store_write_note(dir, "reload", view_of_text(""));
     }
     error = error == 0 ? prepare_switch(dir, present) : error;
     if (error == 0) {
@@ -291,20 +295,21 @@ static int publish(struct target_dir *dir,
     }
     discard_unfinished(dir);
     if (!is_needed) {
-        store_remove_version(dir, next);
+        version_store_remove_version(dir, next);
     }
     return error;
 }
 
-static void
-report_repair(const struct target_dir *dir, uint64_t number, struct version_survey survey)
+static void report_repair(const struct target_dir *dir,
+                          uint64_t number,
+                          struct disk_tree_survey survey)
 {
     if (survey.has_foreign) {
         report_line("sync",
                     "%s%s was changed locally, and is restored; the changed and "
                     "added files stay in %s%s/%s",
                     dir->parent_path, dir->name, dir->parent_path, dir->store_name,
-                    store_name_of(number, "").text);
+                    version_store_name_of(number, "").text);
     } else if (!survey.is_intact || survey.has_other_mode) {
         report_line("sync", "%s%s had missing files or other modes, and is written anew",
                     dir->parent_path, dir->name);
@@ -320,7 +325,7 @@ static void warn_of_excluded(const struct target_dir *dir)
         fstat(dir->parent, &parent) != 0) {
         return;
     }
-    mode_t wanted = version_directory_mode(dir->file_mode);
+    mode_t wanted = disk_tree_directory_mode(dir->file_mode);
     mode_t missing = wanted & ~own.st_mode & (S_IXGRP | S_IXOTH);
     if (missing != 0) {
         report_line("sync",
@@ -352,8 +357,8 @@ static int make_equal(struct target_dir *dir,
                       uint64_t *number,
                       bool *out_is_changed)
 {
-    struct store_present present;
-    int error = store_open_present(dir, *number, tree, &present);
+    struct version_store_present present;
+    int error = version_store_open_present(dir, *number, tree, &present);
     bool is_outdated = present.survey.has_other_mode || present.has_other_permissions;
     if (present.survey.is_intact && !is_outdated) {
         present.base.manifest = view_of_buffer(&present.manifest);
@@ -369,14 +374,15 @@ static int make_equal(struct target_dir *dir,
     if (error == 0 && is_outdated && present.base.is_model) {
         warn_of_excluded(dir);
     }
-    store_close_present(&present);
+    version_store_close_present(&present);
     return error;
 }
 
 /* True: the disk was full, and the old versions are now removed. */
 static bool make_room(struct target_dir *dir, uint64_t current, int error)
 {
-    return (error == ENOSPC || error == EDQUOT) && store_prune(dir, current, 0) == 0;
+    return (error == ENOSPC || error == EDQUOT) &&
+           version_store_prune(dir, current, 0) == 0;
 }
 
 bool target_dir_update(struct target_dir *dir,
@@ -393,7 +399,7 @@ bool target_dir_update(struct target_dir *dir,
     if (error == EAGAIN || make_room(dir, number, error)) {
         error = make_equal(dir, tree, &number, out_is_changed);
     }
-    error = error == 0 ? store_prune(dir, number, TARGET_DIR_KEEP_S) : error;
+    error = error == 0 ? version_store_prune(dir, number, TARGET_DIR_KEEP_S) : error;
     return error == 0 || fail(dir, error, out_error);
 }
 
@@ -404,21 +410,21 @@ static int write_check(const struct target_dir *dir,
                        char out_path[PATH_MAX])
 {
     char path[PATH_MAX + NAME_MAX + sizeof "/check"];
-    struct store_present present;
+    struct version_store_present present;
     (void)snprintf(path, sizeof path, "%s%s/check", dir->parent_path, dir->store_name);
     discard_unfinished(dir);
     out_path[0] = '\0';
-    int error = store_open_present(dir, current, tree, &present);
+    int error = version_store_open_present(dir, current, tree, &present);
     if (error == 0 && present.is_changed) {
-        error = version_stage(dir->store, tree, dir->file_mode, &present.base);
+        error = disk_tree_stage(dir->store, tree, dir->file_mode, &present.base);
         if (error == 0 &&
-            (renameat(dir->store, VERSION_STAGED, dir->store, "check") != 0 ||
+            (renameat(dir->store, DISK_TREE_STAGED, dir->store, "check") != 0 ||
              realpath(path, out_path) == NULL)) {
             error = errno;
         }
-        version_discard_stage(dir->store);
+        disk_tree_discard_stage(dir->store);
     }
-    store_close_present(&present);
+    version_store_close_present(&present);
     return error;
 }
 
@@ -431,8 +437,8 @@ bool target_dir_begin_check(struct target_dir *dir,
     if (!target_dir_claim(dir, out_error) || !find_current(dir, &number, out_error)) {
         return false;
     }
-    (void)store_prune(dir, number,
-                      TARGET_DIR_KEEP_S); // no update does it while checks fail
+    (void)version_store_prune(dir, number,
+                              TARGET_DIR_KEEP_S); // no update does it while checks fail
     int error = write_check(dir, number, tree, out_path);
     if (make_room(dir, number, error)) {
         error = write_check(dir, number, tree, out_path);

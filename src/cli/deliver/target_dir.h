@@ -3,7 +3,7 @@
  *
  *   NAME -> .NAME.consens/v7
  *   .NAME.consens/lock           locked by the running command
- *                 v6, v7         versions (version.h), which never change
+ *                 v6, v7         versions (disk_tree.h), which never change
  *                 v7.manifest    the files that were written there (tree.h); when the version is
  *                                replaced, its modification time is set
  *                 v7.origin      8 bytes: the digest of the permissions that v7 had at first;

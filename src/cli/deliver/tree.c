@@ -51,7 +51,7 @@ static bool is_folder_key(struct cs_view name)
 }
 
 /* NULL: the key has a path inside the tree. */
-static const char *find_fault(const struct copy_pair *pair)
+static const char *find_fault(const struct key_set_pair *pair)
 {
     struct cs_view rest = pair->name;
     struct cs_view part;
@@ -105,14 +105,15 @@ static void add_directories(struct cs_buffer *nodes,
     }
 }
 
-void tree_init(struct tree *tree, const struct copy *copy, struct skipped *skipped)
+void tree_init(struct tree *tree, const struct key_set *copy, struct skipped *skipped)
 {
     struct cs_buffer nodes = {0};
     struct cs_buffer manifest = {0};
     struct cs_view previous = {0};
-    struct copy_pair pair;
+    struct key_set_pair pair;
     skipped_begin(skipped);
-    for (struct cs_view rest = view_of_buffer(&copy->pairs); copy_take(&rest, &pair);) {
+    for (struct cs_view rest = view_of_buffer(&copy->pairs);
+         key_set_take(&rest, &pair);) {
         if (find_fault(&pair) == NULL) {
             add_directories(&nodes, &manifest, pair.name, previous);
             previous = pair.name;
@@ -120,7 +121,8 @@ void tree_init(struct tree *tree, const struct copy *copy, struct skipped *skipp
     }
     sort_manifest(&manifest);
     size_t directories_bytes = manifest.bytes;
-    for (struct cs_view rest = view_of_buffer(&copy->pairs); copy_take(&rest, &pair);) {
+    for (struct cs_view rest = view_of_buffer(&copy->pairs);
+         key_set_take(&rest, &pair);) {
         const char *fault = find_fault(&pair);
         if (fault == NULL && tree_manifest_has(view_of(manifest.data, directories_bytes),
                                                tree_digest_directory(pair.name))) {

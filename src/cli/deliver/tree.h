@@ -9,7 +9,7 @@
 #ifndef CONSENS_CLI_DELIVER_TREE_H
 #define CONSENS_CLI_DELIVER_TREE_H
 
-#include "cli/deliver/copy.h"
+#include "cli/deliver/key_set.h"
 #include "cli/deliver/report.h"
 
 enum {
@@ -36,7 +36,7 @@ struct tree {
     struct cs_buffer manifest;
 };
 
-void tree_init(struct tree *tree, const struct copy *copy, struct skipped *skipped);
+void tree_init(struct tree *tree, const struct key_set *copy, struct skipped *skipped);
 void tree_fini(struct tree *tree);
 
 struct tree_digest tree_digest_file(struct cs_view path, struct cs_view content);

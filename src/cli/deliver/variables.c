@@ -20,7 +20,7 @@ static const char *const PROTECTED[] = {
 // clang-format on
 
 struct variable {
-    struct copy_pair pair;
+    struct key_set_pair pair;
     char *name;
     const char *fault; // NULL: it is passed on
 };
@@ -87,8 +87,8 @@ static const char *find_fault(const struct variable *variable,
 
 static int compare_ages(const void *left, const void *right)
 {
-    const struct copy_pair *one = &((const struct variable *)left)->pair;
-    const struct copy_pair *other = &((const struct variable *)right)->pair;
+    const struct key_set_pair *one = &((const struct variable *)left)->pair;
+    const struct key_set_pair *other = &((const struct variable *)right)->pair;
     if (one->created_revision != other->created_revision) {
         return one->created_revision < other->created_revision ? -1 : 1;
     }
@@ -130,21 +130,22 @@ static void mark_excess(struct variable *all, size_t count, size_t space_bytes)
 }
 
 /* Consul creates such keys for its folders. */
-static bool is_folder(const struct copy_pair *pair)
+static bool is_folder(const struct key_set_pair *pair)
 {
     return pair->value.bytes == 0 &&
            (pair->name.bytes == 0 || pair->name.data[pair->name.bytes - 1] == '/');
 }
 
-void variables_build(const struct copy *copy,
+void variables_build(const struct key_set *copy,
                      const struct variable_rules *rules,
                      struct skipped *skipped,
                      struct cs_buffer *out)
 {
     struct variable *all = alloc_zeroed(copy->count + 1, sizeof *all);
     size_t count = 0;
-    struct copy_pair pair;
-    for (struct cs_view rest = view_of_buffer(&copy->pairs); copy_take(&rest, &pair);) {
+    struct key_set_pair pair;
+    for (struct cs_view rest = view_of_buffer(&copy->pairs);
+         key_set_take(&rest, &pair);) {
         if (!is_folder(&pair)) {
             struct variable *variable = &all[count++];
             variable->pair = pair;

@@ -7,7 +7,7 @@
 #ifndef CONSENS_CLI_DELIVER_VARIABLES_H
 #define CONSENS_CLI_DELIVER_VARIABLES_H
 
-#include "cli/deliver/copy.h"
+#include "cli/deliver/key_set.h"
 #include "cli/deliver/report.h"
 
 enum { VARIABLE_BYTES_MAX = 128 * 1024 }; // Linux's limit for "NAME=value" and its NUL
@@ -20,7 +20,7 @@ struct variable_rules {
 };
 
 /* Replaces `out` by the strings "NAME=value", each with its NUL, in the order of their names. */
-void variables_build(const struct copy *copy,
+void variables_build(const struct key_set *copy,
                      const struct variable_rules *rules,
                      struct skipped *skipped,
                      struct cs_buffer *out);

@@ -65,16 +65,16 @@ static void raise_default(int number)
     (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
 }
 
-static void send_request(const struct job *job, const struct guard_request *request)
+static void send_request(const struct job *job, const struct subreaper_request *request)
 {
     if (job_is_running(job)) {
         (void)send(job->socket, request, sizeof *request, MSG_NOSIGNAL | MSG_DONTWAIT);
     }
 }
 
-static void send_signal(const struct job *job, enum guard_action action, int number)
+static void send_signal(const struct job *job, enum subreaper_action action, int number)
 {
-    send_request(job, &(struct guard_request){.action = action, .signal = number});
+    send_request(job, &(struct subreaper_request){.action = action, .signal = number});
 }
 
 /* The terminal signals our whole process group, so the command misses them only if it has created
@@ -83,16 +83,16 @@ static void forward_signal(struct job *job, int number, bool is_from_terminal)
 {
     if (number == SIGTSTP) {
         // An orphaned group ignores SIGTSTP.
-        send_signal(job, GUARD_SIGNAL_GROUP, SIGSTOP);
+        send_signal(job, SUBREAPER_SIGNAL_GROUP, SIGSTOP);
         raise_default(SIGTSTP);
-        send_signal(job, GUARD_SIGNAL_GROUP, SIGCONT);
+        send_signal(job, SUBREAPER_SIGNAL_GROUP, SIGCONT);
     } else if (!is_from_terminal) {
-        send_signal(job, GUARD_SIGNAL, number);
+        send_signal(job, SUBREAPER_SIGNAL, number);
     } else if (number == SIGHUP && getsid(0) == getpid()) {
-        send_signal(job, GUARD_SIGNAL, SIGHUP);
-        send_signal(job, GUARD_SIGNAL, SIGCONT);
+        send_signal(job, SUBREAPER_SIGNAL, SIGHUP);
+        send_signal(job, SUBREAPER_SIGNAL, SIGCONT);
     } else {
-        send_signal(job, GUARD_SIGNAL_GROUP, number);
+        send_signal(job, SUBREAPER_SIGNAL_GROUP, number);
     }
     if (number != SIGTSTP && number != SIGCONT && number != SIGWINCH) {
         job->signal = number;
@@ -133,9 +133,9 @@ void job_wake(void)
 
 void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms)
 {
-    job->deadline = (struct guard_request){.action = GUARD_DEADLINE,
-                                           .term_ms = term_ms,
-                                           .kill_ms = kill_ms};
+    job->deadline = (struct subreaper_request){.action = SUBREAPER_DEADLINE,
+                                               .term_ms = term_ms,
+                                               .kill_ms = kill_ms};
     send_request(job, &job->deadline);
 }
 
@@ -151,7 +151,7 @@ fork_guard(const struct job *job, const struct child *child, const int ends[2])
     pid_t pid = fork();
     if (pid == 0) {
         (void)close(ends[0]);
-        guard_run(child, ends[1], &job->deadline);
+        subreaper_run(child, ends[1], &job->deadline);
     }
     (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
     return pid;
@@ -199,8 +199,8 @@ void job_describe_failure(const struct job *job, struct error *out)
 void job_end(struct job *job, uint64_t grace_ms)
 {
     job->is_interrupted = true;
-    send_request(job, &(struct guard_request){.action = GUARD_END,
-                                              .kill_ms = clock_boot_ms() + grace_ms});
+    send_request(job, &(struct subreaper_request){.action = SUBREAPER_END,
+                                                  .kill_ms = clock_boot_ms() + grace_ms});
 }
 
 static void forget_guard(struct job *job)
@@ -237,7 +237,7 @@ static void reap_guard(struct job *job)
 
 static void receive_report(struct job *job)
 {
-    struct guard_report report;
+    struct subreaper_report report;
     ssize_t bytes = recv(job->socket, &report, sizeof report, MSG_DONTWAIT);
     if (bytes == 0) {
         reap_guard(job);

@@ -1,6 +1,6 @@
 /*
  * job.h - a job is the user's command, such as that of `lock`, with all its descendants. It runs
- * below a guard (guard.h), and receives the signals that it would receive if run directly.
+ * below a guard (subreaper.h), and receives the signals that it would receive if run directly.
  *
  * A command ends normally if it exits and no SIGTERM, SIGINT, SIGQUIT or SIGHUP has arrived. Its
  * daemons then keep running. In every other case the job lasts until all its processes have exited:
@@ -12,7 +12,7 @@
 #define CONSENS_CLI_JOBS_JOB_H
 
 #include "base/error.h"
-#include "cli/jobs/guard.h"
+#include "cli/jobs/subreaper.h"
 
 enum { JOB_GRACE_MS = 5000 };
 
@@ -30,7 +30,7 @@ struct job {
     int socket;  // to the guard; -1: no job runs
     pid_t guard;
     bool is_interrupted; // the command cannot end normally
-    struct guard_request deadline;
+    struct subreaper_request deadline;
 };
 
 /* Until job_close(), signals are handled only in job_wait(), and SIGPIPE is ignored. All other

@@ -238,7 +238,7 @@ static int print_backup(struct list_output *listing)
     const struct settings settings = {.limit_key_bytes = LIMIT_KEY_BYTES,
                                       .limit_value_bytes = LIMIT_VALUE_BYTES,
                                       .limit_memory_bytes = UINT64_MAX};
-    struct meter meter = meter_of_stderr();
+    struct progress_bar meter = progress_bar_of_stderr();
     const struct backup_source source = {.path = remote->backup,
                                          .settings = &settings,
                                          .meter = &meter};
@@ -256,7 +256,7 @@ static int print_backup(struct list_output *listing)
     int code = backup_check_wrapping(source.path, &error)
                    ? backup_read(&source, &backup, &error)
                    : CLI_USAGE;
-    meter_clear(&meter);
+    progress_bar_clear(&meter);
     if (code == CLI_OK) {
         kv_walk_from(backup.kv, listing->range.key, print_stored, listing);
     } else {

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/remote/sources.h"
-#include "config/program.h"
+#include "config/shell_command.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -51,7 +51,7 @@ static void print_command(const struct remote *remote,
     sources_read(&remote->target, &sources);
     (void)fputc(' ', stderr);
     print_word(program_invocation_name);
-    (void)fputs(program_is_etcd(program_invocation_name) ? " consens" : "", stderr);
+    (void)fputs(shell_command_is_etcd(program_invocation_name) ? " consens" : "", stderr);
     print_option(command, argument);
     if (prefix[0] != '-') {
         print_word(prefix);

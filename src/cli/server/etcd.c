@@ -62,7 +62,8 @@ static bool is_stderr(struct cs_view output)
 }
 
 /* The log has one destination. A file that etcd would rotate must not grow without a bound. */
-static bool redirect_log(const struct as_etcd_given *given, struct error *out_error)
+static bool redirect_log(const struct as_etcd_raw_settings *given,
+                         struct error *out_error)
 {
     struct cs_view rest = view_of_text(as_etcd_text(given, "log-outputs"));
     struct cs_view output;
@@ -133,7 +134,7 @@ static int serve(const struct settings_source *source)
 int cli_run_etcd(int argc, char **argv)
 {
     (void)argc;
-    static struct as_etcd_given given;
+    static struct as_etcd_raw_settings given;
     struct settings_environment environment = {0};
     struct settings_source source;
     struct error error = {0};

@@ -18,7 +18,7 @@ enum {
 
 static const int64_t NS_PER_MS = 1000000;
 
-bool as_etcd_copy(const struct as_etcd_given *given,
+bool as_etcd_copy(const struct as_etcd_raw_settings *given,
                   const char *name,
                   const char *text,
                   char out_text[AS_ETCD_TEXT_BYTES],
@@ -32,7 +32,7 @@ bool as_etcd_copy(const struct as_etcd_given *given,
     return true;
 }
 
-static bool copy(const struct as_etcd_given *given,
+static bool copy(const struct as_etcd_raw_settings *given,
                  const char *name,
                  char out_text[AS_ETCD_TEXT_BYTES],
                  struct error *out_error)
@@ -41,7 +41,7 @@ static bool copy(const struct as_etcd_given *given,
 }
 
 // The result has no white space and no empty items.
-static bool copy_list(const struct as_etcd_given *given,
+static bool copy_list(const struct as_etcd_raw_settings *given,
                       const char *name,
                       char *out_text,
                       size_t text_bytes,
@@ -67,7 +67,7 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most)
     return value < least ? least : value > most ? most : value;
 }
 
-static bool refuse_value(const struct as_etcd_given *given,
+static bool refuse_value(const struct as_etcd_raw_settings *given,
                          const char *name,
                          const char *expected,
                          struct error *out_error)
@@ -118,7 +118,7 @@ static bool check_native(const struct settings_source *source,
 
 /* ---- directories and files ---- */
 
-static bool take_directories(const struct as_etcd_given *given,
+static bool take_directories(const struct as_etcd_raw_settings *given,
                              struct settings *settings,
                              struct error *out_error)
 {
@@ -148,7 +148,7 @@ static bool take_directories(const struct as_etcd_given *given,
                         out_error);
 }
 
-static bool take_secret(const struct as_etcd_given *given,
+static bool take_secret(const struct as_etcd_raw_settings *given,
                         struct settings *settings,
                         struct error *out_error)
 {
@@ -172,7 +172,7 @@ static bool take_secret(const struct as_etcd_given *given,
 
 /* ---- TLS ---- */
 
-static bool take_version(const struct as_etcd_given *given,
+static bool take_version(const struct as_etcd_raw_settings *given,
                          const char *name,
                          uint32_t *out_version,
                          struct error *out_error)
@@ -195,7 +195,7 @@ static bool has_tls_listener(const struct as_etcd *etcd)
     return false;
 }
 
-static bool check_tls(const struct as_etcd_given *given,
+static bool check_tls(const struct as_etcd_raw_settings *given,
                       const struct settings *settings,
                       struct error *out_error)
 {
@@ -215,7 +215,7 @@ static bool check_tls(const struct as_etcd_given *given,
                      as_etcd_label(given, checking).text);
 }
 
-static bool take_auto_tls(const struct as_etcd_given *given,
+static bool take_auto_tls(const struct as_etcd_raw_settings *given,
                           struct settings *settings,
                           struct error *out_error)
 {
@@ -236,7 +236,7 @@ static bool take_auto_tls(const struct as_etcd_given *given,
            as_etcd_copy(given, "data-dir", key, settings->tls_key, out_error);
 }
 
-static bool take_tls(const struct as_etcd_given *given,
+static bool take_tls(const struct as_etcd_raw_settings *given,
                      struct settings *settings,
                      struct error *out_error)
 {
@@ -267,7 +267,7 @@ static bool take_tls(const struct as_etcd_given *given,
 
 /* ---- the rest ---- */
 
-static bool take_cluster(const struct as_etcd_given *given,
+static bool take_cluster(const struct as_etcd_raw_settings *given,
                          struct settings *settings,
                          struct error *out_error)
 {
@@ -298,7 +298,7 @@ static uint64_t prefer_ours(const char *name,
     return ours != preset ? ours : theirs;
 }
 
-static bool take_log_level(const struct as_etcd_given *given,
+static bool take_log_level(const struct as_etcd_raw_settings *given,
                            struct settings *settings,
                            struct error *out_error)
 {
@@ -325,7 +325,7 @@ static bool take_log_level(const struct as_etcd_given *given,
 }
 
 // The option ttl of `jwt,...` takes the place of auth-token-ttl.
-static int64_t find_login_ttl_s(const struct as_etcd_given *given)
+static int64_t find_login_ttl_s(const struct as_etcd_raw_settings *given)
 {
     const char *option = strstr(as_etcd_text(given, "auth-token"), ",ttl=");
     char text[TEXT_SHOWN_BYTES] = "";
@@ -340,7 +340,8 @@ static int64_t find_login_ttl_s(const struct as_etcd_given *given)
 }
 
 // As in etcd, a value out of range selects the default or the nearest one.
-static void take_numbers(const struct as_etcd_given *given, struct settings *settings)
+static void take_numbers(const struct as_etcd_raw_settings *given,
+                         struct settings *settings)
 {
     int64_t progress_ns = as_etcd_number(given, "watch-progress-notify-interval");
     if (progress_ns > 0) {
@@ -367,7 +368,8 @@ static void take_numbers(const struct as_etcd_given *given, struct settings *set
 }
 
 // A bad value only warns, because earlier releases started with any.
-static void take_retention(const struct as_etcd_given *given, struct settings *settings)
+static void take_retention(const struct as_etcd_raw_settings *given,
+                           struct settings *settings)
 {
     const char *mode = as_etcd_text(given, "auto-compaction-mode");
     const char *text = as_etcd_text(given, "auto-compaction-retention");
@@ -395,7 +397,7 @@ static void take_retention(const struct as_etcd_given *given, struct settings *s
 }
 
 /* One and a half election timeouts, in whole heartbeats, rounded up. */
-static int64_t find_lease_min_s(const struct as_etcd_given *given)
+static int64_t find_lease_min_s(const struct as_etcd_raw_settings *given)
 {
     int64_t beat_ms = clamp(as_etcd_number(given, "heartbeat-interval"), 0, INT32_MAX);
     int64_t timeout_ms = clamp(as_etcd_number(given, "election-timeout"), 0, INT32_MAX);
@@ -408,7 +410,7 @@ bool as_etcd_apply(const struct settings_source *source,
                    struct settings *settings,
                    struct error *out_error)
 {
-    const struct as_etcd_given *given = source->as_etcd;
+    const struct as_etcd_raw_settings *given = source->as_etcd;
     struct as_etcd *etcd = &settings->as_etcd;
     etcd->is_on = true;
     etcd->lease_min_s = find_lease_min_s(given);

@@ -1,5 +1,7 @@
-/* free_ports.c - replaces port 0 in etcd's URLs by ports that the kernel chooses (given.h). */
-#include "config/etcd/given.h"
+/*
+ * free_ports.c - replaces port 0 in etcd's URLs by ports that the kernel chooses (raw_settings.h).
+ */
+#include "config/etcd/raw_settings.h"
 
 #include "base/text.h"
 #include "config/etcd/urls.h"
@@ -36,7 +38,7 @@ static uint32_t reserve_port(void)
 }
 
 // The nth advertised URL gets the port of the nth listener, or else of the first.
-static bool replace(struct as_etcd_given *given,
+static bool replace(struct as_etcd_raw_settings *given,
                     const char *name,
                     struct listening *own,
                     struct error *out_error)
@@ -75,7 +77,7 @@ static bool replace(struct as_etcd_given *given,
     return is_stored;
 }
 
-bool as_etcd_choose_ports(struct as_etcd_given *given, struct error *out_error)
+bool as_etcd_choose_ports(struct as_etcd_raw_settings *given, struct error *out_error)
 {
     struct listening clients = {.ports = {CLIENT_PORT}};
     struct listening peers = {.ports = {PEER_PORT}};

@@ -5,7 +5,7 @@
 #include "config/etcd/urls.h"
 #include "config/members.h"
 #include "config/names.h"
-#include "config/program.h"
+#include "config/shell_command.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -199,9 +199,9 @@ bool as_etcd_check_secret(struct settings *settings,
         return true;
     }
     struct error command = {0};
-    program_add_command(&command);
+    shell_command_add_command(&command);
     error_add(&command, " init --secret ");
-    program_add_path(&command, etcd->peer_secret);
+    shell_command_add_path(&command, etcd->peer_secret);
     if (!is_alone) {
         return error_set(
             out_error,

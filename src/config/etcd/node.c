@@ -13,7 +13,7 @@ static const char PEER_DEFAULT[] = "http://localhost:2380";
 static const char CLUSTER_DEFAULT[] = "default=http://localhost:2380";
 
 struct loading {
-    const struct as_etcd_given *given;
+    const struct as_etcd_raw_settings *given;
     struct settings *settings;
     struct settings_node *own;
     const char *name;           // of the setting that is being read

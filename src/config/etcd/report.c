@@ -6,13 +6,14 @@
 
 #include <unistd.h>
 
-static bool is_given(const struct as_etcd_given *given, const char *name)
+static bool is_given(const struct as_etcd_raw_settings *given, const char *name)
 {
     const char *text = as_etcd_text(given, name);
     return text[0] != '\0' && strcmp(text, "false") != 0;
 }
 
-static bool is_harmless(const struct as_etcd_given *given, const struct as_etcd_row *row)
+static bool is_harmless(const struct as_etcd_raw_settings *given,
+                        const struct as_etcd_row *row)
 {
     const char *text = as_etcd_text(given, row->name);
     return text[0] == '\0' || (row->harmless != NULL && strcmp(text, row->harmless) == 0);
@@ -26,7 +27,7 @@ static bool is_discovery(const struct as_etcd_row *row)
            strncmp(row->name, "discovery", strlen("discovery")) == 0;
 }
 
-bool as_etcd_has_discovery(const struct as_etcd_given *given)
+bool as_etcd_has_discovery(const struct as_etcd_raw_settings *given)
 {
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         if (is_discovery(as_etcd_row(i)) && !is_harmless(given, as_etcd_row(i))) {
@@ -44,7 +45,7 @@ static bool is_moot(const struct as_etcd *etcd, const struct as_etcd_row *row)
     return is_discovery(row) && access(path, F_OK) == 0;
 }
 
-bool as_etcd_check_refused(const struct as_etcd_given *given,
+bool as_etcd_check_refused(const struct as_etcd_raw_settings *given,
                            const struct as_etcd *etcd,
                            struct error *out_error)
 {
@@ -72,7 +73,8 @@ static void report(enum log_level level,
     }
 }
 
-static void report_rows(const struct as_etcd_given *given, const struct as_etcd *etcd)
+static void report_rows(const struct as_etcd_raw_settings *given,
+                        const struct as_etcd *etcd)
 {
     struct error ignored = {0};
     struct error peer_tls = {0};
@@ -112,7 +114,8 @@ static void report_rows(const struct as_etcd_given *given, const struct as_etcd 
                  "Use https:// on all members, or CONSENS_SECRET");
 }
 
-static void report_tls(const struct as_etcd_given *given, const struct settings *settings)
+static void report_tls(const struct as_etcd_raw_settings *given,
+                       const struct settings *settings)
 {
     static const char *const NAMES[] = {"cert-file",       "key-file",
                                         "trusted-ca-file", "client-cert-auth",
@@ -141,7 +144,8 @@ static void report_tls(const struct as_etcd_given *given, const struct settings 
            "not apply to them");
 }
 
-static void report_limit(const struct as_etcd_given *given, const char *name, int limit)
+static void
+report_limit(const struct as_etcd_raw_settings *given, const char *name, int limit)
 {
     if (as_etcd_number(given, name) > limit) {
         log_line(LOG_LEVEL_WARN,
@@ -151,7 +155,8 @@ static void report_limit(const struct as_etcd_given *given, const char *name, in
     }
 }
 
-void as_etcd_report(const struct as_etcd_given *given, const struct settings *settings)
+void as_etcd_report(const struct as_etcd_raw_settings *given,
+                    const struct settings *settings)
 {
     report_rows(given, &settings->as_etcd);
     report_tls(given, settings);
@@ -159,7 +164,7 @@ void as_etcd_report(const struct as_etcd_given *given, const struct settings *se
     report_limit(given, "max-request-bytes", LIMIT_ETCD_REQUEST_BYTES);
 }
 
-void as_etcd_report_sources(const struct as_etcd_given *given)
+void as_etcd_report_sources(const struct as_etcd_raw_settings *given)
 {
     if (given->is_file_empty) {
         log_line(

@@ -1,10 +1,10 @@
 /*
- * yaml.c - etcd's configuration file (given.h).
+ * yaml.c - etcd's configuration file (raw_settings.h).
  *
  * As in etcd, keys ignore case, the last of equal keys counts, and an unknown key is no error. A
  * list means its items with commas. Aliases share nodes, so only merges (`<<`) can multiply work.
  */
-#include "config/etcd/given.h"
+#include "config/etcd/raw_settings.h"
 
 #include "base/alloc.h"
 #include "base/text.h"
@@ -42,7 +42,7 @@ static const char *const TLS_KEYS[] = {
 
 struct reading {
     yaml_document_t document;
-    struct as_etcd_given *given;
+    struct as_etcd_raw_settings *given;
     uint32_t steps;
     struct error *error;
 };
@@ -359,7 +359,7 @@ static bool check_shape(struct cs_view text, struct error *out_error)
 }
 
 bool as_etcd_read_yaml(struct cs_view text,
-                       struct as_etcd_given *given,
+                       struct as_etcd_raw_settings *given,
                        struct error *out_error)
 {
     if (!check_shape(text, out_error)) {

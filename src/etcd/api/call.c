@@ -5,10 +5,10 @@
 #include "etcd/api/call.h"
 
 #include "base/alloc.h"
+#include "base/block_cache.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/memory.h"
-#include "base/recycler.h"
 #include "front/inproc/inproc.h"
 
 #include <stdalign.h>
@@ -25,7 +25,7 @@ enum {
 struct etcd_link {
     struct etcd *etcd;
     struct inproc *inproc;
-    struct lane *lane; // or NULL
+    struct mux_stream *lane; // or NULL
     struct etcd_call
         *last_call; // of the last response, until the link is drained; or NULL
 };
@@ -58,7 +58,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
     return link;
 }
 
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane)
 {
     struct etcd_link *link = alloc_bytes(sizeof *link);
     *link = (struct etcd_link){.etcd = etcd,
@@ -162,7 +162,7 @@ static struct failure failure_if_cut_off(const struct etcd_call *call)
     if (call->method->gives_stream || call_is_grpc_login(call)) {
         return FAILURE_CUT_OFF;
     }
-    bool may_repeat = call->sink->format != PARTS_JSON && !call->needs_leader;
+    bool may_repeat = call->sink->format != CHUNKED_PACK_JSON && !call->needs_leader;
     return may_repeat ? FAILURE_NO_CONNECTION : FAILURE_NO_LEADER;
 }
 
@@ -235,7 +235,7 @@ void call_pause(struct etcd_call *call,
 
 bool call_watch_signal(struct etcd_call *call, int signal)
 {
-    return call->link->lane != NULL && lane_watch_signal(call->link->lane, signal);
+    return call->link->lane != NULL && mux_stream_watch_signal(call->link->lane, signal);
 }
 
 void call_count(struct etcd_call *call, uint64_t bytes)
@@ -442,7 +442,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
 {
     struct etcd *etcd = link->etcd;
     size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
-    struct call_block *block = recycler_alloc(sizeof *block + state_bytes);
+    struct call_block *block = block_cache_alloc(sizeof *block + state_bytes);
     struct caller anonymous = {.address = view_of_text(caller->address),
                                .source = (uint32_t)caller->descriptor};
     struct etcd_call *call = &block->call;
@@ -553,6 +553,6 @@ void etcd_call_close(struct etcd_call **call)
     if (closing != NULL) {
         closing->has_ended = true;
         maybe_release(closing);
-        recycler_free(closing);
+        block_cache_free(closing);
     }
 }

@@ -109,7 +109,9 @@ void call_pause(struct etcd_call *call,
                 void (*resume)(struct etcd_call *call, void *context),
                 void *context);
 
-/* Of a lasting call: lets another thread cause etcd_call_resume(). See lane_watch_signal(). */
+/*
+ * Of a lasting call: lets another thread cause etcd_call_resume(). See mux_stream_watch_signal().
+ */
 bool call_watch_signal(struct etcd_call *call, int signal);
 
 /* Declares that the call holds this much memory in total. */

@@ -68,7 +68,7 @@ bool call_awaits_new_login(struct etcd_call *call)
         etcd->foreign_token_ms = clock_now_ms();
     }
     bool is_renewal = call->method->takes_stream && !call->method->is_lasting;
-    return is_renewal && call->sink->format == PARTS_JSON &&
+    return is_renewal && call->sink->format == CHUNKED_PACK_JSON &&
            etcd->foreign_token_ms != 0 &&
            clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
 }
@@ -76,7 +76,7 @@ bool call_awaits_new_login(struct etcd_call *call)
 bool call_is_grpc_login(const struct etcd_call *call)
 {
     return call->method->handler == &etcd_authenticate_handler &&
-           call->sink->format != PARTS_JSON;
+           call->sink->format != CHUNKED_PACK_JSON;
 }
 
 /*

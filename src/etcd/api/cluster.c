@@ -21,13 +21,13 @@ struct query {       // the state of a call that needs the node's report
 
 struct member_query {   // the state of a call that returns the members
     struct query query; // must come first
-    struct arrival arrival;
+    struct local_address arrival;
 };
 
 static void note_arrival(struct etcd_call *call, const struct etcd_caller *caller)
 {
     ((struct member_query *)call->state)->arrival =
-        arrival_find(caller->authority, caller->default_port, caller->descriptor);
+        local_address_find(caller->authority, caller->default_port, caller->descriptor);
 }
 
 static void

@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "etcd/api/call.h"
 #include "etcd/api/counters.h"
-#include "etcd/file/feed.h"
+#include "etcd/file/export_thread.h"
 #include "wire/cluster.h"
 
 #include <stdlib.h>
@@ -28,7 +28,7 @@ struct etcd *etcd_new(void *zmq_context,
 
 void etcd_destroy(struct etcd **etcd)
 {
-    feed_await_all();
+    export_thread_await_all();
     if (*etcd != NULL) {
         free((*etcd)->counters);
     }

@@ -13,10 +13,10 @@
 #define CONSENS_ETCD_API_ETCD_H
 
 #include "api/request.h"
-#include "base/lanes.h"
 #include "base/progress.h"
+#include "base/stream_mux.h"
 #include "config/settings.h"
-#include "etcd/proto/parts.h"
+#include "etcd/proto/chunked_pack.h"
 
 /*
  * The release of etcd whose behavior clients may rely on. They check only lower bounds: Go's client
@@ -112,7 +112,7 @@ void etcd_count_health(struct etcd *etcd, bool is_healthy);
  */
 struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data);
 /* The lane must be open before a call gets its first request, and is closed after the link. */
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane);
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane);
 /* Its calls must have been closed. Accepts NULL. */
 void etcd_link_close(struct etcd_link **link);
 /* Sends the queued requests, and passes one response to its call. False: the link is drained. */
@@ -125,7 +125,7 @@ struct etcd_caller {      // copied by etcd_call_open()
     struct cs_view
         client_name; // as in struct http_request: data is NULL without a certificate
     const char *address;
-    // Where the client has reached this node: see arrival_find().
+    // Where the client has reached this node: see local_address_find().
     struct cs_view authority;
     uint32_t default_port;
     int descriptor;
@@ -146,7 +146,7 @@ struct etcd_sink {
     struct cs_buffer *(*extend)(struct etcd_sink *sink);
     /* True while the next part of a large range must wait, until etcd_call_resume(). */
     bool (*is_full)(struct etcd_sink *sink);
-    enum parts_format format;
+    enum chunked_pack_format format;
     /* Called once, and last. `text` is empty with ETCD_OK. After an error, parts may be missing. */
     void (*end)(struct etcd_sink *sink, enum etcd_code code, const char *text);
     /* True if the client has left, and the transport has not closed the call yet. May be NULL. */

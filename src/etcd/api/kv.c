@@ -2,18 +2,18 @@
  * kv.c - Range, RangeStream, Put and Compact.
  */
 #include "etcd/api/checks.h"
-#include "etcd/api/delivery.h"
 #include "etcd/api/handlers.h"
+#include "etcd/api/range_sender.h"
 #include "etcd/api/writes.h"
 
 /* ---- Range ---- */
 
 struct range_state {
-    struct selection selection;
+    struct range_response selection;
     struct scan scan;
     Pb__Header header;
     Pb__RangeResponse reply;
-    struct delivery delivery;
+    struct range_sender delivery;
 };
 
 static void finish_range(struct etcd_call *call)
@@ -24,15 +24,15 @@ static void finish_range(struct etcd_call *call)
     state->header.revision = state->scan.header_revision;
     state->reply = (Pb__RangeResponse)PB__RANGE_RESPONSE__INIT;
     state->reply.header = &state->header;
-    selection_finish(&state->selection, &call->arena, &state->reply);
-    delivery_begin(call, &state->delivery, &state->scan, &state->reply.base);
+    range_response_finish(&state->selection, &call->arena, &state->reply);
+    range_sender_begin(call, &state->delivery, &state->scan, &state->reply.base);
 }
 
 static void begin_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
     const Pb__RangeRequest *range = state->selection.request;
-    selection_init(&state->selection, range, &call->arena);
+    range_response_init(&state->selection, range, &call->arena);
     state->scan.selection_count = 1;
     state->scan.revision = range->revision > 0 ? (uint64_t)range->revision : 0;
     state->scan.is_local = range->serializable != 0;
@@ -55,7 +55,7 @@ static void receive_range(struct etcd_call *call, const ProtobufCMessage *messag
 static void close_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
-    delivery_fini(&state->delivery);
+    range_sender_fini(&state->delivery);
     scan_fini(call, &state->scan);
 }
 

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "config/etcd/urls.h"
 #include "config/members.h"
-#include "config/program.h"
+#include "config/shell_command.h"
 #include "wire/announcement.h"
 #include "wire/member_entry.h"
 
@@ -15,7 +15,7 @@ static void copy(struct cs_view text, char out[SETTINGS_TEXT_BYTES])
     }
 }
 
-static bool is_used(const struct arrival *arrival, struct cs_view url)
+static bool is_used(const struct local_address *arrival, struct cs_view url)
 {
     struct advertised address;
     struct error ignored;
@@ -23,7 +23,7 @@ static bool is_used(const struct arrival *arrival, struct cs_view url)
            advertised_is_same(&address, &arrival->used);
 }
 
-static bool is_useless(const struct arrival *arrival, struct cs_view url)
+static bool is_useless(const struct local_address *arrival, struct cs_view url)
 {
     struct advertised address;
     struct error ignored;
@@ -31,7 +31,7 @@ static bool is_useless(const struct arrival *arrival, struct cs_view url)
            address.is_loopback;
 }
 
-static bool came_by_inner_name(const struct arrival *arrival,
+static bool came_by_inner_name(const struct local_address *arrival,
                                const struct cluster_report *report)
 {
     bool is_inner = false;
@@ -47,7 +47,7 @@ static bool came_by_inner_name(const struct arrival *arrival,
 }
 
 struct member_urls member_urls_choose(const struct settings_node *own,
-                                      const struct arrival *arrival,
+                                      const struct local_address *arrival,
                                       const struct cluster_report *report,
                                       uint32_t index)
 {
@@ -62,7 +62,7 @@ struct member_urls member_urls_choose(const struct settings_node *own,
     // The peers of a nameless node are on its machine, so the client's host leads to them too.
     if ((is_alone || arrival->is_remote) && members_is_nameless(own, own->etcd)) {
         if (own->etcd_advertise[0] == '\0' || arrival->is_remote) {
-            (void)arrival_replace_host(arrival, is_alone, chosen.client);
+            (void)local_address_replace_host(arrival, is_alone, chosen.client);
         }
     }
     if (is_useless(arrival, view_of_text(chosen.client))) {
@@ -70,7 +70,7 @@ struct member_urls member_urls_choose(const struct settings_node *own,
     }
     if ((is_alone && members_is_nameless(own, own->peer)) ||
         is_useless(arrival, member->peer)) {
-        (void)arrival_replace_host(arrival, false, chosen.peer);
+        (void)local_address_replace_host(arrival, false, chosen.peer);
     }
     return chosen;
 }
@@ -92,7 +92,7 @@ static size_t split(struct etcd_call *call, struct cs_view urls, char ***out_lis
 }
 
 void member_urls_list(struct etcd_call *call,
-                      const struct arrival *arrival,
+                      const struct local_address *arrival,
                       const struct cluster_report *report,
                       Pb__Member **out_members)
 {
@@ -169,9 +169,10 @@ bool member_urls_check_security(struct etcd_call *call, struct cs_view list)
                       ? "the peers need a shared secret in place of their certificates"
                       : "the members use http:// between them. Use that, or restart them "
                         "all with https:// and a shared secret");
-        program_add_command(&why);
+        shell_command_add_command(&why);
         error_add(&why, " init --secret ");
-        program_add_path(&why, has_secret ? etcd->peer_secret : etcd->default_secret);
+        shell_command_add_path(&why,
+                               has_secret ? etcd->peer_secret : etcd->default_secret);
         error_add(&why, "`, restart this member, and copy the file to the new one");
     } else if (!has_https(list) && has_https(view_of_text(etcd->peer_urls))) {
         error_add(&why,

@@ -10,7 +10,7 @@
 #ifndef CONSENS_ETCD_API_MEMBER_URLS_H
 #define CONSENS_ETCD_API_MEMBER_URLS_H
 
-#include "config/arrival.h"
+#include "config/local_address.h"
 #include "etcd/api/call.h"
 #include "wire/cluster.h"
 
@@ -21,13 +21,13 @@ struct member_urls { // "": none
 
 /* `own` is this node, with its host names. */
 struct member_urls member_urls_choose(const struct settings_node *own,
-                                      const struct arrival *arrival,
+                                      const struct local_address *arrival,
                                       const struct cluster_report *report,
                                       uint32_t index);
 
 /* Fills in a message for each member of the report. One with an entry is listed as it says. */
 void member_urls_list(struct etcd_call *call,
-                      const struct arrival *arrival,
+                      const struct local_address *arrival,
                       const struct cluster_report *report,
                       Pb__Member **out_members);
 

@@ -3,7 +3,7 @@
 #include "base/check.h"
 #include "base/level.h"
 #include "etcd/api/checks.h"
-#include "etcd/api/selection.h"
+#include "etcd/api/range_response.h"
 #include "etcd/api/writes.h"
 #include "wire/branches.h"
 
@@ -129,16 +129,16 @@ static struct operation operation_of(const Pb__Step *step, struct arena *arena)
     if (step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE) {
         return writes_delete_operation(step->request_delete_range, arena);
     }
-    struct selection selection; // holds no memory yet
-    selection_init(&selection, step->request_range, arena);
-    return selection_operation(&selection);
+    struct range_response selection; // holds no memory yet
+    range_response_init(&selection, step->request_range, arena);
+    return range_response_operation(&selection);
 }
 
 struct packing {
     struct arena *arena;
     bool has_operations;
     bool has_closed_branch;
-    struct late_reads late;
+    struct deferred_reads late;
     size_t late_cursor;
     uint32_t branch_count;
     struct branch_size total;
@@ -248,7 +248,8 @@ static void add_guarded_branch(struct packing *packing, struct guard guard)
 static void add_leaf(struct packing *packing, const Pb__Step *step, struct guard guard)
 {
     struct operation operation = operation_of(step, packing->arena);
-    if (late_source_of(&packing->late, step, &packing->late_cursor) != LATE_NEVER) {
+    if (deferred_source_of(&packing->late, step, &packing->late_cursor) !=
+        DEFERRED_NEVER) {
         operation.flags = 0;
         guard = op_is_write(operation.number) ? guard : (struct guard){1, false};
     }
@@ -322,8 +323,8 @@ add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
             add_omitted(packing, step->request_txn, may_run);
         } else if (!may_run || !packing->has_operations ||
                    (step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE &&
-                    late_source_of(&packing->late, step, &packing->late_cursor) !=
-                        LATE_NEVER)) {
+                    deferred_source_of(&packing->late, step, &packing->late_cursor) !=
+                        DEFERRED_NEVER)) {
             maybe_add_closed_branch(packing);
             add_operation(packing, operation_of(step, packing->arena));
         }
@@ -373,9 +374,9 @@ struct failure plan_make(const Pb__TxnRequest *txn,
                     survey.serializable_count == survey.range_count,
     };
     if (out_plan->has_writes &&
-        (survey.names_revision || terms.scope == LATE_ALL_POSSIBLE)) {
-        out_plan->late =
-            late_find(txn, survey.write_count + survey.range_count, terms.scope, arena);
+        (survey.names_revision || terms.scope == DEFERRED_ALL_POSSIBLE)) {
+        out_plan->late = deferred_find(txn, survey.write_count + survey.range_count,
+                                       terms.scope, arena);
     }
     // Further ranges fit no native transaction. The scan of each is still checked.
     bool has_account = terms.has_account && terms.level >= LEVEL_ACCOUNTS &&
@@ -440,8 +441,9 @@ struct plan_outline plan_outline(const Pb__TxnRequest *txn,
     size_t cursor = 0;
     for (size_t i = 0; i < leaf_count; i++) {
         struct plan_leaf *leaf = &outline.leaves[i];
-        leaf->source = plan->has_writes ? late_source_of(&plan->late, leaf->step, &cursor)
-                                        : LATE_BEFORE;
+        leaf->source = plan->has_writes
+                           ? deferred_source_of(&plan->late, leaf->step, &cursor)
+                           : DEFERRED_BEFORE;
     }
     return outline;
 }

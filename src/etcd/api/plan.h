@@ -19,20 +19,20 @@
 #ifndef CONSENS_ETCD_API_PLAN_H
 #define CONSENS_ETCD_API_PLAN_H
 
+#include "etcd/api/deferred_reads.h"
 #include "etcd/api/failure.h"
-#include "etcd/api/late.h"
 
 struct plan {
-    bool has_writes;        // otherwise the branches have only their conditions
-    bool is_local;          // it has ranges and nothing else, and all are serializable
-    struct late_reads late; // of a txn with writes; the native form leaves them out
-    uint32_t path_count;    // 0: the native form has guards
+    bool has_writes; // otherwise the branches have only their conditions
+    bool is_local;   // it has ranges and nothing else, and all are serializable
+    struct deferred_reads late; // of a txn with writes; the native form leaves them out
+    uint32_t path_count;        // 0: the native form has guards
     uint8_t paths[LIMIT_CASES][LIMIT_CASES]; // their decisions
 };
 
 struct plan_terms {
     uint32_t level; // of the cluster
-    enum late_scope scope;
+    enum deferred_scope scope;
     // The caller may be an account, which needs the rights for all steps (U8).
     bool has_account;
     bool has_short_keys; // no long key can exist when the txn is applied
@@ -50,8 +50,8 @@ struct failure plan_make(const Pb__TxnRequest *txn,
 
 struct plan_leaf { // a range, a put or a delete
     const Pb__Step *step;
-    Pb__StepResult *result;  // still without a kind
-    enum late_source source; // a late range has no native result
+    Pb__StepResult *result;      // still without a kind
+    enum deferred_source source; // a late range has no native result
 };
 
 struct plan_outline {

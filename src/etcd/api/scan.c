@@ -28,7 +28,7 @@ uint32_t scan_page_bytes(const struct etcd_call *call)
 void scan_fini(struct etcd_call *call, struct scan *scan)
 {
     for (size_t i = 0; i < scan->selection_count; i++) {
-        selection_fini(&scan->selections[i]);
+        range_response_fini(&scan->selections[i]);
     }
     if (scan->step.id != 0) {
         struct request request = {.command.op.number = OP_CANCEL,
@@ -87,8 +87,8 @@ static bool hold(struct etcd_call *call, struct scan *scan, uint64_t bytes)
 
 bool scan_keep(struct etcd_call *call, struct scan *scan)
 {
-    selection_keep(scan->selection);
-    scan->other_bytes += selection_bytes(scan->selection);
+    range_response_keep(scan->selection);
+    scan->other_bytes += range_response_bytes(scan->selection);
     scan->other_late_bytes += scan->selection->late_bytes;
     return hold(call, scan, scan->other_bytes);
 }
@@ -110,7 +110,7 @@ struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t r
 /* From now on the selection is only measured, and the engine keeps its revision. */
 static void defer(struct etcd_call *call, struct scan *scan)
 {
-    selection_defer(scan->selection, call->sink->format);
+    range_response_defer(scan->selection, call->sink->format);
     (void)scan_hold(call, scan, scan->revision);
 }
 
@@ -162,7 +162,7 @@ static void
 take_page(struct etcd_call *call, void *context, const struct response *response)
 {
     struct scan *scan = context;
-    struct selection *selection = scan->selection;
+    struct range_response *selection = scan->selection;
     if (response->result.status == CS_CHANGES_LOST && selection->request->revision <= 0) {
         restart(call, scan);
         return;
@@ -179,14 +179,15 @@ take_page(struct etcd_call *call, void *context, const struct response *response
     struct key_result result = response->result;
     struct cs_view last_key;
     result.items = result.value;
-    selection_add(selection, &result, &last_key);
-    if (!response->has_more || selection_is_complete(selection)) {
+    range_response_add(selection, &result, &last_key);
+    if (!response->has_more || range_response_is_complete(selection)) {
         scan->finish(call);
         return;
     }
     defer(call, scan);
-    selection_keep(selection);
-    uint64_t bytes = selection_bytes(selection) + selection_scratch_bytes(selection);
+    range_response_keep(selection);
+    uint64_t bytes =
+        range_response_bytes(selection) + range_response_scratch_bytes(selection);
     if (hold(call, scan, scan->other_bytes + bytes)) {
         ask_page(call, scan, last_key);
     }
@@ -194,9 +195,9 @@ take_page(struct etcd_call *call, void *context, const struct response *response
 
 static void ask_page(struct etcd_call *call, struct scan *scan, struct cs_view after)
 {
-    const struct selection *selection = scan->selection;
-    struct operation operation = selection_operation(selection);
-    uint64_t last_count = after.bytes == 0 ? selection_last_count(selection) : 0;
+    const struct range_response *selection = scan->selection;
+    struct operation operation = range_response_operation(selection);
+    uint64_t last_count = after.bytes == 0 ? range_response_last_count(selection) : 0;
     operation.listing.after = after;
     if (last_count > 0) {
         operation.listing.limit = last_count;
@@ -207,7 +208,7 @@ static void ask_page(struct etcd_call *call, struct scan *scan, struct cs_view a
     bool has_begun = after.bytes > 0 || selection->request->revision <= 0;
     request.caller.scan.flags =
         (has_begun ? SCAN_HAS_BEGUN : 0) | (last_count > 0 ? SCAN_WANTS_LAST : 0) |
-        (selection_omits_values(selection) ? SCAN_OMITS_VALUES : 0);
+        (range_response_omits_values(selection) ? SCAN_OMITS_VALUES : 0);
     (void)call_ask(call, &request, take_page, scan);
 }
 

@@ -1,11 +1,11 @@
 /*
  * scan.h - the first pass over the ranges of a call: reads their pages at one revision, into their
  * selections. A range of one page is complete afterwards. A larger one is only measured, and
- * delivery.h reads its pairs again.
+ * range_sender.h reads its pairs again.
  *
  * Only the first page may need a quorum. The others are local reads of its revision, which the
- * engine keeps for them (service/keys/holds.h). If the history loses it anyway, the caller begins
- * again, unless the client has named that revision. So it does after a wait for memory.
+ * engine keeps for them (service/keys/revision_pins.h). If the history loses it anyway, the caller
+ * begins again, unless the client has named that revision. So it does after a wait for memory.
  *
  * Thread: that of the call's link.
  */
@@ -13,7 +13,7 @@
 #define CONSENS_ETCD_API_SCAN_H
 
 #include "etcd/api/call.h"
-#include "etcd/api/selection.h"
+#include "etcd/api/range_response.h"
 
 #define SCAN_FAILURE_LOST                                                                \
     OWN_FAILURE(UNAVAILABLE,                                                             \
@@ -24,12 +24,12 @@ enum { SCAN_WAIT_MS = 2 * ETCD_TIMEOUT_MS }; // for memory
 
 struct scan {
     // Set by the caller:
-    struct selection *selections; // of the call; unused ones are zeroed
+    struct range_response *selections; // of the call; unused ones are zeroed
     size_t selection_count;
     // The selection is complete, and may borrow from the last response until this returns.
     void (*finish)(struct etcd_call *call);
     void (*restart)(struct etcd_call *call); // after scan_fini()
-    struct selection *selection;             // the one that is being read
+    struct range_response *selection;        // the one that is being read
     uint64_t revision;                       // of that one; 0: that of its first page
     bool is_local;
 

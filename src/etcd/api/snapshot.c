@@ -8,7 +8,7 @@
 #include "base/backup_limit.h"
 #include "base/clock.h"
 #include "etcd/api/handlers.h"
-#include "etcd/file/feed.h"
+#include "etcd/file/export_thread.h"
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
@@ -18,7 +18,7 @@ enum {
 };
 
 struct transfer {
-    struct feed *feed;
+    struct export_thread *feed;
     uint32_t attempt_count;
     uint64_t give_up_ms;
     uint64_t slot;
@@ -34,7 +34,7 @@ static void close_feed(struct etcd_call *call)
 {
     struct transfer *transfer = call->state;
     (void)call_watch_signal(call, -1);
-    feed_destroy(&transfer->feed);
+    export_thread_destroy(&transfer->feed);
 }
 
 /* ---- sending ---- */
@@ -67,7 +67,7 @@ static bool maybe_ask(struct etcd_call *call, struct transfer *transfer)
     return true;
 }
 
-static void send_part(struct etcd_call *call, const struct feed_part *part)
+static void send_part(struct etcd_call *call, const struct export_thread_part *part)
 {
     static char version[] = ETCD_CLUSTER_VERSION;
     Pb__SnapshotResponse response;
@@ -84,29 +84,33 @@ static void send_part(struct etcd_call *call, const struct feed_part *part)
 static void advance(struct etcd_call *call, void *context)
 {
     struct transfer *transfer = context;
-    struct feed_part part;
+    struct export_thread_part part;
     if (etcd_is_ending(call->etcd)) {
         call_end(call, FAILURE_STOPPED);
     }
     if (call->has_ended ||
-        (feed_state(transfer->feed) != FEED_OPENING && maybe_ask(call, transfer))) {
+        (export_thread_state(transfer->feed) != EXPORT_THREAD_OPENING &&
+         maybe_ask(call, transfer))) {
         return;
     }
-    while (!call->sink->is_full(call->sink) && feed_take(transfer->feed, &part)) {
+    while (!call->sink->is_full(call->sink) &&
+           export_thread_take(transfer->feed, &part)) {
         send_part(call, &part);
     }
-    enum feed_state state = feed_state(transfer->feed);
-    if (state == FEED_DONE) {
+    enum export_thread_state state = export_thread_state(transfer->feed);
+    if (state == EXPORT_THREAD_DONE) {
         // The feed has read the file itself, so the engine cannot know that all of it was sent.
         struct request sent = {
             .command.op = {.number = OP_PERMIT, .amount = PERMIT_BACKUP_SENT}};
         call_tell(call, &sent);
         call_end(call, FAILURE_NONE);
-    } else if (state == FEED_UNREADABLE && transfer->attempt_count < ATTEMPTS_MAX) {
+    } else if (state == EXPORT_THREAD_UNREADABLE &&
+               transfer->attempt_count < ATTEMPTS_MAX) {
         close_feed(call);
         begin(call, NULL);
-    } else if (state == FEED_UNREADABLE || state == FEED_FAILED) {
-        call_fail(call, ETCD_INTERNAL, "consens: %s", feed_error(transfer->feed));
+    } else if (state == EXPORT_THREAD_UNREADABLE || state == EXPORT_THREAD_FAILED) {
+        call_fail(call, ETCD_INTERNAL, "consens: %s",
+                  export_thread_error(transfer->feed));
     } else {
         call_pause(call, advance, transfer);
     }
@@ -172,8 +176,8 @@ take_snapshot(struct etcd_call *call, void *context, const struct response *resp
                                ? response->snapshot_bytes
                                : 0;
     transfer->check_ms = clock_now_ms() + CHECK_MS;
-    int signal =
-        feed_start(transfer->feed, call->etcd->settings->data_directory, transfer->slot);
+    int signal = export_thread_start(transfer->feed, call->etcd->settings->data_directory,
+                                     transfer->slot);
     if (signal < 0 || !call_watch_signal(call, signal)) {
         call_end(call, FAILURE_OVERLOADED);
     }
@@ -187,7 +191,7 @@ static void begin(struct etcd_call *call, const ProtobufCMessage *request)
     struct request backup = {.command.op.number = OP_SNAPSHOT};
     transfer->attempt_count++;
     transfer->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
-    transfer->feed = feed_new();
+    transfer->feed = export_thread_new();
     if (transfer->feed == NULL) {
         refuse_busy(call);
     }

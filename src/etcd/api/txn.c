@@ -4,13 +4,13 @@
  *
  * A txn without writes leaves out all ranges, and stays out of the log. One with writes leaves out
  * those of a past revision. If the engine refuses it as too large, it leaves out all that it can
- * (late.h). A DeleteRange that is refused in this way becomes such a txn.
+ * (deferred_reads.h). A DeleteRange that is refused in this way becomes such a txn.
  */
 #include "base/level.h"
 #include "etcd/api/checks.h"
-#include "etcd/api/delivery.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/plan.h"
+#include "etcd/api/range_sender.h"
 #include "etcd/api/writes.h"
 #include "wire/client_response.h"
 
@@ -23,17 +23,17 @@ struct txn_state {
     struct cs_buffer packed;
     int64_t revision;
     int64_t revision_before;
-    struct selection *selections; // one for each leaf; only ranges use theirs
-    size_t leaf_index;            // of the range being scanned
+    struct range_response *selections; // one for each leaf; only ranges use theirs
+    size_t leaf_index;                 // of the range being scanned
     struct scan scan;
-    struct delivery delivery;
+    struct range_sender delivery;
 };
 
 static void close_txn(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     buffer_fini(&state->packed);
-    delivery_fini(&state->delivery);
+    range_sender_fini(&state->delivery);
     scan_fini(call, &state->scan);
 }
 
@@ -49,7 +49,7 @@ static void reply(struct etcd_call *call)
         deletion->header = &call->header;
         message = &deletion->base;
     }
-    delivery_begin(call, &state->delivery, &state->scan, message);
+    range_sender_begin(call, &state->delivery, &state->scan, message);
 }
 
 /* Within a txn, a header has only the revision. */
@@ -100,12 +100,12 @@ static void set_result(struct etcd_call *call,
         headers->has_changed = headers->has_changed || deletion->deleted > 0;
         deletion->header = headers->has_changed ? headers->after : headers->before;
     } else {
-        struct selection *selection = &state->selections[index];
+        struct range_response *selection = &state->selections[index];
         struct cs_view last_key;
-        selection_init(selection, step->request_range, &call->arena);
-        selection_add(selection, result, &last_key);
+        range_response_init(selection, step->request_range, &call->arena);
+        range_response_add(selection, result, &last_key);
         Pb__Header *header = headers->has_changed ? headers->after : headers->before;
-        selection_finish(selection, &call->arena, set_range(call, header, out));
+        range_response_finish(selection, &call->arena, set_range(call, header, out));
     }
 }
 
@@ -118,7 +118,7 @@ static bool take_results(struct etcd_call *call, struct cs_view results)
     for (size_t i = 0; i < state->outline.leaf_count; i++) {
         const struct plan_leaf *leaf = &state->outline.leaves[i];
         struct key_result result;
-        if (leaf->source != LATE_NEVER &&
+        if (leaf->source != DEFERRED_NEVER &&
             leaf->step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
             (void)set_range(call, headers.has_changed ? headers.after : headers.before,
                             leaf->result);
@@ -153,7 +153,7 @@ static void scan_next(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     while (state->leaf_index < state->outline.leaf_count &&
-           state->outline.leaves[state->leaf_index].source == LATE_NEVER) {
+           state->outline.leaves[state->leaf_index].source == DEFERRED_NEVER) {
         state->leaf_index++;
     }
     if (state->leaf_index == state->outline.leaf_count) {
@@ -167,28 +167,29 @@ static void scan_next(struct etcd_call *call)
         return;
     }
     struct scan *scan = &state->scan;
-    int64_t own = leaf->source == LATE_BEFORE ? state->revision_before : state->revision;
+    int64_t own =
+        leaf->source == DEFERRED_BEFORE ? state->revision_before : state->revision;
     scan->selection = &state->selections[state->leaf_index];
     scan->revision = (uint64_t)(range->revision > 0 ? range->revision : own);
     scan->is_local = true;
-    selection_init(scan->selection, range, &call->arena);
+    range_response_init(scan->selection, range, &call->arena);
     scan_begin(call, scan);
 }
 
 static void finish_scan(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
-    struct selection *selection = state->scan.selection;
+    struct range_response *selection = state->scan.selection;
     if (!scan_keep(call, &state->scan)) {
         return;
     }
     Pb__StepResult *result = state->outline.leaves[state->leaf_index++].result;
     if (result->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE) {
-        selection_finish(selection, &call->arena, result->response_range);
+        range_response_finish(selection, &call->arena, result->response_range);
     } else {
         Pb__RangeResponse *range =
             message_new(&pb__range_response__descriptor, &call->arena);
-        selection_finish(selection, &call->arena, range);
+        range_response_finish(selection, &call->arena, range);
         selection->deletion = result->response_delete_range;
         selection->deletion->n_prev_kvs = range->n_kvs;
         selection->deletion->prev_kvs = range->kvs;
@@ -245,8 +246,8 @@ take_outcome(struct etcd_call *call, void *context, const struct response *respo
     state->revision = call->header.revision;
     state->outline =
         plan_outline(state->request, &state->plan, response->branch, &call->arena);
-    state->selections =
-        arena_alloc(&call->arena, state->outline.leaf_count * sizeof(struct selection));
+    state->selections = arena_alloc(&call->arena, state->outline.leaf_count *
+                                                      sizeof(struct range_response));
     state->scan.selections = state->selections;
     state->scan.selection_count = state->outline.leaf_count;
     struct cs_view results = response->results;
@@ -303,7 +304,8 @@ static void ask_revision(struct etcd_call *call, struct txn_state *state)
 static void begin(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
-    enum late_scope scope = state->is_large ? LATE_ALL_POSSIBLE : LATE_NAMED_REVISIONS;
+    enum deferred_scope scope =
+        state->is_large ? DEFERRED_ALL_POSSIBLE : DEFERRED_NAMED_REVISIONS;
     bool has_account = call->credential.kind != CREDENTIAL_NONE &&
                        call->credential.kind != CREDENTIAL_HASH;
     const struct plan_terms terms = {level_of(call), scope, has_account,

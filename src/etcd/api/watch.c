@@ -197,7 +197,7 @@ static void end_stream(struct etcd_call *call, const struct response *response)
     enum { RESUMING_MS = 1000 };
     const struct stream *stream = call->state;
     enum cs_status status = response->result.status;
-    bool may_resume = call->sink->format != PARTS_JSON &&
+    bool may_resume = call->sink->format != CHUNKED_PACK_JSON &&
                       (call->was_admitted || stream->may_be_resumed);
     if (call->was_admitted) {
         call->etcd->resuming_until_ms = clock_now_ms() + RESUMING_MS;

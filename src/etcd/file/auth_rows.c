@@ -17,7 +17,7 @@ static struct cs_view name_at(const uint8_t *row)
 
 /* Returns the place for the value; NULL: it has failed. A state saves its names in order. */
 static uint8_t *add_row(struct auth_bucket *bucket,
-                        struct source *source,
+                        struct backup_reader *source,
                         struct cs_view name,
                         size_t value_bytes)
 {
@@ -27,10 +27,10 @@ static uint8_t *add_row(struct auth_bucket *bucket,
                               : view_of("", 0);
     if (view_compare(last, name) >= 0 || name.bytes > LIMIT_ACCOUNT_NAME_BYTES ||
         bucket->rows.bytes > LIMIT_ACCOUNTS_BYTES) {
-        (void)source_refuse(source);
+        (void)backup_reader_refuse(source);
         return NULL;
     }
-    if (!source_hold(source, 2 * bytes)) { // the buffer doubles
+    if (!backup_reader_hold(source, 2 * bytes)) { // the buffer doubles
         return NULL;
     }
     bucket->last = bucket->rows.bytes;
@@ -42,12 +42,12 @@ static uint8_t *add_row(struct auth_bucket *bucket,
 }
 
 static bool
-note_role(struct auth_rows *auth, struct source *source, struct cs_view fields)
+note_role(struct auth_rows *auth, struct backup_reader *source, struct cs_view fields)
 {
     struct permission *list = alloc_bytes(LIMIT_ROLE_PERMISSIONS * sizeof *list);
     struct role role;
     uint8_t *value = NULL;
-    if (role_record_take(fields, list, &role) || source_refuse(source)) {
+    if (role_record_take(fields, list, &role) || backup_reader_refuse(source)) {
         value = add_row(&auth->roles, source, role.name, etcd_pack_role(&role, NULL));
         (void)etcd_pack_role(&role, value);
     }
@@ -56,12 +56,12 @@ note_role(struct auth_rows *auth, struct source *source, struct cs_view fields)
 }
 
 static bool
-note_account(struct auth_rows *auth, struct source *source, struct cs_view fields)
+note_account(struct auth_rows *auth, struct backup_reader *source, struct cs_view fields)
 {
     struct cs_view roles[LIMIT_ACCOUNT_ROLES];
     struct account account;
     if (account_record_take(fields, roles, &account) == 0) {
-        return source_refuse(source);
+        return backup_reader_refuse(source);
     }
     uint8_t *value =
         add_row(&auth->users, source, account.name, etcd_pack_user(&account, NULL));
@@ -70,13 +70,13 @@ note_account(struct auth_rows *auth, struct source *source, struct cs_view field
 }
 
 bool auth_rows_note(struct auth_rows *auth,
-                    struct source *source,
+                    struct backup_reader *source,
                     const struct state_record *record)
 {
     switch (record->type == KV_RECORD_LATER ? kv_record_kind(record->fields) : 0) {
     case KV_LATER_AUTH:
         return auth_record_take(record->fields, &auth->is_enabled, &auth->revision) ||
-               source_refuse(source);
+               backup_reader_refuse(source);
     case KV_LATER_ROLE:
         return note_role(auth, source, record->fields);
     case KV_LATER_ACCOUNT:

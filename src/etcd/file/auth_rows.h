@@ -7,8 +7,8 @@
 #ifndef CONSENS_ETCD_FILE_AUTH_ROWS_H
 #define CONSENS_ETCD_FILE_AUTH_ROWS_H
 
+#include "etcd/file/backup_reader.h"
 #include "etcd/file/builder.h"
-#include "etcd/file/source.h"
 
 struct auth_bucket {
     struct cs_buffer
@@ -25,7 +25,7 @@ struct auth_rows {     // starts zeroed
 
 /* Takes each record of the source, in order, and ignores the other kinds. False: it has failed. */
 bool auth_rows_note(struct auth_rows *auth,
-                    struct source *source,
+                    struct backup_reader *source,
                     const struct state_record *record);
 /* Leaves it zeroed. */
 void auth_rows_fini(struct auth_rows *auth);

@@ -3,8 +3,8 @@
 #include "base/escape.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "etcd/file/latest_rows.h"
 #include "etcd/file/layout.h"
-#include "etcd/file/newest.h"
 #include "kv/records/import.h"
 
 enum {
@@ -258,16 +258,16 @@ static void import_change(void *context, const struct etcd_change *change)
 }
 
 /* Compaction can remove the last rows, and an empty etcd has the revision 1. */
-static void import_keys(struct import *import, struct meter *meter)
+static void import_keys(struct import *import, struct progress_bar *meter)
 {
     struct survey *survey = import->survey;
-    struct newest newest;
-    if (newest_find(&newest, import->bolt, NEWEST_DELETIONS_PER_PASS, meter)) {
-        newest_walk(&newest, import->bolt, meter, import_change, import);
+    struct latest_rows newest;
+    if (latest_rows_find(&newest, import->bolt, LATEST_ROWS_DELETIONS_PER_PASS, meter)) {
+        latest_rows_walk(&newest, import->bolt, meter, import_change, import);
     }
     survey->old_revisions = newest.change_count - survey->keys;
     survey->revision = larger(larger(1, survey->compaction_mark), newest.last_revision);
-    newest_fini(&newest);
+    latest_rows_fini(&newest);
 }
 
 /*
@@ -286,7 +286,7 @@ static uint64_t find_forgotten(const struct import *import)
 
 /* ---- the whole ---- */
 
-static struct cs_digest run(struct import *import, struct meter *meter)
+static struct cs_digest run(struct import *import, struct progress_bar *meter)
 {
     struct bolt *bolt = import->bolt;
     struct survey *survey = import->survey;
@@ -319,7 +319,7 @@ static struct cs_digest run(struct import *import, struct meter *meter)
 
 bool etcd_survey(struct bolt *bolt,
                  const struct etcd_limits *limits,
-                 struct meter *meter,
+                 struct progress_bar *meter,
                  struct survey *survey)
 {
     struct import import = {.bolt = bolt, .limits = limits, .survey = survey};
@@ -330,7 +330,7 @@ bool etcd_survey(struct bolt *bolt,
 
 struct kv *etcd_import(struct bolt *bolt,
                        const struct etcd_limits *limits,
-                       struct meter *meter,
+                       struct progress_bar *meter,
                        struct survey *survey,
                        struct cs_digest *out_digest)
 {

@@ -7,7 +7,7 @@
 #ifndef CONSENS_ETCD_FILE_IMPORT_H
 #define CONSENS_ETCD_FILE_IMPORT_H
 
-#include "base/meter.h"
+#include "base/progress_bar.h"
 #include "etcd/file/bolt.h"
 #include "etcd/file/survey.h"
 #include "kv/kv.h"
@@ -27,7 +27,7 @@ struct etcd_limits {
  */
 bool etcd_survey(struct bolt *bolt,
                  const struct etcd_limits *limits,
-                 struct meter *meter,
+                 struct progress_bar *meter,
                  struct survey *survey);
 
 /*
@@ -36,7 +36,7 @@ bool etcd_survey(struct bolt *bolt,
  */
 struct kv *etcd_import(struct bolt *bolt,
                        const struct etcd_limits *limits,
-                       struct meter *meter,
+                       struct progress_bar *meter,
                        struct survey *survey,
                        struct cs_digest *out_digest);
 

@@ -22,7 +22,7 @@ bool etcd_snapshot_is_one(int descriptor)
     return has_magic(descriptor, 0) || has_magic(descriptor, USUAL_PAGE_BYTES);
 }
 
-static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct meter *meter)
+static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *meter)
 {
     uint8_t computed[ETCD_HASH_BYTES];
     uint8_t stored[ETCD_HASH_BYTES];
@@ -35,7 +35,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct meter *meter)
             break;
         }
         CHECK(EVP_DigestUpdate(hash, block, count) == 1);
-        meter_show(meter, "verifying", at, bytes);
+        progress_bar_show(meter, "verifying", at, bytes);
     }
     CHECK(EVP_DigestFinal_ex(hash, computed, NULL) == 1);
     EVP_MD_CTX_free(hash);
@@ -48,7 +48,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct meter *meter)
 bool etcd_snapshot_open(struct bolt *bolt,
                         int descriptor,
                         uint64_t file_bytes,
-                        struct meter *meter,
+                        struct progress_bar *meter,
                         bool *out_has_hash)
 {
     uint64_t odd_bytes = file_bytes % BOLT_PAGE_BYTES_MIN; // the rule of etcd

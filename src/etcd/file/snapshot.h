@@ -6,7 +6,7 @@
 #ifndef CONSENS_ETCD_FILE_SNAPSHOT_H
 #define CONSENS_ETCD_FILE_SNAPSHOT_H
 
-#include "base/meter.h"
+#include "base/progress_bar.h"
 #include "etcd/file/bolt.h"
 
 /* True if the file has the magic of bbolt, in either meta page. */
@@ -19,7 +19,7 @@ bool etcd_snapshot_is_one(int descriptor);
 bool etcd_snapshot_open(struct bolt *bolt,
                         int descriptor,
                         uint64_t file_bytes,
-                        struct meter *meter,
+                        struct progress_bar *meter,
                         bool *out_has_hash);
 
 #endif

@@ -3,14 +3,14 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "etcd/file/layout.h"
-#include "etcd/file/native.h"
+#include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "kv/auth/account_records.h"
 #include "kv/records/record.h"
 
 #include <stdlib.h>
 
-enum { SIZE_BITS = 64 - SOURCE_PLACE_BITS, CAPACITY_MIN = 8, MS_PER_S = 1000 };
+enum { SIZE_BITS = 64 - BACKUP_READER_PLACE_BITS, CAPACITY_MIN = 8, MS_PER_S = 1000 };
 
 _Static_assert(sizeof(struct row) == 24, "README.md gives this size");
 
@@ -32,28 +32,29 @@ size_t sorter_put_key(const struct row *row, uint8_t out[ROW_KEY_BYTES_MAX])
         store_big_u64(out, row->order);
         return sizeof row->order;
     case ROWS_OF_RECORDS:
-        out[0] = NATIVE_RECORD;
+        out[0] = NATIVE_BUCKET_RECORD;
         store_big_u64(out + 1, place_of(row));
         return 1 + sizeof row->order;
     case ROWS_OF_TERMS:
         break;
     }
-    out[0] = NATIVE_TERMS;
+    out[0] = NATIVE_BUCKET_TERMS;
     etcd_pack_revision(out + 1, row->order, place_of(row));
     return 1 + ETCD_REVISION_BYTES;
 }
 
 // These functions return the size of a value, and write it unless `out` is NULL.
 
-static size_t
-put_pair(const struct census *census, const struct source_record *record, uint8_t *out)
+static size_t put_pair(const struct backup_totals *census,
+                       const struct backup_reader_record *record,
+                       uint8_t *out)
 {
     struct kv_item item = {0};
     struct kv_deletion deletion;
-    if (census_take_deletion(&record->parsed, &deletion)) {
+    if (backup_totals_take_deletion(&record->parsed, &deletion)) {
         item.key = deletion.key;
     } else if (kv_record_take_item(&record->parsed, &item)) {
-        item.lease = census_lease_of(census, &item, record->place);
+        item.lease = backup_totals_lease_of(census, &item, record->place);
     }
     return etcd_pack_item(&item, out);
 }
@@ -67,16 +68,16 @@ static int64_t seconds_of(uint64_t ms)
  * A real lease starts again with its whole TTL: etcd would give every renewal only the remaining
  * one. Nobody renews the lease of a native TTL.
  */
-static size_t put_lease(const struct census *census,
+static size_t put_lease(const struct backup_totals *census,
                         uint64_t id,
-                        const struct source_record *record,
+                        const struct backup_reader_record *record,
                         uint8_t *out)
 {
     struct etcd_lease stored = {.id = id};
     struct kv_lease lease;
     struct kv_item item;
     uint64_t now_ms = census->source->reader->head.time_ms;
-    if (census_is_lease(&record->parsed)) {
+    if (backup_totals_is_lease(&record->parsed)) {
         (void)kv_record_take_lease(record->parsed.fields, &lease);
         stored.ttl_s = seconds_of(lease.ttl_ms);
     } else if (kv_record_take_item(&record->parsed, &item)) {
@@ -88,7 +89,7 @@ static size_t put_lease(const struct census *census,
     return etcd_pack_lease(&stored, out);
 }
 
-static size_t put_terms(const struct source_record *record, uint8_t *out)
+static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
 {
     struct kv_item item = {0};
     (void)kv_record_take_item(&record->parsed, &item);
@@ -97,13 +98,13 @@ static size_t put_terms(const struct source_record *record, uint8_t *out)
         store_u64(out + sizeof item.ttl_ms, item.deadline_ms);
     }
     if (out != NULL && item.owner.bytes > 0) {
-        memcpy(out + NATIVE_TERMS_BYTES, item.owner.data, item.owner.bytes);
+        memcpy(out + NATIVE_BUCKET_TERMS_BYTES, item.owner.data, item.owner.bytes);
     }
-    return NATIVE_TERMS_BYTES + item.owner.bytes;
+    return NATIVE_BUCKET_TERMS_BYTES + item.owner.bytes;
 }
 
 /* Whoever has the login key can log in as anybody, so it stays behind (U7). */
-static size_t put_record(const struct source_record *record, uint8_t *out)
+static size_t put_record(const struct backup_reader_record *record, uint8_t *out)
 {
     struct cs_buffer public = {0};
     struct cs_view bytes = record->bytes;
@@ -122,9 +123,9 @@ static size_t put_record(const struct source_record *record, uint8_t *out)
     return bytes.bytes;
 }
 
-static size_t put_value(const struct census *census,
+static size_t put_value(const struct backup_totals *census,
                         const struct row *row,
-                        const struct source_record *record,
+                        const struct backup_reader_record *record,
                         uint8_t *out)
 {
     switch ((enum row_section)row->section) {
@@ -142,15 +143,15 @@ static size_t put_value(const struct census *census,
 
 bool sorter_put_value(const struct sorter *sorter, const struct row *row, uint8_t *out)
 {
-    struct source *source = sorter->census->source;
-    struct source_record record = {.place = place_of(row),
-                                   .bytes.bytes = row->place_and_bytes -
-                                                  (place_of(row) << SIZE_BITS)};
-    if (!source_fetch(source, row->checksum, &record)) {
+    struct backup_reader *source = sorter->census->source;
+    struct backup_reader_record record = {.place = place_of(row),
+                                          .bytes.bytes = row->place_and_bytes -
+                                                         (place_of(row) << SIZE_BITS)};
+    if (!backup_reader_fetch(source, row->checksum, &record)) {
         return false;
     }
     if (put_value(sorter->census, row, &record, NULL) != row->value_bytes) {
-        return source_refuse(source);
+        return backup_reader_refuse(source);
     }
     (void)put_value(sorter->census, row, &record, out);
     return true;
@@ -230,7 +231,7 @@ static void lower_ceiling(struct sorter *sorter)
 static void offer(struct sorter *sorter,
                   enum row_section section,
                   uint64_t order,
-                  const struct source_record *record)
+                  const struct backup_reader_record *record)
 {
     struct row row = {.order = order,
                       .place_and_bytes = record->place << SIZE_BITS | record->bytes.bytes,
@@ -240,7 +241,7 @@ static void offer(struct sorter *sorter,
         (sorter->has_ceiling && !is_before(&row, &sorter->ceiling))) {
         return;
     }
-    row.checksum = source_checksum(record->bytes);
+    row.checksum = backup_reader_checksum(record->bytes);
     row.value_bytes = put_value(sorter->census, &row, record, NULL) & 0xffffff;
     sorter->index[sorter->count++] = row;
     if (sorter->count == sorter->capacity) {
@@ -248,30 +249,30 @@ static void offer(struct sorter *sorter,
     }
 }
 
-static bool offer_record(void *context, const struct source_record *record)
+static bool offer_record(void *context, const struct backup_reader_record *record)
 {
     struct sorter *sorter = context;
-    const struct census *census = sorter->census;
+    const struct backup_totals *census = sorter->census;
     struct kv_item item;
     struct kv_lease lease;
     struct kv_deletion deletion;
-    if (census_is_item(&record->parsed)) {
+    if (backup_totals_is_item(&record->parsed)) {
         CHECK(kv_record_take_item(&record->parsed, &item)); // the census has checked it
         offer(sorter, ROWS_OF_KEYS, item.modified_revision, record);
         if (record->parsed.type == KV_RECORD_EXPIRING) {
             uint64_t own_lease = census->first_lease + record->place;
             offer(sorter, ROWS_OF_TERMS, item.modified_revision, record);
-            if (census_lease_of(census, &item, record->place) == own_lease) {
+            if (backup_totals_lease_of(census, &item, record->place) == own_lease) {
                 offer(sorter, ROWS_OF_LEASES, own_lease, record);
             }
         }
         return true;
     }
     offer(sorter, ROWS_OF_RECORDS, 0, record);
-    if (census_is_lease(&record->parsed) &&
+    if (backup_totals_is_lease(&record->parsed) &&
         kv_record_take_lease(record->parsed.fields, &lease)) {
         offer(sorter, ROWS_OF_LEASES, lease.id, record);
-    } else if (census_take_deletion(&record->parsed, &deletion) &&
+    } else if (backup_totals_take_deletion(&record->parsed, &deletion) &&
                deletion.revision == census->revision) { // for a watch from that revision
         offer(sorter, ROWS_OF_KEYS, deletion.revision, record);
     }
@@ -283,19 +284,22 @@ static bool fill(struct sorter *sorter)
     sorter->count = 0;
     sorter->next = 0;
     sorter->has_ceiling = false;
-    sorter->has_failed = !source_scan(sorter->census->source, offer_record, sorter);
+    sorter->has_failed =
+        !backup_reader_scan(sorter->census->source, offer_record, sorter);
     if (!sorter->has_failed) {
         sort(sorter->index, sorter->count);
     }
     return !sorter->has_failed;
 }
 
-bool sorter_init(struct sorter *sorter, const struct census *census, uint64_t bytes_max)
+bool sorter_init(struct sorter *sorter,
+                 const struct backup_totals *census,
+                 uint64_t bytes_max)
 {
     uint64_t capacity = bytes_max / sizeof(struct row);
     capacity = capacity < census->row_count_max ? capacity : census->row_count_max;
     *sorter = (struct sorter){.census = census, .capacity = capacity + CAPACITY_MIN};
-    if (!source_hold(census->source, sorter->capacity * sizeof(struct row))) {
+    if (!backup_reader_hold(census->source, sorter->capacity * sizeof(struct row))) {
         return false;
     }
     sorter->index = alloc_bytes(sorter->capacity * sizeof(struct row));

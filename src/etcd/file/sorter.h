@@ -9,14 +9,14 @@
 #ifndef CONSENS_ETCD_FILE_SORTER_H
 #define CONSENS_ETCD_FILE_SORTER_H
 
-#include "etcd/file/census.h"
+#include "etcd/file/backup_totals.h"
 
 enum { ROW_KEY_BYTES_MAX = 18 };
 
 enum row_section { // in the order of the file
     ROWS_OF_KEYS,
     ROWS_OF_LEASES,
-    ROWS_OF_RECORDS, // in the bucket `consens` (native.h)
+    ROWS_OF_RECORDS, // in the bucket `consens` (native_bucket.h)
     ROWS_OF_TERMS,   // likewise
 };
 
@@ -30,7 +30,7 @@ struct row {
 };
 
 struct sorter {
-    const struct census *census;
+    const struct backup_totals *census;
     struct row *index;
     size_t capacity;
     size_t count;
@@ -43,7 +43,9 @@ struct sorter {
 };
 
 /* The index takes at most about `bytes_max`. Call sorter_fini() even after a failure. */
-bool sorter_init(struct sorter *sorter, const struct census *census, uint64_t bytes_max);
+bool sorter_init(struct sorter *sorter,
+                 const struct backup_totals *census,
+                 uint64_t bytes_max);
 void sorter_fini(struct sorter *sorter);
 
 /* Takes the next row, if it is of this section. False: there is none, or has_failed is set. */

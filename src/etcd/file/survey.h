@@ -50,7 +50,7 @@ struct misfit {
 struct survey {
     uint64_t file_bytes;
     bool has_hash;
-    bool is_native;                             // consens wrote it (native.h)
+    bool is_native;                             // consens wrote it (native_bucket.h)
     char storage_version[SURVEY_VERSION_BYTES]; // "": before etcd 3.6
     uint64_t revision;
     uint64_t compaction_mark;

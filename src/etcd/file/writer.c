@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "etcd/file/builder.h"
-#include "etcd/file/native.h"
+#include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "etcd/file/sorter.h"
 
@@ -28,8 +28,8 @@ static const char *const BUCKETS[BUCKET_COUNT] = {
 
 struct writer {
     struct etcd_output *output;
-    struct source source;
-    struct census census;
+    struct backup_reader source;
+    struct backup_totals census;
     struct sorter sorter;
     struct builder builder;
     EVP_MD_CTX *hash;
@@ -88,7 +88,7 @@ static void add_keys(struct writer *writer)
 
 static void add_native_rows(struct writer *writer)
 {
-    const uint8_t key = NATIVE_HEAD;
+    const uint8_t key = NATIVE_BUCKET_HEAD;
     struct snapshot_head head = writer->source.reader->head;
     snapshot_pack_head(
         builder_add(&writer->builder, view_of(&key, 1), SNAPSHOT_HEAD_BYTES), &head);
@@ -142,7 +142,7 @@ static uint64_t choose_index_bytes(const struct etcd_output *output)
 static bool write_file(struct writer *writer)
 {
     struct etcd_output *output = writer->output;
-    if (!census_take(&writer->census, &writer->source) ||
+    if (!backup_totals_take(&writer->census, &writer->source) ||
         !sorter_init(&writer->sorter, &writer->census, choose_index_bytes(output))) {
         return false;
     }
@@ -171,16 +171,16 @@ bool etcd_write(struct snapshot_reader *reader,
     if (writer.hash == NULL || EVP_DigestInit_ex(writer.hash, EVP_sha256(), NULL) != 1) {
         alloc_fail();
     }
-    writer.source = (struct source){.reader = reader,
-                                    .is_cancelled = output->is_cancelled,
-                                    .meter = output->meter,
-                                    .error = out_error};
-    bool is_written = source_open(&writer.source) && write_file(&writer);
+    writer.source = (struct backup_reader){.reader = reader,
+                                           .is_cancelled = output->is_cancelled,
+                                           .meter = output->meter,
+                                           .error = out_error};
+    bool is_written = backup_reader_open(&writer.source) && write_file(&writer);
     CHECK(!is_written || EVP_DigestFinal_ex(writer.hash, output->hash, NULL) == 1);
     EVP_MD_CTX_free(writer.hash);
     builder_fini(&writer.builder);
     sorter_fini(&writer.sorter);
-    census_fini(&writer.census);
-    source_close(&writer.source);
+    backup_totals_fini(&writer.census);
+    backup_reader_close(&writer.source);
     return is_written;
 }

@@ -12,8 +12,8 @@
 #include "etcd/api/failure.h"
 #include "etcd/gateway/cors.h"
 #include "etcd/gateway/errors.h"
+#include "etcd/gateway/json_call.h"
 #include "etcd/gateway/paths.h"
-#include "etcd/gateway/relay.h"
 #include "etcd/gateway/scrape.h"
 #include "etcd/gateway/stream.h"
 #include "etcd/proto/json.h"
@@ -55,7 +55,7 @@ struct exchange { // one request
     struct target target;
     struct etcd_caller caller;
     struct cs_buffer password; // holds its token, if that came as Basic credentials
-    struct relay relay;
+    struct json_call relay;
     struct line *line;    // of the relay
     uint64_t deadline_ms; // of the current wait; 0: none has begun
     bool is_running;      // the relay belongs to the current step
@@ -127,7 +127,7 @@ static void close_call(struct exchange *exchange)
     if (exchange->line != NULL) {
         exchange->line->may_have_input = true; // a cancellation may consume the edge
     }
-    relay_close(&exchange->relay);
+    json_call_close(&exchange->relay);
 }
 
 static bool open_call(struct exchange *exchange, struct line *line, uint64_t timeout_ms)
@@ -147,8 +147,8 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
         return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
     }
     close_call(exchange);
-    relay_open(&exchange->relay, session->gateway->etcd, line->link,
-               exchange->target.method, &caller);
+    json_call_open(&exchange->relay, session->gateway->etcd, line->link,
+                   exchange->target.method, &caller);
     exchange->relay.client = exchange->request->client;
     exchange->line = line;
     exchange->is_running = true;
@@ -180,24 +180,24 @@ static bool open_unpooled_call(struct exchange *exchange)
     return open_call(exchange, &exchange->session->unpooled, timeout_ms);
 }
 
-static bool has_ended(const struct relay *relay)
+static bool has_ended(const struct json_call *relay)
 {
     return relay->has_ended;
 }
 
-static bool has_output(const struct relay *relay)
+static bool has_output(const struct json_call *relay)
 {
     return relay->has_ended || relay->is_full;
 }
 
-static bool is_judged(const struct relay *relay)
+static bool is_judged(const struct json_call *relay)
 {
     return relay->has_ended || etcd_call_is_trusted(relay->call);
 }
 
 static bool must_give_up(struct exchange *exchange)
 {
-    struct relay *relay = &exchange->relay;
+    struct json_call *relay = &exchange->relay;
     uint64_t now_ms = clock_now_ms();
     bool is_new = exchange->deadline_ms == 0;
     if (is_new || relay->is_noticed) {
@@ -212,17 +212,18 @@ static bool must_give_up(struct exchange *exchange)
 }
 
 // False: later.
-static bool run_until(struct exchange *exchange, bool (*is_done)(const struct relay *))
+static bool run_until(struct exchange *exchange,
+                      bool (*is_done)(const struct json_call *))
 {
-    struct relay *relay = &exchange->relay;
-    while (!is_done(relay) && relay_step(relay)) {
+    struct json_call *relay = &exchange->relay;
+    while (!is_done(relay) && json_call_step(relay)) {
         relay->is_noticed = true;
     }
     exchange->line->may_have_input = true; // sending may consume the edge
     if (!is_done(relay) && must_give_up(exchange)) {
-        relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
+        json_call_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
     }
-    relay_count(relay);
+    json_call_count(relay);
     if (!is_done(relay)) {
         return false;
     }
@@ -357,7 +358,7 @@ static enum http_step plan(void *state, struct http_plan *out)
 
 static void put_output(struct exchange *exchange)
 {
-    exchange->reply = relay_head(&exchange->relay);
+    exchange->reply = json_call_head(&exchange->relay);
     exchange->reply.body = view_of_buffer(&exchange->relay.output);
     exchange->reply.is_read = exchange->relay.sink.is_read;
     if (exchange->target.is_backup && exchange->relay.has_response) {
@@ -372,15 +373,15 @@ static void put_output(struct exchange *exchange)
 
 static bool begin_login(struct exchange *exchange)
 {
-    struct relay *relay = &exchange->relay;
+    struct json_call *relay = &exchange->relay;
     if (!open_call(exchange, &exchange->session->unpooled, 0)) {
         return false;
     }
-    relay_read_body(relay, exchange->request->body);
+    json_call_read_body(relay, exchange->request->body);
     const Pb__AuthenticateRequest *login = (const void *)relay->request;
     if (login != NULL &&
         !http_begin_login(exchange->request, view_of_text(login->name))) {
-        relay_fail(relay, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
+        json_call_fail(relay, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
     }
     return true;
 }
@@ -395,7 +396,7 @@ static bool begin_call(struct exchange *exchange)
                       : open_call(exchange, &exchange->session->pooled, 0))) {
         return false;
     }
-    relay_read_body(&exchange->relay, exchange->request->body);
+    json_call_read_body(&exchange->relay, exchange->request->body);
     return true;
 }
 
@@ -414,7 +415,7 @@ static enum http_step serve_call(struct exchange *exchange)
 static void put_probe(struct exchange *exchange)
 {
     const struct probe *probe = &exchange->target.probe;
-    const struct relay *relay = &exchange->relay;
+    const struct json_call *relay = &exchange->relay;
     bool has_result = relay->has_ended && relay->code == ETCD_OK;
     uint32_t troubles =
         has_result ? relay->output.data[0] : TROUBLE_UNREADABLE | TROUBLE_UNREADY;
@@ -434,7 +435,7 @@ static void read_page_body(struct exchange *exchange)
         json_put_base64(&json, "value", exchange->request->body);
         json_close_object(&json);
     }
-    relay_read_body(&exchange->relay, view_of_buffer(&message));
+    json_call_read_body(&exchange->relay, view_of_buffer(&message));
     buffer_fini(&message);
 }
 
@@ -554,7 +555,7 @@ static enum http_step read_more(void *state, struct cs_view *out_part)
     struct exchange *exchange = state;
     if (!exchange->is_running) {
         exchange->is_running = true;
-        relay_clear_output(&exchange->relay);
+        json_call_clear_output(&exchange->relay);
     }
     if (!run_until(exchange, has_output)) {
         return HTTP_STEP_LATER;

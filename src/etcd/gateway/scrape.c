@@ -16,9 +16,9 @@ struct cs_view scrape_token_of(struct cs_view field, struct cs_buffer *storage)
     return rest;
 }
 
-struct http_reply scrape_reply(const struct relay *relay)
+struct http_reply scrape_reply(const struct json_call *relay)
 {
-    struct http_reply reply = relay_head(relay);
+    struct http_reply reply = json_call_head(relay);
     reply.body = view_of_buffer(&relay->output);
     if (relay->code == ETCD_OK) {
         reply.content_fields =

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
-#include "etcd/gateway/relay.h"
+#include "etcd/gateway/json_call.h"
 
 #include <stdlib.h>
 
@@ -19,7 +19,7 @@ enum {
 struct stream {
     struct http_stream http; // must come first
     struct etcd_link *link;
-    struct relay relay;
+    struct json_call relay;
     size_t taken_bytes; // of the relay's output
     struct http_reply reply;
     struct cs_buffer fields; // of the reply
@@ -27,7 +27,7 @@ struct stream {
     const atomic_bool *is_stopping;
 };
 
-static bool is_ready(const struct relay *relay)
+static bool is_ready(const struct json_call *relay)
 {
     return relay->has_ended || (relay->method->gives_stream && relay->output.bytes > 0);
 }
@@ -35,19 +35,19 @@ static bool is_ready(const struct relay *relay)
 static const struct http_reply *begin(struct http_stream *http, uint64_t waited_ms)
 {
     struct stream *stream = (struct stream *)http;
-    struct relay *relay = &stream->relay;
+    struct json_call *relay = &stream->relay;
     bool may_advance = true;
     while (may_advance && !is_ready(relay)) {
-        may_advance = relay_advance(relay);
+        may_advance = json_call_advance(relay);
     }
     bool is_delayed = relay->code == ETCD_UNAVAILABLE && !relay->has_response &&
                       !stream->needs_leader && waited_ms < UNAVAILABLE_MS;
     if (atomic_load(stream->is_stopping)) {
-        relay_fail(relay, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
+        json_call_fail(relay, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
     } else if (!is_ready(relay) || is_delayed) {
         return NULL;
     }
-    stream->reply = relay_head(relay);
+    stream->reply = json_call_head(relay);
     if (relay->method->gives_stream && relay->has_response) {
         stream->reply.stream = http;
         text_append(&stream->fields, "X-Accel-Buffering: no\r\n"); // for nginx
@@ -78,9 +78,9 @@ static void take_object(struct stream *stream, struct cs_buffer *out)
 static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)
 {
     struct stream *stream = (struct stream *)http;
-    struct relay *relay = &stream->relay;
+    struct json_call *relay = &stream->relay;
     for (int i = 0; i < STEPS_MAX && !is_ready(relay); i++) {
-        if (!relay_advance(relay)) {
+        if (!json_call_advance(relay)) {
             return HTTP_FLOW_IDLE;
         }
     }
@@ -97,15 +97,15 @@ static void refuse_stream(struct http_stream *http, const struct refusal *refusa
     stream->taken_bytes = 0;
     stream->relay.output.bytes = 0;
     stream->relay.has_ended = false;
-    relay_fail(&stream->relay, errors_code_of(refusal), refusal_detail(refusal));
+    json_call_fail(&stream->relay, errors_code_of(refusal), refusal_detail(refusal));
 }
 
 static void destroy(struct http_stream *http)
 {
     struct stream *stream = (struct stream *)http;
-    relay_close(&stream->relay);
+    json_call_close(&stream->relay);
     etcd_link_close(&stream->link);
-    lane_close(&http->lane);
+    mux_stream_close(&http->lane);
     buffer_fini(&stream->fields);
     free(stream);
 }
@@ -136,7 +136,7 @@ struct http_stream *stream_open(struct etcd *etcd,
         0) { // the server closes that descriptor, and reuses it
         holder.descriptor = stream->http.is_large;
     }
-    relay_open(&stream->relay, etcd, stream->link, method, &holder);
-    relay_read_body(&stream->relay, request->body);
+    json_call_open(&stream->relay, etcd, stream->link, method, &holder);
+    json_call_read_body(&stream->relay, request->body);
     return &stream->http;
 }

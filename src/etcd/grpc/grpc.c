@@ -13,11 +13,11 @@
 #include "base/extremes.h"
 #include "base/log.h"
 #include "base/spare.h"
-#include "etcd/grpc/hub.h"
 #include "etcd/grpc/loop.h"
+#include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
-#include "etcd/grpc/totals.h"
+#include "etcd/grpc/thread_state.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -46,7 +46,7 @@ static void log_closing(struct grpc *grpc, const char *address, const char *mean
 
 static void close_largest(struct grpc *grpc, victim_weight *weigh, const char *meaning)
 {
-    struct client *largest = victims_find_largest(&grpc->clients, weigh);
+    struct client *largest = eviction_find_largest(&grpc->clients, weigh);
     log_closing(grpc, largest->channel->address, meaning);
     loop_close(largest);
 }
@@ -80,15 +80,15 @@ static void limit_memory(struct grpc *grpc)
                       "connections without a credential use too much memory");
     }
     for (int i = 0; i < TURN_CLOSES && must_shed(grpc); i++) {
-        dismiss(grpc, victims_find_largest(&grpc->clients, victims_weigh_standing),
+        dismiss(grpc, eviction_find_largest(&grpc->clients, victims_weigh_standing),
                 "the data needs the memory of connections, and this client holds most");
     }
     // Watches and connections are shed first, which takes a few turns.
     while (has_excess(grpc) && !must_shed(grpc)) {
         struct session *largest =
-            &victims_find_largest(&grpc->clients, victims_weigh_transfers)->session;
+            &eviction_find_largest(&grpc->clients, victims_weigh_transfers)->session;
         if (response_shed_reads(largest, memory_excess() + 1)) {
-            totals_publish(largest->hub);
+            node_quotas_publish(largest->hub);
         } else {
             close_largest(grpc, victims_weigh_transfers,
                           "gRPC clients use too much memory, and this one uses the most");
@@ -97,7 +97,8 @@ static void limit_memory(struct grpc *grpc)
 }
 
 // Why a new connection must replace another; NULL: it need not.
-static const char *find_shortage(const struct grpc *grpc, const struct channel *channel)
+static const char *find_shortage(const struct grpc *grpc,
+                                 const struct h2_connection *channel)
 {
     uint64_t strangers_bytes = grpc->totals.sums[SUM_STRANGERS];
     if (!share_fits_files(&channel->share,
@@ -116,10 +117,10 @@ static const char *find_shortage(const struct grpc *grpc, const struct channel *
 }
 
 static bool
-make_room(struct grpc *grpc, const struct channel *channel, const char *shortage)
+make_room(struct grpc *grpc, const struct h2_connection *channel, const char *shortage)
 {
     uint64_t now_ms = clock_now_ms();
-    struct client *victim = victims_find_replaceable(&grpc->clients, now_ms);
+    struct client *victim = eviction_find_replaceable(&grpc->clients, now_ms);
     // An address does not displace one that holds far less.
     if (victim != NULL &&
         (!victim->session.is_trusted ||
@@ -136,8 +137,8 @@ static void adopt_taken(struct loop *loop, bool is_paused)
 {
     struct grpc *grpc = loop->all;
     while (!STAILQ_EMPTY(&loop->taken)) {
-        struct channel *channel = STAILQ_FIRST(&loop->taken);
-        totals_publish(&loop->hub);
+        struct h2_connection *channel = STAILQ_FIRST(&loop->taken);
+        node_quotas_publish(&loop->hub);
         const char *shortage =
             loop->phase == SERVING ? find_shortage(grpc, channel) : NULL;
         // A search visits all connections, and refused clients come again and again.
@@ -176,7 +177,7 @@ static void stop_running(struct grpc *grpc)
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     for (uint32_t i = 0; i < grpc->totals.thread_count; i++) {
         adopt_taken(&grpc->loops[i], true);
-        totals_publish(&grpc->loops[i].hub);
+        node_quotas_publish(&grpc->loops[i].hub);
     }
     limit_memory(grpc);
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
@@ -209,7 +210,7 @@ static void *run(void *context)
     uint32_t stream_count = 0; // its part of the metric
     thread_set_name("grpc");
 #ifndef __SANITIZE_ADDRESS__ // it must see every free()
-    recycler_use(&loop->recycler);
+    block_cache_use(&loop->recycler);
 #endif
     while (loop->phase != STOPPING ||
            (!TAILQ_EMPTY(&loop->clients) && loop->hub.now_ms < loop->stop_ms)) {
@@ -221,7 +222,7 @@ static void *run(void *context)
             has_large_strangers(grpc) || must_shed(grpc) || has_excess(grpc)) {
             pause_all(grpc);
         }
-        if (grpc->totals.thread_count > 1 && totals_must_wake(&loop->hub)) {
+        if (grpc->totals.thread_count > 1 && node_quotas_must_wake(&loop->hub)) {
             wake_all(grpc);
         }
         grpc->setup.progress->grpc_streams += loop->hub.stream_count - stream_count;
@@ -233,7 +234,7 @@ static void *run(void *context)
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     stop_running(grpc);
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
-    recycler_empty(&loop->recycler);
+    block_cache_empty(&loop->recycler);
     return NULL;
 }
 
@@ -248,7 +249,8 @@ static bool init_loop(struct grpc *grpc, struct loop *loop)
     STAILQ_INIT(&loop->taken);
     TAILQ_INIT(&loop->clients);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &loop->polled};
-    return hub_init(&loop->hub, &grpc->setup, &grpc->totals) && loop->waker >= 0 &&
+    return thread_state_init(&loop->hub, &grpc->setup, &grpc->totals) &&
+           loop->waker >= 0 &&
            epoll_ctl(loop->hub.poll, EPOLL_CTL_ADD, loop->waker, &event) == 0;
 }
 
@@ -290,7 +292,7 @@ static struct loop *choose_loop(struct grpc *grpc)
     return best;
 }
 
-void grpc_take(void *grpc_pointer, struct channel *channel)
+void grpc_take(void *grpc_pointer, struct h2_connection *channel)
 {
     struct grpc *grpc = grpc_pointer;
     descriptors_count(DESCRIPTORS_GRPC, 1);
@@ -339,7 +341,7 @@ void grpc_destroy(struct grpc **grpc)
     for (uint32_t i = 0; i < ending->totals.thread_count; i++) {
         struct loop *loop = &ending->loops[i];
         CHECK(STAILQ_EMPTY(&loop->arrived) && STAILQ_EMPTY(&loop->taken));
-        hub_fini(&loop->hub);
+        thread_state_fini(&loop->hub);
         if (loop->waker >= 0) {
             (void)close(loop->waker);
         }

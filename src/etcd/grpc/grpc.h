@@ -8,8 +8,8 @@
 
 #include "etcd/api/etcd.h"
 
-struct channel;      // net/channel.h
-struct http_handler; // net/http.h
+struct h2_connection; // net/h2_connection.h
+struct http_handler;  // net/http.h
 
 struct grpc_setup {
     struct etcd *etcd;
@@ -26,7 +26,7 @@ struct grpc_setup {
 /* The pointers in `setup` must outlive the result. NULL: no thread or socket is available. */
 struct grpc *grpc_start(const struct grpc_setup *setup);
 /* For struct http_fronts. Once the server drains, it closes the channel. Any thread. */
-void grpc_take(void *grpc, struct channel *channel);
+void grpc_take(void *grpc, struct h2_connection *channel);
 /* Tells the clients to send further calls elsewhere (GOAWAY). Running calls go on. */
 void grpc_drain(struct grpc *grpc);
 /* Ends the remaining calls, and closes all channels. Takes up to half a second. */

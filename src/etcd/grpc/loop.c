@@ -6,9 +6,9 @@
 #include "base/descriptors.h"
 #include "base/extremes.h"
 #include "base/starvation.h"
-#include "etcd/grpc/hub.h"
+#include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/session.h"
-#include "etcd/grpc/totals.h"
+#include "etcd/grpc/thread_state.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -24,18 +24,18 @@ enum {
 
 /* ---- one connection ---- */
 
-void loop_drop(struct loop *loop, struct channel *channel)
+void loop_drop(struct loop *loop, struct h2_connection *channel)
 {
     loop->channel_count--;
-    channel_destroy(&channel);
+    h2_connection_destroy(&channel);
     descriptors_count(DESCRIPTORS_GRPC, -1);
 }
 
 static void close_client(struct loop *loop, struct client *client)
 {
     session_fini(&client->session);
-    totals_publish(&loop->hub);
-    totals_withdraw(&loop->hub); // without clients, the thread has no further turn
+    node_quotas_publish(&loop->hub);
+    node_quotas_withdraw(&loop->hub); // without clients, the thread has no further turn
     CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
     TAILQ_REMOVE(&loop->all->clients, client, links);
     CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
@@ -66,7 +66,7 @@ static void take_event(struct loop *loop, struct client *client, uint32_t events
         return;
     }
     loop->scratch.bytes = 0;
-    if (!channel_receive(client->channel, &loop->scratch)) {
+    if (!h2_connection_receive(client->channel, &loop->scratch)) {
         close_client(loop, client);
     } else if (client->closing_ms == 0) {
         check_certificate(client);
@@ -97,7 +97,7 @@ static bool send_frames(struct loop *loop, struct client *client)
     }
     bool has_more = frames == &client->unsent || frames->bytes >= WRITE_BYTES;
     struct cs_view rest = view_of_buffer(frames);
-    bool is_connected = channel_send(client->channel, &rest);
+    bool is_connected = h2_connection_send(client->channel, &rest);
     if (rest.bytes < client->unsent.bytes) {
         client->session.has_drained = true;
     }
@@ -124,7 +124,7 @@ static void flush(struct loop *loop, struct client *client)
     if (is_open && client->closing_ms == 0 && client->unsent.bytes == 0 &&
         session_is_over(session)) {
         client->closing_ms = loop->hub.now_ms;
-        channel_end(client->channel);
+        h2_connection_end(client->channel);
     }
     if (is_open && update_poll(loop, client)) {
         session_count(session, smaller(client->unsent.capacity_bytes, WRITE_BYTES));
@@ -166,7 +166,7 @@ static bool is_catching_up(const struct loop *loop)
     return atomic_load(&loop->all->setup.progress->is_catching_up);
 }
 
-void loop_adopt(struct loop *loop, struct channel *channel)
+void loop_adopt(struct loop *loop, struct h2_connection *channel)
 {
     struct client *client = alloc_bytes(sizeof *client);
     *client = (struct client){.session = {.hub = &loop->hub,
@@ -249,7 +249,7 @@ static void tick(struct loop *loop)
     struct client *next = NULL;
     loop->ticked_ms = loop->hub.now_ms;
     loop->hub.is_starved = starvation_poll(&loop->starvation);
-    recycler_empty(&loop->recycler);
+    block_cache_empty(&loop->recycler);
     TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
     {
         if (client->session.is_withheld) {
@@ -279,7 +279,7 @@ static void take_events(struct loop *loop, const struct epoll_event *events, int
     for (int i = 0; i < count; i++) {
         sources[i] = *(const struct polled *)events[i].data.ptr;
         is_woken = is_woken || sources[i].source == SOURCE_WAKER;
-        hub_notice(&loop->hub, &sources[i]);
+        thread_state_notice(&loop->hub, &sources[i]);
     }
     for (int i = 0; i < count; i++) {
         if (sources[i].source == SOURCE_SOCKET) {
@@ -299,14 +299,14 @@ void loop_receive(struct loop *loop)
         !TAILQ_EMPTY(&loop->clients) || loop->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
     wait_ms = loop->may_withhold ? HOLDING_MS : wait_ms;
     bool has_work =
-        hub_has_work(hub) || memory_must_shed(hub->totals->sums[SUM_STANDING]);
+        thread_state_has_work(hub) || memory_must_shed(hub->totals->sums[SUM_STANDING]);
     int count = epoll_wait(hub->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
     hub->now_ms = clock_now_ms();
     take_events(loop, events, count);
     if (hub->now_ms - loop->ticked_ms >= SESSION_TICK_MS) {
         tick(loop);
     }
-    hub_advance(hub);
+    thread_state_advance(hub);
 }
 
 void loop_send(struct loop *loop)
@@ -314,9 +314,9 @@ void loop_send(struct loop *loop)
     maybe_greet(loop);
     flush_all(loop);
     // MEMORY_FIXED_BYTES allows for only one full recycler.
-    if (loop->recycler.bytes * loop->all->totals.thread_count > RECYCLER_BYTES_MAX &&
+    if (loop->recycler.bytes * loop->all->totals.thread_count > BLOCK_CACHE_BYTES_MAX &&
         !memory_is_ample()) {
-        recycler_empty(&loop->recycler);
+        block_cache_empty(&loop->recycler);
     }
-    totals_publish(&loop->hub);
+    node_quotas_publish(&loop->hub);
 }

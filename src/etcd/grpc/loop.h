@@ -7,15 +7,15 @@
 #ifndef CONSENS_ETCD_GRPC_LOOP_H
 #define CONSENS_ETCD_GRPC_LOOP_H
 
-#include "base/recycler.h"
+#include "base/block_cache.h"
+#include "etcd/grpc/eviction.h"
 #include "etcd/grpc/grpc.h"
-#include "etcd/grpc/victims.h"
 
 #include <pthread.h>
 
 enum phase { SERVING, DRAINING, STOPPING };
 
-STAILQ_HEAD(channel_list, channel);
+STAILQ_HEAD(channel_list, h2_connection);
 
 struct loop {
     struct hub hub; // must come first
@@ -30,7 +30,7 @@ struct loop {
     bool may_withhold;         // some sessions
     struct client_list clients;
     struct cs_buffer scratch; // one read, or one write
-    struct recycler recycler;
+    struct block_cache recycler;
     uint64_t ticked_ms;
     uint64_t starvation; // a cursor
     uint64_t stop_ms;
@@ -61,8 +61,8 @@ void loop_receive(struct loop *loop);
 void loop_send(struct loop *loop);
 
 /* A channel of `taken` goes to one of these two. */
-void loop_adopt(struct loop *loop, struct channel *channel);
-void loop_drop(struct loop *loop, struct channel *channel);
+void loop_adopt(struct loop *loop, struct h2_connection *channel);
+void loop_drop(struct loop *loop, struct h2_connection *channel);
 
 void loop_close(struct client *client);
 /* The same after GOAWAY, which leads the client to another node. */

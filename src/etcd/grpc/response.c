@@ -3,7 +3,7 @@
 #include "base/limits.h"
 #include "etcd/api/failure.h"
 #include "etcd/grpc/goaway.h"
-#include "etcd/grpc/totals.h"
+#include "etcd/grpc/node_quotas.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -93,7 +93,8 @@ static bool must_refuse(const struct stream *stream, const ProtobufCMessage *mes
     return stream->sink.is_read && !stream->fields.method->gives_stream &&
            stream->session->unsent_bytes >= FULL_BYTES &&
            memory_room(MEMORY_TRANSFERS) < state_share_bytes() &&
-           hub->memory_bytes + totals_of_others(hub, SUM_MEMORY) > state_share_bytes() &&
+           hub->memory_bytes + node_quotas_of_others(hub, SUM_MEMORY) >
+               state_share_bytes() &&
            protobuf_c_message_get_packed_size(message) > SMALL_READ_BYTES;
 }
 
@@ -168,7 +169,7 @@ const struct etcd_sink response_sink = {.send = take_message,
                                         .announce = announce,
                                         .extend = extend,
                                         .is_full = is_full,
-                                        .format = PARTS_PROTOBUF,
+                                        .format = CHUNKED_PACK_PROTOBUF,
                                         .end = take_end};
 
 bool response_fail(struct stream *stream, enum etcd_code code, const char *format, ...)

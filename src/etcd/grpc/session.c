@@ -1,14 +1,14 @@
 #include "etcd/grpc/session.h"
 
+#include "base/block_cache.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/recycler.h"
-#include "etcd/grpc/exchange.h"
 #include "etcd/grpc/filter.h"
 #include "etcd/grpc/goaway.h"
-#include "etcd/grpc/grants.h"
+#include "etcd/grpc/plain_request.h"
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/stream.h"
+#include "etcd/grpc/stream_limits.h"
 
 enum {
     QUEUED_FRAME_BYTES = 256,
@@ -74,8 +74,8 @@ static int on_header(nghttp2_session *http2,
         memcpy(session->authority, value, session->authority_bytes);
     }
     if (fields->method == NULL && fields->bytes <= LIMIT_GRPC_HEADER_BYTES) {
-        exchange_keep_field(&session->kept, view_of(name, name_bytes),
-                            view_of(value, value_bytes));
+        plain_request_keep_field(&session->kept, view_of(name, name_bytes),
+                                 view_of(value, value_bytes));
     }
     return 0;
 }
@@ -154,13 +154,13 @@ on_stream_closed(nghttp2_session *http2, int32_t id, uint32_t error, void *conte
 static void *allocate(size_t bytes, void *context)
 {
     (void)context;
-    return recycler_alloc(bytes);
+    return block_cache_alloc(bytes);
 }
 
 static void release(void *memory, void *context)
 {
     (void)context;
-    recycler_free(memory);
+    block_cache_free(memory);
 }
 
 static void *allocate_zeroed(size_t count, size_t bytes, void *context)
@@ -214,7 +214,7 @@ void session_init(struct session *session)
     session->opened_ms = session->hub->now_ms;
     session->active_ms = session->hub->now_ms;
     open_http2(session);
-    grants_announce(session);
+    stream_limits_announce(session);
     filter_init(session);
     session_count(session, 0);
 }

@@ -69,7 +69,7 @@ enum quota {
     QUOTAS
 };
 
-struct totals { // of all threads (totals.h)
+struct totals { // of all threads (node_quotas.h)
     uint32_t thread_count;
     _Atomic uint64_t sums[SUMS];
     _Atomic uint64_t taken[QUOTAS];
@@ -92,7 +92,7 @@ struct hub {
     struct polled polled;
     bool may_have_responses; // on that link
     uint32_t part_count;     // of large ranges, in the current read of that link
-    struct trunk trunk;      // each lasting call has a lane on it
+    struct mux_socket trunk; // each lasting call has a lane on it
     struct polled trunk_polled;
     const struct http_handler *handler; // of requests that are not gRPC
     void *gateway;                      // its session
@@ -195,7 +195,7 @@ struct stream {
     bool is_probe; // it only checks the credential
     bool is_authenticating;
     struct etcd_link *link; // of a lasting call
-    struct lane lane;       // likewise
+    struct mux_stream lane; // likewise
     bool is_lasting;        // it has a lane
     size_t standing_bytes;  // if it is open-ended
     struct share share;     // likewise

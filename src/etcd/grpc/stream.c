@@ -1,16 +1,16 @@
 #include "etcd/grpc/stream.h"
 
+#include "base/block_cache.h"
 #include "base/clock.h"
 #include "base/limits.h"
-#include "base/recycler.h"
 #include "base/starvation.h"
 #include "etcd/api/failure.h"
-#include "etcd/grpc/exchange.h"
 #include "etcd/grpc/goaway.h"
-#include "etcd/grpc/grants.h"
+#include "etcd/grpc/node_quotas.h"
+#include "etcd/grpc/plain_request.h"
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
-#include "etcd/grpc/totals.h"
+#include "etcd/grpc/stream_limits.h"
 #include "net/connection.h"
 
 enum {
@@ -26,7 +26,7 @@ enum {
 
 struct stream *stream_new(struct session *session, int32_t id)
 {
-    struct stream *stream = recycler_alloc(sizeof *stream);
+    struct stream *stream = block_cache_alloc(sizeof *stream);
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,
@@ -44,7 +44,7 @@ static bool is_trusted(const struct stream *stream)
     struct session *session = stream->session;
     if (!session->is_trusted && stream->call != NULL &&
         etcd_call_is_trusted(stream->call)) {
-        grants_trust(session);
+        stream_limits_trust(session);
     }
     return session->is_trusted;
 }
@@ -56,7 +56,7 @@ static bool await_trust(struct stream *stream)
         stream->is_authenticating = true;
         etcd_call_authenticate(stream->call);
     }
-    return !stream->has_ended && (is_trusted(stream) || grants_wait(stream));
+    return !stream->has_ended && (is_trusted(stream) || stream_limits_wait(stream));
 }
 
 static void open_call(struct stream *stream, const struct etcd_method *method)
@@ -84,7 +84,7 @@ static void wake(void *stream)
 static void open_link(struct stream *stream)
 {
     struct hub *hub = stream->session->hub;
-    lane_open(&stream->lane, &hub->trunk, wake, stream);
+    mux_stream_open(&stream->lane, &hub->trunk, wake, stream);
     stream->link = etcd_link_open_lane(hub->etcd, &stream->lane);
 }
 
@@ -106,7 +106,7 @@ static bool start_call(struct stream *stream)
     struct refusal refusal;
     if ((method->is_lasting || method->takes_stream) && !state_is_open_ended(stream) &&
         is_trusted(stream) &&
-        !grants_open_end(stream, LIMIT_GRPC_STREAM_BYTES, &refusal)) {
+        !stream_limits_open_end(stream, LIMIT_GRPC_STREAM_BYTES, &refusal)) {
         return response_fail(stream, ETCD_RESOURCE_EXHAUSTED, "consens: %s",
                              refusal.detail);
     }
@@ -135,16 +135,16 @@ static void close_call(struct stream *stream)
     count_end(stream);
     (void)is_trusted(stream);
     if (stream->exchange != NULL) {
-        exchange_close(stream);
+        plain_request_close(stream);
     }
     if (stream->call != NULL) {
         etcd_call_close(&stream->call);
     }
     if (stream->link != NULL) {
         etcd_link_close(&stream->link);
-        lane_close(&stream->lane);
+        mux_stream_close(&stream->lane);
     }
-    grants_release(stream);
+    stream_limits_release(stream);
     buffer_fini(&stream->input);
     stream->is_input_closed = true;
     stream->request_bytes = 0;
@@ -159,13 +159,13 @@ void stream_destroy(struct stream *stream)
     buffer_fini(&stream->output);
     response_count(stream);
     state_count(session, &stream->counted_bytes, 0);
-    grants_close_end(stream);
+    stream_limits_close_end(stream);
     TAILQ_REMOVE(&session->streams, stream, siblings);
     session->hub->stream_count--;
     session->active_ms = session->hub->now_ms;
     fields_fini(&stream->fields);
     buffer_fini(&stream->message);
-    recycler_free(stream);
+    block_cache_free(stream);
 }
 
 /* ---- input ---- */
@@ -183,7 +183,7 @@ void stream_begin(struct stream *stream)
     if (fields->method == NULL && !fields->is_like_grpc) {
         // Health checks must get their answer, and JSON waits in the gateway.
         state_greet(session);
-        exchange_open(stream, &session->kept);
+        plain_request_open(stream, &session->kept);
     } else if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
         (void)response_fail(stream, ETCD_RESOURCE_EXHAUSTED,
                             "the request's metadata is larger than %d bytes",
@@ -246,7 +246,7 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
     if (!await_trust(stream)) {
         return false;
     }
-    enum granting grant = grants_reserve(stream, bytes);
+    enum granting grant = stream_limits_reserve(stream, bytes);
     if (grant == GRANT_REFUSED) {
         return response_fail(stream, FAILURE_OVERLOADED.code, "%s",
                              FAILURE_OVERLOADED.text);
@@ -264,7 +264,7 @@ static void await_input(struct stream *stream, size_t buffered_bytes, size_t byt
         stream->is_input_closed = true;
         etcd_call_end_input(stream->call);
     } else if (reserve_memory(stream, bytes)) {
-        grants_window(stream, buffered_bytes, bytes);
+        stream_limits_window(stream, buffered_bytes, bytes);
         if (!is_owed || stream->awaited_ms == 0) {
             stream->awaited_ms = is_owed ? stream->session->hub->now_ms : 0;
         }
@@ -281,7 +281,7 @@ static bool may_deliver(struct stream *stream)
     stream->awaited_ms = 0;
     // A busy call with a lane is woken by its responses.
     return !response_is_full(stream) &&
-           (!is_held || (stream->link == NULL && grants_wait(stream)));
+           (!is_held || (stream->link == NULL && stream_limits_wait(stream)));
 }
 
 static void deliver(struct stream *stream, struct cs_view bytes)
@@ -296,7 +296,7 @@ static void deliver(struct stream *stream, struct cs_view bytes)
             : message_unpack(method->request, bytes, &arena, &error);
     etcd_count_received(stream->session->hub->etcd, bytes.bytes);
     if (method->takes_stream || method->is_lasting) { // others keep it until they respond
-        grants_release(stream);
+        stream_limits_release(stream);
     }
     if (request == NULL) {
         (void)response_fail(stream, ETCD_INTERNAL,
@@ -350,7 +350,7 @@ static void read_link(struct stream *stream)
         // The unread streams of one client leave most of the limit to the others.
         if (stream->counted_unsent_bytes > 0 &&
             (stream->session->lasting_bytes >= bytes_max / SESSION_SHARES ||
-             hub->lasting_bytes + totals_of_others(hub, SUM_LASTING) >= bytes_max)) {
+             hub->lasting_bytes + node_quotas_of_others(hub, SUM_LASTING) >= bytes_max)) {
             stream->awaits_output = true;
             break;
         }
@@ -372,7 +372,7 @@ void stream_advance(struct stream *stream)
         return;
     }
     if (stream->exchange != NULL) {
-        exchange_advance(stream);
+        plain_request_advance(stream);
     } else if (!stream->has_ended && start_call(stream)) {
         take_messages(stream);
         etcd_call_resume(stream->call);
@@ -382,7 +382,7 @@ void stream_advance(struct stream *stream)
         read_link(stream);
     }
     if (stream->is_in_parts || (stream->is_input_closed && stream->output.bytes > 0)) {
-        grants_release(stream);
+        stream_limits_release(stream);
     }
     if (stream->has_ended) {
         close_call(stream);
@@ -441,7 +441,7 @@ void stream_tick(struct stream *stream)
         goaway_fail(session, NGHTTP2_PROTOCOL_ERROR,
                     "the header fields of a request have not arrived within 30 s");
     } else if (stream->is_json) {
-        if (stream->exchange != NULL && exchange_needs_ticks(stream)) {
+        if (stream->exchange != NULL && plain_request_needs_ticks(stream)) {
             state_wake(stream);
         } else if (stream->deadline_ms != 0 &&
                    (now_ms >= stream->deadline_ms || session->is_draining)) {

@@ -1,7 +1,7 @@
 #include "etcd/proto/arena.h"
 
+#include "base/block_cache.h"
 #include "base/check.h"
-#include "base/recycler.h"
 
 #include <stdalign.h>
 
@@ -30,7 +30,7 @@ static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
     // A large piece gets a block of its own, and the current block stays in use.
     bool is_large = needed_bytes > usual / 4;
     size_t bytes = is_large ? needed_bytes : usual;
-    struct arena_block *block = recycler_alloc(sizeof *block + bytes);
+    struct arena_block *block = block_cache_alloc(sizeof *block + bytes);
     struct arena_block **place =
         is_large && arena->blocks != NULL ? &arena->blocks->next : &arena->blocks;
     *block = (struct arena_block){.next = *place, .bytes = bytes};
@@ -70,7 +70,7 @@ void arena_fini(struct arena *arena)
     while (arena->blocks != NULL) {
         struct arena_block *block = arena->blocks;
         arena->blocks = block->next;
-        recycler_free(block);
+        block_cache_free(block);
     }
     arena->bytes = 0;
 }

@@ -4,7 +4,7 @@
  */
 #include "etcd/proto/message.h"
 
-#include "etcd/proto/direct.h"
+#include "etcd/proto/fast_pack.h"
 
 enum wire_type { WIRE_VARINT = 0, WIRE_64_BITS = 1, WIRE_BYTES = 2, WIRE_32_BITS = 5 };
 enum { VARINT_32_BYTES = 5, VARINT_64_BYTES = 10 };
@@ -158,7 +158,7 @@ bool message_borrow_put(struct cs_view bytes, Pb__PutRequest *out)
 
 void message_pack(struct cs_buffer *out, const ProtobufCMessage *message)
 {
-    if (direct_pack(out, message)) {
+    if (fast_pack(out, message)) {
         return;
     }
     size_t bytes = protobuf_c_message_get_packed_size(message);

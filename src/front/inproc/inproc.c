@@ -35,7 +35,7 @@ struct inproc_message {
 
 struct inproc {
     void *zmq_context;
-    struct lane *lane;
+    struct mux_stream *lane;
     void *socket;                    // if it has no lane
     int poll;                        // has that socket
     struct inproc_message *received; // or NULL
@@ -61,7 +61,7 @@ struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
     return inproc;
 }
 
-struct inproc *inproc_open_lane(void *zmq_context, struct lane *lane)
+struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane)
 {
     struct inproc *inproc = alloc_bytes(sizeof *inproc);
     *inproc = (struct inproc){.zmq_context = zmq_context, .lane = lane};
@@ -162,7 +162,8 @@ uint32_t inproc_count_abandoned(const struct inproc *inproc)
 static bool send_bytes(const struct inproc *inproc, struct cs_view bytes)
 {
     if (inproc->lane != NULL) {
-        return lane_send(inproc->lane, inproc->zmq_context, CLIENT_INNER_ENDPOINT, bytes);
+        return mux_stream_send(inproc->lane, inproc->zmq_context, CLIENT_INNER_ENDPOINT,
+                               bytes);
     }
     int sent = 0;
     do {
@@ -257,7 +258,8 @@ bool inproc_take(struct inproc *inproc,
     struct cs_view bytes = {0};
     uint64_t id = 0;
     if (inproc->bundled.bytes == 0) {
-        bytes = inproc->lane != NULL ? lane_take(inproc->lane, &id) : receive(inproc);
+        bytes =
+            inproc->lane != NULL ? mux_stream_take(inproc->lane, &id) : receive(inproc);
         if (bytes.bytes == 0) {
             return false;
         }

@@ -12,7 +12,7 @@
 
 #include "api/request.h"
 #include "api/response.h"
-#include "base/lanes.h"
+#include "base/stream_mux.h"
 
 struct inproc;
 struct inproc_message;
@@ -31,7 +31,7 @@ struct inproc_pending { // the sender's note about a request
  */
 struct inproc *inproc_open(void *zmq_context, int poll, void *event_data);
 /* The lane must be open before the first request, and its owner closes it afterwards. */
-struct inproc *inproc_open_lane(void *zmq_context, struct lane *lane);
+struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane);
 /* Sends what is queued. Accepts NULL. */
 void inproc_close(struct inproc **inproc);
 

@@ -1,9 +1,9 @@
 // metrics.c - GET /-/metrics: the engine's metrics, followed by those of HTTP, process and disk.
 #include "base/descriptors.h"
 #include "base/memory.h"
+#include "front/rest/disk_usage.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/rest_session.h"
-#include "front/rest/survey.h"
 #include "wire/exposition.h"
 #include "wire/process_metrics.h"
 
@@ -76,10 +76,10 @@ bool metrics_serve(struct exchange *exchange)
         if (!write_all(exchange)) {
             return false;
         }
-        exchange->survey = survey_start(exchange->shared->settings->data_directory,
-                                        session->poll, session->event_data);
+        exchange->survey = disk_usage_start(exchange->shared->settings->data_directory,
+                                            session->poll, session->event_data);
     }
-    if (exchange->survey != NULL && !survey_take(exchange->survey, &exchange->body)) {
+    if (exchange->survey != NULL && !disk_usage_take(exchange->survey, &exchange->body)) {
         session->surveying = exchange;
         exchange->is_waiting = true;
         return false;

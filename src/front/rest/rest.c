@@ -3,11 +3,11 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "front/rest/auth.h"
+#include "front/rest/disk_usage.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/json_request.h"
 #include "front/rest/rest_session.h"
-#include "front/rest/survey.h"
-#include "wire/inquiry.h"
+#include "wire/top_json.h"
 
 #include <stdlib.h>
 
@@ -96,7 +96,7 @@ static enum http_step plan(void *state, struct http_plan *out)
         out->body_bytes_max = TOKENS_BODY_BYTES_MAX;
     } else if (route->operation == OP_BRAKE) {
         out->body_name = "brake";
-        out->body_bytes_max = INQUIRY_BYTES_MAX;
+        out->body_bytes_max = TOP_JSON_BYTES_MAX;
     } else if (op_takes(route->operation, TAKES_VALUE)) {
         out->body_name = "value";
         out->body_bytes_max = exchange->shared->settings->limit_value_bytes;
@@ -208,7 +208,7 @@ static void finish(void *state)
     struct exchange *exchange = state;
     auth_finish(exchange);
     backup_finish(exchange);
-    survey_release(&exchange->survey);
+    disk_usage_release(&exchange->survey);
     rest_session_end(exchange);
 }
 

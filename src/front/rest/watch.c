@@ -191,7 +191,7 @@ static void destroy(struct http_stream *stream)
 {
     struct watch *watch = (struct watch *)stream;
     inproc_close(&watch->client);
-    lane_close(&stream->lane); // this cancels the watch
+    mux_stream_close(&stream->lane); // this cancels the watch
     buffer_fini(&watch->fields);
     buffer_fini(&watch->error_body);
     (void)atomic_fetch_sub(&watch->rest->watch_count, 1);

@@ -432,7 +432,7 @@ void client_make_event(struct clients *clients,
     wrap(client->events, weight, outgoing, out_message);
 }
 
-void client_count_event(struct client *client, struct lane_event *event)
+void client_count_event(struct client *client, struct mux_stream_event *event)
 {
     event->on_read = subtract_unread;
     event->account = client->events;

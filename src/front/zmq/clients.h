@@ -20,7 +20,7 @@
 
 #include "base/bytes.h"
 #include "base/curve.h"
-#include "base/lanes.h"
+#include "base/stream_mux.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -68,8 +68,8 @@ struct client {
     uint32_t call_count;          // pending messages
     struct waiting_calls waiting; // its blocking requests, which can be cancelled
     struct watch_calls *watches;  // likewise; NULL: none since it has connected
-    bool is_lane;                 // its name ends with the tag of a lane (base/lanes.h)
-    bool has_connection;          // `descriptor` identifies its connection
+    bool is_lane;        // its name ends with the tag of a lane (base/stream_mux.h)
+    bool has_connection; // `descriptor` identifies its connection
     uint32_t descriptor;
     struct unread *unread;  // NULL: an HTTP worker
     struct unread *events;  // unread watch events; NULL: none was sent yet
@@ -178,7 +178,7 @@ void client_make_event(struct clients *clients,
                        uint64_t envelope_bytes,
                        void *out_message);
 /* Instead, for a lane. clients_may_send_event() has admitted the event. */
-void client_count_event(struct client *client, struct lane_event *event);
+void client_count_event(struct client *client, struct mux_stream_event *event);
 
 /*
  * ---- connections ----

@@ -56,11 +56,12 @@ void fanout_add(struct fanout *fanout,
                 struct client *client,
                 const struct response *event)
 {
-    const struct cs_view id = view_of(client->name, client->name_bytes - LANE_TAG_BYTES);
+    const struct cs_view id =
+        view_of(client->name, client->name_bytes - MUX_STREAM_TAG_BYTES);
     struct fanout_trunk *trunk = find_trunk(fanout, socket, id);
-    struct lane_event queued = {.id = event->id,
-                                .bytes = shared_retain(find_packed(fanout, event))};
-    memcpy(queued.tag, id.data + id.bytes, LANE_TAG_BYTES);
+    struct mux_stream_event queued = {.id = event->id,
+                                      .bytes = shared_retain(find_packed(fanout, event))};
+    memcpy(queued.tag, id.data + id.bytes, MUX_STREAM_TAG_BYTES);
     client_count_event(client, &queued);
     buffer_append(&trunk->events, &queued, sizeof queued);
 }
@@ -75,7 +76,8 @@ void fanout_flush(struct fanout *fanout, void *socket)
     }
     for (; fanout->trunk_count > 0; fanout->trunk_count--) {
         struct fanout_trunk *trunk = &fanout->trunks[fanout->trunk_count - 1];
-        lanes_send_events(socket, view_of_buffer(&trunk->routing_id), &trunk->events);
+        stream_mux_send_events(socket, view_of_buffer(&trunk->routing_id),
+                               &trunk->events);
         buffer_fini(&trunk->routing_id);
     }
 }

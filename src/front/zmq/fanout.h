@@ -1,8 +1,8 @@
 /*
  * fanout.h - sends the watch events of a turn to the other fronts, in one message for each thread.
  *
- * Watchers with the same event share its bytes (base/lanes.h). Each still counts them as unread,
- * because its front will copy them.
+ * Watchers with the same event share its bytes (base/stream_mux.h). Each still counts them as
+ * unread, because its front will copy them.
  *
  * Thread: engine only.
  */
@@ -10,7 +10,7 @@
 #define CONSENS_FRONT_ZMQ_FANOUT_H
 
 #include "api/response.h"
-#include "base/lanes.h"
+#include "base/stream_mux.h"
 #include "front/zmq/clients.h"
 
 enum {

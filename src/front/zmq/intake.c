@@ -421,12 +421,12 @@ static bool take_lane(struct router *router, uint8_t *id, int *id_bytes)
 {
     zmq_msg_t *message = &router->message;
     if (!router->settings.is_inner || !zmq_msg_more(message) ||
-        !lane_is_tag(view_of(zmq_msg_data(message), zmq_msg_size(message))) ||
-        *id_bytes + LANE_TAG_BYTES > CLIENT_NAME_BYTES_MAX) {
+        !mux_stream_is_tag(view_of(zmq_msg_data(message), zmq_msg_size(message))) ||
+        *id_bytes + MUX_STREAM_TAG_BYTES > CLIENT_NAME_BYTES_MAX) {
         return false;
     }
-    memcpy(id + *id_bytes, zmq_msg_data(message), LANE_TAG_BYTES);
-    *id_bytes += LANE_TAG_BYTES;
+    memcpy(id + *id_bytes, zmq_msg_data(message), MUX_STREAM_TAG_BYTES);
+    *id_bytes += MUX_STREAM_TAG_BYTES;
     return inbox_receive(router->inbox, router->socket, message);
 }
 

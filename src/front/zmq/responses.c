@@ -34,8 +34,8 @@ send_head(struct router *router, const struct client *client, struct cs_view env
         fanout_flush(&router->fanout, router->socket);
     }
     return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
-           (!client->is_lane ||
-            zmq_send(router->socket, id.data + id.bytes, LANE_TAG_BYTES, more) >= 0) &&
+           (!client->is_lane || zmq_send(router->socket, id.data + id.bytes,
+                                         MUX_STREAM_TAG_BYTES, more) >= 0) &&
            envelope_send(router->socket, envelope);
 }
 

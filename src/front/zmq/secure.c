@@ -40,7 +40,7 @@ static enum zap_verdict judge(void *context, struct zap_request *request)
 void secure_open(struct router *router)
 {
     const struct router_curve *curve = &router->settings.curve;
-    router->guard = guard_open(curve->port, router->settings.endpoint);
+    router->guard = preauth_limit_open(curve->port, router->settings.endpoint);
     zap_serve(curve->zap, curve->port, judge, router);
     zap_require(router->socket, curve->port, curve->secret_key);
 }
@@ -49,7 +49,7 @@ void secure_close(struct router *router)
 {
     if (router->guard != NULL) {
         zap_serve(router->settings.curve.zap, router->settings.curve.port, NULL, NULL);
-        guard_close(&router->guard);
+        preauth_limit_close(&router->guard);
     }
 }
 
@@ -149,7 +149,7 @@ uint64_t router_next_tick_ms(const struct router *router)
 
 bool secure_tick(struct router *router, uint64_t now_ms)
 {
-    guard_review(router->guard, now_ms);
+    preauth_limit_review(router->guard, now_ms);
     senders_cancel_orphans(router, &router->settings.curve.handler);
     if (router->has_revocation || now_ms >= router->close_at_ms) {
         review_connections(router, now_ms);

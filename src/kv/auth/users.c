@@ -154,21 +154,22 @@ struct cs_digest users_digest_record(struct cs_view fields)
 
 /* ---- the table ----------------------------------------------------------------------- */
 
-/* Why the table cannot take this user, whose id is new; CAUSE_NONE: it can. */
-static enum kv_cause find_obstacle(const struct users *users, const struct stored *stored)
+/* Why the table cannot take this user, whose id is new; REASON_NONE: it can. */
+static enum kv_reason find_obstacle(const struct users *users,
+                                    const struct stored *stored)
 {
     const struct user_link *in = stored->in;
     if (find(users, USERS_BY_NAME, in[USERS_BY_NAME].key) != NULL) {
-        return CAUSE_NAME_IN_USE;
+        return REASON_NAME_IN_USE;
     }
     if (find(users, USERS_BY_HASH, in[USERS_BY_HASH].key) != NULL ||
         find(users, USERS_BY_KEY, in[USERS_BY_KEY].key) != NULL) {
-        return CAUSE_SECRET_IN_USE;
+        return REASON_SECRET_IN_USE;
     }
     bool is_full = users->count >= LIMIT_USERS || stored->user.id >> USERS_ID_BITS != 0 ||
                    users->text_bytes + users_count_text_bytes(&stored->user) >
                        LIMIT_USERS_TEXT_BYTES;
-    return is_full ? CAUSE_TOO_MANY_USERS : CAUSE_NONE;
+    return is_full ? REASON_TOO_MANY_USERS : REASON_NONE;
 }
 
 static void insert(struct users *users, struct stored *stored)
@@ -223,8 +224,8 @@ static enum cs_status add(struct users *users, const struct user *user, uint64_t
 {
     uint64_t id = users_next_id(users, revision);
     struct stored *stored = stored_from_user(user, id);
-    enum kv_cause cause = find_obstacle(users, stored);
-    if (cause == CAUSE_NONE) {
+    enum kv_reason cause = find_obstacle(users, stored);
+    if (cause == REASON_NONE) {
         insert(users, stored);
         users->last_id = id;
         return CS_CREATED;
@@ -232,7 +233,7 @@ static enum cs_status add(struct users *users, const struct user *user, uint64_t
     const struct stored *namesake = find(users, USERS_BY_NAME, user->name);
     bool is_same = namesake != NULL && view_compare(namesake->value, stored->value) == 0;
     free(stored);
-    return is_same ? CS_OK : cause_status(cause);
+    return is_same ? CS_OK : reason_status(cause);
 }
 
 enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision)
@@ -269,15 +270,15 @@ uint64_t users_remove(struct users *users, struct cs_view name)
     return id;
 }
 
-enum kv_cause users_cause_of(enum cs_status status)
+enum kv_reason users_cause_of(enum cs_status status)
 {
-    for (enum kv_cause cause = CAUSE_NAME_IN_USE; cause <= CAUSE_TOO_MANY_USERS;
+    for (enum kv_reason cause = REASON_NAME_IN_USE; cause <= REASON_TOO_MANY_USERS;
          cause++) {
-        if (cause_status(cause) == status) {
+        if (reason_status(cause) == status) {
             return cause;
         }
     }
-    return CAUSE_NONE;
+    return REASON_NONE;
 }
 
 uint64_t users_growth(const struct operation *operation)
@@ -326,7 +327,7 @@ bool users_load(struct users *users, struct cs_view fields)
     struct stored *stored = stored_from_record(fields);
     if (stored == NULL || stored->user.id == 0 || stored->user.id > users->last_id ||
         users_find_id(users, stored->user.id) != NULL ||
-        find_obstacle(users, stored) != CAUSE_NONE) {
+        find_obstacle(users, stored) != REASON_NONE) {
         free(stored);
         return false;
     }

@@ -57,7 +57,7 @@ enum cs_status users_add(struct users *users, const struct user *user, uint64_t 
 /* Returns the id of the removed user; 0: there was none. */
 uint64_t users_remove(struct users *users, struct cs_view name);
 /* The cause behind a status of users_add(). A session stores only the status. */
-enum kv_cause users_cause_of(enum cs_status status);
+enum kv_reason users_cause_of(enum cs_status status);
 /* The bytes of a user that count towards LIMIT_USERS_TEXT_BYTES. */
 uint64_t users_count_text_bytes(const struct user *user);
 /* An upper bound of what a token_add adds to `bytes`. */

@@ -4,7 +4,7 @@
 #include "base/limits.h"
 #include "base/work.h"
 #include "kv/history/history_store.h"
-#include "kv/history/past.h"
+#include "kv/history/revision_view.h"
 
 #include <stdlib.h>
 
@@ -28,13 +28,13 @@ void history_init(struct history *history, struct items *items)
                                 .tail = 1,
                                 .first_value = 1,
                                 .items = items,
-                                .index = past_index_new()};
+                                .index = revision_view_index_new()};
 }
 
 void history_fini(struct history *history)
 {
     history_forget(history, 0);
-    past_index_destroy(&history->index);
+    revision_view_index_destroy(&history->index);
     fifo_fini(&history->records);
     fifo_fini(&history->values);
     fifo_fini(&history->blocks);
@@ -371,7 +371,7 @@ uint64_t history_oldest_ms(const struct history *history)
 uint64_t history_bytes(const struct history *history)
 {
     return history->records.bytes + history->values.bytes + history->blocks.bytes +
-           history->apart_bytes + past_index_bytes(history->index);
+           history->apart_bytes + revision_view_index_bytes(history->index);
 }
 
 /* Fills in the value, the TTL, the lease and the owner. False: they are lost. */

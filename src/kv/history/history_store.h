@@ -1,5 +1,5 @@
 /*
- * history_store.h - the records of the history in memory, for history*.c and past.c.
+ * history_store.h - the records of the history in memory, for history*.c and revision_view.c.
  *
  *   record:    struct header, key or its address, [struct numbers], [new TTL], [extras]
  *   old value: value, [extras]

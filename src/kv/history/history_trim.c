@@ -12,7 +12,7 @@
 #include "base/alloc.h"
 #include "base/work.h"
 #include "kv/history/history_store.h"
-#include "kv/history/past.h"
+#include "kv/history/revision_view.h"
 #include "kv/memory/huge.h"
 
 #include <stdlib.h>
@@ -304,12 +304,13 @@ bool history_needs_trim(const struct history *history, uint64_t time_ms)
 {
     enum step step = choose_step(history, &(struct history_need){.time_ms = time_ms});
     return (step != STEP_NONE && step != STEP_NO_ROOM) ||
-           has_spare_chunks(history, time_ms) || past_index_needs_trim(history, time_ms);
+           has_spare_chunks(history, time_ms) ||
+           revision_view_index_needs_trim(history, time_ms);
 }
 
 void history_trim(struct history *history, uint64_t time_ms, uint64_t work)
 {
-    uint64_t done = past_index_trim(history, time_ms, work);
+    uint64_t done = revision_view_index_trim(history, time_ms, work);
     (void)take_steps(history, &(struct history_need){.time_ms = time_ms}, work, &done);
     if (has_spare_chunks(history, time_ms)) {
         fifo_shrink(&history->records);

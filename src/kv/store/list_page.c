@@ -1,7 +1,7 @@
 /*
  * Each item of revision R is in exactly one place: still in the table, or the old item of a change
  * after R. A scan walks the table in key order and skips newer items. In step with that it walks
- * the old items in the history (past.h).
+ * the old items in the history (revision_view.h).
  *
  * An item that changes while the scan runs comes from state.c directly, and waits for the walk
  * unless that has passed it. So a scan needs only the records that existed when it began, and no
@@ -18,10 +18,10 @@
 #include "base/limits.h"
 #include "base/tree.h"
 #include "base/work.h"
-#include "kv/history/past.h"
+#include "kv/history/revision_view.h"
 #include "kv/pace.h"
 #include "kv/state.h"
-#include "kv/store/bound.h"
+#include "kv/store/key_cursor.h"
 #include "wire/client_response.h"
 
 #include <stdlib.h>
@@ -53,9 +53,9 @@ struct page_scan {
     struct page_query query;
     uint64_t revision;
     bool has_begun;
-    struct past_walk past;
-    bool has_table_count; // page.count is that of the table when the scan began
-    struct bound cursor;  // the walk has passed the keys before it
+    struct revision_view_walk past;
+    bool has_table_count;     // page.count is that of the table when the scan began
+    struct key_cursor cursor; // the walk has passed the keys before it
     bool is_done;
     bool is_lost;
     struct old_tree old; // at most one page; the smallest keys
@@ -233,7 +233,7 @@ static void merge_old(struct page_scan *scan, const struct cs_view *key)
 static int place_of(const void *context, struct cs_view key)
 {
     const struct page_scan *scan = context;
-    return !bound_precedes(scan->cursor, key)      ? -1
+    return !key_cursor_precedes(scan->cursor, key) ? -1
            : range_reaches(scan->query.range, key) ? 0
                                                    : 1;
 }
@@ -271,8 +271,8 @@ uint64_t page_note_change(const struct kv *kv, const struct kv_item *old)
 static bool take_past(struct page_scan *scan, struct kv_item *out_item)
 {
     const struct history_record record =
-        history_read_old(&scan->kv->history, past_walk_peek(&scan->past));
-    past_walk_advance(&scan->past);
+        history_read_old(&scan->kv->history, revision_view_walk_peek(&scan->past));
+    revision_view_walk_advance(&scan->past);
     scan->page.work += 2 * (WORK_OF_VISIT + visits_of_long_key(record.old.key.bytes));
     scan->is_lost = record.is_old_value_lost;
     *out_item = record.old;
@@ -316,7 +316,7 @@ static bool needs_more(const struct page_scan *scan)
 static struct item *seek(struct page_scan *scan)
 {
     scan->page.work += WORK_OF_STEP;
-    return bound_find_item(scan->cursor, &scan->kv->items);
+    return key_cursor_find_item(scan->cursor, &scan->kv->items);
 }
 
 /* At a past revision, the marked items still exist. */
@@ -329,7 +329,7 @@ static struct item *skip_deleted(const struct page_scan *scan, struct item *item
 /* True if the next old item of the history comes before this live one, which may be NULL. */
 static bool is_past_next(const struct page_scan *scan, const struct item *item)
 {
-    const uint64_t position = past_walk_peek(&scan->past);
+    const uint64_t position = revision_view_walk_peek(&scan->past);
     return position != 0 &&
            (item == NULL ||
             view_compare(history_key(&scan->kv->history, position), item_key(item)) <= 0);
@@ -340,8 +340,8 @@ static bool pass(struct page_scan *scan, struct cs_view key)
 {
     merge_old(scan, &key); // so a page of old items ends the walk, too
     bool skips = !scan->query.listing.counts && is_covered(scan, key);
-    scan->cursor = skips ? (struct bound){AFTER_PREFIX, scan->last_prefix}
-                         : (struct bound){AFTER_KEY, key};
+    scan->cursor = skips ? (struct key_cursor){AFTER_PREFIX, scan->last_prefix}
+                         : (struct key_cursor){AFTER_KEY, key};
     return skips;
 }
 
@@ -353,7 +353,7 @@ step_live(struct page_scan *scan, struct item *item, uint64_t work, uint32_t *ne
     *new_count = item->created_revision > scan->revision ? *new_count + 1 : 0;
     if (*new_count == scan->past.skip_count && *new_count > 0 &&
         kv_marked_count(scan->kv) == 0) {
-        item = past_walk_skip_new(&scan->past, item, work, &scan->page.work);
+        item = revision_view_walk_skip_new(&scan->past, item, work, &scan->page.work);
         *new_count = 0;
     }
     return skip_deleted(scan, pass(scan, item_key(item)) ? seek(scan) : items_next(item));
@@ -445,7 +445,7 @@ static struct page_scan scan_of(const struct kv *kv,
     return (struct page_scan){.kv = kv,
                               .query = *query,
                               .revision = kv->revision,
-                              .cursor = bound_at_start(query),
+                              .cursor = key_cursor_at_start(query),
                               .items = items,
                               .start_bytes = items->bytes,
                               .cursor_bytes = keys,
@@ -472,7 +472,7 @@ static void skip_to_last(struct page_scan *scan)
     if (scan->page.count > limit && limit > 0) {
         const struct item *first = item_tree_find_rank(
             tree, item_tree_rank_after(tree, scan->query.range) - limit);
-        scan->cursor = (struct bound){BEFORE_KEY, item_key(first)};
+        scan->cursor = (struct key_cursor){BEFORE_KEY, item_key(first)};
     }
 }
 
@@ -506,8 +506,8 @@ static void maybe_begin(struct page_scan *scan)
     scan->has_begun = true;
     maybe_count(scan);
     if (is_past) {
-        past_walk_init(&scan->past, &kv->history, scan->revision,
-                       (struct past_range){place_of, scan});
+        revision_view_walk_init(&scan->past, &kv->history, scan->revision,
+                                (struct revision_view_range){place_of, scan});
     }
 }
 
@@ -517,15 +517,16 @@ static bool prepare(struct page_scan *scan, uint64_t work)
     if (!scan->has_begun) {
         maybe_begin(scan);
     }
-    scan->is_lost |= past_walk_is_lost(&scan->past);
+    scan->is_lost |= revision_view_walk_is_lost(&scan->past);
     if (!scan->has_begun || scan->is_lost) {
         scan->page.work = scan->is_lost ? 0 : work;
         return false;
     }
-    if (!past_walk_prepare(&scan->past, work, &scan->page.work)) {
+    if (!revision_view_walk_prepare(&scan->past, work, &scan->page.work)) {
         return false;
     }
-    while (scan->query.listing.owner.bytes > 0 && past_walk_peek(&scan->past) != 0) {
+    while (scan->query.listing.owner.bytes > 0 &&
+           revision_view_walk_peek(&scan->past) != 0) {
         struct kv_item old;
         if (scan->page.work >= work || !take_past(scan, &old)) {
             return false;
@@ -561,7 +562,7 @@ void page_scan_destroy(struct page_scan **scan)
         remove_old(*scan, RB_ROOT(&(*scan)->old));
     }
     LIST_REMOVE(*scan, links);
-    past_walk_fini(&(*scan)->past);
+    revision_view_walk_fini(&(*scan)->past);
     buffer_fini(&(*scan)->packed);
     free(*scan);
     *scan = NULL;

@@ -61,19 +61,19 @@ static void drop(struct member_table *table, const struct member_entry *entry)
 }
 
 /* Adds the entry, or replaces the one with its id, into which its views may point. */
-static enum kv_cause put(struct member_table *table, const struct member_entry *entry)
+static enum kv_reason put(struct member_table *table, const struct member_entry *entry)
 {
     const struct member_entry *old = member_table_find_id(table, entry->id);
     const struct member_entry *namesake = member_table_find_name(table, entry->name);
     if (!member_entry_is_valid(entry)) {
-        return CAUSE_ENTRY_MALFORMED;
+        return REASON_ENTRY_MALFORMED;
     }
     if (find_urls(table, entry->peer_urls, entry->id) != NULL ||
         (namesake != NULL && namesake != old)) {
-        return CAUSE_ENTRY_EXISTS;
+        return REASON_ENTRY_EXISTS;
     }
     if (old == NULL && table->count == PAXOS_MEMBERS_MAX) {
-        return CAUSE_TOO_MANY_MEMBERS;
+        return REASON_TOO_MANY_MEMBERS;
     }
     struct cs_buffer packed = {0};
     struct member_entry copy;
@@ -89,17 +89,17 @@ static enum kv_cause put(struct member_table *table, const struct member_entry *
     }
     table->entries[at] = copy;
     table->packed[at] = packed;
-    return CAUSE_NONE;
+    return REASON_NONE;
 }
 
-static enum kv_cause add(struct member_table *table, const struct member_entry *entry)
+static enum kv_reason add(struct member_table *table, const struct member_entry *entry)
 {
-    return member_table_find_id(table, entry->id) != NULL ? CAUSE_ENTRY_EXISTS
+    return member_table_find_id(table, entry->id) != NULL ? REASON_ENTRY_EXISTS
                                                           : put(table, entry);
 }
 
-static enum kv_cause reserve(struct member_table *table,
-                             const struct entry_change *change)
+static enum kv_reason reserve(struct member_table *table,
+                              const struct entry_change *change)
 {
     const struct member_entry *given = &change->entries[0];
     const struct member_entry entry = {.id = given->id,
@@ -111,21 +111,21 @@ static enum kv_cause reserve(struct member_table *table,
     }
     bool is_new = member_table_find_urls(table, entry.peer_urls) == NULL;
     return is_new && entry.is_learner && learners >= change->learners_max
-               ? CAUSE_TOO_MANY_LEARNERS
+               ? REASON_TOO_MANY_LEARNERS
                : add(table, &entry);
 }
 
 /* A change may be late, so each kind says at which stages it applies. */
-static enum kv_cause edit(struct member_table *table,
-                          uint32_t kind,
-                          const struct member_entry *old,
-                          const struct member_entry *given)
+static enum kv_reason edit(struct member_table *table,
+                           uint32_t kind,
+                           const struct member_entry *old,
+                           const struct member_entry *given)
 {
     struct member_entry entry = *old;
     bool is_admitted = old->stage >= ENTRY_ADMITTED;
     if (kind == ENTRY_DROP || (kind == ENTRY_CANCEL && !is_admitted)) {
         drop(table, old);
-        return CAUSE_NONE;
+        return REASON_NONE;
     }
     if (kind == ENTRY_UPDATE) {
         entry.peer_urls = given->peer_urls;
@@ -140,23 +140,23 @@ static enum kv_cause edit(struct member_table *table,
         entry.stage = ENTRY_STARTED;
         entry.client_urls = given->client_urls;
     } else {
-        return CAUSE_ENTRY_STAGE;
+        return REASON_ENTRY_STAGE;
     }
     return put(table, &entry);
 }
 
-enum kv_cause member_table_apply(struct member_table *table, struct cs_view value)
+enum kv_reason member_table_apply(struct member_table *table, struct cs_view value)
 {
     struct entry_change change;
     if (!entry_change_unpack(value, &change)) {
-        return CAUSE_ENTRY_MALFORMED;
+        return REASON_ENTRY_MALFORMED;
     }
     if (change.kind == ENTRY_FOUND) {
         uint32_t count = table->count == 0 ? change.count : 0;
         for (uint32_t i = 0; i < count; i++) {
             (void)add(table, &change.entries[i]);
         }
-        return CAUSE_NONE;
+        return REASON_NONE;
     }
     if (change.kind == ENTRY_RESERVE) {
         return reserve(table, &change);
@@ -166,7 +166,7 @@ enum kv_cause member_table_apply(struct member_table *table, struct cs_view valu
     }
     const struct member_entry *old = member_table_find_id(table, change.entries[0].id);
     return old != NULL ? edit(table, change.kind, old, &change.entries[0])
-                       : CAUSE_ENTRY_MISSING;
+                       : REASON_ENTRY_MISSING;
 }
 
 /* ---- the whole table ---- */
@@ -206,7 +206,7 @@ bool kv_import_member(struct kv *kv, const struct member_entry *member)
     entry.stage = member->name.bytes > 0 ? ENTRY_STARTED : ENTRY_RESERVED;
     entry.is_updated = true;
     note_import(kv);
-    return add(&kv->members, &entry) == CAUSE_NONE;
+    return add(&kv->members, &entry) == REASON_NONE;
 }
 
 void kv_import_cluster_id(struct kv *kv, uint64_t cluster_id)
@@ -247,5 +247,5 @@ bool member_table_load(struct member_table *table, struct cs_view fields)
     }
     table->cluster_id = words[1];
     return packed.bytes == 0 ||
-           (member_entry_unpack(packed, &entry) && add(table, &entry) == CAUSE_NONE);
+           (member_entry_unpack(packed, &entry) && add(table, &entry) == REASON_NONE);
 }

@@ -51,7 +51,7 @@ void member_table_fini(struct member_table *table);
 bool member_table_is_empty(const struct member_table *table);
 uint64_t member_table_digest(const struct member_table *table);
 /* Applies the value of a `member_entry`. */
-enum kv_cause member_table_apply(struct member_table *table, struct cs_view value);
+enum kv_reason member_table_apply(struct member_table *table, struct cs_view value);
 void member_table_save(const struct member_table *table, struct cs_buffer *out);
 /* False: the record is damaged. */
 bool member_table_load(struct member_table *table, struct cs_view fields);

@@ -37,33 +37,34 @@ bool operation_read_number(struct cs_view text, int64_t *out_number)
     return true;
 }
 
-static enum kv_cause
+static enum kv_reason
 add_amount(const struct item *item, const struct operation *operation, int64_t *out_sum)
 {
     int64_t number = 0;
     if (item != NULL && !operation_read_number(item_value(item), &number)) {
-        return CAUSE_NO_NUMBER;
+        return REASON_NO_NUMBER;
     }
-    return __builtin_add_overflow(number, operation->amount, out_sum) ? CAUSE_OVERFLOW
-                                                                      : CAUSE_NONE;
+    return __builtin_add_overflow(number, operation->amount, out_sum) ? REASON_OVERFLOW
+                                                                      : REASON_NONE;
 }
 
 /* ---- the columns `check` and `size` of the table (api/ops.h) ------------------------- */
 
-static enum kv_cause check_nothing(const struct kv *kv, const struct operation *operation)
+static enum kv_reason check_nothing(const struct kv *kv,
+                                    const struct operation *operation)
 {
     (void)kv;
     (void)operation;
-    return CAUSE_NONE;
+    return REASON_NONE;
 }
 
-static enum kv_cause check_sum(const struct kv *kv, const struct operation *operation)
+static enum kv_reason check_sum(const struct kv *kv, const struct operation *operation)
 {
     int64_t sum = 0;
     const struct item *item = items_find(&kv->items, operation->key);
     bool is_long = item != NULL && item->value_bytes > LIMIT_NUMBER_BYTES;
     return is_long && kv->level >= LEVEL_SHORT_NUMBERS
-               ? CAUSE_NO_NUMBER
+               ? REASON_NO_NUMBER
                : add_amount(item, operation, &sum);
 }
 
@@ -226,8 +227,8 @@ static enum cs_status apply_touch(struct kv *kv, struct change *change)
 static enum cs_status apply_incr(struct kv *kv, struct change *change)
 {
     int64_t sum = 0;
-    enum kv_cause cause = add_amount(change->item, change->operation, &sum);
-    CHECK(cause == CAUSE_NONE); // operation_check()
+    enum kv_reason cause = add_amount(change->item, change->operation, &sum);
+    CHECK(cause == REASON_NONE); // operation_check()
     return_number(change, sum);
     struct kv_item to = {.key = change->operation->key, .value = change->value};
     if (change->item == NULL) {
@@ -244,7 +245,7 @@ static enum cs_status apply_incr(struct kv *kv, struct change *change)
 
 static const struct {
     enum cs_status (*apply)(struct kv *kv, struct change *change);
-    enum kv_cause (*check)(const struct kv *kv, const struct operation *operation);
+    enum kv_reason (*check)(const struct kv *kv, const struct operation *operation);
     size_t (*size)(const struct kv *kv, const struct operation *operation);
 } FUNCTIONS[OP_NUMBERS] = {
 #define COLUMN_STATE(effect, ownership, check, size) check, size
@@ -350,72 +351,73 @@ static bool is_owner_full(const struct kv *kv, struct cs_view key)
 }
 
 /* `last` is the request's operation on the owner, or NULL. */
-static enum kv_cause check_owner(const struct kv *kv,
-                                 const struct operation *operation,
-                                 const struct operation *last)
+static enum kv_reason check_owner(const struct kv *kv,
+                                  const struct operation *operation,
+                                  const struct operation *last)
 {
     const struct item *owner = items_find(&kv->items, operation->owner);
     if (!exists_after(owner, last)) {
-        return CAUSE_OWNER_MISSING;
+        return REASON_OWNER_MISSING;
     }
     if (is_owned_after(owner, last)) {
-        return CAUSE_OWNER_IS_OWNED;
+        return REASON_OWNER_IS_OWNED;
     }
     if (is_leased_after(owner, last)) {
-        return CAUSE_KEY_IS_LEASED;
+        return REASON_KEY_IS_LEASED;
     }
     if (is_owning(kv, operation->key)) {
-        return CAUSE_KEY_IS_OWNER;
+        return REASON_KEY_IS_OWNER;
     }
     bool is_full = kv->level < LEVEL_QUOTA && is_owner_full(kv, operation->owner);
-    return is_full ? CAUSE_OWNER_FULL : CAUSE_NONE;
+    return is_full ? REASON_OWNER_FULL : REASON_NONE;
 }
 
 /* A key with a lease has no TTL and owns no keys, so it ends with its lease alone (N1). */
-static enum kv_cause
+static enum kv_reason
 check_lease(const struct kv *kv, uint64_t user, const struct operation *operation)
 {
     bool is_touch = op_effect(operation->number) == EFFECT_RENEWS;
     if (operation->lease == 0 && !is_touch) {
-        return CAUSE_NONE;
+        return REASON_NONE;
     }
     const struct item *item = items_find(&kv->items, operation->key);
     if (is_touch) {
-        return item != NULL && item_lease(item) != 0 ? CAUSE_KEY_IS_LEASED : CAUSE_NONE;
+        return item != NULL && item_lease(item) != 0 ? REASON_KEY_IS_LEASED : REASON_NONE;
     }
     if (operation_keeps_owner(operation, item)) {
-        return CAUSE_NONE;
+        return REASON_NONE;
     }
     struct kv_lease lease;
-    enum kv_cause cause = kv_find_lease(kv, user, operation->lease, &lease);
-    return cause == CAUSE_NONE && is_owning(kv, operation->key) ? CAUSE_LEASE_ON_OWNER
-                                                                : cause;
+    enum kv_reason cause = kv_find_lease(kv, user, operation->lease, &lease);
+    return cause == REASON_NONE && is_owning(kv, operation->key) ? REASON_LEASE_ON_OWNER
+                                                                 : cause;
 }
 
-enum kv_cause operation_check(const struct kv *kv,
-                              uint64_t user,
-                              const struct operation *operation,
-                              const struct operation *(*find)(const void *request,
-                                                              struct cs_view key),
-                              const void *request)
+enum kv_reason operation_check(const struct kv *kv,
+                               uint64_t user,
+                               const struct operation *operation,
+                               const struct operation *(*find)(const void *request,
+                                                               struct cs_view key),
+                               const void *request)
 {
     if ((operation->flags & OPERATION_MUST_EXIST) != 0 &&
         items_find(&kv->items, operation->key) == NULL) {
-        return CAUSE_KEY_MISSING;
+        return REASON_KEY_MISSING;
     }
     if (operation->owner.bytes > 0 &&
         !operation_keeps_owner(operation, items_find(&kv->items, operation->key))) {
-        enum kv_cause cause = check_owner(kv, operation, find(request, operation->owner));
-        if (cause != CAUSE_NONE) {
+        enum kv_reason cause =
+            check_owner(kv, operation, find(request, operation->owner));
+        if (cause != REASON_NONE) {
             return cause;
         }
     }
-    enum kv_cause of_lease = check_lease(kv, user, operation);
-    if (of_lease != CAUSE_NONE) {
+    enum kv_reason of_lease = check_lease(kv, user, operation);
+    if (of_lease != REASON_NONE) {
         return of_lease;
     }
     if (operation_value_bytes(kv, operation) > LIMIT_VALUE_BYTES) {
-        return CAUSE_VALUE_TOO_LARGE;
+        return REASON_VALUE_TOO_LARGE;
     }
     return FUNCTIONS[operation->number].check(kv, operation);
 }

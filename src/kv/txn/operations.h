@@ -35,16 +35,16 @@ size_t operation_value_bytes(const struct kv *kv, const struct operation *operat
 uint64_t operation_growth(const struct kv *kv, const struct operation *operation);
 
 /*
- * Returns why the operation is refused, or CAUSE_NONE. Its owner must exist at the end of the
+ * Returns why the operation is refused, or REASON_NONE. Its owner must exist at the end of the
  * request and have no owner itself. `find` returns the request's operation that writes or clears a
  * key, or NULL. `user` is that of the command.
  */
-enum kv_cause operation_check(const struct kv *kv,
-                              uint64_t user,
-                              const struct operation *operation,
-                              const struct operation *(*find)(const void *request,
-                                                              struct cs_view key),
-                              const void *request);
+enum kv_reason operation_check(const struct kv *kv,
+                               uint64_t user,
+                               const struct operation *operation,
+                               const struct operation *(*find)(const void *request,
+                                                               struct cs_view key),
+                               const void *request);
 
 /*
  * The state advances to `revision` if the operation changes a key. The key of an ADD is the new

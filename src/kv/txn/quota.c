@@ -171,7 +171,7 @@ static void count_cleared(struct tally *tally, const struct operation *clear)
     }
 }
 
-enum kv_cause
+enum kv_reason
 quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *work)
 {
     struct tally tally; // `gains` stays uninitialized: most requests use none
@@ -204,10 +204,10 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     *work += (tally.visited < LIMIT_CLEARED_KEYS ? tally.visited : LIMIT_CLEARED_KEYS) *
              WORK_OF_VISIT;
     if (removes_too_many(&tally)) {
-        return CAUSE_REMOVES_TOO_MANY;
+        return REASON_REMOVES_TOO_MANY;
     }
     if (kv->level < LEVEL_LARGE_LEASES && fills_a_lease(kv, request)) {
-        return CAUSE_LEASE_FULL;
+        return REASON_LEASE_FULL;
     }
-    return fills_an_owner(&tally) ? CAUSE_OWNER_FULL : CAUSE_NONE;
+    return fills_an_owner(&tally) ? REASON_OWNER_FULL : REASON_NONE;
 }

@@ -21,8 +21,8 @@ struct quota_request { // only its deletions may cover the same key
     bool may_pause;    // its deletions have no limit (Q4), and make no room in an owner
 };
 
-/* Returns the limit that is exceeded, or CAUSE_NONE. Adds its work to *work (base/work.h). */
-enum kv_cause
+/* Returns the limit that is exceeded, or REASON_NONE. Adds its work to *work (base/work.h). */
+enum kv_reason
 quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *work);
 
 #endif

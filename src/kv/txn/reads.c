@@ -21,7 +21,7 @@ enum {
 
 struct tally {
     const struct kv *kv;
-    const struct written *written;
+    const struct write_set *written;
     uint64_t visited; // without marked keys, so it does not depend on the pace
     uint64_t bytes;
     uint64_t work;
@@ -115,7 +115,7 @@ static void count_page(struct tally *tally, const struct operation *list)
         const struct cs_view entry = group.bytes > 0 ? group : item_key(item);
         bool is_listed =
             is_wanted(item, listing) &&
-            !written_is_before(tally->written, list, item_key(item), &cursor);
+            !write_set_is_before(tally->written, list, item_key(item), &cursor);
         uint64_t visits = 1 + visits_of_long_key(item->key_bytes) +
                           visits_of_long_key(listing->owner.bytes);
         tally->visited += item_is_marked(item) ? 0 : visits;
@@ -177,7 +177,7 @@ static void count_list(struct tally *tally, const struct operation *list)
 
 static void count_get(struct tally *tally, const struct operation *get)
 {
-    const struct operation *write = written_find(tally->written, get->key);
+    const struct operation *write = write_set_find(tally->written, get->key);
     tally->bytes += write != NULL && write < get && operation_stores(write)
                         ? bytes_after(tally->kv, write, true)
                         : bytes_of(items_find(&tally->kv->items, get->key), true);
@@ -198,11 +198,11 @@ static void count_previous(struct tally *tally, const struct operation *write)
     }
 }
 
-enum kv_cause reads_check(const struct kv *kv,
-                          const struct operation *operations,
-                          uint32_t count,
-                          const struct written *written,
-                          uint64_t visited)
+enum kv_reason reads_check(const struct kv *kv,
+                           const struct operation *operations,
+                           uint32_t count,
+                           const struct write_set *written,
+                           uint64_t visited)
 {
     struct tally tally = {.kv = kv, .written = written, .visited = visited};
     for (uint32_t i = 0; i < count && !is_exceeded(&tally); i++) {
@@ -218,9 +218,9 @@ enum kv_cause reads_check(const struct kv *kv,
     }
     // The results are copied once into `results`, and once into the response.
     kv->scratch->work += tally.work + 2 * tally.bytes / WORK_COPIED_BYTES;
-    return tally.visited > LIMIT_VISITED_KEYS ? CAUSE_VISITS_TOO_MANY
-           : tally.bytes > LIMIT_READ_BYTES   ? CAUSE_READS_TOO_MUCH
-                                              : CAUSE_NONE;
+    return tally.visited > LIMIT_VISITED_KEYS ? REASON_VISITS_TOO_MANY
+           : tally.bytes > LIMIT_READ_BYTES   ? REASON_READS_TOO_MUCH
+                                              : REASON_NONE;
 }
 
 /* ---- estimates, which affect no result -------------------------------------------------- */

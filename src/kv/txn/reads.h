@@ -11,18 +11,18 @@
 #define CONSENS_KV_TXN_READS_H
 
 #include "kv/state.h"
-#include "kv/txn/written.h"
+#include "kv/txn/write_set.h"
 
 /*
- * Returns the limit that the branch's reads and previous items would exceed, or CAUSE_NONE.
+ * Returns the limit that the branch's reads and previous items would exceed, or REASON_NONE.
  * `visited` is the number of keys that the request's conditions have visited. Call it after
  * quota_check(), which bounds the keys of the deletions.
  */
-enum kv_cause reads_check(const struct kv *kv,
-                          const struct operation *operations,
-                          uint32_t count,
-                          const struct written *written,
-                          uint64_t visited);
+enum kv_reason reads_check(const struct kv *kv,
+                           const struct operation *operations,
+                           uint32_t count,
+                           const struct write_set *written,
+                           uint64_t visited);
 
 /* Carries out a get or a list that has passed the check. Views are valid until the next step. */
 void reads_run(const struct kv *kv,

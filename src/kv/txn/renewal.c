@@ -19,7 +19,7 @@ static void add_operation(const struct kv *kv,
     if (operation->number == OP_LEASE_GRANT) {
         lower(&renewal->ttl_ms, (uint64_t)operation->amount);
     } else if (operation->number == OP_LEASE_RENEW) {
-        if (kv_find_lease(kv, user, operation->lease, &lease) == CAUSE_NONE) {
+        if (kv_find_lease(kv, user, operation->lease, &lease) == REASON_NONE) {
             lower(&renewal->ttl_ms, lease.ttl_ms);
             lower(&renewal->deadline_ms, lease.deadline_ms);
         }

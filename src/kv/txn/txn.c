@@ -36,7 +36,7 @@ struct checked { // a request, apart from its operations
     bool may_pause;
 };
 
-/* The cause is CAUSE_NONE if all operations can be applied. */
+/* The cause is REASON_NONE if all operations can be applied. */
 static struct txn_trace check_all(const struct kv *kv,
                                   const struct checked *checked,
                                   struct operation *operations,
@@ -46,10 +46,10 @@ static struct txn_trace check_all(const struct kv *kv,
     struct scratch *scratch = kv->scratch;
     bool has_quota = kv->level >= LEVEL_QUOTA;
     size_t bytes = 0;
-    struct written written;
+    struct write_set written;
     added_name_keys(kv, operations, count, &scratch->names);
-    struct txn_trace twice = written_init(&written, operations, count, kv->level);
-    if (twice.cause != CAUSE_NONE) {
+    struct txn_trace twice = write_set_init(&written, operations, count, kv->level);
+    if (twice.cause != REASON_NONE) {
         return twice;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -57,27 +57,27 @@ static struct txn_trace check_all(const struct kv *kv,
     }
     if (bytes >
         (kv->level >= LEVEL_RANGES ? LIMIT_RESULTS_BYTES : LIMIT_RESULTS_OLD_BYTES)) {
-        return (struct txn_trace){.cause = CAUSE_RESULTS_TOO_LARGE};
+        return (struct txn_trace){.cause = REASON_RESULTS_TOO_LARGE};
     }
     if (!has_quota && clears_too_many(kv, operations, count)) {
-        return (struct txn_trace){.cause = CAUSE_REMOVES_TOO_MANY};
+        return (struct txn_trace){.cause = REASON_REMOVES_TOO_MANY};
     }
     for (uint32_t i = 0; i < count; i++) {
-        enum kv_cause cause =
+        enum kv_reason cause =
             op_is_write(operations[i].number)
-                ? operation_check(kv, user, &operations[i], written_find, &written)
-                : CAUSE_NONE;
-        if (cause != CAUSE_NONE) {
+                ? operation_check(kv, user, &operations[i], write_set_find, &written)
+                : REASON_NONE;
+        if (cause != REASON_NONE) {
             return (struct txn_trace){.cause = (uint8_t)cause,
                                       .operation = (uint16_t)(i + 1)};
         }
     }
     const struct quota_request request = {operations,           count,
-                                          written_find,         &written,
+                                          write_set_find,       &written,
                                           written.has_overlaps, checked->may_pause};
-    enum kv_cause limit =
-        has_quota ? quota_check(kv, &request, &scratch->work) : CAUSE_NONE;
-    if (limit == CAUSE_NONE) {
+    enum kv_reason limit =
+        has_quota ? quota_check(kv, &request, &scratch->work) : REASON_NONE;
+    if (limit == REASON_NONE) {
         limit = reads_check(kv, operations, count, &written, checked->visited);
     }
     return (struct txn_trace){.cause = (uint8_t)limit};
@@ -90,21 +90,21 @@ static uint32_t check_reduced(const struct kv *kv,
                               struct response *out_response)
 {
     // No branch has the number of a refused operation.
-    enum kv_cause cause =
+    enum kv_reason cause =
         check_all(kv, checked, reduction->operations, reduction->operation_count).cause;
     out_response->trace.cause = (uint8_t)cause;
-    out_response->result.status = cause_status(cause);
-    if (cause != CAUSE_NONE) {
+    out_response->result.status = reason_status(cause);
+    if (cause != REASON_NONE) {
         return 0;
     }
     out_response->branch = view_of(reduction->decisions, reduction->decision_count);
     return reduction->operation_count;
 }
 
-static void refuse(enum kv_cause cause, struct response *out_response)
+static void refuse(enum kv_reason cause, struct response *out_response)
 {
     out_response->trace.cause = (uint8_t)cause;
-    out_response->result.status = cause_status(cause);
+    out_response->result.status = reason_status(cause);
 }
 
 static void count_parts(const struct kv *kv, const struct branches *branches)
@@ -135,7 +135,7 @@ static const struct operation *prepare(const struct kv *kv,
         if (guards_reduce(kv, &scratch->reduction, &checked.visited)) {
             *out_count = check_reduced(kv, &checked, &scratch->reduction, out_response);
         } else {
-            refuse(CAUSE_VISITS_TOO_MANY, out_response);
+            refuse(REASON_VISITS_TOO_MANY, out_response);
         }
         return operations;
     }
@@ -148,9 +148,9 @@ static const struct operation *prepare(const struct kv *kv,
             out_response->trace =
                 status == CS_OK
                     ? check_all(kv, &checked, operations, size->operation_count)
-                    : (struct txn_trace){.cause = CAUSE_VISITS_TOO_MANY};
+                    : (struct txn_trace){.cause = REASON_VISITS_TOO_MANY};
             out_response->trace.branch = (uint8_t)(i + 1);
-            out_response->result.status = cause_status(out_response->trace.cause);
+            out_response->result.status = reason_status(out_response->trace.cause);
             *out_count = out_response->result.status == CS_OK ? size->operation_count : 0;
             break;
         }
@@ -201,7 +201,7 @@ static void test_some(struct kv *kv, struct txn_run *run, struct response *respo
         return;
     } else {
         run->reduction.operation_count = 0;
-        refuse(CAUSE_COMPARES_TOO_MANY, response);
+        refuse(REASON_COMPARES_TOO_MANY, response);
     }
     kv->scratch->results.bytes = 0;
     run->stage = TXN_WRITING;

@@ -10,7 +10,7 @@
 #define CONSENS_SERVICE_BRAKES_H
 
 #include "service/access/usage.h"
-#include "wire/inquiry.h"
+#include "wire/top_json.h"
 
 enum { BRAKES_MAX = 32 };
 

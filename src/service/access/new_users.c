@@ -3,7 +3,7 @@
 #include "base/level.h"
 #include "kv/auth/accounts.h"
 #include "kv/auth/users.h"
-#include "kv/txn/cause.h"
+#include "kv/txn/refusal_reason.h"
 #include "wire/user.h"
 
 static const char IS_ROOT[] =
@@ -67,7 +67,7 @@ void new_users_explain(const struct kv *kv,
 {
     struct user user;
     struct error ignored;
-    if (response->trace.cause == CAUSE_TOO_MANY_USERS ||
+    if (response->trace.cause == REASON_TOO_MANY_USERS ||
         !user_unpack(operation->key, operation->value, &user, &ignored)) {
         return;
     }
@@ -85,14 +85,14 @@ void new_users_explain(const struct kv *kv,
                                  "remove that user with etcdctl user delete");
         return;
     }
-    if (namesake == NULL || response->trace.cause != CAUSE_NAME_IN_USE) {
+    if (namesake == NULL || response->trace.cause != REASON_NAME_IN_USE) {
         return;
     }
     bool is_same_token = user_has_same_token(namesake, &user);
     bool has_same_rights = user_has_same_rights(namesake, &user);
     if (is_same_token && has_same_rights) {
         response->result.status = CS_OK;
-        response->trace.cause = CAUSE_NONE;
+        response->trace.cause = REASON_NONE;
         message->text[0] = '\0';
         return;
     }

@@ -10,7 +10,7 @@
 #include "service/admin/backups.h"
 
 #include "base/error.h"
-#include "paxos/fitness.h"
+#include "paxos/member_health.h"
 
 enum { REPEAT_MS = 2000 }; // a client retries a timed-out request within this time
 

@@ -1,10 +1,10 @@
 #include "service/admin/handover.h"
 
-#include "paxos/fitness.h"
 #include "paxos/member.h"
+#include "paxos/member_health.h"
 #include "service/members/advice.h"
-#include "service/members/seats.h"
-#include "service/members/troubles.h"
+#include "service/members/health_messages.h"
+#include "service/members/member_set.h"
 
 enum { SILENT_MS = 1000 }; // a node unreachable for this long is refused as target
 
@@ -42,7 +42,7 @@ maybe_refuse_unfit(struct handovers *handovers, struct waiter *waiter, bool was_
         trouble == PAXOS_TROUBLE_UNNAMED) {
         return;
     }
-    const struct trouble_words *words = troubles_words_of(trouble);
+    const struct health_message *words = health_message_of(trouble);
     struct error message = {0};
     error_add(&message, "%s %s: it %s. %s. %s",
               replica_name(handovers->replica, waiter->target),
@@ -101,7 +101,7 @@ void handover_add(struct handovers *handovers,
         return;
     }
     waiter->state = WAITER_HANDOVER;
-    waiter->target = seats_find(handovers->replica, request->command.op.key);
+    waiter->target = member_set_find(handovers->replica, request->command.op.key);
     if (waiter->target == NO_SEAT) {
         struct error message = {.text = "no node has that name; the members are "};
         (void)advice_add_names(handovers->replica, UINT32_MAX, &message);

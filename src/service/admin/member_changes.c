@@ -3,9 +3,9 @@
 #include "base/text.h"
 #include "paxos/member.h"
 #include "service/members/advice.h"
-#include "service/members/obstacles.h"
-#include "service/members/seats.h"
-#include "service/members/troubles.h"
+#include "service/members/health_messages.h"
+#include "service/members/member_set.h"
+#include "service/members/unavailability.h"
 
 enum { SILENT_MS = 1000 }; // a member that is unreachable for this long counts as down
 
@@ -43,7 +43,7 @@ static void add_refusal(const struct replica *replica,
                         struct error *out)
 {
     const char *about = replica_name(replica, change->about);
-    const struct trouble_words *words = troubles_words_of(change->trouble);
+    const struct health_message *words = health_message_of(change->trouble);
     error_add(out, "%s cannot be %s: ", name_of(waiter),
               waiter->operation == OP_MEMBER_REMOVE    ? "removed"
               : waiter->operation == OP_MEMBER_PROMOTE ? "promoted"
@@ -112,7 +112,7 @@ static bool add_old_level(const struct replica *replica, struct error *out)
     if (view->is_switched || view->leader_seat == NO_SEAT) {
         return false;
     }
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         if (!mask_has(view->heard_mask, seat)) {
@@ -138,8 +138,8 @@ static bool add_old_level(const struct replica *replica, struct error *out)
 
 static void end_hopeless(struct member_changes *changes)
 {
-    enum cs_status obstacle =
-        obstacles_status(obstacles_find(changes->replica, OBSTACLES_HOPELESS));
+    enum cs_status obstacle = unavailability_status(
+        unavailability_find(changes->replica, UNAVAILABILITY_HOPELESS));
     struct error old_level = {0};
     struct waiter *waiter = NULL;
     if (obstacle == CS_OK && !add_old_level(changes->replica, &old_level)) {
@@ -180,7 +180,7 @@ void member_changes_add(struct member_changes *changes,
         buffer_append(&waiter->key, "127.0.0.1", strlen("127.0.0.1"));
     }
     buffer_append(&waiter->key, name.data + skipped, name.bytes - skipped);
-    waiter->target = seats_find(changes->replica, view_of_buffer(&waiter->key));
+    waiter->target = member_set_find(changes->replica, view_of_buffer(&waiter->key));
     buffer_append(&waiter->key, "", 1);
     waiter_list_push(&changes->waiting, waiter);
 }
@@ -203,7 +203,7 @@ static void ask(struct member_changes *changes, struct waiter *waiter)
                                                          : PAXOS_CHANGE_DEMOTE,
     };
     if (waiter->target == NO_SEAT) {
-        waiter->target = seats_find(changes->replica, view_of_text(name_of(waiter)));
+        waiter->target = member_set_find(changes->replica, view_of_text(name_of(waiter)));
     }
     waiter->state = WAITER_CHANGING;
     replica_change(changes->replica, &change); // the verdict may end the waiter

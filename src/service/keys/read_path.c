@@ -70,7 +70,7 @@ try_read(struct read_path *reads, struct read *read, struct response *out_respon
     uint64_t wanted =
         read->past.revision != 0 ? read->past.revision : read->past.preferred;
     if (wanted != 0 && wanted != out_response->revision) {
-        misses_note(&reads->responder->misses, reads->replica, MISS_READ, wanted);
+        history_misses_note(&reads->responder->misses, reads->replica, MISS_READ, wanted);
     }
     return is_done;
 }

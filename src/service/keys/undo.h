@@ -7,7 +7,7 @@
  * until one is applied: while there is no leader, and while the node stops.
  *
  * A write of this node whose request has ended is never applied after a later one (forward.c,
- * settle.c). So once a delete is applied, no marked write can follow it.
+ * inflight.c). So once a delete is applied, no marked write can follow it.
  *
  * Thread: engine only.
  */

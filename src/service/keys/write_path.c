@@ -147,8 +147,8 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
 {
     struct long_polls *polls = writes->polls;
     const struct command command = write_item_command(waiter->item);
-    if (!places_take(&writes->places, &command, replica_now_ms(writes->replica),
-                     &waiter->place)) {
+    if (!queue_positions_take(&writes->places, &command, replica_now_ms(writes->replica),
+                              &waiter->place)) {
         waiter->place = waiter->id;
     }
     struct kv_obstacle obstacle;
@@ -235,8 +235,8 @@ uint64_t write_path_add(struct write_path *writes,
 static void keep_place(struct write_path *writes, const struct waiter *waiter)
 {
     const struct command command = write_item_command(waiter->item);
-    places_keep(&writes->places, &command, waiter->place,
-                replica_now_ms(writes->replica));
+    queue_positions_keep(&writes->places, &command, waiter->place,
+                         replica_now_ms(writes->replica));
 }
 
 /* Call when a condition has failed. Returns false if the write cannot wait. */
@@ -271,7 +271,7 @@ static const char IDEMPOTENCY_FULL[] =
 
 static void explain_cause(uint32_t operation, struct txn_trace trace, struct error *out)
 {
-    (void)error_set(out, "%s", cause_text(trace.cause));
+    (void)error_set(out, "%s", reason_text(trace.cause));
     if (operation == OP_TXN && trace.operation > 0) {
         struct cs_view branch = txn_branch_name(trace.branch);
         error_add(out, " (operation %u of branch %.*s)", (unsigned)trace.operation,
@@ -311,7 +311,7 @@ void write_path_explain_txn(struct write_path *writes,
     struct failure *failure = &writes->failure;
     const struct command command = {.op.number = OP_TXN, .branches = branches};
     complete_txn(response);
-    if (response->trace.cause != CAUSE_NONE) {
+    if (response->trace.cause != REASON_NONE) {
         explain_cause(OP_TXN, response->trace, &failure->message);
     } else if (response->result.status == CS_PRECONDITION) {
         explain_txn(failure, replica_state(writes->replica), &command, response);
@@ -349,7 +349,7 @@ void write_path_finish(struct write_path *writes,
     } else {
         complete_single(response);
     }
-    if (response->trace.cause != CAUSE_NONE) {
+    if (response->trace.cause != REASON_NONE) {
         explain_cause(waiter->operation, response->trace, &writes->failure.message);
         if (waiter->operation == OP_TOKEN_ADD) {
             const struct command command = write_item_command(waiter->item);

@@ -9,7 +9,7 @@
 
 #include "base/error.h"
 #include "service/keys/pacer.h"
-#include "service/keys/places.h"
+#include "service/keys/queue_positions.h"
 #include "service/pending/barrier.h"
 
 struct failure { // backs the views of the latest failed write's response
@@ -24,7 +24,7 @@ struct write_path {
     struct responder *responder;
     struct long_polls *polls;
     struct barrier *barrier;
-    struct places places;
+    struct queue_positions places;
     struct pacer pacer;
     struct waiter_list cancelled; // in flight when cancelled; they may come back
     struct failure failure;

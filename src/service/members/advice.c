@@ -1,10 +1,10 @@
 #include "service/members/advice.h"
 
 #include "paxos/member.h"
+#include "replica/old_cluster_calls.h"
 #include "replica/origin.h"
-#include "replica/stranded.h"
+#include "service/members/member_set.h"
 #include "service/members/readmission.h"
-#include "service/members/seats.h"
 #include "wal/fields.h"
 
 enum { SEEN_MS = 3000 }; // nodes send Hello at least once a second (G4)
@@ -38,7 +38,7 @@ uint32_t
 advice_add_names(const struct replica *replica, uint32_t seats, struct error *out)
 {
     uint32_t count = 0;
-    SEATS_FOREACH(seat, seats & seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, seats & member_set_of_members(replica))
     {
         error_add(out, "%s%s", count > 0 ? ", " : "", replica_name(replica, seat));
         count++;
@@ -109,7 +109,7 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
 static struct survey take_survey(const struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    uint32_t voters = replica_view(replica)->voters & seats_of_members(replica);
+    uint32_t voters = replica_view(replica)->voters & member_set_of_members(replica);
     struct survey survey = {
         .count = mask_count(voters),
         .own = voters & 1u << replica_settings_of(replica)->core.seat,
@@ -121,7 +121,7 @@ static struct survey take_survey(const struct replica *replica)
     };
     uint32_t forming = 0;
     survey.is_begun = survey.has_config && config->started == 0;
-    SEATS_FOREACH(seat, voters & ~survey.own)
+    MEMBER_SET_FOREACH(seat, voters & ~survey.own)
     {
         survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
         forming |= (uint32_t)paxos_sight_of(replica_core(replica), seat).is_forming
@@ -187,7 +187,7 @@ static uint32_t find_foreign(const struct survey *survey)
 void advice_add_forming(const struct replica *replica, struct error *out)
 {
     bool is_unlisted = replica_settings_of(replica)->is_unlisted;
-    uint32_t voters = replica_view(replica)->voters & seats_of_members(replica);
+    uint32_t voters = replica_view(replica)->voters & member_set_of_members(replica);
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
     error_add(out, "%s is waiting for the cluster to form: all %u %s must be running",
               replica_own_name(replica), mask_count(is_unlisted ? voters & ~own : voters),
@@ -274,7 +274,7 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
     }
     // Beside a successor, that value would make this node join it instead (Z13).
     const struct paxos_core *core = replica_core(replica);
-    SEATS_FOREACH(seat, view->peers)
+    MEMBER_SET_FOREACH(seat, view->peers)
     {
         if (origin_is_successor(paxos_sight_of(core, seat).cluster_id,
                                 config->cluster_id)) {
@@ -328,7 +328,7 @@ static void add_recovery_steps(const struct replica *replica,
 static bool add_stranded(const struct replica *replica, struct error *out)
 {
     const char *own = replica_own_name(replica);
-    if (stranded_is_own_state(replica)) {
+    if (old_cluster_calls_is_own_state(replica)) {
         error_add(out, "%s holds the data of an earlier cluster, whose only voter", own);
         advice_add_seats(replica, " ", replica_view(replica)->voters,
                          " now serves another. Stop this node, and save its data with "
@@ -337,7 +337,7 @@ static bool add_stranded(const struct replica *replica, struct error *out)
                          out);
         return true;
     }
-    if (!stranded_are_calling(replica) || !replica_view(replica)->happy) {
+    if (!old_cluster_calls_are_calling(replica) || !replica_view(replica)->happy) {
         return false;
     }
     error_add(out,

@@ -2,12 +2,12 @@
 
 #include "paxos/member.h"
 #include "service/members/advice.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 
 static uint32_t find_cloned(const struct replica *replica)
 {
     uint32_t seats = 0;
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         bool is_recent = replica_now_ms(replica) < member.clone_ms + CLONES_WARNING_MS;
@@ -40,7 +40,7 @@ bool clones_add_running(const struct replica *replica, struct error *out)
 
 bool clones_add_refused(const struct replica *replica, struct error *out)
 {
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const char *address = replica_refused_address(replica, seat);
         if (address != NULL) {

@@ -2,13 +2,13 @@
 
 #include "base/level.h"
 #include "paxos/member.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 
 uint32_t levels_find_holders(const struct replica *replica)
 {
     uint32_t level = kv_level(replica_state(replica));
     uint32_t holders = 0;
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         holders |=
@@ -29,9 +29,9 @@ bool levels_add_held(const struct replica *replica, struct error *out)
         out,
         "the cluster level is held at %u by cluster/max-level (CONSENS_MAX_LEVEL) on ",
         level);
-    SEATS_FOREACH(seat, holders)
+    MEMBER_SET_FOREACH(seat, holders)
     {
-        error_add(out, "%s%s", seat != seats_next(holders, 0) ? ", " : "",
+        error_add(out, "%s%s", seat != member_set_next(holders, 0) ? ", " : "",
                   replica_name(replica, seat));
     }
     error_add(

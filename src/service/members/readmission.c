@@ -26,11 +26,11 @@ static const char *reason_of(const struct replica *replica)
 
 bool readmission_add(const struct replica *replica, struct error *out)
 {
-    const struct returning *returning = replica_returning(replica);
+    const struct rejoin *returning = replica_returning(replica);
     if (!returning->is_applying) {
         return false;
     }
-    struct paxos_id foreign = returning_foreign(returning, replica_now_ms(replica));
+    struct paxos_id foreign = rejoin_foreign(returning, replica_now_ms(replica));
     error_add(out,
               "%s was removed from its cluster, and keeps its old data until it is "
               "admitted again (server/rejoin). ",

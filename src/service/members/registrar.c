@@ -1,9 +1,9 @@
 #include "service/members/registrar.h"
 
 #include "kv/store/member_table.h"
-#include "replica/tickets.h"
-#include "service/members/obstacles.h"
-#include "service/members/seats.h"
+#include "replica/learner_admission.h"
+#include "service/members/member_set.h"
+#include "service/members/unavailability.h"
 #include "wire/cluster.h"
 
 enum {
@@ -102,7 +102,7 @@ static void found(struct registrar *registrar)
                                   .count = 1,
                                   .entries = {make_own_entry(registrar)}};
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
-    SEATS_FOREACH(seat, seats_of_members(replica) & ~own)
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~own)
     {
         const struct card *card = replica_card(replica, seat);
         find_listed(view_of_text(registrar->settings->initial_cluster), card->name,
@@ -123,11 +123,11 @@ static void write_own(struct registrar *registrar, const struct member_entry *st
 {
     const struct member_table *table = table_of(registrar);
     uint32_t seat = replica_settings_of(registrar->replica)->core.seat;
-    enum membership membership = seats_membership(registrar->replica, seat);
+    enum member_kind membership = member_kind_of(registrar->replica, seat);
     struct member_entry own = make_own_entry(registrar);
     if (table->count == 0) {
         found(registrar);
-    } else if (stored == NULL && membership != MEMBERSHIP_VOTER &&
+    } else if (stored == NULL && membership != MEMBER_KIND_VOTER &&
                replica_settings_of(registrar->replica)->needs_entry) {
         // Its reservation was removed while the leader was admitting it.
         request_change(registrar, PAXOS_CHANGE_REMOVE, seat);
@@ -137,7 +137,7 @@ static void write_own(struct registrar *registrar, const struct member_entry *st
         }
         submit_one(registrar, &registrar->own, ENTRY_ENTER, own);
     } else if (stored->stage == ENTRY_STARTED ||
-               (stored->stage == ENTRY_ADMITTED && membership != MEMBERSHIP_LEARNER)) {
+               (stored->stage == ENTRY_ADMITTED && membership != MEMBER_KIND_LEARNER)) {
         // Installers take a started member for a voter, so a new one waits for its vote.
         own.id = stored->id;
         submit_one(registrar, &registrar->own, ENTRY_ANNOUNCE, own);
@@ -161,8 +161,9 @@ static void look_as_member(struct registrar *registrar)
         view_compare(stored->client_urls,
                      view_of_text(registrar->settings->client_urls)) == 0;
     if (!registrar->is_entered &&
-        obstacles_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER | OBSTACLE_NO_STATE |
-                                    OBSTACLE_RECEIVING | OBSTACLE_NO_LEADER) == 0) {
+        unavailability_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER |
+                                         OBSTACLE_NO_STATE | OBSTACLE_RECEIVING |
+                                         OBSTACLE_NO_LEADER) == 0) {
         write_own(registrar, stored);
     }
 }
@@ -174,7 +175,7 @@ static bool follow_config(struct registrar *registrar, const struct member_entry
 {
     const struct replica *replica = registrar->replica;
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    uint32_t seat = tickets_find_seat(replica, entry->name);
+    uint32_t seat = learner_admission_find_seat(replica, entry->name);
     if (seat == NO_SEAT) {
         if (entry->stage < ENTRY_ADMITTED) {
             return false;
@@ -216,7 +217,7 @@ static void look_as_leader(struct registrar *registrar)
             return;
         }
     }
-    const struct ticket_claim claim = tickets_take_claim(registrar->replica);
+    const struct ticket_claim claim = learner_admission_take_claim(registrar->replica);
     if (claim.id != 0) {
         submit_one(registrar, &registrar->leaders, ENTRY_CLAIM,
                    (struct member_entry){.id = claim.id,
@@ -236,7 +237,7 @@ void registrar_flush(struct registrar *registrar, bool is_current)
     if (is_current && registrar_is_awaited(registrar)) {
         look_as_member(registrar);
     }
-    if (table_of(registrar)->count == 0 || !tickets_can_judge(replica)) {
+    if (table_of(registrar)->count == 0 || !learner_admission_can_judge(replica)) {
         return;
     }
     // The drop follows a removal at once, so that it precedes the client's next MemberAdd.

@@ -1,6 +1,6 @@
 #include "service/pending/barrier.h"
 
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 
 static uint64_t next_id(const struct barrier *barrier)
 {
@@ -90,7 +90,7 @@ static void refuse_waiting(struct barrier *barrier)
 
 static bool may_ask(const struct barrier *barrier)
 {
-    return obstacles_find(barrier->replica, OBSTACLES_STARTING) == 0;
+    return unavailability_find(barrier->replica, UNAVAILABILITY_STARTING) == 0;
 }
 
 bool barrier_is_due(const struct barrier *barrier)

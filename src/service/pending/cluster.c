@@ -2,8 +2,8 @@
 
 #include "kv/etcd.h"
 #include "kv/store/member_table.h"
-#include "service/members/obstacles.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
+#include "service/members/unavailability.h"
 #include "wire/cluster.h"
 
 #include <stdlib.h>
@@ -63,13 +63,14 @@ bool cluster_is_full(const struct replica *replica)
 bool cluster_is_learner(const struct replica *replica)
 {
     uint32_t own = replica_settings_of(replica)->core.seat;
-    return obstacles_find(replica, OBSTACLE_LEARNER) != 0 ||
-           seats_membership(replica, own) != MEMBERSHIP_VOTER;
+    return unavailability_find(replica, OBSTACLE_LEARNER) != 0 ||
+           member_kind_of(replica, own) != MEMBER_KIND_VOTER;
 }
 
 static uint32_t find_troubles(const struct replica *replica, bool serves_etcd)
 {
-    bool is_joining = obstacles_find(replica, OBSTACLE_LEARNER | OBSTACLE_NO_VOTE) != 0;
+    bool is_joining =
+        unavailability_find(replica, OBSTACLE_LEARNER | OBSTACLE_NO_VOTE) != 0;
     return (cluster_is_full(replica) ? TROUBLE_FULL : 0u) |
            (cluster_is_learner(replica) ? TROUBLE_NO_VOTE : 0u) |
            (is_joining ? TROUBLE_JOINING : 0u) |
@@ -110,21 +111,21 @@ static void list_members(const struct replica *replica,
 {
     const struct member_table *table = table_of(replica);
     uint32_t shown = 0; // mask of entries
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         struct cluster_member *member = &report->members[report->member_count++];
         const struct member_entry *entry = find_entry(replica, seat);
-        enum membership membership = seats_membership(replica, seat);
+        enum member_kind membership = member_kind_of(replica, seat);
         member->name = view_of_text(replica_name(replica, seat));
         member->id = cluster_member_id(member->name);
         member->url = kv_url_of(replica_state(replica), member->name);
-        member->is_learner = sight != SEES_NOTHING && membership != MEMBERSHIP_VOTER;
+        member->is_learner = sight != SEES_NOTHING && membership != MEMBER_KIND_VOTER;
         if (sight == SEES_ALL) {
             member->peer = view_of_text(replica_card(replica, seat)->peer);
         }
         if (entry != NULL) {
             take_entry(entry, member);
-            member->is_learner = entry->is_learner || membership == MEMBERSHIP_REPLICA;
+            member->is_learner = entry->is_learner || membership == MEMBER_KIND_REPLICA;
             shown |= 1u << (entry - table->entries);
         }
     }

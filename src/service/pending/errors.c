@@ -3,11 +3,11 @@
 #include "paxos/member.h"
 #include "service/members/advice.h"
 #include "service/members/levels.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 
 uint32_t errors_add_unreachable(const struct replica *replica, struct error *out)
 {
-    return advice_add_names(replica, seats_of_unheard(replica), out);
+    return advice_add_names(replica, member_set_of_unheard(replica), out);
 }
 
 const char *errors_voters_word(const struct replica *replica)
@@ -33,7 +33,7 @@ void errors_add_no_quorum(const struct replica *replica, struct error *out)
     struct error names = {0};
     uint32_t voters = replica_view(replica)->voters;
     uint32_t unreachable =
-        advice_add_names(replica, voters & seats_of_unheard(replica), &names);
+        advice_add_names(replica, voters & member_set_of_unheard(replica), &names);
     uint32_t voter_count = mask_count(voters);
     uint32_t quorum = paxos_quorum_accept(voter_count);
     if (unreachable > 0) {

@@ -37,10 +37,10 @@ void login_queue_move(struct login_queue *queue,
     login_queue_enter(queue, login, stage);
 }
 
-void login_queue_gather(struct login_queue *queue, const struct guess *guess)
+void login_queue_gather(struct login_queue *queue, const struct password_attempt *guess)
 {
     for (uint32_t i = queue->counts[LOGIN_QUEUED]; i-- > 0;) {
-        if (guess_is_same(&queue->stages[LOGIN_QUEUED][i]->guess, guess)) {
+        if (password_attempt_is_same(&queue->stages[LOGIN_QUEUED][i]->guess, guess)) {
             login_queue_move(queue, queue->stages[LOGIN_QUEUED][i], LOGIN_CHECKING);
         }
     }
@@ -55,8 +55,9 @@ struct login *login_queue_choose(struct login_queue *queue, enum login_stage sta
     uint64_t least = UINT64_MAX;
     for (uint32_t i = 0; i < queue->counts[stage]; i++) {
         struct login *login = queue->stages[stage][i];
-        uint64_t count =
-            stage == LOGIN_HASHING ? 0 : guesses_count(&queue->guesses, login->guesser);
+        uint64_t count = stage == LOGIN_HASHING
+                             ? 0
+                             : password_cache_count(&queue->guesses, login->guesser);
         if (count < least || (count == least && login->number < best->number)) {
             best = login;
             least = count;
@@ -67,7 +68,8 @@ struct login *login_queue_choose(struct login_queue *queue, enum login_stage sta
 
 static uint64_t weigh(const struct login_queue *queue, const struct login *login)
 {
-    return guesses_count(&queue->guesses, login->guesser) + share_weight(&login->share);
+    return password_cache_count(&queue->guesses, login->guesser) +
+           share_weight(&login->share);
 }
 
 struct login *login_queue_choose_worst(struct login_queue *queue)

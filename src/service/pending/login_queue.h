@@ -6,7 +6,7 @@
 #ifndef CONSENS_SERVICE_LOGIN_QUEUE_H
 #define CONSENS_SERVICE_LOGIN_QUEUE_H
 
-#include "service/access/guesses.h"
+#include "service/access/password_cache.h"
 #include "service/pending/responder.h"
 
 enum {
@@ -27,13 +27,13 @@ struct login {
     struct requester from;
     enum login_stage stage;
     uint32_t index; // in that stage
-    struct guesser guesser;
+    struct password_sender guesser;
     struct share share;
     uint64_t number; // rises with each arrival
     uint64_t deadline_ms;
     uint64_t barrier_id;
-    struct guess guess; // QUEUED and CHECKING
-    uint32_t action;    // HASHING; so are the next two
+    struct password_attempt guess; // QUEUED and CHECKING
+    uint32_t action;               // HASHING; so are the next two
     uint32_t generation;
     uint64_t user;
     char password[PASSWORD_BYTES_MAX + 1];
@@ -47,12 +47,12 @@ struct login_job { // of bcrypt
     bool is_running;
     bool is_change; // it makes a hash
     bool is_decoy;  // it stands for the check of an account that does not exist
-    struct guess guess;
+    struct password_attempt guess;
     uint64_t started_ms;
 };
 
 struct login_queue {
-    struct guesses guesses;
+    struct password_cache guesses;
     struct login *stages[LOGIN_STAGES][LOGINS_MAX];
     uint32_t counts[LOGIN_STAGES];
     uint32_t choices[LOGIN_STAGES];
@@ -69,7 +69,7 @@ void login_queue_move(struct login_queue *queue,
                       enum login_stage stage);
 
 /* Moves the queued logins with this guess to LOGIN_CHECKING. */
-void login_queue_gather(struct login_queue *queue, const struct guess *guess);
+void login_queue_gather(struct login_queue *queue, const struct password_attempt *guess);
 
 /*
  * The next of a stage that is not empty: that whose address, connection and name have guessed

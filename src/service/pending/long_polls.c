@@ -2,7 +2,7 @@
 
 #include "base/digest.h"
 #include "base/extremes.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 
 enum { YIELD_MS = 5 }; // enough for a follower to learn a decision (A6) and forward
 

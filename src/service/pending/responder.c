@@ -1,6 +1,6 @@
 #include "service/pending/responder.h"
 
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 #include "service/pending/cluster.h"
 #include "service/pending/errors.h"
 
@@ -334,14 +334,14 @@ static enum cs_status status_at_deadline(const struct replica *replica,
         !waiter_has_ordered(waiter)) {
         return CS_STOPPING; // gRPC clients then repeat it on another node
     }
-    uint32_t obstacles = obstacles_find(replica, OBSTACLES_LATE);
+    uint32_t obstacles = unavailability_find(replica, UNAVAILABILITY_LATE);
     if (waiter->state == WAITER_REVISION || waiter->state == WAITER_READY ||
         (waiter->state == WAITER_BACKUP &&
          (obstacles & (OBSTACLE_FORMING | OBSTACLE_RECEIVING)) == 0)) {
         return CS_TIMED_OUT;
     }
     if (obstacles != 0) {
-        return obstacles_status(obstacles);
+        return unavailability_status(obstacles);
     }
     return waiter->state == WAITER_HANDOVER ? CS_UNKNOWN : CS_TIMED_OUT;
 }

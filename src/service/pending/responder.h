@@ -18,7 +18,7 @@
 #include "service/access/slow_log.h"
 #include "service/pending/charges.h"
 #include "service/pending/long_polls.h"
-#include "service/results/misses.h"
+#include "service/results/history_misses.h"
 #include "service/service.h"
 
 /*
@@ -56,7 +56,7 @@ struct responder {
     struct slow_log slow;
     uint64_t refused_count;
     uint64_t failed_write_count; // submitted, and not committed in time
-    struct misses misses;
+    struct history_misses misses;
 };
 
 /* The text is the value of a success, or the message of an error. */

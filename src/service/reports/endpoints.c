@@ -1,7 +1,7 @@
 #include "service/reports/endpoints.h"
 
 #include "kv/etcd.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 #include "service/reports/health.h"
 #include "wire/announcement.h"
 #include "wire/endpoints.h"
@@ -25,7 +25,7 @@ void endpoints_write_report(const struct replica *replica,
         .generation = paxos_latest_of(replica_core(replica))->generation,
         .is_ready = health_is_ready(replica),
     };
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const struct card *card = replica_card(replica, seat);
         struct cs_view announced =

@@ -1,8 +1,8 @@
 #include "service/reports/etcd_metrics.h"
 
 #include "kv/etcd.h"
-#include "service/members/obstacles.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
+#include "service/members/unavailability.h"
 #include "service/pending/cluster.h"
 #include "wire/traffic.h"
 
@@ -72,8 +72,8 @@ static void write_size(const struct replica *replica, struct cs_buffer *out)
 {
     const struct kv *kv = replica_state(replica);
     uint64_t bytes_max = replica_state_limit(replica).bytes_max;
-    if (obstacles_find(replica,
-                       OBSTACLE_LEARNER | OBSTACLE_NO_STATE | OBSTACLE_RECEIVING) == 0) {
+    if (unavailability_find(replica, OBSTACLE_LEARNER | OBSTACLE_NO_STATE |
+                                         OBSTACLE_RECEIVING) == 0) {
         metric_write_gauge(out, "etcd_mvcc_db_total_size_in_bytes",
                            "Size of the data, as the quota counts it.", kv_bytes(kv));
         metric_write_gauge(out, "etcd_mvcc_db_total_size_in_use_in_bytes",
@@ -123,7 +123,8 @@ static void write_leases(const struct status_facts *facts, struct cs_buffer *out
 
 static uint32_t seats_of_peers(const struct replica *replica)
 {
-    return seats_of_members(replica) & ~(1u << replica_settings_of(replica)->core.seat);
+    return member_set_of_members(replica) &
+           ~(1u << replica_settings_of(replica)->core.seat);
 }
 
 static void write_by_peer(const struct replica *replica,
@@ -131,7 +132,7 @@ static void write_by_peer(const struct replica *replica,
                           const char *label,
                           const uint64_t values[PAXOS_MEMBERS_MAX])
 {
-    SEATS_FOREACH(seat, seats_of_peers(replica))
+    MEMBER_SET_FOREACH(seat, seats_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{label, id.digits}, {0}};
@@ -165,7 +166,7 @@ static void write_contacts(const struct replica *replica, struct cs_buffer *out)
     const struct id_text own = id_of(replica, replica_own_name(replica));
     struct metric active = metric_of(out, "gauge", "etcd_network_active_peers",
                                      "1 if this node is in contact with the peer.");
-    SEATS_FOREACH(seat, seats_of_peers(replica))
+    MEMBER_SET_FOREACH(seat, seats_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{"Local", own.digits},
@@ -181,7 +182,7 @@ static void write_round_trips(const struct replica *replica, struct cs_buffer *o
         metric_of(out, "histogram", "etcd_network_peer_round_trip_time_seconds",
                   "Time from a heartbeat to the peer's reply.");
     trips.has_alert_bound = true;
-    SEATS_FOREACH(seat, seats_of_peers(replica))
+    MEMBER_SET_FOREACH(seat, seats_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{"To", id.digits}, {0}};

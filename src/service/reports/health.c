@@ -1,7 +1,7 @@
 #include "service/reports/health.h"
 #include "paxos/member.h"
-#include "replica/whereabouts.h"
-#include "service/members/obstacles.h"
+#include "replica/peer_addresses.h"
+#include "service/members/unavailability.h"
 #include "service/pending/errors.h"
 
 static void add_delay(const struct replica *replica, uint32_t delays, struct error *out)
@@ -33,9 +33,9 @@ static void add_delay(const struct replica *replica, uint32_t delays, struct err
 
 enum cs_status health_find_readiness(const struct replica *replica, struct error *out)
 {
-    uint32_t obstacles = obstacles_find(replica, OBSTACLES_UNREADY);
-    enum cs_status status = obstacles_status(obstacles);
-    if ((obstacles & OBSTACLES_DELAYS) != 0) {
+    uint32_t obstacles = unavailability_find(replica, UNAVAILABILITY_UNREADY);
+    enum cs_status status = unavailability_status(obstacles);
+    if ((obstacles & UNAVAILABILITY_DELAYS) != 0) {
         add_delay(replica, obstacles, out);
     } else {
         errors_set_status(replica, status, NULL, out);
@@ -67,18 +67,19 @@ enum cs_status health_probe(const struct replica *replica, struct error *out)
                     "port",
                     replica_own_name(replica),
                     replica_name(replica, (uint32_t)__builtin_ctz(awaited)),
-                    WHEREABOUTS_PATIENCE_MS / 1000);
+                    PEER_ADDRESSES_PATIENCE_MS / 1000);
     return CS_STARTING;
 }
 
 bool health_is_ready(const struct replica *replica)
 {
-    return obstacles_find(replica, OBSTACLES_UNREADY) == 0;
+    return unavailability_find(replica, UNAVAILABILITY_UNREADY) == 0;
 }
 
 bool health_add_delay(const struct replica *replica, struct error *out)
 {
-    uint32_t delays = obstacles_find(replica, OBSTACLES_UNREADY) & OBSTACLES_DELAYS;
+    uint32_t delays =
+        unavailability_find(replica, UNAVAILABILITY_UNREADY) & UNAVAILABILITY_DELAYS;
     if (delays != 0) {
         add_delay(replica, delays, out);
     }

@@ -1,15 +1,15 @@
 #include "service/reports/overview.h"
 
-#include "paxos/fitness.h"
 #include "paxos/member.h"
-#include "service/members/seats.h"
+#include "paxos/member_health.h"
+#include "service/members/member_set.h"
 
 #include <stdlib.h>
 
 static bool are_all_linked(uint32_t seats, const uint32_t *cuts)
 {
     uint32_t unlinked = 0;
-    SEATS_FOREACH(seat, seats)
+    MEMBER_SET_FOREACH(seat, seats)
     {
         unlinked |= cuts[seat];
     }
@@ -39,7 +39,7 @@ static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unr
         view->voter_mask & paxos_fit_members(replica_core(reports->replica)) & ~unready;
     uint32_t current = peer_reports_find_current(reports);
     // After a break in contact, this node needs seconds to see that a peer's log stands still.
-    SEATS_FOREACH(seat, current)
+    MEMBER_SET_FOREACH(seat, current)
     {
         sound &= ~((uint32_t)!reports->kept[seat].report.is_fit << seat);
     }
@@ -64,7 +64,7 @@ static void find_lasting_cuts(const struct peer_reports *reports,
     const struct link_map map = peer_reports_map_links(reports, hidden);
     out->links_known = map.known;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        SEATS_FOREACH(other, map.cuts[seat])
+        MEMBER_SET_FOREACH(other, map.cuts[seat])
         {
             uint64_t since_ms = reports->cut_ms[seat][other];
             if (other > seat && since_ms != 0 &&
@@ -86,7 +86,7 @@ overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t o
 static bool is_out_of_sync(const struct overview *overview, uint32_t seat)
 {
     uint32_t agreeing_count = 0;
-    SEATS_FOREACH(other, overview->known)
+    MEMBER_SET_FOREACH(other, overview->known)
     {
         agreeing_count +=
             overview_clock_gap_ms(overview, seat, other) <= OVERVIEW_CLOCK_MS;
@@ -101,12 +101,12 @@ void overview_take(const struct peer_reports *reports,
 {
     const struct replica *replica = reports->replica;
     uint32_t own = replica_settings_of(replica)->core.seat;
-    uint32_t heard = seats_of_members(replica) & ~seats_of_unheard(replica);
+    uint32_t heard = member_set_of_members(replica) & ~member_set_of_unheard(replica);
     *out = (struct overview){.replica = replica, .known = 1u << own};
     out->reports[own] = peer_reports_describe(reports, warnings);
     out->unready = (uint32_t)(out->reports[own].obstacle[0] != '\0') << own;
     uint32_t current = peer_reports_find_current(reports);
-    SEATS_FOREACH(seat, current & heard)
+    MEMBER_SET_FOREACH(seat, current & heard)
     {
         const struct kept_report *kept = &reports->kept[seat];
         out->unready |= (uint32_t)(kept->report.obstacle[0] != '\0') << seat;
@@ -117,7 +117,7 @@ void overview_take(const struct peer_reports *reports,
                 (int64_t)kept->lead_ms - (int64_t)kept->report.lead_ms;
         }
     }
-    SEATS_FOREACH(seat, out->known)
+    MEMBER_SET_FOREACH(seat, out->known)
     {
         out->warning |= (uint32_t)(out->reports[seat].warnings[0] != '\0') << seat;
         out->out_of_sync |= (uint32_t)is_out_of_sync(out, seat) << seat;

@@ -1,7 +1,7 @@
 /* overview_output.c - the overview in /-/status, /-/members and /-/metrics. */
 #include "base/text.h"
 #include "paxos/member.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 #include "service/reports/overview.h"
 #include "wire/exposition.h"
 
@@ -18,7 +18,7 @@ static uint32_t find_reference(const struct overview *overview, uint32_t seat)
 {
     uint32_t in_sync = overview->known & ~overview->out_of_sync;
     uint32_t farthest = seat;
-    SEATS_FOREACH(other, in_sync != 0 ? in_sync : overview->known)
+    MEMBER_SET_FOREACH(other, in_sync != 0 ? in_sync : overview->known)
     {
         if (overview_clock_gap_ms(overview, seat, other) >
             overview_clock_gap_ms(overview, seat, farthest)) {
@@ -33,7 +33,7 @@ static uint32_t find_reference(const struct overview *overview, uint32_t seat)
 bool overview_explain_clocks(const struct overview *overview, struct error *out)
 {
     out->text[0] = '\0';
-    SEATS_FOREACH(seat, overview->out_of_sync)
+    MEMBER_SET_FOREACH(seat, overview->out_of_sync)
     {
         uint32_t other = find_reference(overview, seat);
         bool is_ahead =
@@ -99,12 +99,12 @@ static void write_peer(const struct overview *overview, uint32_t seat, struct js
 void overview_write_status(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
-    uint32_t members = seats_of_members(replica);
+    uint32_t members = member_set_of_members(replica);
     struct error text;
     json_open_array(json, "findings");
-    SEATS_FOREACH(seat, members)
+    MEMBER_SET_FOREACH(seat, members)
     {
-        SEATS_FOREACH(other, overview->cuts[seat])
+        MEMBER_SET_FOREACH(other, overview->cuts[seat])
         {
             (void)error_set(&text,
                             "the link between %s and %s fails, although both run. Check "
@@ -117,7 +117,7 @@ void overview_write_status(const struct overview *overview, struct json *json)
     if (overview_explain_clocks(overview, &text)) {
         json_put_text(json, NULL, text.text);
     }
-    SEATS_FOREACH(seat, members & replica_view(replica)->peers)
+    MEMBER_SET_FOREACH(seat, members & replica_view(replica)->peers)
     {
         write_peer(overview, seat, json);
     }
@@ -147,7 +147,7 @@ void overview_write_member(const struct overview *overview,
     }
     json_close_array(json);
     json_open_array(json, "hears");
-    SEATS_FOREACH(other, report->links & seats_of_members(overview->replica))
+    MEMBER_SET_FOREACH(other, report->links & member_set_of_members(overview->replica))
     {
         json_put_text(json, NULL, replica_name(overview->replica, other));
     }
@@ -162,7 +162,7 @@ static void write_warning_metric(const struct overview *overview, struct cs_buff
 {
     struct metric metric = metric_of(out, "gauge", "consens_member_warning",
                                      "1 for each kind of warning that a member reports.");
-    SEATS_FOREACH(seat, overview->warning)
+    MEMBER_SET_FOREACH(seat, overview->warning)
     {
         char text[sizeof overview->reports[seat].warnings];
         const struct metric_label labels[] = {
@@ -183,12 +183,12 @@ static void write_link_metric(const struct overview *overview, struct cs_buffer 
     const struct replica *replica = overview->replica;
     struct metric metric = metric_of(out, "gauge", "consens_link_failed",
                                      "1 if both members run, but their link fails.");
-    uint32_t members = seats_of_members(replica);
-    SEATS_FOREACH(seat, members)
+    uint32_t members = member_set_of_members(replica);
+    MEMBER_SET_FOREACH(seat, members)
     {
         uint32_t others =
             mask_has(overview->links_known, seat) ? members : overview->links_known;
-        SEATS_FOREACH(other, others & UINT32_MAX << (seat + 1))
+        MEMBER_SET_FOREACH(other, others & UINT32_MAX << (seat + 1))
         {
             const struct metric_label ends[] = {{"member", replica_name(replica, seat)},
                                                 {"peer", replica_name(replica, other)},
@@ -220,12 +220,12 @@ void overview_write_metrics(const struct overview *overview, struct cs_buffer *o
         out, "gauge", "consens_member_clock_skew_seconds",
         "Distance of the member's clock from the others; 0 while it agrees with most.");
     struct metric_label member[] = {{"member", NULL}, {0}};
-    SEATS_FOREACH(seat, overview->known)
+    MEMBER_SET_FOREACH(seat, overview->known)
     {
         member[0].value = replica_name(overview->replica, seat);
         metric_add(&serves, member, !mask_has(overview->unready, seat));
     }
-    SEATS_FOREACH(seat, overview->known)
+    MEMBER_SET_FOREACH(seat, overview->known)
     {
         uint32_t other =
             mask_has(overview->out_of_sync, seat) ? find_reference(overview, seat) : seat;

@@ -2,11 +2,11 @@
 
 #include "base/extremes.h"
 #include "kv/auth/accounts.h"
-#include "paxos/fitness.h"
 #include "paxos/member.h"
-#include "replica/paths.h"
-#include "service/members/obstacles.h"
-#include "service/members/seats.h"
+#include "paxos/member_health.h"
+#include "replica/mtu_probe.h"
+#include "service/members/member_set.h"
+#include "service/members/unavailability.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,7 +100,7 @@ static uint32_t find_reported(const struct peer_reports *reports, uint64_t age_m
     const struct replica *replica = reports->replica;
     uint32_t mask = 0;
     uint32_t responding = find_responding(replica);
-    SEATS_FOREACH(seat, responding)
+    MEMBER_SET_FOREACH(seat, responding)
     {
         const struct kept_report *kept = &reports->kept[seat];
         if (kept->report.boot != 0 &&
@@ -127,11 +127,11 @@ static uint32_t find_links(const struct peer_reports *reports)
 {
     uint32_t current = peer_reports_find_current(reports);
     uint32_t expected = find_reported(reports, UINT64_MAX);
-    SEATS_FOREACH(seat, current)
+    MEMBER_SET_FOREACH(seat, current)
     {
         expected |= reports->kept[seat].report.reporters;
     }
-    return find_responding(reports->replica) & ~paths_find_lossy(reports->replica) &
+    return find_responding(reports->replica) & ~mtu_probe_find_lossy(reports->replica) &
            (current | ~expected);
 }
 
@@ -154,20 +154,20 @@ struct link_map peer_reports_map_links(const struct peer_reports *reports,
                                        uint32_t hidden)
 {
     uint32_t own = replica_settings_of(reports->replica)->core.seat;
-    uint32_t members = seats_of_members(reports->replica);
+    uint32_t members = member_set_of_members(reports->replica);
     uint32_t links[PAXOS_MEMBERS_MAX] = {0};
     struct link_map map = {.known = (1u << own | peer_reports_find_current(reports)) &
                                     members & ~hidden};
-    SEATS_FOREACH(seat, members & ~hidden)
+    MEMBER_SET_FOREACH(seat, members & ~hidden)
     {
         links[seat] = links_of(reports, seat) & members;
         map.known |= (uint32_t)(links[seat] != 0) << seat;
         map.running |= links[seat];
     }
     map.running |= map.known;
-    SEATS_FOREACH(seat, map.known)
+    MEMBER_SET_FOREACH(seat, map.known)
     {
-        SEATS_FOREACH(other, map.running & ~links[seat] & ~(1u << seat))
+        MEMBER_SET_FOREACH(other, map.running & ~links[seat] & ~(1u << seat))
         {
             map.cuts[seat] |= 1u << other;
             map.cuts[other] |= 1u << seat;
@@ -227,7 +227,7 @@ struct node_report peer_reports_describe(const struct peer_reports *reports,
     (void)snprintf(report.release, sizeof report.release, "%s",
                    reports->settings->version);
     (void)snprintf(report.obstacle, sizeof report.obstacle, "%s",
-                   obstacles_describe(replica));
+                   unavailability_describe(replica));
     list_kinds(warnings, &report);
     return report;
 }
@@ -237,7 +237,7 @@ static uint32_t find_untold(const struct peer_reports *reports)
 {
     uint32_t mask = 0;
     uint32_t responding = find_responding(reports->replica);
-    SEATS_FOREACH(seat, responding & ~reports->told)
+    MEMBER_SET_FOREACH(seat, responding & ~reports->told)
     {
         mask |= (uint32_t)replica_can_send_note(reports->replica, seat) << seat;
     }
@@ -261,7 +261,7 @@ bool peer_reports_is_due(const struct peer_reports *reports)
         reports->changes_count >= CHANGES_MAX) {
         return false;
     }
-    return (!was_serving && obstacles_find(replica, OBSTACLES_UNREADY) == 0) ||
+    return (!was_serving && unavailability_find(replica, UNAVAILABILITY_UNREADY) == 0) ||
            find_links(reports) != sent->links || find_untold(reports) != 0;
 }
 
@@ -308,7 +308,7 @@ void peer_reports_send(struct peer_reports *reports, struct cs_view warnings)
     reports->sent = report;
     uint32_t untold = find_untold(reports);
     reports->changes_count += untold != 0;
-    SEATS_FOREACH(seat, untold)
+    MEMBER_SET_FOREACH(seat, untold)
     {
         tell(reports, seat);
     }

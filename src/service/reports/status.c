@@ -4,9 +4,9 @@
 #include "base/check.h"
 #include "base/json.h"
 #include "paxos/member.h"
-#include "replica/whereabouts.h"
+#include "replica/peer_addresses.h"
 #include "service/members/levels.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
 #include "service/reports/memory_report.h"
@@ -44,7 +44,7 @@ static void write_holders(const struct replica *replica, struct json *json)
         return;
     }
     json_open_array(json, "level_held_by");
-    SEATS_FOREACH(seat, holders)
+    MEMBER_SET_FOREACH(seat, holders)
     {
         json_put_text(json, NULL, replica_name(replica, seat));
     }
@@ -147,10 +147,10 @@ static void write_members(const struct overview *overview, struct json *json)
 {
     const struct replica *replica = overview->replica;
     uint32_t own = replica_settings_of(replica)->core.seat;
-    json_put_text(json, "membership", seats_membership_word(replica, own));
+    json_put_text(json, "membership", member_kind_word(replica, own));
     json_put_u64(json, "generation", generation_of(replica));
     json_open_array(json, "members");
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         json_open_object(json, NULL);
         json_put_text(json, "name", replica_name(replica, seat));
@@ -184,11 +184,11 @@ static enum cs_status respond_status(const struct status_facts *facts,
     struct json json = json_over(text);
     json_open_object(&json, NULL);
     write_identity(facts, &json);
-    figures_write_status(facts->figures, facts->settings->security, &json);
+    node_stats_write_status(facts->figures, facts->settings->security, &json);
     write_progress(facts->replica, &json);
     write_log(facts, &json);
     write_disk(facts, &json);
-    misses_write_status(facts->misses, facts->replica, &json);
+    history_misses_write_status(facts->misses, facts->replica, &json);
     memory_report_write_status(&json);
     write_members(facts->overview, &json);
     write_warnings(facts, &json);
@@ -268,7 +268,7 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
     write_address(json, "client", card->client);
     write_address(json, "client_secure", card->secure);
     write_address(json, "peer", replica_peer_address(replica, seat));
-    json_put_text(json, "membership", seats_membership_word(replica, seat));
+    json_put_text(json, "membership", member_kind_word(replica, seat));
     overview_write_member(facts->overview, seat, json);
     json_close_object(json);
 }
@@ -282,7 +282,7 @@ static enum cs_status respond_members(const struct status_facts *facts,
     json_put_text(&json, "node", replica_own_name(replica));
     json_put_text(&json, "leader", replica_leader_name(replica));
     json_open_array(&json, "members");
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         write_member(facts, seat, &json);
     }
@@ -385,11 +385,11 @@ static void write_memberships(const struct replica *replica, struct cs_buffer *o
 {
     struct metric info = metric_of(out, "gauge", "consens_member_info",
                                    "1 for each member: a voter, a learner or a replica.");
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const struct metric_label labels[] = {
             {"member", replica_name(replica, seat)},
-            {"membership", seats_membership_word(replica, seat)},
+            {"membership", member_kind_word(replica, seat)},
             {0},
         };
         metric_add(&info, labels, 1);
@@ -403,7 +403,7 @@ static void write_peers(const struct replica *replica, struct cs_buffer *out)
     const struct replica_settings *settings = replica_settings_of(replica);
     struct metric heard = metric_of(out, "gauge", "consens_peer_heard",
                                     "1 if this node is in contact with the peer.");
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         if (seat != settings->core.seat) {
@@ -418,7 +418,7 @@ static void write_peers_lag(const struct replica *replica, struct cs_buffer *out
     struct metric lag =
         metric_of(out, "gauge", "consens_peer_lag_slots",
                   "Number of committed slots that the peer lacks, as last reported.");
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
@@ -474,7 +474,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_state(facts, out);
     memory_report_write_metrics(out);
     write_snapshots(replica, out);
-    misses_write_metrics(facts->misses, replica, out);
+    history_misses_write_metrics(facts->misses, replica, out);
     write_lag(replica, out);
     write_memberships(replica, out);
     overview_write_metrics(facts->overview, out);
@@ -482,7 +482,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_peers_lag(replica, out);
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
     if (facts->settings->security != SERVICE_OPEN) {
-        figures_write_metrics(facts->figures, facts->callers, out);
+        node_stats_write_metrics(facts->figures, facts->callers, out);
         metric_write_gauge(out, "consens_requests_without_credential_open",
                            "Watches and waiting requests that have no credential.",
                            facts->anonymous_open);

@@ -7,20 +7,20 @@
 #ifndef CONSENS_SERVICE_STATUS_H
 #define CONSENS_SERVICE_STATUS_H
 
-#include "service/reports/figures.h"
+#include "service/reports/node_stats.h"
 #include "service/reports/overview.h"
-#include "service/results/misses.h"
+#include "service/results/history_misses.h"
 
 struct status_facts {
     const struct replica *replica;
     const struct service_settings *settings;
     // These four are filled in only for the operations that need the right `monitor`.
-    const struct security_figures *figures;
+    const struct security_stats *figures;
     const struct overview *overview;
     struct cs_view warnings; // of warnings_collect()
     uint32_t warning_count;
     const struct callers *callers;
-    const struct misses *misses;
+    const struct history_misses *misses;
     const struct user *user; // that asks; NULL: none
     uint32_t requests_waiting;
     uint32_t watches;

@@ -1,8 +1,8 @@
 /* summary.c - the state of the cluster in one word and one sentence, as this node sees it. */
-#include "paxos/fitness.h"
 #include "paxos/member.h"
-#include "service/members/seats.h"
-#include "service/members/troubles.h"
+#include "paxos/member_health.h"
+#include "service/members/health_messages.h"
+#include "service/members/member_set.h"
 #include "service/pending/cluster.h"
 #include "service/reports/overview.h"
 
@@ -37,7 +37,7 @@ static struct error list_faults(const struct overview *overview)
     const struct replica *replica = overview->replica;
     const struct paxos_view *view = replica_view(replica);
     const struct paxos_core *core = replica_core(replica);
-    uint32_t all = seats_of_members(replica);
+    uint32_t all = member_set_of_members(replica);
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
     uint32_t heard = all & (view->heard_mask | own);
     // A node that does not vote may not learn whether the others do.
@@ -53,10 +53,10 @@ static struct error list_faults(const struct overview *overview)
     // Without a quorum or a leader, the peers cannot serve either; that is no cause.
     uint32_t unready = (overview->unready & own) == 0 ? overview->unready : 0;
     uint32_t unfit = ~paxos_fit_members(core);
-    SEATS_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
+    MEMBER_SET_FOREACH(seat, view->voter_mask & ~own & ~stuck & (unfit | unready))
     {
         const char *state = mask_has(unfit, seat)
-                                ? troubles_words_of(paxos_trouble_of(core, seat))->state
+                                ? health_message_of(paxos_trouble_of(core, seat))->state
                                 : overview_obstacle(overview, seat);
         add_clause(replica, 1u << seat, state, state, &faults);
     }
@@ -82,7 +82,7 @@ add_complete(const struct overview *overview, const char *state, struct error *o
     const struct replica *replica = overview->replica;
     const struct paxos_view *view = replica_view(replica);
     uint32_t count = mask_count(view->voters);
-    uint32_t others = seats_of_members(replica) & ~view->voters;
+    uint32_t others = member_set_of_members(replica) & ~view->voters;
     const char *noun = others == 0 ? "node" : "voter";
     if (count == 1) {
         error_add(out, "The only %s is %s, and the cluster cannot lose it", noun, state);
@@ -110,7 +110,7 @@ static struct error list_links_and_clocks(const struct overview *overview)
 {
     const struct replica *replica = overview->replica;
     struct error text = {0};
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         uint32_t count = mask_count(overview->cuts[seat]);
         if (count > 0) {

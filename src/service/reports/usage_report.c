@@ -70,13 +70,13 @@ static void put_callers(const struct brakes *brakes, struct json *json)
         uint64_t work = usage_rates_of(row, replica_now_ms(brakes->replica)).work;
         ranked[i].row = row;
         ranked[i].load =
-            inquiry_load_of(usage_work_us(work), usage_by_watches(row), row->waiting);
+            top_json_load_of(usage_work_us(work), usage_by_watches(row), row->waiting);
         ranked[i].load = larger(ranked[i].load, row->watches > 0);
     }
     qsort(ranked, usage->end, sizeof *ranked, compare_loads);
     json_open_array(json, "callers");
     // The row USAGE_UNCOUNTED has no load, so it ends the loop.
-    for (uint32_t i = 0; i < INQUIRY_CALLERS_MAX && ranked[i].load > 0; i++) {
+    for (uint32_t i = 0; i < TOP_JSON_CALLERS_MAX && ranked[i].load > 0; i++) {
         put_caller(brakes->replica, ranked[i].row, json);
     }
     json_close_array(json);

@@ -9,7 +9,7 @@
 #include "base/json.h"
 #include "service/access/brakes.h"
 
-/* Appends one line for inquiry_merge(): the brakes, and the heaviest callers. */
+/* Appends one line for top_json_merge(): the brakes, and the heaviest callers. */
 void usage_report_write(const struct brakes *brakes, struct cs_buffer *out);
 
 #endif

@@ -1,14 +1,14 @@
 /* warnings.c - the warnings of /-/status. */
 #include "base/check.h"
 #include "base/plural.h"
-#include "paxos/disks.h"
-#include "paxos/fitness.h"
 #include "paxos/member.h"
-#include "replica/paths.h"
+#include "paxos/member_health.h"
+#include "paxos/sync_times.h"
+#include "replica/mtu_probe.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
 #include "service/members/levels.h"
-#include "service/members/seats.h"
+#include "service/members/member_set.h"
 #include "service/pending/errors.h"
 #include "service/reports/health.h"
 #include "service/reports/memory_report.h"
@@ -24,9 +24,9 @@ enum {
 /* True if another member reaches one that this node does not. Then a link has failed. */
 static bool is_any_heard_elsewhere(const struct replica *replica)
 {
-    uint32_t unheard = seats_of_unheard(replica);
+    uint32_t unheard = member_set_of_unheard(replica);
     uint32_t heard = 0;
-    SEATS_FOREACH(seat, replica_view(replica)->peers & ~unheard)
+    MEMBER_SET_FOREACH(seat, replica_view(replica)->peers & ~unheard)
     {
         heard |= paxos_answering_of(replica_core(replica), seat);
     }
@@ -37,7 +37,7 @@ static bool is_any_heard_elsewhere(const struct replica *replica)
 static void add_removal_advice(const struct replica *replica, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);
-    uint32_t unheard = seats_of_unheard(replica);
+    uint32_t unheard = member_set_of_unheard(replica);
     if (!view->is_switched || !health_is_ready(replica)) { // a removal needs a quorum
         return;
     }
@@ -49,7 +49,7 @@ static void add_removal_advice(const struct replica *replica, struct error *out)
     }
     error_add(out, ". The cluster cannot lose another voter; if it is meant to be "
                    "smaller, run `consens member keep");
-    SEATS_FOREACH(seat, seats_of_members(replica) & ~unheard)
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~unheard)
     {
         error_add(out, " %s", replica_name(replica, seat));
     }
@@ -113,7 +113,7 @@ static bool add_slow_disk(const struct replica *replica, struct error *out)
 
 static bool add_slow_link(const struct replica *replica, struct error *out)
 {
-    SEATS_FOREACH(seat, seats_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
     {
         uint32_t trip_ms = paxos_member_of(replica_core(replica), seat).round_trip_ms;
         if ((replica_view(replica)->heard_mask >> seat & 1u) != 0 &&
@@ -190,8 +190,8 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
         {"level_passed", levels_add_passed},
     };
     struct error lossy = {0};
-    if (advice_add_names(replica, paths_find_lossy(replica), &lossy) > 0) {
-        WARN(list, "mtu", PATHS_WARNING, replica_own_name(replica), lossy.text);
+    if (advice_add_names(replica, mtu_probe_find_lossy(replica), &lossy) > 0) {
+        WARN(list, "mtu", MTU_PROBE_WARNING, replica_own_name(replica), lossy.text);
     }
     for (size_t i = 0; i < sizeof KINDS / sizeof KINDS[0]; i++) {
         warn(list, KINDS[i].name,
@@ -304,14 +304,14 @@ static void warn_of_space(const struct replica *replica, struct list *list)
 
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
-                          const struct security_figures *figures,
+                          const struct security_stats *figures,
                           struct cs_buffer *out)
 {
     static const char *const NAMES[] = {"peer_secret", "certificate", "secret",
                                         "etcd_files",  "unused_data", "alone",
                                         "realm",       "clusters",    "restore",
                                         "recover",     "history",     "open_files"};
-    _Static_assert(sizeof NAMES / sizeof *NAMES == FIGURES_WARNINGS,
+    _Static_assert(sizeof NAMES / sizeof *NAMES == NODE_STATS_WARNINGS,
                    "enum figures_warning");
     struct list list = {.texts = out};
     warn_of_cluster(replica, &list);
@@ -319,7 +319,7 @@ uint32_t warnings_collect(const struct replica *replica,
     if (settings->security == SERVICE_OPEN && kv_user_count(replica_state(replica)) > 0) {
         warn(&list, "tokens", WARNING_TOKENS_IGNORED);
     }
-    for (uint32_t i = 0; i < FIGURES_WARNINGS; i++) {
+    for (uint32_t i = 0; i < NODE_STATS_WARNINGS; i++) {
         warn(&list, NAMES[i], figures->warnings[i].text);
     }
     warn_of_space(replica, &list);

@@ -34,10 +34,10 @@ static bool look_at(const struct kv *kv,
                     struct kv_lease *out_lease,
                     struct response *response)
 {
-    enum kv_cause cause = kv_look_at_lease(kv, user, id, shows_keys, out_lease);
-    response->result.status = cause_status(cause);
-    response->detail = view_of_text(cause_text(cause));
-    return cause == CAUSE_NONE;
+    enum kv_reason cause = kv_look_at_lease(kv, user, id, shows_keys, out_lease);
+    response->result.status = reason_status(cause);
+    response->detail = view_of_text(reason_text(cause));
+    return cause == REASON_NONE;
 }
 
 static uint64_t read_lease(const struct replica *replica,

@@ -9,7 +9,7 @@
 #include "base/extremes.h"
 #include "base/memory.h"
 #include "kv/pace.h"
-#include "service/members/obstacles.h"
+#include "service/members/unavailability.h"
 #include "service/pending/errors.h"
 #include "service/reports/health.h"
 #include "service/watch/watches.h"
@@ -23,9 +23,10 @@ enum {
 
 static bool is_up_to_date(const struct admission *admission)
 {
-    return obstacles_find(admission->replica, OBSTACLES_OLD_STATE | OBSTACLE_GATED |
-                                                  OBSTACLE_QUORUM_SILENT |
-                                                  OBSTACLE_CUT_OFF | OBSTACLE_STALE) == 0;
+    return unavailability_find(admission->replica,
+                               UNAVAILABILITY_OLD_STATE | OBSTACLE_GATED |
+                                   OBSTACLE_QUORUM_SILENT | OBSTACLE_CUT_OFF |
+                                   OBSTACLE_STALE) == 0;
 }
 
 /* A watch of etcd's API may start in the future. */

@@ -274,8 +274,8 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher)
     const struct kv *kv = replica_state(watches->replica);
     struct response response = {.result.status = CS_CHANGES_LOST,
                                 .detail = view_of_text(status_text(CS_CHANGES_LOST))};
-    misses_note(&watches->responder->misses, watches->replica, MISS_WATCH,
-                watcher->sent_revision);
+    history_misses_note(&watches->responder->misses, watches->replica, MISS_WATCH,
+                        watcher->sent_revision);
     if (watcher->long_key_bytes > 0) {
         response_refuse_long_key(&response, watcher->long_key_bytes);
     } else if (watcher->is_etcd) {

@@ -12,8 +12,8 @@
 #include "service/watch/watches.h"
 
 #include "base/extremes.h"
-#include "kv/history/past.h"
-#include "service/members/obstacles.h"
+#include "kv/history/revision_view.h"
+#include "service/members/unavailability.h"
 #include "wire/client_response.h"
 
 enum {
@@ -69,7 +69,7 @@ void watches_note_change(struct watches *watches, const struct kv_change *change
     struct subscription_list *list = NULL;
     uint32_t length = SUBSCRIPTION_KEY;
     if (watches->count > 0) {
-        bursts_note_change(watches);
+        large_revisions_note_change(watches);
     }
     while ((list = subscriptions_find(&watches->subscriptions, change->item.key,
                                       &length)) != NULL) {
@@ -166,14 +166,14 @@ static int place_key(const void *watcher, struct cs_view key)
 static bool maybe_skip(struct watches *watches, struct watcher *watcher)
 {
     const struct history *history = history_of(watches);
-    const struct past_range range = {place_key, watcher};
+    const struct revision_view_range range = {place_key, watcher};
     uint64_t work = 1;
     if (watcher->link != 0 || watcher->position < history->first ||
         watcher->position + 1 == history->end ||
         watcher_has_key(watcher, history_key(history, watcher->position))) {
         return false;
     }
-    watcher->position = past_skip(history, watcher->position, range, &work);
+    watcher->position = revision_view_skip(history, watcher->position, range, &work);
     watcher->sent_revision =
         larger(watcher->sent_revision, history_revision(history, watcher->position) - 1);
     watches->work -= (int64_t)work;
@@ -499,7 +499,7 @@ static void check_slow(struct watches *watches)
 
 bool watches_can_serve(const struct watches *watches)
 {
-    return obstacles_find(watches->replica, OBSTACLES_OLD_STATE) == 0 &&
+    return unavailability_find(watches->replica, UNAVAILABILITY_OLD_STATE) == 0 &&
            replica_lag_ms(watches->replica) != RESPONSE_LAG_UNKNOWN;
 }
 

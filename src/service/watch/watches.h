@@ -131,12 +131,12 @@ void watches_flush(struct watches *watches);
 /* The time of the next scheduled work; UINT64_MAX: none. */
 uint64_t watches_next_ms(const struct watches *watches);
 
-/* ---- bursts.c ---- */
+/* ---- large_revisions.c ---- */
 
 /* Called after each change. */
-void bursts_note_change(struct watches *watches);
+void large_revisions_note_change(struct watches *watches);
 /* Called at the end of each turn whose revision is complete. */
-void bursts_flush(struct watches *watches);
+void large_revisions_flush(struct watches *watches);
 
 /* ---- watch_progress.c ---- */
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Three sites with 200 ms of round trip between any two, and the default settings (E9).
-# needs: more time; quicker: test_paxos_links.c and `sim --distant`
+# needs: more time; quicker: test_paxos_round_trips.c and `sim --distant`
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/network/lib_links.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An empty store never stands in for real data: etcd's directory, unused data nearby, and settings
 # that would found a new cluster after the loss of the disk.
-# needs: more time; quicker: test_neighbors.c and start/evidence.sh
+# needs: more time; quicker: test_node_nearby_data.c and start/evidence.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 free_ports 3
@@ -26,7 +26,7 @@ is_quiet() { # what, node, pattern
     is "$1" 0 $?
 }
 
-# ---- etcd's directory; test_neighbors.c has its other layouts ----
+# ---- etcd's directory; test_node_nearby_data.c has its other layouts ----
 mkdir -p etcd/data/member/{snap,wal} && : >etcd/data/member/snap/db
 before=$(find etcd)
 for data in etcd/data etcd/data/member; do
@@ -46,7 +46,7 @@ warns "and warns" 0 etcd_data_ignored "also holds etcd's data"
 rm -r volume/data/member
 is_quiet "until etcd's files are gone" 0 etcd
 
-# ---- unused data; test_neighbors.c has the other places ----
+# ---- unused data; test_node_nearby_data.c has the other places ----
 named 1 other --data volume/data
 ready 1
 kill_nine 0

@@ -9,8 +9,8 @@
 #define CONSENS_TESTS_GRPC_RIG_H
 
 #include "base/check.h"
-#include "etcd/grpc/hub.h"
 #include "etcd/grpc/session.h"
+#include "etcd/grpc/thread_state.h"
 #include "unit/support/grpc_handler.h"
 
 #include <stdlib.h>
@@ -108,7 +108,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
     return link;
 }
 
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane)
 {
     struct etcd_link *link = etcd_link_open(etcd, -1, lane);
     link->is_lasting = true;
@@ -238,20 +238,20 @@ static bool rig_init(struct hub *hub)
 {
     static struct totals totals;
     totals = (struct totals){.thread_count = 1};
-    return hub_init(hub, &rig_setup, &totals);
+    return thread_state_init(hub, &rig_setup, &totals);
 }
 
 /* Runs turns until the session has no more work. With `out` NULL, the client does not read. */
 static void rig_settle(struct session *session, struct cs_buffer *out)
 {
     do {
-        hub_advance(session->hub);
+        thread_state_advance(session->hub);
         state_mark_clean(session);
         if (out != NULL) {
             session_send(session, out, SIZE_MAX);
         }
         session_count(session, 0);
-    } while (hub_has_work(session->hub));
+    } while (thread_state_has_work(session->hub));
 }
 
 /* Ends the session, which must leave nothing behind. */
@@ -265,7 +265,7 @@ static void rig_fini(struct session *session)
     CHECK(TAILQ_EMPTY(&hub->ready) && TAILQ_EMPTY(&hub->waiting) &&
           TAILQ_EMPTY(&hub->dirty));
     CHECK(hub->taken[QUOTA_POOLED] == 0 && hub->taken[QUOTA_ASKING] == 0);
-    hub_fini(hub);
+    thread_state_fini(hub);
     CHECK(fake.link_count == 0 && fake.call_count == 0);
 }
 

@@ -27,7 +27,7 @@ struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
     return script_open() ? calloc(1, sizeof(struct inproc)) : NULL;
 }
 
-struct inproc *inproc_open_lane(void *zmq_context, struct lane *lane)
+struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane)
 {
     (void)zmq_context, (void)lane;
     return calloc(1, sizeof(struct inproc));

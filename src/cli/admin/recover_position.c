@@ -1,0 +1,191 @@
+#include "cli/admin/recover_position.h"
+
+#include "base/text.h"
+#include "cli/commands.h"
+#include "cli/remote/input.h"
+#include "snapshot/file.h"
+#include "wal/fields.h"
+#include "wire/in_json.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { LABEL_BYTES = 32, LABEL_DIGESTED_BYTES = 24, REPORT_BYTES_MAX = 64 * 1024 };
+
+/* ---- backups ---- */
+
+static off_t label_offset(const struct snapshot_head *head)
+{
+    return (off_t)(head->file_bytes - SNAPSHOT_HEAD_BYTES - LABEL_BYTES);
+}
+
+static uint64_t label_digest(const uint8_t *label, const struct snapshot_head *head)
+{
+    return digest_128(label, LABEL_DIGESTED_BYTES, head->digest.low).low;
+}
+
+int recover_write_label(int handle, const struct log_position *figures)
+{
+    size_t index_bytes = snapshot_index_bytes(figures->head.chunk_count);
+    if (snapshot_disk_bytes(index_bytes) - index_bytes < LABEL_BYTES) {
+        return 0;
+    }
+    uint8_t label[LABEL_BYTES];
+    uint8_t *at = label;
+    field_put_ballot(&at, figures->accepted);
+    field_put_u32(&at, figures->is_partial ? 1 : 0);
+    field_put_u64(&at, figures->decided);
+    field_put_u64(&at, label_digest(label, &figures->head));
+    ssize_t written = pwrite(handle, label, sizeof label, label_offset(&figures->head));
+    return files_write_error(written < 0 ? -errno : written, sizeof label);
+}
+
+static void read_label(struct log_position *figures)
+{
+    uint8_t label[LABEL_BYTES];
+    int handle = open(figures->path, O_RDONLY | O_CLOEXEC);
+    if (handle < 0) {
+        return;
+    }
+    if (pread(handle, label, sizeof label, label_offset(&figures->head)) == LABEL_BYTES &&
+        load_u64(label + LABEL_DIGESTED_BYTES) == label_digest(label, &figures->head)) {
+        const uint8_t *at = label;
+        figures->has_ballot = true;
+        figures->accepted = field_take_ballot(&at);
+        figures->is_partial = field_take_u32(&at) != 0;
+        figures->decided = field_take_u64(&at);
+    }
+    (void)close(handle);
+}
+
+static int read_backup(struct log_position *figures, struct error *out_error)
+{
+    struct stat status;
+    if (stat(figures->path, &status) != 0 || !S_ISREG(status.st_mode)) {
+        (void)error_set(out_error,
+                        "%s is not a report, and a backup must be a regular file",
+                        figures->path);
+        return CLI_USAGE;
+    }
+    struct snapshot_file file;
+    struct snapshot_report report;
+    snapshot_file_init(&file, figures->path);
+    if (snapshot_file_verify(&file, SNAPSHOT_ANY_TYPE, &report) != WAL_OK) {
+        (void)error_set(out_error, "%s is not an intact backup: %s", figures->path,
+                        report.error);
+        return CLI_DAMAGED;
+    }
+    figures->is_backup = true;
+    figures->head = report.head;
+    figures->length = report.head.slot;
+    figures->cluster = field_format_id(report.head.cluster_id);
+    read_label(figures);
+    return CLI_OK;
+}
+
+/* ---- reports ---- */
+
+static bool parse_ballot(struct cs_view text, struct paxos_ballot *out)
+{
+    uint32_t *const fields[] = {&out->epoch, &out->round, &out->node};
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        struct cs_view part;
+        uint64_t number = 0;
+        if (!text_take_part(&text, '.', &part) || !text_parse_u64(part, &number) ||
+            number > UINT32_MAX) {
+            return false;
+        }
+        *fields[i] = (uint32_t)number;
+    }
+    return text.bytes == 0;
+}
+
+/* The word after `name`. Empty unless the name occurs exactly once. */
+static struct cs_view find_value(const char *report, const char *name)
+{
+    const char *at = strstr(report, name);
+    at = at == NULL || strstr(at + 1, name) != NULL ? "" : at + strlen(name);
+    return view_of(at, strcspn(at, " \t\r\n"));
+}
+
+static bool parse_text(const char *report, struct log_position *out)
+{
+    const char *end = strstr(report, ": revision ");
+    const char *choice = strstr(report, REPORT_CHOICE);
+    if (end == NULL || choice == NULL || strstr(choice + 1, REPORT_CHOICE) != NULL) {
+        return false;
+    }
+    const char *name = end;
+    while (name > report && name[-1] != '\n') {
+        name--;
+    }
+    text_copy_printable(view_of(name, (size_t)(end - name)), out->node, sizeof out->node);
+    text_copy_printable(find_value(report, "\ncluster_id: "), out->cluster.text,
+                        sizeof out->cluster.text);
+    out->is_partial = strstr(report, REPORT_DAMAGE) != NULL;
+    return parse_ballot(find_value(report, "\naccepted ballot: "), &out->accepted) &&
+           text_parse_u64(find_value(report, "\nlength: "), &out->length) &&
+           text_parse_u64(find_value(report, "\ndecided: "), &out->decided);
+}
+
+/* The report of --force has no "choice": its node has left the cluster. */
+static bool parse_json(const char *report, struct log_position *out)
+{
+    const char *node = "";
+    const char *cluster = "";
+    const char *ballot = "";
+    json_int_t length = 0;
+    json_int_t decided = 0;
+    int is_partial = 0;
+    json_t *object = in_json_load(view_of_text(report));
+    bool is_whole =
+        json_object_get(object, "choice") != NULL &&
+        json_unpack(object, "{s:s, s?s, s:s, s:I, s:I, s:b}", "node", &node, "cluster_id",
+                    &cluster, "accepted", &ballot, "length", &length, "decided", &decided,
+                    "partial", &is_partial) == 0 &&
+        length >= 0 && decided >= 0 && parse_ballot(view_of_text(ballot), &out->accepted);
+    text_copy_printable(view_of_text(node), out->node, sizeof out->node);
+    text_copy_printable(view_of_text(cluster), out->cluster.text,
+                        sizeof out->cluster.text);
+    out->length = (cs_slot)length;
+    out->decided = (cs_slot)decided;
+    out->is_partial = is_partial != 0;
+    json_decref(object);
+    return is_whole;
+}
+
+int recover_read_position(const char *path,
+                          struct log_position *out_figures,
+                          struct error *out_error)
+{
+    *out_figures = (struct log_position){.path = path};
+    struct cs_buffer start = {0};
+    int error =
+        input_read_file(strcmp(path, "-") == 0 ? NULL : path, REPORT_BYTES_MAX, &start);
+    size_t bytes = start.bytes;
+    buffer_append(&start, "", 1);
+    const char *text = (const char *)start.data;
+    int code = CLI_USAGE;
+    if (error != 0) {
+        (void)error_set(out_error, "%s cannot be read: %s", path,
+                        files_strerror(error).text);
+    } else if (strlen(text) < bytes) {
+        code = read_backup(out_figures, out_error);
+    } else if (bytes < REPORT_BYTES_MAX &&
+               (parse_json(text, out_figures) || parse_text(text, out_figures))) {
+        out_figures->has_ballot = true;
+        code = CLI_OK;
+    } else {
+        (void)error_set(
+            out_error,
+            "%s is neither a backup nor one whole report of consens recover FILE", path);
+    }
+    if (out_figures->decided > out_figures->length) {
+        out_figures->decided = out_figures->length; // damage has cut off the rest
+    }
+    buffer_fini(&start);
+    return code;
+}

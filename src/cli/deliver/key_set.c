@@ -1,0 +1,42 @@
+#include "cli/deliver/key_set.h"
+
+struct head { // precedes the name and the value
+    uint32_t name_bytes;
+    uint32_t value_bytes;
+    uint64_t created_revision;
+};
+
+void key_set_append(struct key_set *copy, const struct key_set_pair *pair)
+{
+    const struct head head = {.name_bytes = (uint32_t)pair->name.bytes,
+                              .value_bytes = (uint32_t)pair->value.bytes,
+                              .created_revision = pair->created_revision};
+    buffer_append(&copy->pairs, &head, sizeof head);
+    buffer_append(&copy->pairs, pair->name.data, pair->name.bytes);
+    buffer_append(&copy->pairs, pair->value.data, pair->value.bytes);
+    copy->count++;
+}
+
+bool key_set_take(struct cs_view *rest, struct key_set_pair *out_pair)
+{
+    struct head head;
+    if (rest->bytes == 0) {
+        return false;
+    }
+    memcpy(&head, rest->data, sizeof head);
+    const uint8_t *name = rest->data + sizeof head;
+    size_t bytes = sizeof head + head.name_bytes + head.value_bytes;
+    *out_pair = (struct key_set_pair){
+        .name = view_of(name, head.name_bytes),
+        .value = view_of(name + head.name_bytes, head.value_bytes),
+        .created_revision = head.created_revision,
+    };
+    *rest = view_of(rest->data + bytes, rest->bytes - bytes);
+    return true;
+}
+
+void key_set_fini(struct key_set *copy)
+{
+    buffer_fini(&copy->pairs);
+    *copy = (struct key_set){0};
+}

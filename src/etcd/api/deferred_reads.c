@@ -1,0 +1,115 @@
+#include "etcd/api/deferred_reads.h"
+
+#include "api/range.h"
+
+static bool is_range(const Pb__Step *step)
+{
+    return step->kind_case == PB__STEP__KIND_REQUEST_RANGE;
+}
+
+/* Without an end it is one key, not a prefix. */
+static struct key_range keys_of(const Pb__Step *step)
+{
+    if (is_range(step)) {
+        return (struct key_range){message_view(step->request_range->key),
+                                  message_view(step->request_range->range_end)};
+    }
+    if (step->kind_case == PB__STEP__KIND_REQUEST_PUT) {
+        return (struct key_range){.key = message_view(step->request_put->key)};
+    }
+    return (struct key_range){message_view(step->request_delete_range->key),
+                              message_view(step->request_delete_range->range_end)};
+}
+
+static bool overlap(struct key_range one, struct key_range other)
+{
+    int order = view_compare(one.key, other.key);
+    const struct key_range first = order < 0 ? one : other;
+    return order == 0 ||
+           (first.end.bytes > 0 && range_reaches(first, order < 0 ? other.key : one.key));
+}
+
+/* It does not ask whether both steps are on one path. */
+static bool
+is_written(const Pb__Step *step, const struct deferred_read *from, size_t count)
+{
+    const struct key_range keys = keys_of(step);
+    for (size_t i = 0; i < count; i++) {
+        if (!is_range(from[i].step) && overlap(keys, keys_of(from[i].step))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum deferred_source find_source(const struct deferred_reads *late, size_t index)
+{
+    const Pb__Step *step = late->reads[index].step;
+    bool has_previous = step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE &&
+                        step->request_delete_range->prev_kv;
+    if ((is_range(step) || has_previous) && !is_written(step, late->reads, index)) {
+        return DEFERRED_BEFORE;
+    }
+    return is_range(step) && !is_written(step, late->reads + index, late->count - index)
+               ? DEFERRED_AFTER
+               : DEFERRED_NEVER;
+}
+
+// NOLINTBEGIN(misc-no-recursion): checks_txn() has bounded the depth
+static void collect(struct deferred_reads *late, const Pb__TxnRequest *txn)
+{
+    for (size_t i = 0; i < txn->n_success + txn->n_failure; i++) {
+        const Pb__Step *step =
+            i < txn->n_success ? txn->success[i] : txn->failure[i - txn->n_success];
+        if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
+            collect(late, step->request_txn);
+        } else {
+            late->reads[late->count++] = (struct deferred_read){.step = step};
+        }
+    }
+}
+
+// NOLINTEND(misc-no-recursion)
+
+struct deferred_reads deferred_find(const Pb__TxnRequest *txn,
+                                    size_t step_count,
+                                    enum deferred_scope scope,
+                                    struct arena *arena)
+{
+    struct deferred_reads late = {
+        .reads = arena_reserve(arena, step_count * sizeof(struct deferred_read))};
+    collect(&late, txn);
+    for (size_t i = 0; i < late.count; i++) {
+        const Pb__Step *step = late.reads[i].step;
+        int64_t revision = is_range(step) ? step->request_range->revision : 0;
+        if (revision > 0) {
+            late.reads[i].source = DEFERRED_BEFORE;
+            bool is_min = late.revision_min == 0 || revision < late.revision_min;
+            late.revision_min = is_min ? revision : late.revision_min;
+            late.revision_max =
+                revision > late.revision_max ? revision : late.revision_max;
+        } else if (scope == DEFERRED_ALL_POSSIBLE) {
+            late.reads[i].source = find_source(&late, i);
+        }
+    }
+    size_t count = 0;
+    for (size_t i = 0; i < late.count; i++) {
+        late.reads[count] = late.reads[i];
+        count += late.reads[i].source != DEFERRED_NEVER ? 1 : 0;
+    }
+    late.count = count;
+    return late;
+}
+
+enum deferred_source deferred_source_of(const struct deferred_reads *late,
+                                        const Pb__Step *step,
+                                        size_t *cursor)
+{
+    for (size_t i = *cursor; i < late->count; i++) {
+        if (late->reads[i].step == step) {
+            *cursor = i + 1;
+            return late->reads[i].source;
+        }
+    }
+    return DEFERRED_NEVER;
+}

@@ -1,0 +1,351 @@
+#include "etcd/api/range_response.h"
+
+#include "base/alloc.h"
+#include "wire/client_response.h"
+
+#include <stdlib.h>
+
+#define ALL_KEYS UINT64_MAX
+
+enum {
+    KEPT_VALUE_BYTES_MAX = 128, // in a row; fetching such a value again would cost more
+    SPARE_BYTES_MAX = 1024,     // of the buffer of rows, between two pages
+    SORT_BYTES = 2 * sizeof(void *), // that glibc's qsort() allocates for each row
+};
+
+struct row {
+    Pb__KeyValue pair;
+    const Pb__RangeRequest *request; // qsort() passes no context
+};
+
+static struct row *rows_of(const struct range_response *selection)
+{
+    return (void *)selection->rows.data;
+}
+
+size_t range_response_row_count(const struct range_response *selection)
+{
+    return selection->rows.bytes / sizeof(struct row);
+}
+
+static bool is_in_key_order(const Pb__RangeRequest *request)
+{
+    return request->sort_target == PB__RANGE_REQUEST__TARGET__KEY &&
+           request->sort_order != PB__RANGE_REQUEST__ORDER__DESCEND;
+}
+
+static bool sorts_values(const Pb__RangeRequest *request)
+{
+    return request->sort_target == PB__RANGE_REQUEST__TARGET__VALUE;
+}
+
+static uint64_t limit_of(const Pb__RangeRequest *request)
+{
+    return request->limit > 0 ? (uint64_t)request->limit : ALL_KEYS;
+}
+
+static bool has_filter(const Pb__RangeRequest *request)
+{
+    return request->min_mod_revision != 0 || request->max_mod_revision != 0 ||
+           request->min_create_revision != 0 || request->max_create_revision != 0;
+}
+
+static uint64_t count_wanted(const Pb__RangeRequest *request)
+{
+    if (request->count_only) {
+        return 0;
+    }
+    if (has_filter(request) || request->limit <= 0) {
+        return ALL_KEYS;
+    }
+    if (is_in_key_order(request)) {
+        return limit_of(request);
+    }
+    // Given a target but no order, etcd sorts only the first keys.
+    return request->sort_order == PB__RANGE_REQUEST__ORDER__NONE ? limit_of(request) + 1
+                                                                 : ALL_KEYS;
+}
+
+void range_response_init(struct range_response *selection,
+                         const Pb__RangeRequest *request,
+                         struct arena *arena)
+{
+    *selection = (struct range_response){
+        .request = request,
+        .keys = keys_range_of(request->key, request->range_end, arena),
+        .wanted_count = count_wanted(request),
+    };
+}
+
+void range_response_fini(struct range_response *selection)
+{
+    buffer_fini(&selection->rows);
+    arena_fini(&selection->owned);
+}
+
+struct operation range_response_operation(const struct range_response *selection)
+{
+    const Pb__RangeRequest *request = selection->request;
+    if (selection->keys.end.bytes == 0) {
+        return (struct operation){.number = OP_GET, .key = selection->keys.key};
+    }
+    uint64_t left = selection->wanted_count - selection->visited_count;
+    return (struct operation){
+        .number = OP_LIST,
+        .key = selection->keys.key,
+        .end = selection->keys.end,
+        .listing = {
+            .limit = left == 0                 ? 1
+                     : left <= LIMIT_LIST_KEYS ? left
+                                               : 0,
+            .keys_only =
+                request->count_only || (request->keys_only && !sorts_values(request)),
+            .counts =
+                selection->wanted_count != ALL_KEYS && selection->visited_count == 0,
+        }};
+}
+
+uint64_t range_response_last_count(const struct range_response *selection)
+{
+    const Pb__RangeRequest *request = selection->request;
+    bool is_last = request->sort_target == PB__RANGE_REQUEST__TARGET__KEY &&
+                   request->sort_order == PB__RANGE_REQUEST__ORDER__DESCEND &&
+                   request->revision <= 0 && selection->keys.end.bytes > 0 &&
+                   !has_filter(request) && !request->count_only;
+    return is_last && limit_of(request) <= LIMIT_LIST_KEYS ? limit_of(request) : 0;
+}
+
+static bool is_within(int64_t revision, int64_t min, int64_t max)
+{
+    return (min == 0 || revision >= min) && (max == 0 || revision <= max);
+}
+
+static void visit(struct range_response *selection, Pb__KeyValue pair)
+{
+    const Pb__RangeRequest *request = selection->request;
+    if (selection->visited_count++ < selection->wanted_count &&
+        is_within(pair.mod_revision, request->min_mod_revision,
+                  request->max_mod_revision) &&
+        is_within(pair.create_revision, request->min_create_revision,
+                  request->max_create_revision)) {
+        if (request->keys_only && !sorts_values(request)) {
+            pair.value.len = 0;
+        }
+        const struct row row = {pair, request};
+        selection->matched_count++;
+        buffer_append(&selection->rows, &row, sizeof row);
+    }
+}
+
+void range_response_add(struct range_response *selection,
+                        const struct key_result *result,
+                        struct cs_view *out_last_key)
+{
+    struct response_item item;
+    *out_last_key = view_of(NULL, 0);
+    if (selection->keys.end.bytes == 0) {
+        if (result->status == CS_OK) {
+            visit(selection, keys_pair_of_result(selection->keys.key, result));
+        }
+        return;
+    }
+    selection->count = result->has_count ? result->count : selection->count;
+    for (struct cs_view rest = result->items; response_item_take(&rest, &item);) {
+        Pb__KeyValue pair = keys_pair_of_item(&item);
+        pair.value.len += (size_t)item.omitted_bytes;
+        visit(selection, pair);
+        *out_last_key = item.key;
+    }
+}
+
+bool range_response_is_complete(const struct range_response *selection)
+{
+    return selection->visited_count >= selection->wanted_count;
+}
+
+void range_response_defer(struct range_response *selection,
+                          enum chunked_pack_format format)
+{
+    selection->is_deferred = true;
+    selection->format = format;
+}
+
+bool range_response_omits_values(const struct range_response *selection)
+{
+    return selection->is_deferred && !sorts_values(selection->request);
+}
+
+static int compare_signed(int64_t left, int64_t right)
+{
+    return (left > right) - (left < right);
+}
+
+static int
+compare_targets(const Pb__KeyValue *left, const Pb__KeyValue *right, int target)
+{
+    switch (target) {
+    case PB__RANGE_REQUEST__TARGET__VERSION:
+        return compare_signed(left->version, right->version);
+    case PB__RANGE_REQUEST__TARGET__CREATE:
+        return compare_signed(left->create_revision, right->create_revision);
+    case PB__RANGE_REQUEST__TARGET__MOD:
+        return compare_signed(left->mod_revision, right->mod_revision);
+    case PB__RANGE_REQUEST__TARGET__VALUE:
+        return view_compare(message_view(left->value), message_view(right->value));
+    default:
+        return view_compare(message_view(left->key), message_view(right->key));
+    }
+}
+
+/* Ties stay in key order, in either direction. */
+static int compare_rows(const void *left_row, const void *right_row)
+{
+    const struct row *left = left_row;
+    const struct row *right = right_row;
+    int target = (int)left->request->sort_target;
+    int order = left->request->sort_order == PB__RANGE_REQUEST__ORDER__DESCEND
+                    ? compare_targets(&right->pair, &left->pair, target)
+                    : compare_targets(&left->pair, &right->pair, target);
+    return order != 0 ? order
+                      : view_compare(message_view(left->pair.key),
+                                     message_view(right->pair.key));
+}
+
+static void sort_and_cut(struct range_response *selection)
+{
+    size_t count = range_response_row_count(selection);
+    struct row *rows = rows_of(selection);
+    if (limit_of(selection->request) == 1) { // each contender for a mutex asks this
+        for (size_t i = 1; i < count; i++) {
+            if (compare_rows(&rows[i], rows) < 0) {
+                rows[0] = rows[i];
+            }
+        }
+    } else if (count > 1 && !is_in_key_order(selection->request)) {
+        qsort(selection->rows.data, count, sizeof(struct row), compare_rows);
+    }
+    if (count > limit_of(selection->request)) {
+        selection->rows.bytes = (size_t)limit_of(selection->request) * sizeof(struct row);
+    }
+}
+
+/* The buffer has held a whole page, and a txn keeps one for each of its ranges. */
+static void shrink_rows(struct range_response *selection)
+{
+    struct cs_buffer *rows = &selection->rows;
+    if (rows->bytes > 0 && rows->capacity_bytes - rows->bytes > SPARE_BYTES_MAX) {
+        uint8_t *data = alloc_resize(rows->data, rows->bytes);
+        rows->data = data;
+        rows->capacity_bytes = rows->bytes;
+    }
+}
+
+static void measure_rows(struct range_response *selection)
+{
+    size_t count = range_response_row_count(selection);
+    for (size_t i = 0; i < count && selection->late_count < limit_of(selection->request);
+         i++) {
+        selection->late_count++;
+        selection->late_bytes +=
+            chunked_pack_pair_bytes(selection->format, range_response_pair(selection, i));
+    }
+}
+
+static void own_rows(struct range_response *selection)
+{
+    bool omits_values = range_response_omits_values(selection);
+    for (; selection->owned_count < range_response_row_count(selection);
+         selection->owned_count++) {
+        Pb__KeyValue *pair = range_response_pair(selection, selection->owned_count);
+        pair->key.data = arena_copy(&selection->owned, message_view(pair->key));
+        bool is_omitted = pair->value.len == 0 || pair->value.data == NULL ||
+                          (omits_values && pair->value.len > KEPT_VALUE_BYTES_MAX);
+        pair->value.data =
+            is_omitted ? NULL : arena_copy(&selection->owned, message_view(pair->value));
+    }
+}
+
+void range_response_keep(struct range_response *selection)
+{
+    struct arena outdated = {0};
+    if (selection->is_deferred && !range_response_is_sorted(selection)) {
+        measure_rows(selection);
+        range_response_clear(selection);
+    }
+    if (range_response_row_count(selection) / 2 >= limit_of(selection->request)) {
+        sort_and_cut(selection);
+        outdated = selection->owned;
+        selection->owned = (struct arena){0};
+        selection->owned_count = 0;
+    }
+    own_rows(selection);
+    arena_fini(&outdated);
+    shrink_rows(selection);
+}
+
+uint64_t range_response_bytes(const struct range_response *selection)
+{
+    return selection->rows.capacity_bytes + selection->owned.bytes;
+}
+
+uint64_t range_response_scratch_bytes(const struct range_response *selection)
+{
+    uint64_t count = range_response_row_count(selection);
+    uint64_t limit = limit_of(selection->request);
+    // A cut copies the rows that remain. Their mean size stands for that of each.
+    uint64_t copied_bytes = count > limit ? selection->owned.bytes / count * limit : 0;
+    return copied_bytes + (range_response_is_sorted(selection) ? count * SORT_BYTES : 0);
+}
+
+void range_response_finish(struct range_response *selection,
+                           struct arena *arena,
+                           Pb__RangeResponse *out)
+{
+    const Pb__RangeRequest *request = selection->request;
+    uint64_t count = selection->count > selection->visited_count
+                         ? selection->count
+                         : selection->visited_count;
+    uint64_t matched_count = has_filter(request) ? selection->matched_count : count;
+    if (selection->is_deferred) {
+        range_response_keep(selection);
+    }
+    sort_and_cut(selection);
+    shrink_rows(selection);
+    size_t row_count = range_response_row_count(selection);
+    for (size_t i = 0; request->keys_only && i < row_count; i++) {
+        range_response_pair(selection, i)->value.len = 0;
+    }
+    selection->response = out;
+    out->count = (int64_t)count;
+    out->more = !request->count_only && matched_count > limit_of(request);
+    if (selection->is_deferred) {
+        measure_rows(selection);
+        return;
+    }
+    out->n_kvs = row_count;
+    out->kvs = arena_reserve(arena, out->n_kvs * sizeof(Pb__KeyValue *));
+    for (size_t i = 0; i < out->n_kvs; i++) {
+        out->kvs[i] = range_response_pair(selection, i);
+    }
+}
+
+bool range_response_is_sorted(const struct range_response *selection)
+{
+    return !is_in_key_order(selection->request);
+}
+
+void range_response_rewind(struct range_response *selection)
+{
+    selection->visited_count = 0;
+}
+
+Pb__KeyValue *range_response_pair(const struct range_response *selection, size_t index)
+{
+    return &rows_of(selection)[index].pair;
+}
+
+void range_response_clear(struct range_response *selection)
+{
+    range_response_fini(selection);
+    selection->owned_count = 0;
+}

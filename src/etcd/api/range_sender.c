@@ -1,0 +1,354 @@
+#include "etcd/api/range_sender.h"
+
+#include "base/clock.h"
+#include "base/memory.h"
+
+#include <inttypes.h>
+
+enum {
+    FETCHED_BYTES_MIN =
+        4096, // that one value counts for; it bounds the requests in flight
+    RETRY_MS = 100,
+};
+
+struct fetch {
+    struct range_sender *delivery;
+    Pb__KeyValue *pair;
+};
+
+static void advance(struct etcd_call *call, void *context);
+
+void range_sender_fini(struct range_sender *delivery)
+{
+    buffer_fini(&delivery->frame);
+    buffer_fini(&delivery->after);
+    arena_fini(&delivery->values);
+}
+
+/* ---- output ---- */
+
+static void send_piece(struct etcd_call *call, Pb__RangeResponse *piece)
+{
+    Pb__RangeStreamResponse message = PB__RANGE_STREAM_RESPONSE__INIT;
+    message.range_response = piece;
+    call_send(call, &message.base);
+}
+
+static void
+send_frame(struct etcd_call *call, struct range_sender *delivery, size_t offset)
+{
+    size_t bytes = offset - delivery->frame_sent_bytes;
+    struct cs_buffer *out = bytes > 0 ? call_extend(call) : NULL;
+    if (out != NULL) {
+        buffer_append(out, delivery->frame.data + delivery->frame_sent_bytes, bytes);
+    }
+    delivery->frame_sent_bytes = offset;
+}
+
+static void fail_as_changed(struct etcd_call *call)
+{
+    call_end(call,
+             OWN_FAILURE(INTERNAL, "the range has changed while it was sent, though "
+                                   "its revision has not. Read it again"));
+}
+
+/* Sends these rows of the selection, unless they differ from what the first pass has measured. */
+static void send_rows(struct etcd_call *call,
+                      struct range_sender *delivery,
+                      size_t first,
+                      size_t count)
+{
+    const struct range_response *selection = delivery->scan->selection;
+    Pb__RangeResponse pairs = PB__RANGE_RESPONSE__INIT;
+    bool is_first = delivery->sent_count == 0;
+    uint64_t bytes = 0;
+    pairs.n_kvs = count;
+    pairs.kvs = arena_reserve(&delivery->values, count * sizeof(Pb__KeyValue *));
+    for (size_t i = 0; i < count; i++) {
+        pairs.kvs[i] = range_response_pair(selection, first + i);
+        bytes += chunked_pack_pair_bytes(selection->format, pairs.kvs[i]);
+    }
+    delivery->scan->step.rest_bytes -= bytes;
+    delivery->sent_bytes += bytes;
+    delivery->sent_count += count;
+    if (delivery->sent_count == selection->late_count
+            ? delivery->sent_bytes != selection->late_bytes
+            : delivery->sent_bytes >= selection->late_bytes) {
+        fail_as_changed(call);
+    } else if (count > 0 && delivery->last_piece != NULL) {
+        send_piece(call, &pairs);
+    } else if (count > 0) {
+        struct cs_buffer *out = call_extend(call);
+        if (out != NULL && selection->deletion != NULL) {
+            chunked_pack_put_previous(out, selection->format, &pairs, is_first);
+        } else if (out != NULL) {
+            chunked_pack_put_pairs(out, selection->format, &pairs, is_first);
+        }
+    }
+    arena_fini(&delivery->values);
+    delivery->batch_count = 0;
+    delivery->refused_ms = 0;
+}
+
+/*
+ * The engine admits only its own copy of a page, and JSON's stays until the client has read it.
+ * gRPC drops unsent reads instead. After a warning, the call may have reserved its memory.
+ */
+static bool lacks_memory(const struct etcd_call *call,
+                         const struct range_sender *delivery,
+                         uint64_t page_bytes)
+{
+    return call->sink->format == CHUNKED_PACK_JSON &&
+           call->held_bytes <= delivery->row_bytes &&
+           !memory_allows((atomic_load(&call->etcd->scan_count) - 1) * page_bytes,
+                          2 * page_bytes);
+}
+
+/*
+ * A part has been sent, so the call cannot begin again. It waits for a node that lacks memory.
+ * Clients repeat it after UNAVAILABLE.
+ */
+static bool check(struct etcd_call *call,
+                  struct range_sender *delivery,
+                  const struct response *response)
+{
+    if (response->result.status == CS_OVERLOADED ||
+        (response->result.status == CS_OK &&
+         lacks_memory(call, delivery, response->result.value.bytes))) {
+        uint64_t now_ms = clock_now_ms();
+        delivery->refused_ms = delivery->refused_ms != 0 ? delivery->refused_ms : now_ms;
+        delivery->retry_ms = now_ms + RETRY_MS;
+        if (now_ms - delivery->refused_ms >= SCAN_WAIT_MS) {
+            call_end(call, FAILURE_OVERLOADED);
+        }
+        return false;
+    }
+    if (response->result.status == CS_CHANGES_LOST &&
+        delivery->scan->selection->request->revision <= 0) {
+        call_end(call, SCAN_FAILURE_LOST);
+    }
+    return call_check(call, response);
+}
+
+/* ---- a range in key order ---- */
+
+static void
+take_page(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct range_sender *delivery = context;
+    struct range_response *selection = delivery->scan->selection;
+    struct key_result result = response->result;
+    struct cs_view last_key;
+    if (!check(call, delivery, response)) {
+        advance(call, delivery);
+        return;
+    }
+    result.items = result.value;
+    range_response_add(selection, &result, &last_key);
+    delivery->after.bytes = 0;
+    buffer_append(&delivery->after, last_key.data, last_key.bytes);
+    uint64_t left_count = selection->late_count - delivery->sent_count;
+    size_t count = range_response_row_count(selection);
+    if (count < left_count && !response->has_more) {
+        fail_as_changed(call);
+        return;
+    }
+    send_rows(call, delivery, 0, count < left_count ? count : (size_t)left_count);
+    range_response_clear(selection);
+    advance(call, delivery);
+}
+
+static void ask_page(struct etcd_call *call, struct range_sender *delivery)
+{
+    struct operation operation = range_response_operation(delivery->scan->selection);
+    operation.listing.after = view_of_buffer(&delivery->after);
+    operation.listing.counts = false;
+    scan_ask_again(call, delivery->scan, operation, take_page, delivery);
+}
+
+/* ---- a sorted range ---- */
+
+static void
+take_value(struct etcd_call *call, void *context, const struct response *response)
+{
+    const struct fetch *fetch = context;
+    struct range_sender *delivery = fetch->delivery;
+    if (check(call, delivery, response)) {
+        if (response->result.item_revision != (uint64_t)fetch->pair->mod_revision) {
+            fail_as_changed(call);
+        }
+        fetch->pair->value.len = response->result.value.bytes;
+        fetch->pair->value.data = arena_copy(&delivery->values, response->result.value);
+    }
+    if (--delivery->pending_count == 0 && delivery->retry_ms == 0 && !call->has_ended) {
+        send_rows(call, delivery, (size_t)delivery->sent_count, delivery->batch_count);
+    }
+    advance(call, delivery);
+}
+
+/* Asks for the values that the next page of rows lacks. A repeated page is never shorter. */
+static void ask_values(struct etcd_call *call, struct range_sender *delivery)
+{
+    const struct range_response *selection = delivery->scan->selection;
+    const uint64_t page_bytes = scan_page_bytes(call);
+    size_t index = (size_t)delivery->sent_count;
+    const size_t end_min = index + delivery->batch_count;
+    for (uint64_t bytes = 0;
+         (bytes < page_bytes || index < end_min) && index < selection->late_count;
+         index++) {
+        Pb__KeyValue *pair = range_response_pair(selection, index);
+        bytes += chunked_pack_pair_bytes(CHUNKED_PACK_PROTOBUF, pair);
+        if (pair->value.len > 0 && pair->value.data == NULL) {
+            struct fetch *fetch = arena_reserve(&delivery->values, sizeof *fetch);
+            const struct operation get = {.number = OP_GET,
+                                          .key = message_view(pair->key)};
+            *fetch = (struct fetch){delivery, pair};
+            bytes += pair->value.len < FETCHED_BYTES_MIN ? FETCHED_BYTES_MIN : 0;
+            delivery->pending_count++;
+            scan_ask_again(call, delivery->scan, get, take_value, fetch);
+        }
+    }
+    delivery->batch_count = index - (size_t)delivery->sent_count;
+}
+
+/* ---- the response ---- */
+
+/* Sends the frame up to the next large range, or else ends the call. */
+static void begin_next_range(struct etcd_call *call, struct range_sender *delivery)
+{
+    struct scan *scan = delivery->scan;
+    while (delivery->next_index < scan->selection_count) {
+        scan->selection = &scan->selections[delivery->next_index++];
+        if (scan->selection->late_count > 0) {
+            delivery->sent_count = 0;
+            delivery->sent_bytes = 0;
+            delivery->after.bytes = 0;
+            range_response_rewind(scan->selection);
+            send_frame(call, delivery, delivery->next_gap++->offset);
+            return;
+        }
+    }
+    if (delivery->last_piece != NULL) {
+        send_piece(call, delivery->last_piece);
+    }
+    send_frame(call, delivery, delivery->frame.bytes);
+    call_end(call, FAILURE_NONE);
+}
+
+static void
+take_warning(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct range_sender *delivery = context;
+    delivery->is_warned = response->result.status == CS_OK;
+    if (delivery->is_paused) {
+        call_pause(call, NULL, NULL);
+        advance(call, delivery);
+    }
+}
+
+/* After a warning, it reserves memory for the rest instead of waiting for the client. */
+static bool may_read(struct etcd_call *call, const struct range_sender *delivery)
+{
+    uint64_t bytes = delivery->row_bytes + delivery->scan->step.rest_bytes;
+    return (delivery->retry_ms == 0 || clock_now_ms() >= delivery->retry_ms) &&
+           ((delivery->is_warned && call_try_hold(call, bytes)) ||
+            !call->sink->is_full(call->sink));
+}
+
+static bool maybe_pause(struct etcd_call *call, struct range_sender *delivery)
+{
+    if (may_read(call, delivery)) {
+        delivery->retry_ms = 0;
+        return false;
+    }
+    delivery->is_paused = true;
+    call_pause(call, advance, delivery);
+    if (!delivery->has_asked) {
+        struct request request = {.command.op.number = OP_READY,
+                                  .caller.scan = delivery->scan->step};
+        delivery->has_asked = true;
+        (void)call_ask(call, &request, take_warning, delivery);
+    }
+    return true;
+}
+
+static void advance(struct etcd_call *call, void *context)
+{
+    struct range_sender *delivery = context;
+    delivery->is_paused = false;
+    while (!call->has_ended && delivery->pending_count == 0) {
+        const struct range_response *selection = delivery->scan->selection;
+        if (delivery->sent_count == selection->late_count) {
+            begin_next_range(call, delivery);
+        } else if (maybe_pause(call, delivery)) {
+            return;
+        } else if (!range_response_is_sorted(selection)) {
+            ask_page(call, delivery);
+            return;
+        } else {
+            ask_values(call, delivery);
+            if (delivery->pending_count == 0) {
+                send_rows(call, delivery, (size_t)delivery->sent_count,
+                          delivery->batch_count);
+            }
+        }
+    }
+}
+
+/* False: the response is too large, and the call has ended. */
+static bool announce(struct etcd_call *call, uint64_t bytes)
+{
+    if (call->sink->format == CHUNKED_PACK_PROTOBUF &&
+        bytes > LIMIT_ETCD_RESPONSE_BYTES) {
+        call_fail(call, ETCD_RESOURCE_EXHAUSTED,
+                  "consens: the response would have %" PRIu64 " MiB, and a gRPC message "
+                  "holds less than 2 GiB. Set `limit` and read the keys in pages, or use "
+                  "RangeStream",
+                  bytes >> 20);
+        return false;
+    }
+    call->sink->announce(call->sink, bytes);
+    return true;
+}
+
+void range_sender_begin(struct etcd_call *call,
+                        struct range_sender *delivery,
+                        struct scan *scan,
+                        ProtobufCMessage *message)
+{
+    call->sink->is_read = !call->has_written;
+    if (scan->step.id == 0 && !call->method->gives_stream) {
+        call_reply(call, message);
+        return;
+    }
+    struct chunked_pack_gap *gaps =
+        arena_reserve(&call->arena, scan->selection_count * sizeof *gaps);
+    size_t gap_count = 0;
+    uint64_t late_bytes = 0;
+    uint64_t row_bytes = 0;
+    for (size_t i = 0; i < scan->selection_count; i++) {
+        const struct range_response *selection = &scan->selections[i];
+        late_bytes += selection->late_bytes;
+        row_bytes += range_response_bytes(selection);
+        if (selection->late_count > 0) {
+            gaps[gap_count++] = (struct chunked_pack_gap){.range = selection->response,
+                                                          .deletion = selection->deletion,
+                                                          .bytes = selection->late_bytes};
+        }
+    }
+    *delivery = (struct range_sender){.scan = scan, .next_gap = gaps};
+    scan->step.rest_bytes = late_bytes;
+    if (call->method->gives_stream) {
+        delivery->last_piece = (Pb__RangeResponse *)message;
+    } else {
+        chunked_pack_put_frame(&delivery->frame, call->sink->format, message, gaps,
+                               gap_count);
+        if (!announce(call, delivery->frame.bytes + late_bytes)) {
+            return;
+        }
+    }
+    delivery->row_bytes = row_bytes + delivery->frame.bytes + call->arena.bytes;
+    call_count(call, delivery->row_bytes);
+    begin_next_range(call, delivery);
+    advance(call, delivery);
+}

@@ -1,0 +1,148 @@
+#include "etcd/file/backup_reader.h"
+
+#include "base/alloc.h"
+#include "base/memory.h"
+
+#include <stdlib.h>
+
+enum {
+    MIB = 1024 * 1024,
+    OFFSET_BITS = 22, // of a place
+    // The reader's two chunks, a record, a leaf, and the parts on their way to the client.
+    BUFFERS_BYTES = 9 * MIB,
+};
+
+_Static_assert(SNAPSHOT_CHUNK_BYTES_MAX + FILES_ALIGN_BYTES < 1 << OFFSET_BITS,
+               "a place holds any offset");
+
+bool backup_reader_open(struct backup_reader *source)
+{
+    const struct snapshot_reader *reader = source->reader;
+    if (reader->head.chunk_count >> (BACKUP_READER_PLACE_BITS - OFFSET_BITS) != 0) {
+        return error_set(source->error,
+                         "%s has more than 256 GiB, which etcd cannot hold",
+                         reader->name);
+    }
+    return backup_reader_hold(source, BUFFERS_BYTES);
+}
+
+void backup_reader_close(struct backup_reader *source)
+{
+    for (uint64_t i = 0; source->repaired != NULL && i < source->reader->head.chunk_count;
+         i++) {
+        buffer_fini(&source->repaired[i]);
+    }
+    free(source->repaired);
+    buffer_fini(&source->record);
+    memory_count(MEMORY_TRANSFERS, &source->held_bytes, 0);
+}
+
+bool backup_reader_hold(struct backup_reader *source, uint64_t bytes)
+{
+    if (bytes > memory_room(MEMORY_TRANSFERS)) {
+        return error_set(source->error,
+                         "the snapshot needs %llu MiB of memory, which the node cannot "
+                         "spare at present. Try again, or use `consens snapshot save` "
+                         "and `consens snapshot convert`",
+                         (unsigned long long)(source->held_bytes + bytes) / MIB + 1);
+    }
+    memory_count(MEMORY_TRANSFERS, &source->held_bytes, source->held_bytes + bytes);
+    return true;
+}
+
+bool backup_reader_refuse(const struct backup_reader *source)
+{
+    return error_set(source->error, "%s cannot be converted: a record in it is damaged",
+                     source->reader->name);
+}
+
+/* Empty: it cannot be read. */
+static struct cs_view read_chunk(struct backup_reader *source, uint64_t chunk)
+{
+    if (source->is_cancelled != NULL && atomic_load(source->is_cancelled)) {
+        (void)error_set(source->error, "the snapshot was cancelled");
+        return view_of(NULL, 0);
+    }
+    struct cs_view records = snapshot_reader_chunk(source->reader, chunk);
+    if (records.bytes == 0) {
+        (void)error_set(source->error, "%s", source->reader->error);
+    }
+    return records;
+}
+
+bool backup_reader_scan(struct backup_reader *source,
+                        backup_reader_visit *visit,
+                        void *context)
+{
+    for (uint64_t chunk = 0; chunk < source->reader->head.chunk_count; chunk++) {
+        const struct cs_view all = read_chunk(source, chunk);
+        if (all.bytes == 0) {
+            return false;
+        }
+        if (source->meter != NULL) {
+            progress_bar_show(source->meter, "reading",
+                              source->reader->pieces[snapshot_piece_of(chunk)].offset,
+                              source->reader->head.file_bytes);
+        }
+        for (struct cs_view rest = all; rest.bytes > 0;) {
+            struct backup_reader_record record = {.bytes = rest,
+                                                  .place = chunk << OFFSET_BITS |
+                                                           (all.bytes - rest.bytes)};
+            if (!state_record_take(&rest, &record.parsed)) {
+                return backup_reader_refuse(source);
+            }
+            record.bytes.bytes -= rest.bytes;
+            if (!visit(context, &record)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+uint32_t backup_reader_checksum(struct cs_view bytes)
+{
+    return (uint32_t)digest_64(bytes.data, bytes.bytes, 0);
+}
+
+/* A repair reads 64 chunks, so its result is kept for the other records. NULL: it failed. */
+static const uint8_t *find_repaired(struct backup_reader *source, uint64_t chunk)
+{
+    if (source->repaired == NULL) {
+        source->repaired =
+            alloc_zeroed(source->reader->head.chunk_count, sizeof *source->repaired);
+    }
+    struct cs_buffer *copy = &source->repaired[chunk];
+    if (copy->bytes == 0) {
+        struct cs_view records = read_chunk(source, chunk);
+        if (records.bytes == 0 || !backup_reader_hold(source, records.bytes)) {
+            return NULL;
+        }
+        buffer_append(copy, records.data, records.bytes);
+    }
+    return copy->data;
+}
+
+bool backup_reader_fetch(struct backup_reader *source,
+                         uint32_t checksum,
+                         struct backup_reader_record *record)
+{
+    const struct snapshot_reader *reader = source->reader;
+    uint64_t chunk = record->place >> OFFSET_BITS;
+    uint64_t offset = record->place - (chunk << OFFSET_BITS);
+    size_t bytes = record->bytes.bytes;
+    uint8_t *data = buffer_reserve(&source->record, bytes);
+    int64_t got =
+        reader->files->read_at(reader->files->context, reader->handle, data, bytes,
+                               reader->pieces[snapshot_piece_of(chunk)].offset + offset);
+    record->bytes.data = data;
+    if (got != (int64_t)bytes || backup_reader_checksum(record->bytes) != checksum) {
+        const uint8_t *repaired = find_repaired(source, chunk);
+        if (repaired == NULL) {
+            return false;
+        }
+        record->bytes.data = repaired + offset;
+    }
+    struct cs_view rest = record->bytes;
+    return state_record_take(&rest, &record->parsed) || backup_reader_refuse(source);
+}

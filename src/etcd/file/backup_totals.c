@@ -1,0 +1,201 @@
+#include "etcd/file/backup_totals.h"
+
+#include "base/alloc.h"
+#include "kv/records/record.h"
+
+#include <stdlib.h>
+
+enum {
+    OWNERS_MIN = 256,
+    RANGES_MAX = 64, // of ids, that are tried
+};
+
+struct owner {
+    struct cs_digest key; // all zero: the entry is free
+    uint64_t place;
+    uint64_t deadline_ms; // 0: none
+};
+
+bool backup_totals_is_item(const struct state_record *record)
+{
+    return record->type == KV_RECORD_ITEM || record->type == KV_RECORD_EXPIRING ||
+           (record->type == KV_RECORD_LATER &&
+            kv_record_kind(record->fields) == KV_LATER_LEASED);
+}
+
+bool backup_totals_is_lease(const struct state_record *record)
+{
+    return record->type == KV_RECORD_LATER &&
+           kv_record_kind(record->fields) == KV_LATER_LEASE;
+}
+
+bool backup_totals_take_deletion(const struct state_record *record,
+                                 struct kv_deletion *out_deletion)
+{
+    uint64_t words[3];
+    if (record->type != KV_RECORD_DELETION ||
+        !kv_record_take_mixed(record->fields, words, 3, &out_deletion->key)) {
+        return false;
+    }
+    out_deletion->revision = words[0];
+    return true;
+}
+
+/* ---- owners ---- */
+
+// Nobody can choose keys that collide, because the seed depends on them.
+static struct cs_digest digest_of(const struct backup_totals *census, struct cs_view key)
+{
+    struct cs_digest digest =
+        digest_128(key.data, key.bytes, census->source->reader->head.digest.low);
+    digest.high |= 1;
+    return digest;
+}
+
+/* The key's entry, or the free one that it would take. */
+static struct owner *find_owner(const struct backup_totals *census, struct cs_digest key)
+{
+    for (size_t i = key.low;; i++) {
+        struct owner *owner = &census->owners[i & (census->owner_capacity - 1)];
+        if (owner->key.high == 0 ||
+            (owner->key.high == key.high && owner->key.low == key.low)) {
+            return owner;
+        }
+    }
+}
+
+static bool grow_owners(struct backup_totals *census)
+{
+    struct owner *old = census->owners;
+    size_t old_capacity = census->owner_capacity;
+    size_t capacity = old_capacity == 0 ? OWNERS_MIN : 2 * old_capacity;
+    if (!backup_reader_hold(census->source,
+                            (capacity - old_capacity / 2) * sizeof *old)) {
+        return false;
+    }
+    census->owners = alloc_zeroed(capacity, sizeof *old);
+    census->owner_capacity = capacity;
+    for (size_t i = 0; i < old_capacity; i++) {
+        if (old[i].key.high != 0) {
+            *find_owner(census, old[i].key) = old[i];
+        }
+    }
+    free(old);
+    return true;
+}
+
+static bool add_owner(struct backup_totals *census, struct cs_view name)
+{
+    if (census->owner_count >= census->owner_capacity / 4 * 3 && !grow_owners(census)) {
+        return false;
+    }
+    struct cs_digest key = digest_of(census, name);
+    struct owner *owner = find_owner(census, key);
+    census->owner_count += owner->key.high == 0;
+    owner->key = key;
+    return true;
+}
+
+static bool locate_owner(void *context, const struct backup_reader_record *record)
+{
+    const struct backup_totals *census = context;
+    struct kv_item item;
+    if (record->parsed.type == KV_RECORD_EXPIRING &&
+        kv_record_take_item(&record->parsed, &item) && item.owner.bytes == 0) {
+        struct owner *owner = find_owner(census, digest_of(census, item.key));
+        if (owner->key.high != 0) {
+            owner->place = record->place;
+            owner->deadline_ms = item.deadline_ms;
+        }
+    }
+    return true;
+}
+
+uint64_t backup_totals_lease_of(const struct backup_totals *census,
+                                const struct kv_item *item,
+                                uint64_t place)
+{
+    if (item->owner.bytes > 0) {
+        const struct owner *owner = find_owner(census, digest_of(census, item->owner));
+        if (owner->deadline_ms != 0 &&
+            (item->deadline_ms == 0 || owner->deadline_ms <= item->deadline_ms)) {
+            return census->first_lease + owner->place;
+        }
+    }
+    return item->deadline_ms != 0 ? census->first_lease + place : item->lease;
+}
+
+/* ---- the passes ---- */
+
+static bool check_record(void *context, const struct backup_reader_record *record)
+{
+    struct backup_totals *census = context;
+    const uint64_t revision = census->source->reader->head.revision;
+    struct kv_item item;
+    struct kv_lease lease;
+    uint64_t forgotten_revision = 0;
+    if (backup_totals_is_item(&record->parsed)) {
+        if (!kv_record_take_item(&record->parsed, &item) || item.created_revision == 0 ||
+            item.created_revision > item.modified_revision ||
+            item.modified_revision > revision) {
+            return backup_reader_refuse(census->source);
+        }
+        census->row_count_max += record->parsed.type == KV_RECORD_EXPIRING ? 3 : 1;
+        return item.owner.bytes == 0 || add_owner(census, item.owner);
+    }
+    census->row_count_max += 2;
+    census->has_tokens |= record->parsed.type == KV_RECORD_LATER &&
+                          kv_record_kind(record->parsed.fields) == KV_LATER_USER;
+    if (backup_totals_is_lease(&record->parsed)) {
+        if (!kv_record_take_lease(record->parsed.fields, &lease)) {
+            return backup_reader_refuse(census->source);
+        }
+        census->has_collision |=
+            (lease.id ^ census->first_lease) >> BACKUP_READER_PLACE_BITS == 0;
+    } else if (record->parsed.type == KV_RECORD_TXNS &&
+               kv_record_take_words(record->parsed.fields, &forgotten_revision, 1) == 1 &&
+               forgotten_revision == revision) {
+        // etcd serves a watch from the file's revision, which would miss some of these deletions.
+        census->revision = revision + 1;
+    }
+    return auth_rows_note(&census->auth, census->source, &record->parsed);
+}
+
+/* A positive id, as etcd draws them. */
+static uint64_t draw_range(const struct backup_reader *source, uint64_t attempt)
+{
+    const uint64_t words[] = {source->reader->head.digest.low, attempt};
+    return (digest_words(words, 2).low >> (BACKUP_READER_PLACE_BITS + 1) | 1)
+           << BACKUP_READER_PLACE_BITS;
+}
+
+bool backup_totals_take(struct backup_totals *census, struct backup_reader *source)
+{
+    uint64_t revision = source->reader->head.revision;
+    *census =
+        (struct backup_totals){.source = source,
+                               .revision = revision > 0 ? revision : 1, // etcd's first
+                               .has_collision = true};
+    for (uint64_t i = 0; census->has_collision; i++) {
+        if (i == RANGES_MAX) {
+            return error_set(source->error,
+                             "%s cannot be converted: its leases leave no range of ids "
+                             "free. Revoke some, and take a new backup",
+                             source->reader->name);
+        }
+        census->first_lease = i == 0 ? BACKUP_TOTALS_FIRST_LEASE : draw_range(source, i);
+        census->has_collision = false;
+        census->row_count_max = 0;
+        auth_rows_fini(&census->auth);
+        if (!backup_reader_scan(source, check_record, census)) {
+            return false;
+        }
+    }
+    return census->owner_count == 0 || backup_reader_scan(source, locate_owner, census);
+}
+
+void backup_totals_fini(struct backup_totals *census)
+{
+    free(census->owners);
+    auth_rows_fini(&census->auth);
+}

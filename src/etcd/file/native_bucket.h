@@ -1,0 +1,39 @@
+/*
+ * native_bucket.h - the bucket `consens`, which holds all of a backup that etcd's buckets cannot.
+ * With it, a file in etcd's format yields the same state as the backup that it was made from.
+ *
+ *   'h'                          the backup's header (snapshot/head.c)
+ *   'r', place 8                 a record (kv/records/record.h) that is no item, in the backup's
+ *                                order;
+ *                                AUTH lacks its key
+ *   't', the key's row in `key`  of an item with a TTL or an owner: ttl (ms) 8; deadline (log time,
+ *                                ms) 8, both little endian; the owner. Its lease only serves etcd.
+ *
+ * etcd keeps the bucket but does not update it, so it is valid only while bbolt has never written
+ * to the file. Every commit raises the transaction above BOLT_FIRST_TRANSACTION, also in the new
+ * file of a defragmentation.
+ *
+ * Thread: one at a time.
+ */
+#ifndef CONSENS_ETCD_FILE_NATIVE_BUCKET_H
+#define CONSENS_ETCD_FILE_NATIVE_BUCKET_H
+
+#include "base/progress_bar.h"
+#include "etcd/file/bolt.h"
+#include "kv/kv.h"
+#include "snapshot/head.h"
+
+#define NATIVE_BUCKET "consens"
+
+enum { NATIVE_BUCKET_HEAD = 'h', NATIVE_BUCKET_RECORD = 'r', NATIVE_BUCKET_TERMS = 't' };
+enum { NATIVE_BUCKET_TERMS_BYTES = 16 }; // before the owner
+
+/* True if consens wrote the database, and etcd has not changed it since. */
+bool native_bucket_is_valid(struct bolt *bolt);
+
+/* Loads the state of such a database, and the backup's header. NULL: bolt->why has the cause. */
+struct kv *native_bucket_load(struct bolt *bolt,
+                              struct progress_bar *meter,
+                              struct snapshot_head *out_head);
+
+#endif

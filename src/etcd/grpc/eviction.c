@@ -1,0 +1,70 @@
+#include "etcd/grpc/eviction.h"
+
+#include "base/check.h"
+
+enum {
+    REPLACEABLE_MS = 1000, // a connection that has been idle for less is not replaced
+    NEIGHBOR_BYTES = 64,   // decides between strangers of about the same size
+};
+
+static uint64_t count_neighbors(const struct client *client)
+{
+    return share_weight(&client->channel->share) / SHARE_LEVELS;
+}
+
+uint64_t victims_weigh_transfers(const struct client *client)
+{
+    return client->session.memory_bytes;
+}
+
+uint64_t victims_weigh_stranger(const struct client *client)
+{
+    return client->session.is_trusted
+               ? 0
+               : client->session.memory_bytes + NEIGHBOR_BYTES * count_neighbors(client);
+}
+
+uint64_t victims_weigh_standing(const struct client *client)
+{
+    return client->session.standing_bytes + SESSION_BYTES * count_neighbors(client);
+}
+
+struct client *eviction_find_largest(const struct client_list *clients,
+                                     victim_weight *weigh)
+{
+    struct client *largest = TAILQ_FIRST(clients);
+    struct client *client = NULL;
+    uint64_t lead = weigh == victims_weigh_standing ? 1 : 0;
+    CHECK(largest != NULL);
+    TAILQ_FOREACH(client, clients, links)
+    {
+        largest = weigh(client) + lead > weigh(largest) ? client : largest;
+    }
+    return largest;
+}
+
+struct client *eviction_find_replaceable(const struct client_list *clients,
+                                         uint64_t now_ms)
+{
+    struct client *victim = NULL;
+    struct client *client = NULL;
+    uint64_t most = 0;
+    TAILQ_FOREACH(client, clients, links)
+    {
+        const struct session *session = &client->session;
+        if (session->is_trusted &&
+            (!TAILQ_EMPTY(&session->streams) || client->unsent.bytes > 0 ||
+             now_ms - session->active_ms < REPLACEABLE_MS)) {
+            continue;
+        }
+        uint64_t weight =
+            count_neighbors(client) + (session->is_trusted ? 0 : UINT32_MAX);
+        if (victim == NULL || weight > most ||
+            (weight == most && session->is_trusted &&
+             session->active_ms < victim->session.active_ms)) {
+            victim = client;
+            most = weight;
+        }
+    }
+    return victim;
+}

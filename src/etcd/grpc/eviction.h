@@ -1,0 +1,36 @@
+/*
+ * eviction.h - the connections of grpc.c, and which of them it closes in a shortage (B5).
+ *
+ * Thread: gRPC, while the others pause.
+ */
+#ifndef CONSENS_ETCD_GRPC_EVICTION_H
+#define CONSENS_ETCD_GRPC_EVICTION_H
+
+#include "etcd/grpc/state.h"
+#include "net/h2_connection.h"
+
+struct client {
+    struct session session;       // must come first
+    TAILQ_ENTRY(client) links;    // among all
+    TAILQ_ENTRY(client) siblings; // on its thread
+    struct h2_connection *channel;
+    struct polled polled;
+    uint32_t events;         // that are polled
+    struct cs_buffer unsent; // frames that the socket has not taken
+    uint64_t closing_ms;     // since when its output has ended; 0: it has not
+};
+
+TAILQ_HEAD(client_list, client);
+
+typedef uint64_t victim_weight(const struct client *client);
+/* The last two also count the other connections of its address. */
+victim_weight victims_weigh_transfers, victims_weigh_stranger, victims_weigh_standing;
+
+/* The list must not be empty. Of equal ones: the oldest, but by standing memory the newest. */
+struct client *eviction_find_largest(const struct client_list *clients,
+                                     victim_weight *weigh);
+/* A stranger, or else an idle one: of the largest address, and then the oldest. NULL: none. */
+struct client *eviction_find_replaceable(const struct client_list *clients,
+                                         uint64_t now_ms);
+
+#endif

@@ -1,0 +1,66 @@
+#include "etcd/grpc/node_quotas.h"
+
+void node_quotas_publish(struct hub *hub)
+{
+    const uint64_t own[SUMS] = {[SUM_MEMORY] = hub->memory_bytes,
+                                [SUM_STANDING] = hub->standing_bytes,
+                                [SUM_STRANGERS] = hub->strangers_bytes,
+                                [SUM_LASTING] = hub->lasting_bytes};
+    memory_count(MEMORY_TRANSFERS, &hub->counted_bytes, hub->memory_bytes);
+    for (int sum = 0; sum < SUMS; sum++) {
+        if (own[sum] != hub->published[sum]) {
+            hub->totals->sums[sum] += own[sum] - hub->published[sum]; // may wrap around
+            hub->published[sum] = own[sum];
+        }
+    }
+}
+
+uint64_t node_quotas_of_others(const struct hub *hub, enum sum sum)
+{
+    return hub->totals->sums[sum] - hub->published[sum];
+}
+
+bool node_quotas_take(struct hub *hub, enum quota quota, uint64_t amount, bool fits)
+{
+    struct totals *totals = hub->totals;
+    const struct hub *next = totals->next[quota];
+    if (fits && (next == NULL || next == hub)) {
+        totals->taken[quota] += amount;
+        hub->taken[quota] += amount;
+        hub->has_changed_quota = true;
+        return true;
+    }
+    if (next == NULL && hub->taken[quota] * totals->thread_count < totals->taken[quota]) {
+        (void)atomic_compare_exchange_strong(&totals->next[quota], &next, hub);
+    }
+    // A release just before this mark has woken no thread, so the stream tries once more.
+    if (!atomic_exchange(&totals->has_waiter, true)) {
+        hub->has_released = true;
+    }
+    return false;
+}
+
+void node_quotas_release(struct hub *hub, enum quota quota, uint64_t amount)
+{
+    if (amount > 0) {
+        hub->totals->taken[quota] -= amount;
+        hub->taken[quota] -= amount;
+        hub->has_changed_quota = hub->has_released = true;
+    }
+}
+
+void node_quotas_withdraw(const struct hub *hub)
+{
+    for (int quota = 0; quota < QUOTAS; quota++) {
+        if (hub->totals->next[quota] == hub) {
+            hub->totals->next[quota] = NULL;
+        }
+    }
+}
+
+bool node_quotas_must_wake(struct hub *hub)
+{
+    bool has_changed = hub->has_changed_quota;
+    hub->has_changed_quota = false;
+    return has_changed && atomic_exchange(&hub->totals->has_waiter, false);
+}

@@ -1,0 +1,139 @@
+#include "etcd/grpc/stream_limits.h"
+
+#include "base/check.h"
+#include "base/descriptors.h"
+#include "base/extremes.h"
+#include "etcd/grpc/node_quotas.h"
+
+enum {
+    REQUEST_COPIES = 3
+}; // of a large request: the call's, the engine's, and a previous value
+
+void stream_limits_trust(struct session *session)
+{
+    if (!session->is_trusted) {
+        session->is_trusted = true;
+        session->hub->strangers_bytes -= session->memory_bytes;
+        session->hub->has_released = true;
+    }
+}
+
+bool stream_limits_wait(struct stream *stream)
+{
+    stream->awaited_ms = 0;
+    state_queue(stream, &stream->session->hub->waiting);
+    return false;
+}
+
+// Memory is reserved for a whole request. With shares of it, each stream could wait for the others.
+enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
+{
+    struct session *session = stream->session;
+    struct hub *hub = session->hub;
+    uint64_t running_bytes = hub->totals->taken[QUOTA_RESERVED];
+    uint64_t held_bytes = hub->memory_bytes + node_quotas_of_others(hub, SUM_MEMORY);
+    // An excess would cost clients their connections. Running calls will free their memory.
+    bool has_room =
+        held_bytes + running_bytes <= MEMORY_OWN_BYTES ||
+        REQUEST_COPIES * (running_bytes + bytes) <= memory_room(MEMORY_TRANSFERS);
+    if (!has_room && running_bytes == 0) {
+        return GRANT_REFUSED;
+    }
+    bool fits = has_room && running_bytes + bytes <= state_share_bytes();
+    if (session->reserved_bytes + bytes > LIMIT_GRPC_CONNECTION_INPUT_BYTES ||
+        !node_quotas_take(hub, QUOTA_RESERVED, bytes, fits)) {
+        (void)stream_limits_wait(stream);
+        return GRANT_LATER;
+    }
+    stream->reserved_bytes = bytes;
+    session->reserved_bytes += bytes;
+    return GRANT_GIVEN;
+}
+
+void stream_limits_release(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (stream->reserved_bytes > 0) {
+        session->reserved_bytes -= stream->reserved_bytes;
+        node_quotas_release(session->hub, QUOTA_RESERVED, stream->reserved_bytes);
+        stream->reserved_bytes = 0;
+    }
+}
+
+void stream_limits_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
+{
+    nghttp2_session *http2 = stream->session->http2;
+    int32_t open = nghttp2_session_get_stream_local_window_size(http2, stream->id);
+    size_t granted_bytes = buffered_bytes + (open > 0 ? (size_t)open : 0);
+    size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
+    if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
+        (void)nghttp2_submit_window_update(http2, NGHTTP2_FLAG_NONE, stream->id,
+                                           (int32_t)(allowed_bytes - granted_bytes));
+        state_mark_dirty(stream->session);
+    }
+}
+
+void stream_limits_announce(struct session *session)
+{
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, session->streams_max},
+        {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1}, // see take_turns() in session.c
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_GRPC_HEADER_BYTES}};
+    CHECK(nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, settings,
+                                  sizeof settings / sizeof settings[0]) == 0);
+    state_mark_dirty(session);
+}
+
+bool stream_limits_open_end(struct stream *stream,
+                            size_t bytes,
+                            struct refusal *out_refusal)
+{
+    struct session *session = stream->session;
+    const struct cs_view address = view_of_text(session->address);
+    const struct cs_view token = view_of_buffer(&stream->fields.token);
+    uint64_t user = share_user_of(token.bytes > 0 ? token : session->client_name);
+    // Refused renewals would cost a client its leases, so they may use the room of connections.
+    stream->share = share_of(stream->is_lasting ? SHARE_WATCHES : SHARE_RENEWALS, address,
+                             user, (uint32_t)session->descriptor);
+    if (!share_fits_memory(&stream->share, 1)) {
+        return refuse(out_refusal, CS_OVERLOADED,
+                      "this node has no memory for more streams or waiting locks. "
+                      "%s. Use another node, or give this one more memory",
+                      share_explain(&stream->share).text);
+    }
+    if (session->open_ended_count == 0) {
+        session->pin = share_of(SHARE_PINNED, address, user, 0);
+        if (!share_fits_files(&session->pin, minus(descriptors_max(DESCRIPTORS_GRPC),
+                                                   share_total(SHARE_PINNED)))) {
+            return refuse(out_refusal, CS_OVERLOADED,
+                          "this node has no open files for more connections with "
+                          "streams. %s. Use another node",
+                          share_explain(&session->pin).text);
+        }
+    }
+    share_set(&session->pin, 1);
+    share_set(&stream->share, bytes);
+    stream->standing_bytes = bytes;
+    session->open_ended_bytes += bytes;
+    session->open_ended_count++;
+    state_count_standing(session);
+    // Clients wait at the announced limit of streams, so it rises with the open-ended ones.
+    if (session->open_ended_count + LIMIT_GRPC_CALLS / 2 > session->streams_max) {
+        session->streams_max = session->open_ended_count + LIMIT_GRPC_CALLS;
+        stream_limits_announce(session);
+    }
+    return true;
+}
+
+void stream_limits_close_end(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (state_is_open_ended(stream)) {
+        session->open_ended_bytes -= stream->standing_bytes;
+        session->open_ended_count--;
+        share_set(&session->pin, session->open_ended_count > 0);
+        share_set(&stream->share, 0);
+        stream->standing_bytes = 0;
+        state_count_standing(session);
+    }
+}

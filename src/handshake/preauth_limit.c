@@ -1,0 +1,370 @@
+/*
+ * preauth_limit.c - the guard sees neither libzmq's close() nor its send(). It recognizes a
+ * connection by the kernel's cookie, and its progress by the bytes that the client has
+ * acknowledged.
+ */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall, SO_COOKIE
+#include "handshake/preauth_limit.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "config/address.h"
+#include "handshake/curve_greeting.h"
+#include "handshake/inbox.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/tcp.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <bsd/sys/queue.h>
+
+enum {
+    DESCRIPTORS_MAX = INBOX_DESCRIPTORS,
+    FILES_PER_STRANGER = 32, // strangers get at most this fraction of the open files
+    REVIEW_INTERVAL_MS = 100,
+    GREETING_VERSION_BYTES = 11, // a client sends these before it waits for ours
+    IPV6_NETWORK_BYTES = 8,
+    MAPPED_IPV4_AT = 12,
+    // A server sends a greeting of 64 bytes and a WELCOME of 170. Then follows an ERROR of 12, or a
+    // READY of more than 50.
+    SENT_WITH_WELCOME = 64 + 170,
+    SENT_WITH_READY = SENT_WITH_WELCOME + 32,
+};
+
+struct stranger {
+    TAILQ_ENTRY(stranger) links;
+    struct preauth_limit *guard;
+    int descriptor;
+    uint64_t cookie;
+    struct in6_addr ip; // IPv4 is mapped
+    struct curve_greeting opening;
+    bool was_welcomed;
+};
+
+TAILQ_HEAD(stranger_queue, stranger);
+LIST_HEAD(guard_list, preauth_limit);
+
+struct preauth_limit {
+    LIST_ENTRY(preauth_limit) links;
+    enum curve_port port;
+    struct address address;
+    uint32_t count;
+    uint32_t count_max;
+    uint64_t review_at_ms;
+    struct stranger_queue strangers; // oldest first
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all guards
+static struct guard_list guards;
+// recv() compares these with NULL without the lock. An entry may outlive its connection.
+static struct stranger *_Atomic by_descriptor[DESCRIPTORS_MAX];
+
+/* 0: the descriptor is closed, or the kernel has no cookies. */
+static uint64_t read_cookie(int descriptor)
+{
+    uint64_t cookie = 0;
+    socklen_t bytes = sizeof cookie;
+    (void)getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes);
+    return cookie;
+}
+
+static uint64_t count_acknowledged(const struct stranger *stranger)
+{
+    struct tcp_info info = {0};
+    socklen_t bytes = sizeof info;
+    (void)getsockopt(stranger->descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes);
+    return info.tcpi_bytes_acked;
+}
+
+static void forget(struct stranger *stranger)
+{
+    atomic_store(&by_descriptor[stranger->descriptor], NULL);
+    TAILQ_REMOVE(&stranger->guard->strangers, stranger, links);
+    stranger->guard->count--;
+    free(stranger);
+}
+
+static void refuse(struct stranger *stranger, enum refusal_reason reason)
+{
+    char text[INET6_ADDRSTRLEN] = "";
+    if (IN6_IS_ADDR_V4MAPPED(&stranger->ip)) {
+        (void)inet_ntop(AF_INET, &stranger->ip.s6_addr[MAPPED_IPV4_AT], text,
+                        sizeof text);
+    } else {
+        (void)inet_ntop(AF_INET6, &stranger->ip, text, sizeof text);
+    }
+    refusals_note(stranger->guard->port, reason, text);
+    forget(stranger);
+}
+
+/* Reports what was wrong with a stranger whose connection has closed, if anything. */
+static void conclude(struct stranger *stranger, bool has_node_closed)
+{
+    const struct curve_greeting *opening = &stranger->opening;
+    bool ends_with_hello = opening->stage == CURVE_GREETING_INITIATE && opening->at == 0;
+    // A client that reads our mechanism first closes before it has named its own.
+    bool dislikes_curve = !has_node_closed && opening->stage == CURVE_GREETING_ZMTP &&
+                          opening->at == GREETING_VERSION_BYTES;
+    if (opening->is_foreign) {
+        refuse(stranger, REFUSED_MALFORMED);
+    } else if (opening->is_plain || dislikes_curve) {
+        refuse(stranger, REFUSED_PLAIN);
+    } else if (has_node_closed && ends_with_hello && !stranger->was_welcomed) {
+        refuse(stranger, REFUSED_SERVER_KEY); // HELLO is encrypted to the server's key
+    } else {
+        forget(stranger);
+    }
+}
+
+/* False: the connection was admitted or closed, and the stranger is freed. */
+static bool review(struct stranger *stranger)
+{
+    uint64_t acknowledged = count_acknowledged(stranger);
+    if (read_cookie(stranger->descriptor) != stranger->cookie) {
+        conclude(stranger, true);
+        return false;
+    }
+    if (acknowledged >= SENT_WITH_READY) {
+        forget(stranger);
+        return false;
+    }
+    stranger->was_welcomed = acknowledged >= SENT_WITH_WELCOME;
+    return true;
+}
+
+struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpoint)
+{
+    struct rlimit files = {0};
+    struct preauth_limit *guard = alloc_zeroed(1, sizeof *guard);
+    guard->address = address_of_text("tcp://", endpoint);
+    CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
+    rlim_t affordable = 1 + files.rlim_cur / FILES_PER_STRANGER;
+    rlim_t limit = port == CURVE_PORT_PEER ? PREAUTH_LIMIT_PEER_STRANGERS
+                                           : PREAUTH_LIMIT_CLIENT_STRANGERS;
+    guard->port = port;
+    guard->count_max = (uint32_t)(affordable < limit ? affordable : limit);
+    TAILQ_INIT(&guard->strangers);
+    (void)pthread_mutex_lock(&lock);
+    LIST_INSERT_HEAD(&guards, guard, links);
+    (void)pthread_mutex_unlock(&lock);
+    return guard;
+}
+
+void preauth_limit_close(struct preauth_limit **guard)
+{
+    if (*guard == NULL) {
+        return;
+    }
+    struct stranger *stranger = NULL;
+    struct stranger *next = NULL;
+    (void)pthread_mutex_lock(&lock);
+    TAILQ_FOREACH_SAFE(stranger, &(*guard)->strangers, links, next)
+    {
+        forget(stranger);
+    }
+    LIST_REMOVE(*guard, links);
+    (void)pthread_mutex_unlock(&lock);
+    free(*guard);
+    *guard = NULL;
+}
+
+void preauth_limit_review(struct preauth_limit *guard, uint64_t now_ms)
+{
+    // The engine must not wait for an I/O thread; its next turn tries again.
+    if (now_ms < guard->review_at_ms || pthread_mutex_trylock(&lock) != 0) {
+        return;
+    }
+    guard->review_at_ms = now_ms + REVIEW_INTERVAL_MS;
+    struct stranger *stranger = NULL;
+    struct stranger *next = NULL;
+    TAILQ_FOREACH_SAFE(stranger, &guard->strangers, links, next)
+    {
+        (void)review(stranger);
+    }
+    (void)pthread_mutex_unlock(&lock);
+}
+
+uint32_t preauth_limit_count_strangers(void)
+{
+    uint32_t count = 0;
+    const struct preauth_limit *guard = NULL;
+    (void)pthread_mutex_lock(&lock);
+    LIST_FOREACH(guard, &guards, links)
+    {
+        count += guard->count;
+    }
+    (void)pthread_mutex_unlock(&lock);
+    return count;
+}
+
+/* ---- accept4() ---- */
+
+/* A single host can use a whole IPv6 network of 64 bits. */
+static bool is_same_origin(const struct in6_addr *left, const struct in6_addr *right)
+{
+    bool has_ipv4 = IN6_IS_ADDR_V4MAPPED(left) || IN6_IS_ADDR_V4MAPPED(right);
+    return memcmp(left, right, has_ipv4 ? sizeof *left : IPV6_NETWORK_BYTES) == 0;
+}
+
+/* The oldest stranger of the newcomer's address if that has used its share, else the oldest. */
+static struct stranger *find_victim(const struct preauth_limit *guard,
+                                    const struct in6_addr *ip)
+{
+    struct stranger *stranger = NULL;
+    struct stranger *oldest = NULL;
+    uint32_t count = 0;
+    TAILQ_FOREACH(stranger, &guard->strangers, links)
+    {
+        if (is_same_origin(&stranger->ip, ip)) {
+            oldest = oldest != NULL ? oldest : stranger;
+            count++;
+        }
+    }
+    bool is_crowded = count > guard->count_max / PREAUTH_LIMIT_ADDRESS_SHARES;
+    return is_crowded ? oldest : TAILQ_FIRST(&guard->strangers);
+}
+
+static void evict(struct stranger *victim)
+{
+    if (review(victim)) {
+        // This resets the connection. Unlike shutdown(), it also discards the unread bytes.
+        const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+        (void)connect(victim->descriptor, &nowhere, sizeof nowhere);
+        refuse(victim, REFUSED_CROWDED);
+    }
+}
+
+static void add_stranger(struct preauth_limit *guard, int descriptor)
+{
+    uint64_t cookie = read_cookie(descriptor);
+    if (cookie == 0) {
+        return; // before Linux 4.12, and in some emulators
+    }
+    struct sockaddr_storage remote = {.ss_family = AF_INET};
+    socklen_t remote_bytes = sizeof remote;
+    (void)getpeername(descriptor, (struct sockaddr *)&remote, &remote_bytes);
+    struct stranger *stranger = alloc_bytes(sizeof *stranger);
+    *stranger = (struct stranger){.guard = guard,
+                                  .descriptor = descriptor,
+                                  .cookie = cookie,
+                                  .ip = address_of_socket((struct sockaddr *)&remote).ip};
+    struct stranger *previous = atomic_load(&by_descriptor[descriptor]);
+    if (previous != NULL) {
+        conclude(previous, true);
+    }
+    if (guard->count == guard->count_max) {
+        evict(find_victim(guard, &stranger->ip));
+    }
+    TAILQ_INSERT_TAIL(&guard->strangers, stranger, links);
+    guard->count++;
+    atomic_store(&by_descriptor[descriptor], stranger);
+}
+
+static struct preauth_limit *find_guard(const struct address *local)
+{
+    struct preauth_limit *guard = LIST_FIRST(&guards);
+    while (guard != NULL && (guard->address.port != local->port ||
+                             !address_has_same_ip(&guard->address, local))) {
+        guard = LIST_NEXT(guard, links);
+    }
+    return guard;
+}
+
+int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags)
+{
+    int descriptor = (int)syscall(SYS_accept4, listener, out, bytes, flags);
+    struct sockaddr_storage name = {0};
+    socklen_t name_bytes = sizeof name;
+    if (descriptor < 0 ||
+        getsockname(listener, (struct sockaddr *)&name, &name_bytes) != 0 ||
+        (name.ss_family != AF_INET && name.ss_family != AF_INET6)) {
+        return descriptor;
+    }
+    const struct address local = address_of_socket((struct sockaddr *)&name);
+    descriptor = inbox_accept(&local, descriptor);
+    if (descriptor < 0) {
+        return descriptor;
+    }
+    (void)pthread_mutex_lock(&lock);
+    struct preauth_limit *guard = find_guard(&local);
+    bool is_refused = guard != NULL && descriptor >= DESCRIPTORS_MAX;
+    if (guard != NULL && !is_refused) {
+        add_stranger(guard, descriptor);
+    }
+    (void)pthread_mutex_unlock(&lock);
+    if (is_refused) {
+        (void)close(descriptor);
+        errno = EMFILE;
+        return -1;
+    }
+    return descriptor;
+}
+
+/* ---- recv() ---- */
+
+/* False: libzmq must not see these bytes. No bytes: the client has closed the connection. */
+static bool may_pass(struct stranger *stranger, struct cs_view bytes)
+{
+    if (read_cookie(stranger->descriptor) != stranger->cookie) {
+        conclude(stranger, true); // the descriptor belongs to another connection by now
+        return true;
+    }
+    if (bytes.bytes == 0) {
+        conclude(stranger, false);
+        return true;
+    }
+    curve_greeting_feed(&stranger->opening, bytes);
+    if (stranger->opening.stage < CURVE_GREETING_EXCEEDED) {
+        return true;
+    }
+    // A client's first message acknowledges READY.
+    if (stranger->opening.stage == CURVE_GREETING_EXCEEDED &&
+        count_acknowledged(stranger) >= SENT_WITH_READY) {
+        forget(stranger);
+        return true;
+    }
+    refuse(stranger, REFUSED_MALFORMED);
+    return false;
+}
+
+static bool passes_guard(int descriptor, struct cs_view bytes)
+{
+    if (descriptor < 0 || descriptor >= DESCRIPTORS_MAX ||
+        atomic_load(&by_descriptor[descriptor]) == NULL) {
+        return true;
+    }
+    (void)pthread_mutex_lock(&lock);
+    struct stranger *stranger = atomic_load(&by_descriptor[descriptor]);
+    bool passes = stranger == NULL || may_pass(stranger, bytes);
+    (void)pthread_mutex_unlock(&lock);
+    return passes;
+}
+
+// This bypasses libc, because TSan cannot see how libzmq passes the bytes between threads.
+ssize_t preauth_limit_recv(int descriptor, void *out, size_t bytes, int flags)
+{
+    if (!inbox_allow_read(descriptor, &bytes)) {
+        return -1;
+    }
+    ssize_t received = syscall(SYS_recvfrom, descriptor, out, bytes, flags, NULL, NULL);
+    if (received < 0 && errno != ECONNRESET) {
+        return received;
+    }
+    struct cs_view view = view_of(out, received > 0 ? (size_t)received : 0);
+    bool passes = passes_guard(descriptor, view);
+    if (passes && !inbox_note_read(descriptor, view)) {
+        return -1;
+    }
+    if (!passes || received < 0) {
+        errno = ECONNRESET;
+        return -1;
+    }
+    return received;
+}

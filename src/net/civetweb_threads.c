@@ -1,0 +1,285 @@
+/*
+ * civetweb_threads.c - a civetweb worker runs only while it has a connection, which its master
+ * thread must accept. So the master polls an eventfd that counts the missing connections, in place
+ * of a listening socket, and accepts one without a socket for each (seam.h).
+ */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): dup3
+#include "net/civetweb_threads.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/log.h"
+#include "base/spare.h"
+#include "net/feed.h"
+#include "overrides/seam.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    OPTION_BYTES = 32,
+    // civetweb_threads_start() waits this many pauses for each thread. It counts pauses rather than
+    // time, because the clock keeps running while the process is stopped (SIGSTOP).
+    START_PAUSES = 2000,
+    TEST_PAUSES = 10000, // likewise, for a worker to parse its first head
+    CONNECTIONS =
+        4, // for each worker, so that it need not wait for the master when one closes
+    MASTER_THREAD = 0, // civetweb's thread types
+    WORKER_THREAD = 1,
+};
+
+struct group {
+    struct http *http;
+    struct mg_context *civetweb;
+    int civetweb_socket;       // bound, but not listening
+    int unconnected;           // eventfd
+    atomic_uint started_count; // workers and the master
+    atomic_bool has_master;
+    atomic_bool is_ending;
+    atomic_uint feed_count;
+    struct feed feeds[];
+};
+
+static _Thread_local bool is_master;
+
+static void pause_briefly(void)
+{
+    const struct timespec pause = {.tv_nsec = 1000000L};
+    (void)nanosleep(&pause, NULL);
+}
+
+/* ---- civetweb's callbacks ---------------------------------------------------------- */
+
+static bool admit(void *context)
+{
+    struct group *group = context;
+    eventfd_t one = 0;
+    if (atomic_load(&group->is_ending)) {
+        pause_briefly(); // the eventfd stays readable until the master sees mg_stop()
+        return false;
+    }
+    return eventfd_read(group->unconnected, &one) == 0;
+}
+
+static void *begin_thread(const struct mg_context *context, int thread_type)
+{
+    struct group *group = mg_get_user_data(context);
+    struct feed *feed = NULL;
+    if (thread_type == WORKER_THREAD) {
+        feed = &group->feeds[atomic_fetch_add(&group->feed_count, 1)];
+        parse_allow_tabs();
+        worker_begin(feed->worker);
+        seam_replace_recv(feed_read, feed);
+    } else if (thread_type == MASTER_THREAD) {
+        CHECK(group->civetweb_socket < 0 ||
+              dup3(group->unconnected, group->civetweb_socket, O_CLOEXEC) >= 0);
+        seam_replace_accept(admit, group);
+        is_master = true;
+        atomic_store(&group->has_master, true);
+    } else {
+        return NULL;
+    }
+    (void)atomic_fetch_add(&group->started_count, 1);
+    return feed;
+}
+
+static void end_thread(const struct mg_context *context, int thread_type, void *feed)
+{
+    (void)context;
+    if (thread_type == WORKER_THREAD) {
+        seam_replace_recv(NULL, NULL);
+        worker_end(((struct feed *)feed)->worker);
+    }
+}
+
+static struct feed *feed_of(const struct mg_connection *conn)
+{
+    struct feed *feed = mg_get_thread_pointer(conn);
+    CHECK(feed != NULL);
+    return feed;
+}
+
+static void end_connection(const struct mg_connection *conn)
+{
+    const struct group *group = mg_get_user_data(mg_get_context(conn));
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): civetweb only declares it const
+    feed_end_connection(feed_of(conn), (struct mg_connection *)(uintptr_t)conn);
+    if (!feed_of(conn)->is_dismissed) {
+        CHECK(eventfd_write(group->unconnected, 1) == 0);
+    }
+}
+
+// Serving everything here keeps paths raw, and keeps civetweb from serving files or CORS replies.
+static int begin_request(struct mg_connection *conn)
+{
+    feed_serve(feed_of(conn), conn);
+    return 200; // any status tells civetweb that the reply has been sent
+}
+
+static int report_error(struct mg_connection *conn, int status, const char *message)
+{
+    (void)message; // meant for developers
+    feed_serve_error(feed_of(conn), conn, status);
+    return 0; // the reply has been sent
+}
+
+static int log_civetweb(const struct mg_connection *conn, const char *message)
+{
+    (void)conn;
+    if (!is_master) { // which only complains that its connections have no socket
+        log_line(LOG_LEVEL_DEBUG, "event=civetweb message=\"%s\"", message);
+    }
+    return 1;
+}
+
+/* ---- starting and stopping --------------------------------------------------------- */
+
+static void start_civetweb(struct group *group, uint32_t size)
+{
+    char threads[OPTION_BYTES];
+    char connections[OPTION_BYTES];
+    char buffer_bytes[OPTION_BYTES];
+    (void)snprintf(connections, sizeof(connections), "%u", CONNECTIONS * size);
+    (void)snprintf(threads, sizeof(threads), "%u", size);
+    (void)snprintf(buffer_bytes, sizeof(buffer_bytes), "%d", PARSE_BUFFER_BYTES);
+    // clang-format off
+    const char *options[] = {
+        "listening_ports", "0.0.0.0:0",     // never listens
+        "num_threads", threads,
+        "connection_queue", connections,
+        "max_request_size", buffer_bytes,
+        "enable_keep_alive", "yes",
+        "decode_url", "no",                 // paths stay raw: %2F is data
+        "enable_auth_domain_check", "no",   // allows absolute-form targets
+        "access_control_allow_origin", "",  // no automatic CORS replies
+        "access_control_allow_methods", "",
+        "access_control_allow_headers", "",
+        NULL,
+    };
+    // clang-format on
+    const struct mg_callbacks callbacks = {
+        .begin_request = begin_request,
+        .http_error = report_error,
+        .log_message = log_civetweb,
+        .connection_close = end_connection,
+        .init_thread = begin_thread,
+        .exit_thread = end_thread,
+    };
+    seam_catch_listen(&group->civetweb_socket);
+    group->civetweb = mg_start(&callbacks, group, options);
+    seam_catch_listen(NULL);
+}
+
+// civetweb silently runs with fewer workers than configured, and even without its master thread.
+static bool has_all_threads(const struct group *group, uint32_t wanted)
+{
+    uint32_t started = atomic_load(&group->started_count);
+    for (uint32_t pauses = 0; started < wanted && pauses < START_PAUSES; pauses++) {
+        pause_briefly();
+        uint32_t now_started = atomic_load(&group->started_count);
+        pauses = now_started > started ? 0 : pauses;
+        started = now_started;
+    }
+    return started >= wanted;
+}
+
+static void destroy(struct group *group)
+{
+    (void)close(group->unconnected);
+    free(group);
+}
+
+// These two releases have the same structures, so a node survives the upgrade of its system.
+static bool is_like_1_15(const char *version)
+{
+    return strcmp(version, "1.15") == 0 || strcmp(version, "1.16") == 0;
+}
+
+static bool check_version(struct error *out_error)
+{
+    return strcmp(mg_version(), CIVETWEB_VERSION) == 0 ||
+           (is_like_1_15(mg_version()) && is_like_1_15(CIVETWEB_VERSION)) ||
+           error_set(
+               out_error,
+               "this program was built for civetweb %s, but has loaded civetweb %s, "
+               "which may misread requests: install that version, or build consens again",
+               CIVETWEB_VERSION, mg_version());
+}
+
+// NULL: civetweb has passed its test on every worker.
+static const char *find_flaw(const struct group *group)
+{
+    if (group->civetweb_socket < 0) {
+        return "does not call this program's listen()";
+    }
+    for (uint32_t i = 0; i < group->http->worker_count; i++) {
+        const struct feed *feed = &group->feeds[i];
+        for (uint32_t pauses = 0; feed->test < FEED_PASSED && pauses < TEST_PAUSES;
+             pauses++) {
+            pause_briefly();
+        }
+        if (feed->test != FEED_PASSED) {
+            return feed->test == FEED_BYPASSED ? "does not call this program's recv()"
+                   : feed->test == FEED_UNTESTED
+                       ? "does not call this program's accept() or recv()"
+                       : "misreads a test request";
+        }
+    }
+    return NULL;
+}
+
+bool civetweb_threads_start(struct http *http, struct error *out_error)
+{
+    uint32_t size = http->worker_count;
+    if (!check_version(out_error)) {
+        return false;
+    }
+    struct group *group = alloc_zeroed(1, sizeof *group + size * sizeof(struct feed));
+    group->http = http;
+    group->civetweb_socket = -1;
+    group->unconnected =
+        eventfd(CONNECTIONS * size, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
+    for (uint32_t i = 0; i < size; i++) {
+        group->feeds[i].worker = http->workers[i];
+    }
+    if (group->unconnected >= 0) {
+        start_civetweb(group, size);
+    }
+    bool has_started = group->civetweb != NULL;
+    http->group = has_started ? group : NULL;
+    if (!has_started) {
+        destroy(group);
+    }
+    if (!has_started || !has_all_threads(group, size + 1)) {
+        thread_error_format("its HTTP threads", EAGAIN, out_error->text,
+                            sizeof out_error->text);
+        return false;
+    }
+    const char *flaw = find_flaw(group);
+    return flaw == NULL ||
+           error_set(out_error,
+                     "cannot serve HTTP: the loaded civetweb %s %s. Install the "
+                     "civetweb 1.15 or 1.16 of your distribution, and check "
+                     "LD_LIBRARY_PATH",
+                     mg_version(), flaw);
+}
+
+bool civetweb_threads_stop(struct group **group)
+{
+    struct group *stopping = *group;
+    if (!atomic_load(&stopping->has_master)) {
+        return false;
+    }
+    // mg_stop() does not wake the master, and would take 2 s.
+    atomic_store(&stopping->is_ending, true);
+    CHECK(eventfd_write(stopping->unconnected, UINT32_MAX) == 0);
+    mg_stop(stopping->civetweb);
+    destroy(stopping);
+    *group = NULL;
+    return true;
+}

@@ -1,0 +1,60 @@
+#include "net/connection_limit.h"
+
+#include "base/clock.h"
+#include "base/descriptors.h"
+#include "base/extremes.h"
+#include "base/limits.h"
+#include "base/memory.h"
+#include "base/socket_memory.h"
+
+enum {
+    CONNECTION_BYTES = 368 + SOCKET_MEMORY_IDLE_BYTES,
+    SPARE_FILES = 256, // for other clients, which cannot make an idle connection close
+    CONNECTIONS_MIN = 256, // even without memory
+};
+
+static uint64_t count_max(void)
+{
+    uint32_t max = descriptors_max(DESCRIPTORS_HTTP);
+    return max - smaller(max / 2, SPARE_FILES + descriptors_pool() / SHARE_RESERVE_PART);
+}
+
+bool connection_limit_must_close(const struct share *share)
+{
+    uint32_t count = descriptors_used(DESCRIPTORS_HTTP);
+    return count > CONNECTIONS_MIN / 2 && count > count_max() &&
+           share_weight(share) > count / 2;
+}
+
+bool connection_limit_update(uint32_t count,
+                             uint32_t stranger_count,
+                             uint64_t buffer_bytes,
+                             uint64_t *counted_bytes)
+{
+    uint32_t known_count = count - stranger_count;
+    memory_count(MEMORY_CONNECTIONS, counted_bytes,
+                 (uint64_t)known_count * CONNECTION_BYTES + buffer_bytes);
+    return count > count_max() ||
+           stranger_count > memory_scale(LIMIT_HTTP_ALL_STRANGERS) ||
+           stranger_count > descriptors_pool() / 4 * 3 ||
+           (known_count > CONNECTIONS_MIN &&
+            memory_room_for_watches() <= share_memory_reserve());
+}
+
+struct connection *connection_limit_find_idle(struct connection *oldest,
+                                              uint32_t grace_ms)
+{
+    uint64_t half = (uint64_t)SHARE_LEVELS *
+                    larger(descriptors_used(DESCRIPTORS_HTTP) / 2, CONNECTIONS_MIN);
+    struct connection *victim = oldest;
+    struct connection *other = victim;
+    for (int i = 0; i < SHARE_CANDIDATES && other != NULL; i++) {
+        uint64_t weight = share_weight(&other->share);
+        if (weight > share_weight(&victim->share) &&
+            (clock_now_ms() - other->since_ms >= grace_ms || weight > half)) {
+            victim = other;
+        }
+        other = TAILQ_NEXT(other, links);
+    }
+    return victim;
+}

@@ -1,0 +1,34 @@
+/*
+ * connection_limit.h - how many connections the listener may keep. Its idle ones are cheap to open
+ * again, so they yield open files and memory to all other clients.
+ *
+ * Thread: the listener's.
+ */
+#ifndef CONSENS_NET_CONNECTION_LIMIT_H
+#define CONSENS_NET_CONNECTION_LIMIT_H
+
+#include "net/connection.h"
+
+/*
+ * Counts the connections in MEMORY_CONNECTIONS, with `buffer_bytes` for the input and TLS of those
+ * that are not strangers, whose memory has its own limit. True: one must close.
+ */
+bool connection_limit_update(uint32_t count,
+                             uint32_t stranger_count,
+                             uint64_t buffer_bytes,
+                             uint64_t *counted_bytes);
+
+/*
+ * Any thread. Whether a connection must close after its reply: open files are short, and its
+ * address holds many. Connections that are never idle could otherwise keep new clients out.
+ */
+bool connection_limit_must_close(const struct share *share);
+
+/*
+ * The oldest idle connection of the largest address. One within `grace_ms` is preferred only if its
+ * address holds most of all connections.
+ */
+struct connection *connection_limit_find_idle(struct connection *oldest,
+                                              uint32_t grace_ms);
+
+#endif

@@ -1,0 +1,244 @@
+#include "paxos/member_health.h"
+
+#include "base/level.h"
+#include "paxos/core.h"
+
+/*
+ * Whether a member can store writes (Z12). Heartbeats need no disk, so they do not show that. The
+ * evidence is what a member reports of itself, and how its log follows the decided slots. An idle
+ * cluster has no such slots, so a leader probes with an empty one. Safety never depends on this.
+ */
+
+enum {
+    STUCK_HALF_STALLS = 6, // for which a log that lacks slots has not grown: 3 s
+    LAG_HALF_STALLS =
+        9, // until a decided slot is stored: two syncs of 2 s, and S1's delay
+    PROBE_KEPT_MS = 500, // a request that is not repeated for this long has ended
+};
+
+/* ---- this node ---- */
+
+static uint32_t find_own_trouble(const struct paxos_core *core)
+{
+    if (core->election.is_resigning) {
+        return PAXOS_TROUBLE_STOPPING;
+    }
+    if (core->pull.slot != 0) {
+        return PAXOS_TROUBLE_SNAPSHOT;
+    }
+    return core->disk.is_full          ? PAXOS_TROUBLE_FULL
+           : sync_times_is_stuck(core) ? PAXOS_TROUBLE_STUCK
+           : core->is_behind           ? PAXOS_TROUBLE_REPAIRING
+           : core->is_too_small        ? PAXOS_TROUBLE_SMALL
+                                       : PAXOS_TROUBLE_NONE;
+}
+
+static bool knows_troubles(const struct paxos_core *core, uint32_t seat)
+{
+    return core->peers[seat].asked_round >= PAXOS_ROUND_OF_LEVEL(LEVEL_TROUBLES);
+}
+
+uint32_t
+member_health_word_for(const struct paxos_core *core, uint32_t seat, uint32_t trouble)
+{
+    return knows_troubles(core, seat) ? trouble : PAXOS_TROUBLE_NONE;
+}
+
+uint32_t member_health_report(const struct paxos_core *core, uint32_t seat)
+{
+    return member_health_word_for(core, seat, find_own_trouble(core));
+}
+
+/* ---- the members' logs ---- */
+
+static bool is_gated(const struct paxos_core *core, uint32_t seat)
+{
+    return seat == core->settings.seat
+               ? core->role < PAXOS_FOLLOWER || members_abstains(core)
+               : core->peers[seat].reply.gated != 0;
+}
+
+/* While a round waits for a distant peer (E9) there are no heartbeats, so any message counts. */
+bool member_health_is_running(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer *peer = &core->peers[seat];
+    uint64_t until_ms = peer->heard_ms + HELLO_OPEN_MS + core->settings.resend_ms;
+    return seat == core->settings.seat || core->now_ms < peer->link.answers_until_ms ||
+           (core->election.is_overtime && core->now_ms < until_ms);
+}
+
+bool member_health_is_voting(const struct paxos_core *core, uint32_t seat)
+{
+    return member_health_is_running(core, seat) && !is_gated(core, seat);
+}
+
+/* Acks arrive sooner than heartbeats. */
+static cs_slot durable_of(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer *peer = &core->peers[seat];
+    if (seat == core->settings.seat) {
+        return core->log.durable;
+    }
+    return peer->acked > peer->reply.durable ? peer->acked : peer->reply.durable;
+}
+
+static void follow_log(struct paxos_core *core, uint32_t seat)
+{
+    struct peer_pace *pace = &core->peers[seat].pace;
+    cs_slot durable = durable_of(core, seat);
+    bool is_excused = !member_health_is_voting(core, seat);
+    if (is_excused || durable != pace->durable || durable >= core->log.decided) {
+        pace->durable = durable;
+        pace->grown_ms = core->now_ms;
+    }
+    if (is_excused || durable >= pace->goal) {
+        pace->goal = core->log.decided;
+        pace->goal_ms = core->now_ms;
+    }
+}
+
+void member_health_tick(struct paxos_core *core)
+{
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        follow_log(core, seat);
+    }
+}
+
+static bool is_overdue(const struct paxos_core *core,
+                       uint32_t seat,
+                       uint64_t since_ms,
+                       uint64_t half_stalls)
+{
+    return core->now_ms >= since_ms + half_stalls * core->settings.stall_ms / 2 &&
+           core->now_ms >= since_ms + sync_times_excuse_ms(core, seat);
+}
+
+static bool is_stuck(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer_pace *pace = &core->peers[seat].pace;
+    return pace->durable < pace->goal && pace->durable == durable_of(core, seat) &&
+           is_overdue(core, seat, pace->grown_ms, STUCK_HALF_STALLS);
+}
+
+static bool is_lagging(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer_pace *pace = &core->peers[seat].pace;
+    return durable_of(core, seat) < pace->goal &&
+           is_overdue(core, seat, pace->goal_ms, LAG_HALF_STALLS);
+}
+
+/* ---- troubles ---- */
+
+/* An earlier release says only that it would not succeed a leader (E6). */
+static uint32_t find_reported(const struct paxos_core *core, uint32_t seat)
+{
+    const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
+    if (seat == core->settings.seat) {
+        return find_own_trouble(core);
+    }
+    return reply->disk_us == UINT32_MAX && !knows_troubles(core, seat)
+               ? PAXOS_TROUBLE_UNNAMED
+               : reply->trouble;
+}
+
+uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat)
+{
+    bool abstains = seat == core->settings.seat ? members_abstains(core)
+                                                : core->peers[seat].reply.abstains != 0;
+    uint32_t reported = find_reported(core, seat);
+    bool is_mild = reported == PAXOS_TROUBLE_NONE || reported == PAXOS_TROUBLE_SMALL;
+    if (!member_health_is_running(core, seat)) {
+        return PAXOS_TROUBLE_DOWN;
+    }
+    if (is_gated(core, seat) && is_mild) {
+        return abstains ? PAXOS_TROUBLE_ABSTAINS : PAXOS_TROUBLE_STARTING;
+    }
+    return !is_mild                 ? reported
+           : is_stuck(core, seat)   ? PAXOS_TROUBLE_STUCK
+           : is_lagging(core, seat) ? PAXOS_TROUBLE_LAGGING
+                                    : reported;
+}
+
+enum fitness member_health_of(const struct paxos_core *core, uint32_t seat)
+{
+    uint32_t reported = find_reported(core, seat);
+    if (!member_health_is_voting(core, seat) || is_stuck(core, seat) ||
+        is_lagging(core, seat) || reported == PAXOS_TROUBLE_STOPPING ||
+        reported == PAXOS_TROUBLE_SNAPSHOT || reported == PAXOS_TROUBLE_STUCK) {
+        return FITNESS_NONE;
+    }
+    return reported == PAXOS_TROUBLE_NONE    ? FITNESS_WHOLE
+           : reported == PAXOS_TROUBLE_SMALL ? FITNESS_LASTING
+                                             : FITNESS_FOR_NOW;
+}
+
+bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot)
+{
+    const struct peer *peer = &core->peers[seat];
+    return peer->is_streaming && !peer->is_syncing && peer->sent >= slot &&
+           member_health_of(core, seat) >= FITNESS_LASTING;
+}
+
+uint32_t member_health_find(const struct paxos_core *core, enum fitness least)
+{
+    uint32_t mask = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        mask |= (uint32_t)(member_health_of(core, seat) >= least) << seat;
+    }
+    return mask;
+}
+
+uint32_t paxos_fit_members(const struct paxos_core *core)
+{
+    return member_health_find(core, FITNESS_LASTING);
+}
+
+uint32_t paxos_stuck_voters(const struct paxos_core *core)
+{
+    uint32_t mask = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        mask |= (uint32_t)is_stuck(core, seat) << seat;
+    }
+    return mask & known_members_voters(core);
+}
+
+uint32_t
+paxos_count_tolerated(const struct paxos_core *core, uint32_t voters, uint32_t heard)
+{
+    uint32_t quorum = paxos_quorum_accept(mask_count(voters));
+    uint32_t fit = mask_count(voters & heard & paxos_fit_members(core));
+    return fit > quorum ? fit - quorum : 0;
+}
+
+/* ---- probes ---- */
+
+static bool is_probing(const struct paxos_core *core)
+{
+    return core->role == PAXOS_LEADER && core->now_ms < core->proposer.probe.until_ms;
+}
+
+bool member_health_wants_entry(const struct paxos_core *core)
+{
+    return is_probing(core) && core->log.length < core->proposer.probe.slot;
+}
+
+uint32_t member_health_probe(struct paxos_core *core)
+{
+    struct probe *probe = &core->proposer.probe;
+    if (!core->settings.probes) {
+        return UINT32_MAX;
+    }
+    if (!is_probing(core)) {
+        probe->slot = core->log.length + 1;
+        probe->round = core->election.round + 1;
+    }
+    probe->until_ms = core->now_ms + PROBE_KEPT_MS;
+    uint32_t passed = (uint32_t)(core->log.durable >= probe->slot) << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        // An older heartbeat may not show yet that the member is stopping or full.
+        const struct peer *peer = &core->peers[seat];
+        bool has_passed = peer->acked >= probe->slot && peer->reply.round >= probe->round;
+        passed |= (uint32_t)has_passed << seat;
+    }
+    return passed;
+}

@@ -1,0 +1,31 @@
+/*
+ * member_health.h - which members can store writes, and why the others cannot (Z12). Changes of
+ * members, transfers of leadership and `failures_tolerated` all rest on this.
+ *
+ * Thread: the core's caller.
+ */
+#ifndef CONSENS_PAXOS_MEMBER_HEALTH_H
+#define CONSENS_PAXOS_MEMBER_HEALTH_H
+
+#include <consens/paxos.h>
+
+/* The member's most telling trouble (enum paxos_trouble). Also works for this node's own index. */
+uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat);
+
+/*
+ * On a leader: true if the member has been sent this decided slot, and has no trouble that could
+ * keep it from applying the slot (T6).
+ */
+bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot);
+
+/* Mask of the members that store writes and can go on doing so. */
+uint32_t paxos_fit_members(const struct paxos_core *core);
+
+/* Mask of the running voters whose log lacks decided slots and does not grow. */
+uint32_t paxos_stuck_voters(const struct paxos_core *core);
+
+/* How many of these voters can fail while the fit ones among `heard` still form a quorum. */
+uint32_t
+paxos_count_tolerated(const struct paxos_core *core, uint32_t voters, uint32_t heard);
+
+#endif

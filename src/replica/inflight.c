@@ -1,0 +1,257 @@
+/*
+ * inflight.c - finds the writes that are certainly not applied after a change of leader, or after
+ * the loss of a frame.
+ *
+ * The outcome of a write in flight under ballot b is unknown as long as a log with entries of b may
+ * still win. The write is settled once this node has decided and applied a slot that was proposed
+ * under a larger ballot c. Every chosen log then begins with the slots up to that one, and later
+ * slots are proposed under c or a larger ballot (P2: a new leader takes the log with the largest
+ * accepted ballot of a quorum; I3: so it holds every chosen entry). A command is proposed under
+ * only one ballot (forward.c). So a write that is not applied by then never will be, and may be
+ * submitted again.
+ *
+ * The leader of c knows the slots that were proposed under c: those above the log that it began
+ * with. Another node counts a slot if an Accept of c decided it, and it lies above the log that
+ * this node had when it accepted c.
+ *
+ * In an idle cluster, a node with unsettled writes asks the leader for an empty slot by sending a
+ * FORWARD frame with an empty batch.
+ *
+ * Under one ballot, the leader accepts a node's frames only in ascending order, and proposes their
+ * writes in that order. So once a write is applied, those of earlier frames that are not applied
+ * never will be. If no later frame follows, forward.c repeats the last one.
+ *
+ * Behind a wrong MTU a large frame is lost each time, and blocks its connection for a while. So
+ * a write that is lost twice is refused.
+ */
+#include "replica/inflight.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "replica/inspect.h"
+#include "replica/mtu_probe.h"
+
+#include <stdlib.h>
+
+void inflight_init(struct settling *settling, const struct paxos_recovered *recovered)
+{
+    *settling = (struct settling){.accepted = recovered->accepted,
+                                  .accepted_length = recovered->length};
+}
+
+void inflight_add(struct settling *settling,
+                  struct write_item *item,
+                  enum write_state state,
+                  struct paxos_ballot ballot)
+{
+    item->state = state;
+    item->ballot = ballot;
+    LIST_INSERT_HEAD(&settling->buckets[item->origin.request_id % INFLIGHT_BUCKETS], item,
+                     in_flight);
+    settling->count++;
+    if (!ballot_is(ballot, settling->leader)) {
+        settling->open_count++;
+    }
+}
+
+struct write_item *inflight_find(const struct settling *settling, uint64_t request_id)
+{
+    struct write_item *item =
+        LIST_FIRST(&settling->buckets[request_id % INFLIGHT_BUCKETS]);
+    while (item != NULL && item->origin.request_id != request_id) {
+        item = LIST_NEXT(item, in_flight);
+    }
+    return item;
+}
+
+void inflight_forget(struct settling *settling, struct write_item *item)
+{
+    CHECK(write_item_is_in_flight(item));
+    item->state = WRITE_IDLE;
+    LIST_REMOVE(item, in_flight);
+    settling->count--;
+    if (!ballot_is(item->ballot, settling->leader)) {
+        CHECK(settling->open_count > 0);
+        settling->open_count--;
+    }
+}
+
+/* True if this step decided a slot that was proposed under view->accepted. */
+static bool decides_own_slot(const struct settling *settling,
+                             const struct paxos_view *view,
+                             const struct paxos_event *event,
+                             cs_slot decided_before)
+{
+    if (view->decided <= decided_before || !ballot_is(view->accepted, view->promised)) {
+        return false;
+    }
+    if (view->role == PAXOS_LEADER) {
+        return view->decided > view->sync_length;
+    }
+    return event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_ACCEPT &&
+           ballot_is(event->message->ballot, view->accepted) &&
+           view->decided > settling->accepted_length;
+}
+
+void inflight_note_step(struct settling *settling,
+                        const struct paxos_view *view,
+                        const struct paxos_event *event,
+                        cs_slot decided_before)
+{
+    if (!ballot_is(settling->accepted, view->accepted)) {
+        settling->accepted = view->accepted;
+        settling->accepted_length = view->length;
+        settling->has_risen = false;
+    }
+    if (decides_own_slot(settling, view, event, decided_before) &&
+        paxos_ballot_compare(view->accepted, settling->settled) > 0) {
+        settling->settled = view->accepted;
+        settling->has_risen = true;
+    }
+}
+
+void inflight_note_applied(struct settling *settling, uint64_t request_id)
+{
+    const struct write_item *item = inflight_find(settling, request_id);
+    if (item == NULL || item->state != WRITE_SENT) {
+        return;
+    }
+    if (item->sequence > settling->applied_sequence + 1) {
+        settling->gap_ballot = item->ballot;
+        settling->gap_sequence = item->sequence;
+        settling->has_risen = true;
+    }
+    settling->applied_sequence = item->sequence;
+}
+
+static bool is_sent_under(const struct write_item *item, struct paxos_ballot ballot)
+{
+    return item->state == WRITE_SENT && ballot_is(item->ballot, ballot);
+}
+
+static bool is_overtaken(const struct settling *settling, const struct write_item *item)
+{
+    return is_sent_under(item, settling->gap_ballot) &&
+           item->sequence < settling->gap_sequence;
+}
+
+static int compare_ids(const void *left, const void *right)
+{
+    uint64_t left_id = *(const uint64_t *)left;
+    uint64_t right_id = *(const uint64_t *)right;
+    return (left_id > right_id) - (left_id < right_id);
+}
+
+static void requeue(struct settling *settling,
+                    struct write_item *item,
+                    struct write_queue *queue,
+                    const struct replica_observer *observer)
+{
+    bool is_frame_lost = is_overtaken(settling, item);
+    inflight_forget(settling, item);
+    if (is_frame_lost && (item->is_repeated || item->is_cancelled)) {
+        observer->write_refused(observer->context, item->origin.request_id, CS_NO_LEADER);
+    } else {
+        item->is_repeated = is_frame_lost;
+        write_queue_push(queue, item);
+    }
+}
+
+void inflight_requeue(struct settling *settling,
+                      struct write_queue *queue,
+                      const struct replica_observer *observer)
+{
+    bool has_work = settling->has_risen && settling->count > 0;
+    settling->has_risen = false;
+    if (!has_work) {
+        return;
+    }
+    uint64_t *lost_ids = alloc_zeroed(settling->count, sizeof *lost_ids);
+    size_t count = 0;
+    for (uint32_t i = 0; i < INFLIGHT_BUCKETS; i++) {
+        const struct write_item *item = NULL;
+        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        {
+            if (paxos_ballot_compare(item->ballot, settling->settled) < 0 ||
+                is_overtaken(settling, item)) {
+                lost_ids[count++] = item->origin.request_id;
+            }
+        }
+    }
+    qsort(lost_ids, count, sizeof *lost_ids, compare_ids);
+    for (size_t i = 0; i < count; i++) {
+        struct write_item *item = inflight_find(settling, lost_ids[i]);
+        if (item != NULL) { // the observer may have withdrawn it
+            requeue(settling, item, queue, observer);
+        }
+    }
+    free(lost_ids);
+}
+
+/* Keeps the writes of the latest frame among those seen so far. Returns their number. */
+static uint32_t keep_if_last(struct write_item *item,
+                             struct write_item *kept[LIMIT_BATCH_COMMANDS],
+                             uint32_t count)
+{
+    if (count > 0 && item->sequence < kept[0]->sequence) {
+        return count;
+    }
+    count = count > 0 && item->sequence > kept[0]->sequence ? 0 : count;
+    CHECK(count < LIMIT_BATCH_COMMANDS);
+    kept[count] = item;
+    return count + 1;
+}
+
+struct repetition inflight_pack_last(struct settling *settling,
+                                     struct paxos_ballot ballot,
+                                     struct batch_builder *out_batch)
+{
+    struct write_item *items[LIMIT_BATCH_COMMANDS];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < INFLIGHT_BUCKETS; i++) {
+        struct write_item *item = NULL;
+        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        {
+            if (is_sent_under(item, ballot) && !item->is_cancelled) {
+                count = keep_if_last(item, items, count);
+            }
+        }
+    }
+    struct repetition last = {.sequence = count > 0 ? items[0]->sequence : 0};
+    batch_start(out_batch);
+    for (uint32_t i = 0; i < count; i++) {
+        batch_append(out_batch, &items[i]->origin,
+                     view_of(items[i]->command, items[i]->command_bytes));
+    }
+    last.is_large = out_batch->bytes.bytes > MTU_PROBE_SMALL_BYTES;
+    for (uint32_t i = 0; i < count && last.is_large; i++) {
+        last.was_repeated = last.was_repeated || items[i]->is_repeated;
+        items[i]->is_repeated = true;
+    }
+    return last;
+}
+
+static void count_open(struct settling *settling)
+{
+    settling->open_count = 0;
+    for (uint32_t i = 0; i < INFLIGHT_BUCKETS && settling->count > 0; i++) {
+        const struct write_item *item = NULL;
+        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        {
+            settling->open_count += !ballot_is(item->ballot, settling->leader);
+        }
+    }
+}
+
+bool inflight_needs_slot(struct settling *settling,
+
+                         struct paxos_ballot leader,
+                         uint64_t now_ms)
+{
+    if (!ballot_is(settling->leader, leader)) {
+        settling->leader = leader;
+        settling->ask_at_ms = now_ms;
+        count_open(settling);
+    }
+    return settling->open_count > 0 && now_ms >= settling->ask_at_ms;
+}

@@ -1,0 +1,208 @@
+#include "replica/learner_admission.h"
+
+#include "base/check.h"
+#include "kv/store/member_table.h"
+#include "replica/internal.h"
+#include "wal/fields.h"
+#include "wire/reader.h"
+
+#include <stdio.h>
+
+enum { BREAK_MS = 1000 }; // a learner calls ten times in this time
+
+_Static_assert(ENTRY_NAME_BYTES_MAX + 1 == CARD_NAME_BYTES, "an entry has a card's name");
+
+bool learner_admission_can_judge(const struct replica *replica)
+{
+    return paxos_is_settled(replica->core) && replica_has_state(replica) &&
+           replica->applied >= replica->view.sync_length;
+}
+
+/* The core has no route to the node itself. */
+static uint64_t name_of(const struct replica *replica, uint32_t seat)
+{
+    const struct paxos_settings *own = &replica->settings.core;
+    return seat == own->seat ? own->names[seat]
+                             : paxos_route_of(replica->core, seat).name;
+}
+
+uint32_t learner_admission_find_seat(const struct replica *replica, struct cs_view name)
+{
+    char text[CARD_NAME_BYTES] = "";
+    if (name.bytes == 0 || name.bytes >= sizeof text) {
+        return NO_SEAT;
+    }
+    memcpy(text, name.data, name.bytes);
+    uint64_t digest = card_name_digest(text);
+    uint32_t seat = 0;
+    while (seat < NO_SEAT &&
+           !(mask_has(replica->view.members, seat) && name_of(replica, seat) == digest)) {
+        seat++;
+    }
+    return seat;
+}
+
+/* ---- the leader ---- */
+
+static bool is_member(const struct replica *replica, struct cs_view name)
+{
+    return learner_admission_find_seat(replica, name) != NO_SEAT;
+}
+
+/* Clears the ticket of a learner that may be admitted. Returns the ticket of the reply. */
+static uint32_t
+judge(struct replica *replica, const struct card *card, struct paxos_roster *roster)
+{
+    const struct member_table *table = kv_member_table(replica->kv);
+    const struct cs_view name = view_of_text(card->name);
+    const struct member_entry *named = member_table_find_name(table, name);
+    const struct member_entry *entry =
+        member_table_find_urls(table, view_of_text(card->peer));
+    bool is_empty = id_is_none(roster->config.cluster_id);
+    bool is_listed = is_member(replica, name);
+    bool is_own = named != NULL && named == entry;
+    // A stale directory may return before its member has entered itself into the table.
+    if (is_own ? is_listed || entry->stage == ENTRY_CLAIMED
+               : is_listed && named == NULL && !is_empty) {
+        roster->ticket = PAXOS_TICKET_NONE;
+        roster->is_replica = is_own && entry->is_learner;
+        return PAXOS_TICKET_NONE;
+    }
+    if (!is_own && (named != NULL || is_listed)) {
+        return PAXOS_TICKET_NAME_TAKEN;
+    }
+    if (entry == NULL || entry->stage >= ENTRY_ADMITTED || !is_empty ||
+        is_member(replica, entry->name)) {
+        return PAXOS_TICKET_NO_ENTRY;
+    }
+    replica->tickets.claim.id = entry->id;
+    memcpy(replica->tickets.claim.name, card->name, CARD_NAME_BYTES);
+    return PAXOS_TICKET_NONE;
+}
+
+static void hear_applicant(struct replica *replica, struct paxos_message *message)
+{
+    struct paxos_roster *roster = &message->roster;
+    struct reader reader = reader_over(replica->frame.cards, true);
+    struct card card;
+    card_take(&reader, &card);
+    if (!reader.has_failed && card_name_digest(card.name) == roster->name) {
+        replica->tickets.verdicts[message->from] = (struct ticket_verdict){
+            message->from_incarnation, judge(replica, &card, roster),
+            replica->now_ms + BREAK_MS};
+    }
+}
+
+/* The learner keeps only the last reply of a turn, which may be that to its Hello. */
+static uint32_t recall_verdict(const struct replica *replica,
+                               const struct paxos_message *message)
+{
+    const struct ticket_verdict *verdict = &replica->tickets.verdicts[message->from];
+    return replica->now_ms < verdict->until_ms &&
+                   field_same_id(verdict->incarnation, message->from_incarnation)
+               ? verdict->ticket
+               : PAXOS_TICKET_NONE;
+}
+
+struct ticket_claim learner_admission_take_claim(struct replica *replica)
+{
+    const struct ticket_claim claim = replica->tickets.claim;
+    replica->tickets.claim.id = 0;
+    return claim;
+}
+
+/* ---- the learner ---- */
+
+static void hear_refusal(struct replica *replica, const struct paxos_roster *roster)
+{
+    struct learner_admission *tickets = &replica->tickets;
+    struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
+    if (!field_same_id(own, roster->config.cluster_id)) {
+        return;
+    }
+    if (tickets->refusal == PAXOS_TICKET_NONE ||
+        replica->now_ms > tickets->last_refused_ms + BREAK_MS) {
+        tickets->first_refused_ms = replica->now_ms;
+    }
+    tickets->refusal = roster->ticket;
+    tickets->last_refused_ms = replica->now_ms;
+}
+
+uint32_t learner_admission_refusal(const struct replica *replica)
+{
+    const struct learner_admission *tickets = &replica->tickets;
+    return tickets->last_refused_ms >=
+                   tickets->first_refused_ms + LEARNER_ADMISSION_PATIENCE_MS
+               ? tickets->refusal
+               : PAXOS_TICKET_NONE;
+}
+
+/* ---- addresses ---- */
+
+void learner_admission_write_address(struct cs_view url,
+                                     char out_address[static CARD_ADDRESS_BYTES])
+{
+    struct cs_view address = entry_url_address(url);
+    memset(out_address, 0, CARD_ADDRESS_BYTES);
+    (void)snprintf(out_address, CARD_ADDRESS_BYTES, "tcp://%.*s", (int)address.bytes,
+                   (const char *)address.data);
+}
+
+bool learner_admission_find_update(const struct replica *replica,
+                                   const struct card *card,
+                                   char out_address[static CARD_ADDRESS_BYTES])
+{
+    const struct member_entry *entry =
+        member_table_find_name(kv_member_table(replica->kv), view_of_text(card->name));
+    if (entry == NULL || !entry->is_updated ||
+        entry_urls_overlap(entry->peer_urls, view_of_text(card->peer))) {
+        return false;
+    }
+    struct cs_view rest = entry->peer_urls;
+    struct cs_view url = {0};
+    if (!entry_urls_take(&rest, &url)) {
+        return false;
+    }
+    learner_admission_write_address(url, out_address);
+    return true;
+}
+
+void learner_admission_set_address(struct replica *replica, const char *address)
+{
+    struct address_book *book = &replica->members.book;
+    uint32_t seat = book->own_seat;
+    memset(book->cards[seat].peer, 0, CARD_ADDRESS_BYTES);
+    (void)snprintf(book->cards[seat].peer, CARD_ADDRESS_BYTES, "%s", address);
+    memcpy(book->dialed[seat], book->cards[seat].peer, CARD_ADDRESS_BYTES);
+    replica->members.is_stored = false;
+}
+
+/* ---- messages ---- */
+
+bool learner_admission_admit(struct replica *replica, struct paxos_message *message)
+{
+    bool is_roster = message->type == PAXOS_ROSTER;
+    uint32_t ticket = is_roster ? message->roster.ticket : PAXOS_TICKET_NONE;
+    CHECK(message->from < NO_SEAT); // wire_unpack() has checked that
+    if (ticket == PAXOS_TICKET_WANTED && learner_admission_can_judge(replica)) {
+        hear_applicant(replica, message);
+    } else if (ticket > PAXOS_TICKET_WANTED && message->roster.is_reply != 0) {
+        hear_refusal(replica, &message->roster);
+    }
+    replica->tickets.reply = recall_verdict(replica, message);
+    // Any other message could make it a founder (C8).
+    return !replica->settings.never_founds || is_roster ||
+           message->type == PAXOS_MEMBERS ||
+           paxos_config_of(replica->core)->member_count > 0;
+}
+
+uint32_t learner_admission_choose(const struct replica *replica,
+                                  const struct paxos_message *message)
+{
+    if (message->roster.is_reply != 0) {
+        return replica->tickets.reply;
+    }
+    return replica->settings.needs_entry && message->roster.config.is_guest != 0
+               ? PAXOS_TICKET_WANTED
+               : PAXOS_TICKET_NONE;
+}

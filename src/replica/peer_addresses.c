@@ -1,0 +1,224 @@
+#include "replica/peer_addresses.h"
+
+#include "replica/internal.h"
+#include "wal/fields.h"
+
+#include <stdio.h>
+
+enum {
+    MET_MS = 1000,     // a node without a cluster sends Hello several times in this time
+    OUTLIVED_MS = 500, // frames that were in flight when a process ended have arrived
+    CALLS_MS = 2000,   // a process states its address twice in this time
+    TURN_MS = 3000,    // for a lookup, a handshake and the first responses
+};
+
+struct frame_sender replica_last_sender(const struct replica *replica)
+{
+    return replica->members.sender;
+}
+
+uint32_t replica_missed_peers(const struct replica *replica)
+{
+    uint32_t missed = ~paxos_answering_of(replica->core, replica->settings.core.seat);
+    // There are no heartbeats yet.
+    for (uint32_t seat = 0; replica->view.role == PAXOS_FORMING && seat < NO_SEAT;
+         seat++) {
+        const struct paxos_sight sight = paxos_sight_of(replica->core, seat);
+        if (sight.is_seen && replica->now_ms < sight.seen_ms + MET_MS) {
+            missed &= ~(1u << seat);
+        }
+    }
+    return missed;
+}
+
+void replica_note_roaming(struct replica *replica, uint32_t seats)
+{
+    replica->members.roaming = seats;
+}
+
+/* ---- callers ---- */
+
+/* True if the member has been heard since it last responded, so only the way to it is broken. */
+static bool lives_elsewhere(const struct replica *replica, uint32_t seat)
+{
+    return paxos_member_of(replica->core, seat).heard_ms >
+               replica->members.contacts[seat].answered_ms + OUTLIVED_MS &&
+           !paxos_move_of(replica->core, seat).is_silent;
+}
+
+bool peer_addresses_admit(struct replica *replica, const struct paxos_message *message)
+{
+    uint32_t seat = message->from;
+    bool is_response = message->type == PAXOS_HELLO_REPLY || paxos_is_reply(message);
+    if (!is_response || seat >= NO_SEAT || !mask_has(replica->members.roaming, seat)) {
+        return true;
+    }
+    uint64_t boot = paxos_member_of(replica->core, seat).boot;
+    bool is_clone = boot != 0 && message->boot > boot &&
+                    field_same_id(message->from_incarnation,
+                                  replica->members.contacts[seat].directory) &&
+                    lives_elsewhere(replica, seat);
+    replica->members.sender.kinship = is_clone ? KIN_CLONE : KIN_UNKNOWN;
+    return !is_clone;
+}
+
+/* members.c judges a rival, because that needs its cards. */
+static bool is_trusted_caller(const struct replica *replica,
+                              const struct paxos_message *message)
+{
+    uint32_t seat = message->from;
+    const struct paxos_route *route = &replica->members.contacts[seat].route;
+    if (id_is_none(route->incarnation)) { // this node knows no cluster yet
+        return route->name != 0 && message->to == replica->settings.core.seat &&
+               paxos_move_of(replica->core, seat).is_silent;
+    }
+    if (!field_same_id(message->from_incarnation, route->incarnation)) {
+        return false;
+    }
+    if (route->is_applicant) { // a copy of a directory could be a stray one (Z9)
+        return id_is_none(message->cluster_id);
+    }
+    uint64_t boot = paxos_member_of(replica->core, seat).boot;
+    return boot == 0 || message->boot == boot;
+}
+
+void peer_addresses_note_message(struct replica *replica,
+                                 const struct paxos_message *message)
+{
+    struct frame_sender *sender = &replica->members.sender;
+    struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
+    bool is_roster = message->type == PAXOS_ROSTER;
+    bool are_known = !id_is_none(own) && !id_is_none(message->cluster_id);
+    bool is_foreign = are_known && !field_same_id(own, message->cluster_id);
+    if (is_roster && paxos_is_reply(message)) {
+        sender->kinship = is_foreign  ? KIN_FOREIGN
+                          : are_known ? KIN_OF_CLUSTER
+                                      : KIN_UNKNOWN;
+    } else if ((is_roster || message->type == PAXOS_HELLO) && message->from < NO_SEAT) {
+        sender->seat = message->from;
+        sender->may_be_dialed =
+            !is_foreign && mask_has(replica_missed_peers(replica), message->from) &&
+            (sender->may_be_dialed || is_trusted_caller(replica, message));
+    }
+}
+
+/* ---- the stated address as a fallback for the one in the settings (Z9) ---- */
+
+/* Changes to the other address if a whole turn brought no response. Returns true if it did. */
+static bool maybe_alternate(struct contact *contact, uint64_t now_ms)
+{
+    if (now_ms < contact->answered_ms + TURN_MS || now_ms < contact->turn_ms + TURN_MS) {
+        return false;
+    }
+    contact->uses_fallback = !contact->uses_fallback;
+    contact->turn_ms = now_ms;
+    return true;
+}
+
+void peer_addresses_note_call(struct replica *replica, uint32_t seat)
+{
+    const struct address_book *book = &replica->members.book;
+    const struct card *card = &book->cards[seat];
+    struct contact *contact = &replica->members.contacts[seat];
+    if (replica->now_ms >= contact->called_ms + CALLS_MS) {
+        contact->turn_ms = replica->now_ms; // an outage says nothing about the address
+    }
+    contact->called_ms = replica->now_ms;
+    if (card->peer[0] != '\0' && strcmp(card->peer, book->dialed[seat]) != 0) {
+        (void)maybe_alternate(contact, replica->now_ms);
+    }
+}
+
+bool peer_addresses_maybe_end_fallback(struct replica *replica, uint32_t seat)
+{
+    struct contact *contact = &replica->members.contacts[seat];
+    return contact->uses_fallback && maybe_alternate(contact, replica->now_ms);
+}
+
+/* ---- the URL of --join ---- */
+
+const char *peer_addresses_told(const struct replica *replica, uint32_t seat)
+{
+    const struct told *told = &replica->members.contacts[seat].told;
+    return replica->now_ms < told->until_ms &&
+                   paxos_move_of(replica->core, seat).is_silent
+               ? told->address
+               : NULL;
+}
+
+const char *replica_peer_address(const struct replica *replica, uint32_t seat)
+{
+    const char *told = peer_addresses_told(replica, seat);
+    return told != NULL ? told : replica_card(replica, seat)->peer;
+}
+
+uint32_t replica_tell_address(struct replica *replica,
+                              const char *name,
+                              const char *address,
+                              bool is_own)
+{
+    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
+        const struct card *card = &replica->members.book.cards[seat];
+        struct told *told = &replica->members.contacts[seat].told;
+        if (!mask_has(replica->view.peers, seat) || strcmp(card->name, name) != 0 ||
+            !paxos_move_of(replica->core, seat).is_silent) {
+            continue;
+        }
+        bool is_news = address[0] != '\0' && strcmp(address, card->peer) != 0;
+        if (is_own || (is_news && replica->now_ms >= told->own_until_ms)) {
+            (void)snprintf(told->address, sizeof told->address, "%s", address);
+            told->until_ms = is_news ? replica->now_ms + PEER_ADDRESSES_TOLD_MS : 0;
+            told->own_until_ms = is_own ? replica->now_ms + PEER_ADDRESSES_TOLD_MS : 0;
+        }
+        return seat;
+    }
+    return NO_SEAT;
+}
+
+/* ---- after a start (H2) ---- */
+
+/* The voters that others hear and this node does not. All that it misses, until they have said. */
+static uint32_t find_unreached(const struct replica *replica)
+{
+    const struct paxos_view *view = &replica->view;
+    uint32_t own = replica->settings.core.seat;
+    uint32_t reached = paxos_answering_of(replica->core, own) | 1u << own;
+    uint32_t witnesses = view->leader_seat == own ? view->voters & reached & ~(1u << own)
+                                                  : 1u << view->leader_seat;
+    uint32_t heard = 0;
+    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
+        if (mask_has(witnesses, seat)) {
+            uint32_t answering = paxos_answering_of(replica->core, seat);
+            heard |= answering != 0 ? answering | 1u << seat : view->voters;
+        }
+    }
+    return heard & view->voters & ~reached;
+}
+
+uint32_t replica_awaited_voters(const struct replica *replica)
+{
+    bool is_over = replica->members.is_in_touch || replica->view.leader_seat == NO_SEAT;
+    // Before the switch no node says whom it hears.
+    return is_over || !replica->view.is_switched ? 0 : find_unreached(replica);
+}
+
+void peer_addresses_note_step(struct replica *replica)
+{
+    struct members *members = &replica->members;
+    uint32_t answering = paxos_answering_of(replica->core, replica->settings.core.seat);
+    for (uint32_t seat = 0; seat < NO_SEAT; seat++) {
+        struct contact *contact = &members->contacts[seat];
+        if (mask_has(answering, seat) || contact->answered_ms == 0) {
+            contact->answered_ms = replica->now_ms;
+            contact->told.until_ms = 0;
+        }
+    }
+    if (members->is_in_touch || replica->view.leader_seat == NO_SEAT ||
+        replica->view.role < PAXOS_FOLLOWER) {
+        return;
+    }
+    members->led_ms = members->led_ms != 0 ? members->led_ms : replica->now_ms;
+    members->is_in_touch =
+        replica_awaited_voters(replica) == 0 ||
+        replica->now_ms >= members->led_ms + PEER_ADDRESSES_PATIENCE_MS;
+}

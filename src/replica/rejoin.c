@@ -1,0 +1,111 @@
+#include "replica/rejoin.h"
+
+#include "paxos/member.h"
+#include "replica/origin.h"
+#include "wal/fields.h"
+
+enum { HEARD_MS = 3000 }; // a cluster responds to the calls of each second
+
+static bool may_join(const struct rejoin *returning, struct paxos_id id)
+{
+    return id_is_none(returning->former) || field_same_id(id, returning->former) ||
+           origin_is_restored_cluster(id);
+}
+
+/* Only these two admit a node (Z6). All others could make it a founder (C8). */
+static bool admits_to_applicant(struct rejoin *returning,
+                                const struct paxos_message *message,
+                                uint64_t now_ms)
+{
+    struct paxos_id id = message->cluster_id;
+    if (!id_is_none(id) && !may_join(returning, id)) {
+        returning->foreign = id;
+        returning->foreign_until_ms = now_ms + HEARD_MS;
+        return false;
+    }
+    return message->type == PAXOS_ROSTER || message->type == PAXOS_MEMBERS;
+}
+
+static bool leaves_no_quorum(const struct paxos_core *core,
+                             const struct paxos_config *other)
+{
+    uint32_t voters = paxos_config_voters(paxos_latest_of(core));
+    uint32_t left = 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        uint64_t name = paxos_route_of(core, seat).name;
+        bool is_taken = name != 0 && paxos_config_find(other, name) < PAXOS_MEMBERS_MAX;
+        left += mask_has(voters, seat) && !is_taken ? 1 : 0;
+    }
+    return left < paxos_quorum_promise(mask_count(voters));
+}
+
+/* Only a reply counts: it comes from an address at which this node expects a member. */
+static void observe_as_member(struct rejoin *returning,
+                              const struct paxos_core *core,
+                              const struct paxos_roster *roster,
+                              uint64_t now_ms)
+{
+    struct paxos_id id = roster->config.cluster_id;
+    if (roster->is_settled == 0) {
+        return;
+    }
+    if (field_same_id(id, paxos_config_of(core)->cluster_id)) {
+        returning->superseded_until_ms = 0;
+    } else if (roster->is_reply != 0 && origin_is_restored_cluster(id) &&
+               leaves_no_quorum(core, &roster->config)) {
+        if (now_ms >= returning->superseded_until_ms) {
+            returning->superseded_since_ms = now_ms;
+        }
+        returning->superseded_until_ms = now_ms + HEARD_MS;
+    }
+}
+
+bool rejoin_carries_mark(const struct paxos_message *message)
+{
+    return message->type == PAXOS_HELLO_REPLY || message->type == PAXOS_HEARTBEAT_REPLY;
+}
+
+void rejoin_mark(const struct rejoin *returning,
+                 struct paxos_message *message,
+                 uint64_t now_ms)
+{
+    message->ballot.node = now_ms < returning->stays_until_ms;
+}
+
+bool rejoin_admits(struct rejoin *returning,
+                   const struct paxos_core *core,
+                   const struct paxos_message *message,
+                   uint64_t now_ms)
+{
+    if (returning->is_applying) {
+        return admits_to_applicant(returning, message, now_ms);
+    }
+    if (returning->is_replaced && message->type != PAXOS_ROSTER &&
+        message->type != PAXOS_HELLO && message->type != PAXOS_HELLO_REPLY) {
+        return false;
+    }
+    if (message->type == PAXOS_ROSTER && paxos_config_of(core)->member_count > 0) {
+        observe_as_member(returning, core, &message->roster, now_ms);
+    }
+    if (rejoin_carries_mark(message) &&
+        field_same_id(message->cluster_id, paxos_config_of(core)->cluster_id)) {
+        returning->staying &= ~(1u << message->from);
+        returning->staying |= (uint32_t)(message->ballot.node != 0) << message->from;
+        returning->replied_until_ms[message->from] = now_ms + HEARD_MS / 2;
+    }
+    return true;
+}
+
+struct paxos_id rejoin_foreign(const struct rejoin *returning, uint64_t now_ms)
+{
+    return now_ms < returning->foreign_until_ms ? returning->foreign
+                                                : (struct paxos_id){0};
+}
+
+bool rejoin_is_superseded(const struct rejoin *returning, uint64_t now_ms)
+{
+    // The second condition needs a reply that came HEARD_MS after the first.
+    return now_ms < returning->superseded_until_ms &&
+           returning->superseded_until_ms >=
+               returning->superseded_since_ms + (uint64_t)2 * HEARD_MS;
+}

@@ -1,0 +1,118 @@
+/*
+ * renewal_results.c - the leader sends the result of a renewal to a follower that may not apply it
+ * (T6).
+ *
+ * A follower whose disk is full or stuck still forwards writes, but soon gets no more entries.
+ * Without a response, its clients would give up leases that the cluster has renewed.
+ *
+ * With boot 0, which no process has, the same frame carries the notes of the services.
+ */
+#include "base/level.h"
+#include "kv/txn/renewal.h"
+#include "paxos/member_health.h"
+#include "replica/internal.h"
+#include "wire/client_response.h"
+
+static bool needs_result(const struct replica *replica,
+                         const struct command_origin *origin)
+{
+    if (replica->view.role != PAXOS_LEADER || origin->seat >= PAXOS_MEMBERS_MAX ||
+        origin->seat == replica->settings.core.seat ||
+        !mask_has(replica->view.members, origin->seat)) {
+        return false;
+    }
+    struct paxos_member member = paxos_member_of(replica->core, origin->seat);
+    return member.level >= LEVEL_RENEWED && member.boot == origin->boot &&
+           !paxos_will_apply(replica->core, origin->seat, replica->applied + 1);
+}
+
+void renewal_results_maybe_send(struct replica *replica, const struct slot_run *run)
+{
+    const struct response *response = &run->response;
+    if (!kv_may_renew(&run->command->op) || response->result.status != CS_OK ||
+        response->is_replay || !needs_result(replica, run->origin) ||
+        !kv_only_renews(replica->kv, run->command)) {
+        return;
+    }
+    struct cs_buffer result = {0};
+    key_result_pack(&result, &response->result);
+    buffer_append(&result, response->results.data, response->results.bytes);
+    const struct wire_renewed renewed = {
+        .from = replica->settings.core.seat,
+        .to = run->origin->seat,
+        .cluster_id = paxos_config_of(replica->core)->cluster_id,
+        .boot = run->origin->boot,
+        .request_id = run->origin->request_id,
+        .revision = kv_revision(replica->kv),
+        .branch = response->trace.branch,
+        .result = view_of_buffer(&result),
+    };
+    if (result.bytes <= WIRE_RESULT_BYTES_MAX) {
+        wire_pack_renewed(&replica->output.frame, &renewed);
+        output_send_frame(replica, renewed.to);
+    }
+    buffer_fini(&result);
+}
+
+bool replica_can_send_note(const struct replica *replica, uint32_t seat)
+{
+    return replica->halt == PAXOS_HALT_NONE && mask_has(replica->view.peers, seat) &&
+           paxos_member_of(replica->core, seat).level >= LEVEL_RENEWED;
+}
+
+bool replica_send_note(struct replica *replica, const struct peer_note *note)
+{
+    if (!replica_can_send_note(replica, note->seat)) {
+        return false;
+    }
+    const struct wire_renewed frame = {
+        .from = replica->settings.core.seat,
+        .to = note->seat,
+        .cluster_id = paxos_config_of(replica->core)->cluster_id,
+        .request_id = note->id,
+        .branch = note->is_answer,
+        .result = note->body,
+    };
+    wire_pack_renewed(&replica->output.frame, &frame);
+    output_send_frame(replica, note->seat);
+    return true;
+}
+
+static bool has_results(struct cs_view rest)
+{
+    struct key_result result;
+    while (rest.bytes > 0) {
+        if (!key_result_take(&rest, &result)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void renewal_results_receive(struct replica *replica, const struct wire_renewed *renewed)
+{
+    if (renewed->boot == 0 && replica->observer.note_received != NULL) {
+        const struct peer_note note = {renewed->from, renewed->request_id,
+                                       renewed->branch != 0, renewed->result};
+        replica->observer.note_received(replica->observer.context, &note);
+        return;
+    }
+    const struct write_item *item =
+        inflight_find(&replica->settling, renewed->request_id);
+    if (renewed->boot != replica->settings.core.boot || item == NULL) {
+        return; // meant for an earlier run, or the request has ended
+    }
+    const struct command command = write_item_command(item);
+    struct response response = {.revision = renewed->revision,
+                                .trace.branch = (uint8_t)renewed->branch};
+    struct cs_view rest = renewed->result;
+    if (!kv_only_renews(replica->kv, &command) ||
+        !key_result_take(&rest, &response.result) || response.result.status != CS_OK ||
+        !has_results(rest) || renewed->branch > LIMIT_CASES) {
+        replica->stats.frames_dropped++;
+        return;
+    }
+    response.results = rest;
+    replica->observer.command_applied(replica->observer.context, &command, &response,
+                                      renewed->request_id);
+}

@@ -1,0 +1,66 @@
+#include "replica/takeover_order.h"
+
+#include "replica/internal.h"
+#include "wal/fields.h"
+
+enum { HEARD_MS = 3000 };
+
+const struct takeover_order *replica_ranks(const struct replica *replica)
+{
+    return &replica->ranks;
+}
+
+void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank)
+{
+    replica->ranks.best = rank != NULL ? rank->from : replica->ranks.best;
+    replica->ranks.chosen = rank != NULL ? rank->origin : (struct paxos_id){0};
+}
+
+void takeover_order_receive(struct replica *replica, const struct wire_rank *rank)
+{
+    if (rank->to == replica->settings.core.seat) {
+        replica->ranks.heard[rank->from] = *rank;
+        replica->ranks.until_ms[rank->from] = replica->now_ms + HEARD_MS;
+    }
+}
+
+static void send_own(struct replica *replica)
+{
+    const struct paxos_settings *core = &replica->settings.core;
+    struct wire_rank own = *replica->settings.rank;
+    own.from = core->seat;
+    own.origin = core->origin;
+    for (own.to = 0; own.to < core->member_count; own.to++) {
+        if (own.to == core->seat) {
+            takeover_order_receive(replica, &own);
+        } else {
+            wire_pack_rank(&replica->output.frame, &own);
+            output_send_frame(replica, own.to);
+        }
+    }
+}
+
+void takeover_order_tick(struct replica *replica)
+{
+    const struct paxos_config *config = paxos_config_of(replica->core);
+    struct takeover_order *ranks = &replica->ranks;
+    if (replica->settings.rank == NULL || config->started != 0 ||
+        replica->receiver.stage == RECEIVE_DONE) {
+        return;
+    }
+    send_own(replica);
+    // A Config may have arrived since the choice. A tick without a wanted origin cancels the
+    // transfer of another one.
+    bool fetches =
+        !id_is_none(ranks->chosen) && config->member_count == 0 &&
+        (id_is_none(ranks->wanted) || field_same_id(ranks->chosen, ranks->wanted));
+    ranks->wanted = fetches ? ranks->chosen : (struct paxos_id){0};
+    ranks->has_fetched |= fetches;
+}
+
+bool takeover_order_admit(const struct replica *replica,
+                          const struct paxos_message *message)
+{
+    return !replica->ranks.has_fetched ||
+           (message->type != PAXOS_HELLO_REPLY && message->type != PAXOS_FORM);
+}

@@ -1,0 +1,112 @@
+#include "service/access/password_cache.h"
+
+#include "api/login.h"
+#include "base/check.h"
+#include "base/digest.h"
+
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+
+static uint16_t counter_of(struct cs_view text, uint64_t seed)
+{
+    return (uint16_t)(digest_64(text.data, text.bytes, seed) % PASSWORD_ATTEMPT_COUNTERS);
+}
+
+struct password_sender password_sender_of(const struct password_cache *guesses,
+                                          const struct caller *caller,
+                                          struct cs_view name)
+{
+    uint64_t seed = guesses->salt[0];
+    return (struct password_sender){
+        {counter_of(caller->address, seed),
+         counter_of(caller->address, seed + 2 + caller->source),
+         counter_of(name, seed + 1)}};
+}
+
+uint64_t password_cache_count(const struct password_cache *guesses,
+                              struct password_sender guesser)
+{
+    return (uint64_t)guesses->counters[guesser.counters[0]] +
+           guesses->counters[guesser.counters[1]] +
+           guesses->counters[guesser.counters[2]];
+}
+
+struct password_attempt password_attempt_of(const struct password_cache *guesses,
+                                            struct cs_view name,
+                                            const char *password,
+                                            struct cs_view hash)
+{
+    const struct cs_view parts[] = {name, view_of_text(password), hash};
+    uint8_t input[LIMIT_ACCOUNT_NAME_BYTES + PASSWORD_BYTES_MAX + ACCOUNT_HASH_BYTES_MAX +
+                  3 * sizeof(uint32_t)];
+    size_t bytes = 0;
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        CHECK(bytes + sizeof(uint32_t) + parts[i].bytes <= sizeof input);
+        store_u32(input + bytes, (uint32_t)parts[i].bytes);
+        store_view(input + bytes + sizeof(uint32_t), parts[i]);
+        bytes += sizeof(uint32_t) + parts[i].bytes;
+    }
+    struct password_attempt guess;
+    CHECK(HMAC(EVP_sha256(), guesses->salt, sizeof guesses->salt, input, bytes,
+               guess.digest, NULL) != NULL);
+    OPENSSL_cleanse(input, bytes);
+    return guess;
+}
+
+uint64_t password_cache_next_ms(const struct password_cache *guesses)
+{
+    const uint64_t burst_ms =
+        (uint64_t)(PASSWORD_CACHE_BURST - 1) * PASSWORD_ATTEMPT_INTERVAL_MS;
+    return guesses->spent_until_ms > burst_ms ? guesses->spent_until_ms - burst_ms : 0;
+}
+
+static size_t place_of(const struct password_attempt *guess)
+{
+    return load_u64(guess->digest) % PASSWORD_CACHE_KEPT;
+}
+
+static void
+charge(struct password_cache *guesses, struct password_sender guesser, uint64_t now_ms)
+{
+    uint64_t halvings = (now_ms - guesses->halved_ms) / PASSWORD_ATTEMPT_HALF_LIFE_MS;
+    for (size_t i = 0; halvings > 0 && i < PASSWORD_ATTEMPT_COUNTERS; i++) {
+        guesses->counters[i] = halvings < 32 ? guesses->counters[i] >> halvings : 0;
+    }
+    guesses->halved_ms += halvings * PASSWORD_ATTEMPT_HALF_LIFE_MS;
+    for (size_t i = 0; i < sizeof guesser.counters / sizeof *guesser.counters; i++) {
+        guesses->counters[guesser.counters[i]]++;
+    }
+    guesses->spent_until_ms =
+        (guesses->spent_until_ms > now_ms ? guesses->spent_until_ms : now_ms) +
+        PASSWORD_ATTEMPT_INTERVAL_MS;
+}
+
+enum password_attempt_result password_cache_try(struct password_cache *guesses,
+                                                const struct password_attempt *guess,
+                                                struct password_sender guesser,
+                                                uint64_t now_ms)
+{
+    size_t place = place_of(guess);
+    if (memcmp(&guesses->right[place], guess, sizeof *guess) == 0) {
+        return PASSWORD_ATTEMPT_RIGHT;
+    }
+    if (memcmp(&guesses->others[place], guess, sizeof *guess) != 0) {
+        charge(guesses, guesser, now_ms);
+        guesses->others[place] = *guess;
+        guesses->is_wrong[place] = false;
+    }
+    return guesses->is_wrong[place] ? PASSWORD_ATTEMPT_WRONG : PASSWORD_ATTEMPT_OPEN;
+}
+
+void password_cache_store(struct password_cache *guesses,
+                          const struct password_attempt *guess,
+                          bool is_right)
+{
+    size_t place = place_of(guess);
+    if (is_right) {
+        guesses->right[place] = *guess;
+    } else {
+        guesses->others[place] = *guess;
+        guesses->is_wrong[place] = true;
+    }
+}

@@ -1,0 +1,127 @@
+#include "service/admin/top_and_brake.h"
+
+#include "base/extremes.h"
+#include "service/members/member_set.h"
+#include "service/reports/usage_report.h"
+
+#include <stdlib.h>
+
+void top_and_brake_fini(struct top_and_brake *inquiries)
+{
+    for (uint32_t i = 0; i < TOP_AND_BRAKE_MAX; i++) {
+        free(inquiries->items[i].from.audit_entry);
+        buffer_fini(&inquiries->items[i].reports);
+    }
+}
+
+static void finish(struct top_and_brake *inquiries, struct top_query *inquiry)
+{
+    const struct replica *replica = inquiries->responder->replica;
+    struct json json = json_over(&inquiry->reports);
+    json_open_object(&json, NULL);
+    json_open_array(&json, "unreached");
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~inquiry->reached)
+    {
+        json_put_text(&json, NULL, replica_name(replica, seat));
+    }
+    json_close_array(&json);
+    json_close_line(&json);
+    struct cs_buffer sum = {0};
+    top_json_merge(view_of_buffer(&inquiry->reports), &sum);
+    struct response response = response_of(CS_OK, view_of_buffer(&sum));
+    responder_send(inquiries->responder, &inquiry->from, &response);
+    buffer_fini(&sum);
+    buffer_fini(&inquiry->reports);
+    *inquiry = (struct top_query){0};
+    inquiries->count--;
+}
+
+static enum cs_status
+set_brake(struct brakes *brakes, struct cs_view json, struct error *out_why)
+{
+    struct brake_order order;
+    if (!brake_order_read(json, &order, out_why)) {
+        return CS_MALFORMED;
+    }
+    (void)error_set(out_why, "a node holds at most %d brakes; remove one first",
+                    BRAKES_MAX);
+    return brakes_set(brakes, &order) ? CS_OK : CS_TOO_MANY;
+}
+
+void top_and_brake_add(struct top_and_brake *inquiries,
+                       const struct requester *from,
+                       const struct request *request)
+{
+    struct replica *replica = inquiries->responder->replica;
+    const struct operation *op = &request->command.op;
+    struct error why = {0};
+    enum cs_status status =
+        op->number == OP_BRAKE ? set_brake(inquiries->brakes, op->value, &why) : CS_OK;
+    if (status != CS_OK) {
+        responder_refuse_text(inquiries->responder, from, status, why.text);
+        return;
+    }
+    struct top_query *inquiry =
+        &inquiries->items[++inquiries->last_id % TOP_AND_BRAKE_MAX];
+    if (inquiry->id != 0) {
+        finish(inquiries, inquiry);
+    }
+    inquiries->count++;
+    *inquiry =
+        (struct top_query){.id = inquiries->last_id,
+                           .from = *from,
+                           .deadline_ms = replica_now_ms(replica) +
+                                          smaller(request->timeout_ms / 2, TOP_QUERY_MS),
+                           .reached = 1u << replica_settings_of(replica)->core.seat};
+    usage_report_write(inquiries->brakes, &inquiry->reports);
+    MEMBER_SET_FOREACH(seat, replica_view(replica)->heard_mask & ~inquiry->reached)
+    {
+        const struct peer_note note = {.seat = seat,
+                                       .id = inquiry->id,
+                                       .body = op->value};
+        inquiry->awaited |= (uint32_t)replica_send_note(replica, &note) << seat;
+    }
+    if (inquiry->awaited == 0) {
+        finish(inquiries, inquiry);
+    }
+}
+
+/* A node that cannot set the brake is silent, and so counts as not reached. */
+static void answer(struct top_and_brake *inquiries, struct peer_note note)
+{
+    struct error ignored;
+    if (note.body.bytes > 0 &&
+        set_brake(inquiries->brakes, note.body, &ignored) != CS_OK) {
+        return;
+    }
+    struct cs_buffer report = {0};
+    usage_report_write(inquiries->brakes, &report);
+    note.is_answer = true;
+    note.body = view_of_buffer(&report);
+    (void)replica_send_note(inquiries->responder->replica, &note);
+    buffer_fini(&report);
+}
+
+void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_note *note)
+{
+    struct top_query *inquiry = &inquiries->items[note->id % TOP_AND_BRAKE_MAX];
+    if (!note->is_answer) {
+        answer(inquiries, *note);
+    } else if (inquiry->id == note->id && mask_has(inquiry->awaited, note->seat)) {
+        buffer_append(&inquiry->reports, note->body.data, note->body.bytes);
+        inquiry->awaited &= ~(1u << note->seat);
+        inquiry->reached |= 1u << note->seat;
+        if (inquiry->awaited == 0) {
+            finish(inquiries, inquiry);
+        }
+    }
+}
+
+void top_and_brake_expire(struct top_and_brake *inquiries, uint64_t until_ms)
+{
+    for (uint32_t i = 0; inquiries->count > 0 && i < TOP_AND_BRAKE_MAX; i++) {
+        if (inquiries->items[i].id != 0 && inquiries->items[i].deadline_ms <= until_ms) {
+            finish(inquiries, &inquiries->items[i]);
+        }
+    }
+}

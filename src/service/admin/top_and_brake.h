@@ -1,0 +1,48 @@
+/*
+ * top_and_brake.h - the operations `callers` and `brake`, which concern every node's memory.
+ *
+ * The node that gets the request passes it to the peers that it hears. Each sets the brake, if
+ * there is one, and reports its callers and brakes. The response is the sum, and names the members
+ * that have not reported in time. Nothing goes through the log, so no quorum is needed.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_ADMIN_TOP_AND_BRAKE_H
+#define CONSENS_SERVICE_ADMIN_TOP_AND_BRAKE_H
+
+#include "service/access/brakes.h"
+#include "service/pending/responder.h"
+
+enum {
+    TOP_QUERY_MS = 2000,
+    TOP_AND_BRAKE_MAX = 16, // beyond that, the oldest ends early
+};
+
+struct top_query {
+    uint64_t id; // 0: unused
+    struct requester from;
+    uint64_t deadline_ms;
+    uint32_t awaited; // seats
+    uint32_t reached;
+    struct cs_buffer reports;
+};
+
+// They take no place among the waiters, which a caller may have filled.
+struct top_and_brake {
+    struct responder *responder;
+    struct brakes *brakes;
+    uint64_t last_id;
+    uint32_t count;
+    struct top_query items[TOP_AND_BRAKE_MAX];
+};
+
+void top_and_brake_fini(struct top_and_brake *inquiries);
+
+void top_and_brake_add(struct top_and_brake *inquiries,
+                       const struct requester *from,
+                       const struct request *request);
+void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_note *note);
+/* Ends those whose deadline is `until_ms` or earlier. */
+void top_and_brake_expire(struct top_and_brake *inquiries, uint64_t until_ms);
+
+#endif

@@ -1,0 +1,39 @@
+/*
+ * revision_pins.h - keeps the revisions that large ranges of etcd's API still have to read (V5).
+ *
+ * Each request of such a range names its revision and the size of its unsent rest (api/access.h).
+ * The history keeps the oldest of these revisions, beyond its cap as far as the memory budget has
+ * room. Once that costs more than buffers for the rests, or soon would leave no room for them, each
+ * range gets a warning. It then reads on without waiting for its client, and ends its hold.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_KEYS_REVISION_PINS_H
+#define CONSENS_SERVICE_KEYS_REVISION_PINS_H
+
+#include "service/pending/responder.h"
+
+enum {
+    REVISION_PINS_MAX = 4096,      // further ranges depend on the history's own size
+    HOLD_IDLE_MS = 10 * 60 * 1000, // since the range's last request
+};
+
+struct revision_pins {
+    struct replica *replica;
+    struct responder *responder;
+    struct cs_buffer table; // of struct hold
+    uint64_t revision;      // that the history keeps; 0: none
+};
+
+void revision_pins_fini(struct revision_pins *holds);
+/*
+ * Takes note of a request with a scan step. True if that is all: it is a `cancel`, which ends the
+ * hold, or a `ready`, whose response is CS_OK as the warning, or else an error at the hold's end.
+ */
+bool revision_pins_note(struct revision_pins *holds,
+                        uint64_t client,
+                        const struct request *request);
+/* Call before commands are applied. It needs no tick: the history of an idle node is constant. */
+void revision_pins_flush(struct revision_pins *holds, uint64_t now_ms);
+
+#endif
