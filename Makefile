@@ -191,7 +191,7 @@ HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,a
     $(call in,service,authorizer dispatch postponed service access/callers members/unavailability) \
     $(call in,service/pending,barrier cluster long_polls responder waiters) \
     $(call in,service,access/usage keys/pacer keys/read_path keys/write_path results/reads) \
-    $(call in,base,bytes block_cache digest memory shared stream_mux) $(call in,wire,caller) \
+    $(call in,base,bytes block_cache digest shared stream_mux) $(call in,limits,memory) $(call in,wire,caller) \
     $(call in,etcd/grpc,fields filter loop node_quotas response session stream stream_limits thread_state) \
     $(call in,etcd/api,call call_credential checks counters keys kv range_response range_sender) \
     $(call in,etcd/api,scan watch watch_events writes) \

@@ -5,7 +5,6 @@
 #include "base/extremes.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/memory.h"
 #include "config/address.h"
 #include "config/cgroup.h"
 #include "config/etcd/apply.h"
@@ -15,6 +14,7 @@
 #include "config/schema.h"
 #include "config/variables.h"
 #include "config/zpl.h"
+#include "limits/memory.h"
 
 #include <string.h>
 #include <strings.h>

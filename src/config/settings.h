@@ -118,7 +118,7 @@ struct settings {
     bool has_etcd;               // some node of the settings has an etcd port
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
-    uint64_t budget_bytes;       // of the whole process (base/memory.h); likewise
+    uint64_t budget_bytes;       // of the whole process (limits/memory.h); likewise
     uint64_t heartbeat_ms;
     uint64_t progress_interval_ms; // of etcd's progress notifications; 0: not set
     uint32_t log_level;            // enum log_level

@@ -9,7 +9,7 @@
 #include "wal/superblock.h"
 #include "wal/wal.h"
 
-#define TIMES_NAME "times" // node/times_file.h
+#define TIMES_NAME "times" // node/starting/times_file.h
 
 enum datadir_part {
     PART_STAGE,

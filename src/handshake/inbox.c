@@ -9,10 +9,10 @@
 #include "base/curve.h"
 #include "base/log.h"
 #include "base/socket.h"
-#include "base/socket_memory.h"
 #include "handshake/frames.h"
 #include "handshake/listen_addresses.h"
 #include "handshake/routing_id.h"
+#include "limits/socket_memory.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -34,7 +34,7 @@ enum {
 struct inbox_settings {
     const char *endpoint;
     bool is_curve;
-    bool is_for_clients; // base/socket_memory.h limits its connections
+    bool is_for_clients; // limits/socket_memory.h limits its connections
     bool has_handover;   // ZMQ_ROUTER_HANDOVER, without CURVE
     uint32_t
         descriptor_max; // a connection with this descriptor or above is refused; 0: none

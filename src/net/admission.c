@@ -1,7 +1,7 @@
 #include "net/admission.h"
 
-#include "base/descriptors.h"
 #include "base/extremes.h"
+#include "limits/descriptors.h"
 #include "net/http.h"
 
 #include <stddef.h>

@@ -8,7 +8,7 @@
 #ifndef CONSENS_NET_ADMISSION_H
 #define CONSENS_NET_ADMISSION_H
 
-#include "base/shares.h"
+#include "limits/shares.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>

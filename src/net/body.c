@@ -1,7 +1,7 @@
 #include "net/body.h"
 
 #include "base/clock.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 
 #include <errno.h>
 

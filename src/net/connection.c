@@ -1,7 +1,7 @@
 #include "net/connection.h"
 
 #include "base/socket.h"
-#include "base/socket_memory.h"
+#include "limits/socket_memory.h"
 
 #include <errno.h>
 #include <linux/sockios.h>

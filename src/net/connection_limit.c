@@ -1,11 +1,11 @@
 #include "net/connection_limit.h"
 
 #include "base/clock.h"
-#include "base/descriptors.h"
 #include "base/extremes.h"
 #include "base/limits.h"
-#include "base/memory.h"
-#include "base/socket_memory.h"
+#include "limits/descriptors.h"
+#include "limits/memory.h"
+#include "limits/socket_memory.h"
 
 enum {
     CONNECTION_BYTES = 368 + SOCKET_MEMORY_IDLE_BYTES,

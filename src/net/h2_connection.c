@@ -2,7 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/limits.h"
-#include "base/socket_memory.h"
+#include "limits/socket_memory.h"
 #include "net/connection.h"
 
 #include <errno.h>

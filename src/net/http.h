@@ -19,9 +19,9 @@
 #include "base/cert_expiry.h"
 #include "base/error.h"
 #include "base/limits.h"
-#include "base/shares.h"
 #include "base/stream_mux.h"
 #include "config/settings.h"
+#include "limits/shares.h"
 
 #include <stdatomic.h>
 
@@ -104,7 +104,7 @@ struct http_plan {
     // the request begins again once it has arrived.
     bool is_stranger;
     bool is_write; // see http_request.no_wait
-    uint64_t user; // of a long poll or a stream, for its share (base/shares.h)
+    uint64_t user; // of a long poll or a stream, for its share (limits/shares.h)
 };
 
 struct http_reply {

@@ -5,9 +5,9 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "base/memory.h"
 #include "base/plural.h"
 #include "base/socket.h"
+#include "limits/memory.h"
 #include "net/connection_limit.h"
 #include "net/render.h"
 #include "net/streams.h"

@@ -1,15 +1,15 @@
 #include "node/resources.h"
 
 #include "base/check.h"
-#include "base/descriptors.h"
 #include "base/extremes.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/memory.h"
 #include "base/spare.h"
 #include "config/cgroup.h"
 #include "config/transport.h"
 #include "handshake/inbox.h"
+#include "limits/descriptors.h"
+#include "limits/memory.h"
 
 #include <errno.h>
 #include <malloc.h>

@@ -1,8 +1,8 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall
 #include "overrides/seam.h"
 
-#include "base/socket_memory.h"
 #include "handshake/preauth_limit.h"
+#include "limits/socket_memory.h"
 
 #include <errno.h>
 #include <limits.h>

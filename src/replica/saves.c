@@ -6,8 +6,8 @@
  * (wal_set_base()).
  */
 #include "base/check.h"
-#include "base/memory.h"
 #include "kv/records/save.h"
+#include "limits/memory.h"
 #include "replica/internal.h"
 
 enum {

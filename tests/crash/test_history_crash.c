@@ -1,5 +1,5 @@
 /* The saved history: after any fault, a start loads a part of the true history, or none (V4). */
-#include "node/history_file.h"
+#include "node/starting/history_file.h"
 
 #include "base/digest.h"
 #include "kv/history/history.h"

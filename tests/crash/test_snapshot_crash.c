@@ -6,7 +6,7 @@
  */
 #include "kv/records/record.h"
 #include "kv/records/save.h"
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "snapshot/worker.h"
 #include "support/log_fixture.h"
 

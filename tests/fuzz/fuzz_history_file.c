@@ -12,7 +12,7 @@
 
 #include "base/digest.h"
 #include "kv/history/history.h"
-#include "node/history_file.h"
+#include "node/starting/history_file.h"
 #include "support/disk.h"
 #include "unit/support/cases_rig.h"
 

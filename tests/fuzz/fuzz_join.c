@@ -10,7 +10,7 @@
 #include "fuzz/input.h"
 
 #include "base/level.h"
-#include "node/join.h"
+#include "node/starting/join.h"
 
 static const struct card OWN = {.name = "n4", .peer = "tcp://10.0.0.4:4000"};
 

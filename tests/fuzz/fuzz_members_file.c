@@ -12,7 +12,7 @@
 
 #include "base/digest.h"
 #include "base/log.h"
-#include "node/members_writer.h"
+#include "node/running/members_writer.h"
 #include "support/disk.h"
 #include "wal/members_file.h"
 

@@ -1,7 +1,7 @@
 #include "monitor/replay.h"
 
 #include "base/check.h"
-#include "node/step_trace.h"
+#include "node/running/step_trace.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/records/record.h"
-#include "node/saved_history.h"
-#include "node/state_file.h"
+#include "node/starting/saved_history.h"
+#include "node/starting/state_file.h"
 
 #include <stdlib.h>
 

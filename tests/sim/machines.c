@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "kv/records/record.h"
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "replica/origin.h"
 #include "wal/members_file.h"
 

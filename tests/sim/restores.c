@@ -7,9 +7,9 @@
 
 #include "base/check.h"
 #include "kv/records/record.h"
-#include "node/offline_replay.h"
-#include "node/restore.h"
-#include "node/state_file.h"
+#include "node/starting/offline_replay.h"
+#include "node/starting/restore.h"
+#include "node/starting/state_file.h"
 #include "replica/origin.h"
 #include "service/members/advice.h"
 #include "sim/machines.h"

@@ -1,6 +1,6 @@
 /*
- * server.h - the sizes and timers of a server with default settings (src/node/boot.c). Times are
- * judged only in worlds that have them.
+ * server.h - the sizes and timers of a server with default settings (src/node/starting/boot.c).
+ * Times are judged only in worlds that have them.
  *
  * Thread: any.
  */

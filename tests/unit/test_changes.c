@@ -2,7 +2,7 @@
  * What changes of a node reach its log, with three replicas in one process and stderr in a
  * file.
  */
-#include "node/operator_log.h"
+#include "node/running/operator_log.h"
 
 #include "replica/internal.h"
 #include "unit/support/nodes.h"

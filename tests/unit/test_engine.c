@@ -7,8 +7,8 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "front/inproc/inproc.h"
-#include "node/engine.h"
-#include "node/starting.h"
+#include "node/running/engine.h"
+#include "node/starting/starting.h"
 #include "unit/support/held_port.h"
 
 #include <setjmp.h>

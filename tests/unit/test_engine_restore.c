@@ -1,5 +1,5 @@
 /* A start from a snapshot (node/boot.h), and from a directory that has lost its own. */
-#include "node/boot.h"
+#include "node/starting/boot.h"
 
 #include "kv/records/record.h"
 #include "kv/records/save.h"

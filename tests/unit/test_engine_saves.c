@@ -2,9 +2,9 @@
  * Snapshots of the own state (replica/saves.c): when they are made, that they show one moment,
  * and when the log begins behind them.
  */
-#include "base/memory.h"
 #include "kv/records/save.h"
-#include "node/state_file.h"
+#include "limits/memory.h"
+#include "node/starting/state_file.h"
 #include "replica/internal.h"
 #include "unit/support/nodes.h"
 #include "wal/snapshot_files.h"

@@ -5,7 +5,7 @@
 #include "etcd/file/members.h"
 #include "kv/auth/accounts.h"
 #include "kv/records/import.h"
-#include "node/takeover_log.h"
+#include "node/swap/takeover_log.h"
 #include "replica/origin.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"

@@ -5,7 +5,6 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 #include "etcd/file/writer.h"
 
-#include "base/memory.h"
 #include "etcd/file/backup_totals.h"
 #include "etcd/file/import.h"
 #include "etcd/file/native_bucket.h"
@@ -15,6 +14,7 @@
 #include "kv/records/record.h"
 #include "kv/records/save.h"
 #include "kv/state.h"
+#include "limits/memory.h"
 #include "snapshot/file.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/draw.h"

@@ -4,7 +4,7 @@
  */
 #include "etcd/gateway/gateway.h"
 
-#include "base/memory.h"
+#include "limits/memory.h"
 #include "net/refusal.h"
 
 #include <setjmp.h>

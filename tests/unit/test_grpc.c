@@ -1,7 +1,7 @@
 // also under: tsan
 // The gRPC transport with a fake of etcd's calls. The test writes frames, and reads a transcript.
-#include "base/descriptors.h"
 #include "etcd/grpc/grpc.h"
+#include "limits/descriptors.h"
 
 #include "base/log.h"
 #include "etcd/grpc/node_quotas.h"

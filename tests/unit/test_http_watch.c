@@ -1,6 +1,6 @@
 // also under: tsan
 // Streams of changes over HTTP, before an engine that tells what the test says.
-#include "base/descriptors.h"
+#include "limits/descriptors.h"
 #include "unit/support/http_rig.h"
 #include "wire/client_response.h"
 

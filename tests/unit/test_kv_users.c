@@ -5,7 +5,7 @@
 #include "kv/records/record.h"
 #include "kv/records/save.h"
 #include "kv/state.h"
-#include "node/restore.h"
+#include "node/starting/restore.h"
 #include "replica/internal.h"
 #include "service/access/new_users.h"
 #include "unit/support/nodes.h"

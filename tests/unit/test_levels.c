@@ -1,7 +1,7 @@
 /* The cluster level (K3). A node stands for another release by the numbers of its heartbeats. */
 #include "cli/cli.h"
 #include "kv/state.h"
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "paxos/core.h"
 #include "replica/internal.h"
 #include "replica/slot.h"

@@ -2,8 +2,8 @@
 // The life of a stream's descriptor. test_http_watch.c tests streams through the server.
 #include "net/streams.h"
 
-#include "base/memory.h"
-#include "base/starvation.h"
+#include "limits/memory.h"
+#include "limits/starvation.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "node/nearby_data.h"
+#include "node/starting/nearby_data.h"
 
 #include "wal/superblock.h"
 

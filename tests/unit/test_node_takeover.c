@@ -3,8 +3,8 @@
  */
 #include "datadir/notes.h"
 #include "etcd/file/layout.h"
-#include "node/takeover.h"
-#include "node/takeover_files.h"
+#include "node/swap/takeover.h"
+#include "node/swap/takeover_files.h"
 #include "unit/support/bolt_file.h"
 #include "unit/support/raft_file.h"
 #include "unit/support/scratch.h"

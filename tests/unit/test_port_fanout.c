@@ -1,6 +1,6 @@
 /* Watch events reach their lanes in one message for each trunk, and equal ones share bytes. */
-#include "base/memory.h"
 #include "front/zmq/fanout.h"
+#include "limits/memory.h"
 #include "wire/client_response.h"
 
 #include <setjmp.h>

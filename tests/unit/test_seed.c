@@ -1,9 +1,9 @@
 /*
  * Data directories made from a backup: their data, and that they have no place in a cluster yet.
  */
-#include "node/restore.h"
+#include "node/starting/restore.h"
 
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "replica/origin.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/scratch.h"

@@ -1,7 +1,7 @@
 /* Requests of etcd's API: the wait for the node's URL (N3), headers, the cluster and leases. */
-#include "base/memory.h"
 #include "kv/etcd.h"
 #include "kv/state.h"
+#include "limits/memory.h"
 #include "paxos/core.h"
 #include "replica/internal.h"
 #include "service/pending/cluster.h"

@@ -1,6 +1,6 @@
 // Watchers and revisions that are larger than the history (V7).
-#include "base/memory.h"
 #include "kv/state.h"
+#include "limits/memory.h"
 #include "replica/internal.h"
 #include "service/state.h"
 #include "unit/support/cases_rig.h"

@@ -4,7 +4,7 @@
 #include "kv/records/record.h"
 #include "kv/records/save.h"
 #include "kv/state.h"
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "snapshot/worker.h"
 #include "unit/support/snapshot_rig.h"
 

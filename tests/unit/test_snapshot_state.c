@@ -2,7 +2,7 @@
 #include "kv/records/load.h"
 #include "kv/records/record.h"
 #include "kv/records/save.h"
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "snapshot/worker.h"
 #include "unit/support/draw.h"
 #include "unit/support/same_response.h"

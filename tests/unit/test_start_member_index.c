@@ -1,5 +1,5 @@
 /* Which seat and addresses a node starts with: from its directory, its settings, or a URL. */
-#include "node/join.h"
+#include "node/starting/join.h"
 #include "start/member_index.h"
 #include "support/address_book.h"
 

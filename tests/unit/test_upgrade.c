@@ -4,7 +4,7 @@
  * its heartbeat rounds from PAXOS_ROUND_OFFERS.
  */
 #include "kv/state.h"
-#include "node/state_file.h"
+#include "node/starting/state_file.h"
 #include "paxos/core.h"
 #include "replica/internal.h"
 #include "unit/support/nodes.h"

@@ -2,8 +2,8 @@
  * Watches on real replicas. Each watcher here keeps a copy of its keys as a client would, from
  * nothing but the lines. At each sync that copy must be the state of the node.
  */
-#include "base/memory.h"
 #include "kv/state.h"
+#include "limits/memory.h"
 #include "replica/internal.h"
 #include "service/state.h"
 #include "unit/support/draw.h"

@@ -2,9 +2,9 @@
 
 #include "cli/commands.h"
 #include "config/etcd/raw_settings.h"
-#include "node/directory.h"
-#include "node/members_writer.h"
-#include "node/takeover_files.h"
+#include "node/running/members_writer.h"
+#include "node/starting/directory.h"
+#include "node/swap/takeover_files.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * a cluster that has lost most of its disks can be restored (M7). With --force it makes that node a
  * new cluster of one instead (Z10).
  */
-#include "node/recover.h"
+#include "node/starting/recover.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -15,9 +15,9 @@
 #include "config/settings.h"
 #include "config/shell_command.h"
 #include "kv/records/record.h"
-#include "node/directory.h"
-#include "node/offline_replay.h"
-#include "node/state_file.h"
+#include "node/starting/directory.h"
+#include "node/starting/offline_replay.h"
+#include "node/starting/state_file.h"
 #include "snapshot/file.h"
 
 #include <errno.h>

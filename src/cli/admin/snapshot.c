@@ -14,7 +14,7 @@
 #include "cli/remote/remote.h"
 #include "config/settings.h"
 #include "kv/records/record.h"
-#include "node/restore.h"
+#include "node/starting/restore.h"
 #include "snapshot/file.h"
 #include "wal/fields.h"
 

@@ -8,7 +8,7 @@
 #include "cli/output.h"
 #include "etcd/file/writer.h"
 #include "kv/records/record.h"
-#include "node/backup.h"
+#include "node/starting/backup.h"
 #include "snapshot/file.h"
 
 #include <string.h>

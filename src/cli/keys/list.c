@@ -15,7 +15,7 @@
 #include "cli/remote/key_scan.h"
 #include "client/request.h"
 #include "kv/store/list_page.h"
-#include "node/backup.h"
+#include "node/starting/backup.h"
 
 #include <stdio.h>
 #include <string.h>

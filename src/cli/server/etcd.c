@@ -8,7 +8,7 @@
 #include "config/etcd/urls.h"
 #include "fs/files.h"
 #include "node/server.h"
-#include "node/takeover.h"
+#include "node/swap/takeover.h"
 
 #include <errno.h>
 #include <fcntl.h>

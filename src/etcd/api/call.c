@@ -8,8 +8,8 @@
 #include "base/block_cache.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/memory.h"
 #include "front/inproc/inproc.h"
+#include "limits/memory.h"
 
 #include <stdalign.h>
 #include <stdarg.h>

@@ -116,7 +116,7 @@ bool call_watch_signal(struct etcd_call *call, int signal);
 
 /* Declares that the call holds this much memory in total. */
 void call_count(struct etcd_call *call, uint64_t bytes);
-/* Likewise, if the budget (base/memory.h) has room for it. */
+/* Likewise, if the budget (limits/memory.h) has room for it. */
 bool call_try_hold(struct etcd_call *call, uint64_t bytes);
 /* Likewise; without room, it ends the call. */
 bool call_hold(struct etcd_call *call, uint64_t bytes);

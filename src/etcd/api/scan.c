@@ -1,7 +1,7 @@
 #include "etcd/api/scan.h"
 
 #include "base/clock.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 
 #include <inttypes.h>
 

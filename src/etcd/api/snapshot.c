@@ -5,10 +5,10 @@
  *
  * The page /-/snapshot passes the native backup on unchanged, one part at a time.
  */
-#include "base/backup_limit.h"
 #include "base/clock.h"
 #include "etcd/api/handlers.h"
 #include "etcd/file/export_thread.h"
+#include "limits/backup_limit.h"
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot

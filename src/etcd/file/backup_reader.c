@@ -1,7 +1,7 @@
 #include "etcd/file/backup_reader.h"
 
 #include "base/alloc.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 #include "etcd/file/export_thread.h"
 
 #include "base/alloc.h"
-#include "base/backup_limit.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "etcd/file/writer.h"
 #include "kv/records/record.h"
+#include "limits/backup_limit.h"
 #include "snapshot/file.h"
 #include "wal/snapshot_files.h"
 

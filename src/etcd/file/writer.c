@@ -6,11 +6,11 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
-#include "base/memory.h"
 #include "etcd/file/builder.h"
 #include "etcd/file/native_bucket.h"
 #include "etcd/file/rows.h"
 #include "etcd/file/sorter.h"
+#include "limits/memory.h"
 
 #include <openssl/evp.h>
 

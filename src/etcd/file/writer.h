@@ -2,7 +2,7 @@
  * writer.h - writes a backup as a snapshot of etcd: a stream of bytes, without a temporary file.
  * README.md describes its content.
  *
- * Thread: any. It blocks on the disk, and counts its memory in the budget (base/memory.h).
+ * Thread: any. It blocks on the disk, and counts its memory in the budget (limits/memory.h).
  */
 #ifndef CONSENS_ETCD_FILE_WRITER_H
 #define CONSENS_ETCD_FILE_WRITER_H

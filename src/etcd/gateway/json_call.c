@@ -1,10 +1,10 @@
 #include "etcd/gateway/json_call.h"
 
 #include "base/clock.h"
-#include "base/memory.h"
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/proto/json.h"
+#include "limits/memory.h"
 
 enum { FULL_BYTES = 64 * 1024 }; // of output, beyond which the next part waits
 

@@ -1,11 +1,11 @@
 #include "etcd/gateway/stream.h"
 
 #include "base/alloc.h"
-#include "base/memory.h"
 #include "base/text.h"
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/gateway/json_call.h"
+#include "limits/memory.h"
 
 #include <stdlib.h>
 

@@ -9,7 +9,6 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/descriptors.h"
 #include "base/extremes.h"
 #include "base/log.h"
 #include "base/spare.h"
@@ -18,6 +17,7 @@
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/thread_state.h"
+#include "limits/descriptors.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>

@@ -3,12 +3,12 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/descriptors.h"
 #include "base/extremes.h"
-#include "base/starvation.h"
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/thread_state.h"
+#include "limits/descriptors.h"
+#include "limits/starvation.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>

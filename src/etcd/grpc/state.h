@@ -11,9 +11,9 @@
 #define CONSENS_ETCD_GRPC_STATE_H
 
 #include "base/limits.h"
-#include "base/memory.h"
-#include "base/socket_memory.h"
 #include "etcd/grpc/fields.h"
+#include "limits/memory.h"
+#include "limits/socket_memory.h"
 #include "net/http.h"
 
 #include <nghttp2/nghttp2.h>
@@ -112,8 +112,8 @@ struct hub {
     size_t lasting_bytes;       // unsent output of lasting calls
     // Beyond this, such a call reads its link only when it has no output left.
     uint64_t lasting_bytes_max;
-    bool is_starved;     // during a tick: a watcher waits for memory (base/starvation.h)
-    size_t memory_bytes; // for MEMORY_TRANSFERS
+    bool is_starved; // during a tick: a watcher waits for memory (limits/starvation.h)
+    size_t memory_bytes;     // for MEMORY_TRANSFERS
     uint64_t standing_bytes; // of the sessions
     size_t strangers_bytes;  // the part of that in sessions that are not trusted
     uint64_t counted_bytes;  // in MEMORY_TRANSFERS

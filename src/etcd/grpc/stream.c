@@ -3,7 +3,6 @@
 #include "base/block_cache.h"
 #include "base/clock.h"
 #include "base/limits.h"
-#include "base/starvation.h"
 #include "etcd/api/failure.h"
 #include "etcd/grpc/goaway.h"
 #include "etcd/grpc/node_quotas.h"
@@ -11,6 +10,7 @@
 #include "etcd/grpc/response.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/stream_limits.h"
+#include "limits/starvation.h"
 #include "net/connection.h"
 
 enum {

@@ -1,9 +1,9 @@
 #include "etcd/grpc/stream_limits.h"
 
 #include "base/check.h"
-#include "base/descriptors.h"
 #include "base/extremes.h"
 #include "etcd/grpc/node_quotas.h"
+#include "limits/descriptors.h"
 
 enum {
     REQUEST_COPIES = 3

@@ -1,11 +1,11 @@
 // admin.c - the small JSON endpoints under /-/.
-#include "base/descriptors.h"
 #include "base/json.h"
-#include "base/memory.h"
 #include "config/local_address.h"
 #include "config/members.h"
 #include "config/transport.h"
 #include "front/rest/endpoints.h"
+#include "limits/descriptors.h"
+#include "limits/memory.h"
 #include "wire/endpoints.h"
 #include "wire/member_list.h"
 

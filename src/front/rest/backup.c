@@ -2,9 +2,9 @@
  * backup.c - GET /-/snapshot. Each part is sent before the next one is fetched from the engine, so
  * a backup of any size needs little memory.
  */
-#include "base/backup_limit.h"
 #include "base/clock.h"
 #include "front/rest/endpoints.h"
+#include "limits/backup_limit.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
 // metrics.c - GET /-/metrics: the engine's metrics, followed by those of HTTP, process and disk.
-#include "base/descriptors.h"
-#include "base/memory.h"
 #include "front/rest/disk_usage.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/rest_session.h"
+#include "limits/descriptors.h"
+#include "limits/memory.h"
 #include "wire/exposition.h"
 #include "wire/process_metrics.h"
 

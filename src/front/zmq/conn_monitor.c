@@ -1,12 +1,12 @@
 #include "front/zmq/conn_monitor.h"
 
 #include "base/clock.h"
-#include "base/descriptors.h"
 #include "base/extremes.h"
 #include "base/log.h"
-#include "base/memory.h"
-#include "base/shares.h"
 #include "base/socket.h"
+#include "limits/descriptors.h"
+#include "limits/memory.h"
+#include "limits/shares.h"
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>

@@ -15,7 +15,7 @@
 #define CONSENS_FRONT_ZMQ_CONN_MONITOR_H
 
 #include "base/bytes.h"
-#include "base/socket_memory.h"
+#include "limits/socket_memory.h"
 
 #include <stdbool.h>
 #include <stdint.h>

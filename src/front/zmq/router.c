@@ -3,11 +3,11 @@
  */
 #include "base/alloc.h"
 #include "base/check.h"
-#include "base/descriptors.h"
-#include "base/memory.h"
 #include "base/socket.h"
-#include "base/starvation.h"
 #include "front/zmq/internal.h"
+#include "limits/descriptors.h"
+#include "limits/memory.h"
+#include "limits/starvation.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #define CONSENS_SERVICE_CALLERS_H
 
 #include "api/txn.h"
-#include "base/shares.h"
+#include "limits/shares.h"
 #include "service/access/login_tokens.h"
 
 enum sight {          // the details of the cluster that a caller may see

@@ -132,7 +132,7 @@ static inline uint64_t usage_work_us(uint64_t work)
 }
 
 struct
-    usage_holding { // of all users of an address; rarely also of another (base/shares.h)
+    usage_holding { // of all users of an address; rarely also of another (limits/shares.h)
     uint64_t connections;
     uint64_t bytes; // of those, and of their streams and watches
 };

@@ -1,8 +1,8 @@
 #include "service/keys/revision_pins.h"
 
 #include "base/extremes.h"
-#include "base/memory.h"
 #include "kv/history/history.h"
+#include "limits/memory.h"
 
 #define ROOM_BYTES_MAX ((uint64_t)1 << 48) // stands for a node without a budget
 

@@ -1,8 +1,8 @@
 #include "service/keys/undo.h"
 
 #include "base/alloc.h"
-#include "base/memory.h"
 #include "base/tree.h"
+#include "limits/memory.h"
 
 #include <stdlib.h>
 

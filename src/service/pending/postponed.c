@@ -1,7 +1,7 @@
 #include "service/pending/postponed.h"
 
 #include "base/alloc.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 #include "service/access/callers.h"
 #include "wire/password.h"
 

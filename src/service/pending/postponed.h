@@ -8,7 +8,7 @@
 #define CONSENS_SERVICE_POSTPONED_H
 
 #include "api/login.h"
-#include "base/shares.h"
+#include "limits/shares.h"
 #include "service/service.h"
 
 #include <bsd/sys/queue.h>

@@ -4,7 +4,7 @@
 #include "wire/command.h"
 
 #include "base/check.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 #include "service/reports/memory_report.h"
 
-#include "base/memory.h"
+#include "limits/memory.h"
 #include "wire/exposition.h"
 
 enum {

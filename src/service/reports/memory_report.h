@@ -1,5 +1,5 @@
 /*
- * memory_report.h - the memory budget (base/memory.h) in /-/status, its warnings and /-/metrics.
+ * memory_report.h - the memory budget (limits/memory.h) in /-/status, its warnings and /-/metrics.
  *
  * Thread: engine only.
  */

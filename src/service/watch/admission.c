@@ -7,8 +7,8 @@
 #include "service/watch/admission.h"
 
 #include "base/extremes.h"
-#include "base/memory.h"
 #include "kv/pace.h"
+#include "limits/memory.h"
 #include "service/members/unavailability.h"
 #include "service/pending/errors.h"
 #include "service/reports/health.h"

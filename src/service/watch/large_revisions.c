@@ -10,7 +10,7 @@
  * steady load of writes never raises the cap by much, however slow a watcher is.
  */
 #include "base/extremes.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 #include "service/watch/watches.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* watchers.c - the table of watchers, and the messages sent to them. */
 #include "base/alloc.h"
-#include "base/memory.h"
+#include "limits/memory.h"
 #include "service/pending/cluster.h"
 #include "service/pending/errors.h"
 #include "service/watch/watches.h"

@@ -1,0 +1,263 @@
+#include "node/running/operator_log.h"
+
+#include "base/digest.h"
+#include "base/error.h"
+#include "base/log.h"
+#include "kv/history/history.h"
+#include "service/members/advice.h"
+#include "service/members/clones.h"
+#include "service/members/levels.h"
+#include "service/reports/health.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    NAMES_BYTES = 512,
+    ADVICE_EVERY_MS = 1000,
+    SURVIVOR_AFTER_MS = 5000, // without a quorum; restarts must not suggest a recovery
+    SNAPSHOTS_EVERY_MS = 60 * 1000, // minimum interval between snapshot summaries
+};
+
+/* Formats the members in the bit mask `seats`: "n1,n3". */
+static void
+list_names(const struct replica *replica, uint32_t seats, char out_names[NAMES_BYTES])
+{
+    size_t used = 0;
+    out_names[0] = '\0';
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && used < NAMES_BYTES; seat++) {
+        if ((seats >> seat & 1u) != 0) {
+            int added = snprintf(out_names + used, NAMES_BYTES - used, "%s%s",
+                                 used > 0 ? "," : "", replica_name(replica, seat));
+            used += added > 0 ? (size_t)added : 0;
+        }
+    }
+}
+
+static void
+log_survivor(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    uint64_t since_ms = logged->no_quorum_since_ms;
+    if (since_ms == 0 || since_ms == logged->survivor_since_ms ||
+        now_ms < since_ms + SURVIVOR_AFTER_MS) {
+        return;
+    }
+    logged->survivor_since_ms = since_ms;
+    struct error value = {0};
+    advice_add_recover_value(replica, &value);
+    if (value.text[0] != '\0') {
+        log_line(LOG_LEVEL_WARN,
+                 "event=survivor meaning=\"a recovery is needed only if most voters have "
+                 "lost their data for good%s\"",
+                 value.text);
+    }
+}
+
+static void
+log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    bool is_lost = replica_lacks_quorum(replica);
+    if (is_lost == (logged->no_quorum_since_ms != 0)) {
+        return;
+    }
+    if (is_lost) {
+        char names[NAMES_BYTES];
+        const struct paxos_view *view = replica_view(replica);
+        list_names(replica, view->voters & view->peers & ~view->heard_mask, names);
+        log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names);
+    } else {
+        log_line(LOG_LEVEL_INFO, "event=quorum_back after_ms=%llu",
+                 (unsigned long long)(now_ms - logged->no_quorum_since_ms));
+    }
+    logged->no_quorum_since_ms = is_lost ? now_ms : 0;
+}
+
+static void log_replaced_entries(struct operator_log *logged,
+                                 const struct replica *replica)
+{
+    const struct replica_stats *stats = replica_stats_of(replica);
+    if (stats->entries_replaced != logged->entries_replaced) {
+        logged->entries_replaced = stats->entries_replaced;
+        log_line(
+            LOG_LEVEL_INFO,
+            "event=entries_replaced first=%llu last=%llu meaning=\"a newer leader did "
+            "not have these entries, so they were never decided\"",
+            (unsigned long long)stats->replaced_first,
+            (unsigned long long)stats->replaced_last);
+    }
+}
+
+static void log_other_release(struct operator_log *logged, const struct replica *replica)
+{
+    const char *why = replica_other_release(replica);
+    if (why != NULL && !logged->has_logged_release) {
+        logged->has_logged_release = true;
+        log_line(LOG_LEVEL_WARN, "event=frames_refused reason=other_release");
+        log_text(LOG_LEVEL_WARN, WARNING_OTHER_RELEASE, why);
+    }
+}
+
+static void
+log_snapshots(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    const struct replica_stats *stats = replica_stats_of(replica);
+    if (stats->snapshots == logged->snapshots || now_ms < logged->snapshots_next_ms) {
+        return;
+    }
+    log_line(LOG_LEVEL_INFO, "event=snapshots count=%llu last_slot=%llu last_bytes=%llu",
+             (unsigned long long)(stats->snapshots - logged->snapshots),
+             (unsigned long long)replica_storage_of(replica).snapshot_slot,
+             (unsigned long long)replica_storage_of(replica).snapshot_bytes);
+    logged->snapshots = stats->snapshots;
+    logged->snapshots_next_ms = now_ms + SNAPSHOTS_EVERY_MS;
+}
+
+static void log_snapshot_failure(struct operator_log *logged,
+                                 const struct replica *replica)
+{
+    const char *why = replica_storage_of(replica).snapshot_error;
+    if ((why != NULL) == logged->is_snapshot_failing) {
+        return;
+    }
+    logged->is_snapshot_failing = why != NULL;
+    if (why != NULL) {
+        log_line(LOG_LEVEL_WARN, "event=snapshots_fail text=\"%s\"", why);
+    } else {
+        log_line(LOG_LEVEL_INFO, "event=snapshots_go_on");
+    }
+}
+
+static void log_small_volume(struct operator_log *logged, const struct replica *replica)
+{
+    struct error warning;
+    bool is_small = warnings_add_volume(replica, &warning);
+    if (is_small && !logged->is_volume_small) {
+        log_line(LOG_LEVEL_WARN, "event=disk_too_small text=\"%s\"", warning.text);
+    }
+    logged->is_volume_small = is_small;
+}
+
+static void log_ignored_tokens(struct operator_log *logged,
+                               const struct replica *replica,
+                               const struct settings *settings)
+{
+    if (settings_security(settings) == SETTINGS_OPEN && !logged->has_logged_tokens &&
+        kv_user_count(replica_state(replica)) > 0) {
+        logged->has_logged_tokens = true;
+        log_line(
+            LOG_LEVEL_WARN, "event=tokens_ignored text=\"%s\"",
+            settings->as_etcd.is_on
+                ? "the data holds tokens, but their rights do not apply on a node that "
+                  "starts as etcd: its flags decide who is admitted"
+                : WARNING_TOKENS_IGNORED);
+    }
+}
+
+static void log_differing_states(struct operator_log *logged,
+                                 const struct replica *replica)
+{
+    uint32_t differing = replica_differing(replica);
+    if ((differing & ~logged->differing) != 0) {
+        char names[NAMES_BYTES];
+        list_names(replica, differing, names);
+        log_line(LOG_LEVEL_ERROR, "event=states_differ nodes=%s", names);
+        log_message(WARNING_DIFFERS, replica_own_name(replica), names);
+    }
+    logged->differing = differing;
+}
+
+/* Logs advice only after two checks agree, so that starting nodes have time to connect. */
+static void
+log_advice(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    if (now_ms < logged->advice_next_ms) {
+        return;
+    }
+    struct error advice = {0};
+    uint64_t seen = advice_add(replica, &advice)
+                        ? digest_128(advice.text, strlen(advice.text), 0).low
+                        : 0;
+    if (seen == logged->advice_seen && seen != logged->advice) {
+        logged->advice = seen;
+        if (seen != 0) {
+            log_line(LOG_LEVEL_WARN, "event=operator_needed");
+            log_text(LOG_LEVEL_WARN, "%s", advice.text);
+        }
+    }
+    logged->advice_seen = seen;
+    logged->advice_next_ms = now_ms + ADVICE_EVERY_MS;
+}
+
+/* Logs the warning unless it is empty or was logged last. */
+static void log_once(const char *event, const struct error *warning, uint64_t *logged)
+{
+    size_t bytes = strlen(warning->text);
+    uint64_t digest = bytes > 0 ? digest_128(warning->text, bytes, 0).low : 0;
+    if (digest != 0 && digest != *logged) {
+        log_line(LOG_LEVEL_WARN, "event=%s text=\"%s\"", event, warning->text);
+    }
+    *logged = digest;
+}
+
+static void
+log_warnings(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    if (now_ms < logged->warnings_next_ms) {
+        return;
+    }
+    struct error running = {0};
+    struct error refused = {0};
+    (void)clones_add_running(replica, &running);
+    (void)clones_add_refused(replica, &refused);
+    log_once("clone_heard", &running, &logged->clones);
+    log_once("address_refused", &refused, &logged->refused);
+    struct error passed = {0};
+    (void)levels_add_passed(replica, &passed);
+    log_once("max_level_passed", &passed, &logged->passed);
+    logged->warnings_next_ms = now_ms + ADVICE_EVERY_MS;
+}
+
+// Only a retention that somebody has set counts; history_misses.h watches over the default.
+static void log_history_cut(struct operator_log *logged,
+                            const struct replica *replica,
+                            const struct settings *settings,
+                            uint64_t now_ms)
+{
+    enum { EVERY_MS = 3600 * 1000 };
+    const struct history_cut *cut = &kv_history(replica_state(replica))->cut;
+    bool is_early = cut->kept_ms < settings->retention_ms ||
+                    cut->kept_revisions < settings->retention_revisions;
+    if (cut->revision > logged->cut_revision && is_early &&
+        now_ms >= logged->next_cut_ms) {
+        logged->next_cut_ms = now_ms + EVERY_MS;
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=retention_cut kept_seconds=%llu kept_revisions=%llu bytes_max=%llu "
+            "meaning=\"the history is full, and drops changes before their retention "
+            "ends. Set server/limits/history above bytes_max if the node has the "
+            "memory, or shorten the retention\"",
+            (unsigned long long)cut->kept_ms / 1000,
+            (unsigned long long)cut->kept_revisions,
+            (unsigned long long)settings->history_bytes_max);
+    }
+    logged->cut_revision = cut->revision;
+}
+
+void operator_log_update(struct operator_log *logged,
+                         const struct replica *replica,
+                         const struct settings *settings,
+                         uint64_t now_ms)
+{
+    log_quorum(logged, replica, now_ms);
+    log_survivor(logged, replica, now_ms);
+    log_advice(logged, replica, now_ms);
+    log_warnings(logged, replica, now_ms);
+    log_replaced_entries(logged, replica);
+    log_other_release(logged, replica);
+    log_snapshots(logged, replica, now_ms);
+    log_snapshot_failure(logged, replica);
+    log_small_volume(logged, replica);
+    log_ignored_tokens(logged, replica, settings);
+    log_differing_states(logged, replica);
+    log_history_cut(logged, replica, settings, now_ms);
+}

@@ -1,0 +1,195 @@
+#include "node/running/peer_discovery.h"
+
+#include "base/log.h"
+#include "node/starting/boot.h"
+#include "node/starting/join.h"
+#include "paxos/member.h"
+#include "replica/mtu_probe.h"
+#include "replica/peer_addresses.h"
+#include "wal/fields.h"
+
+enum {
+    ASK_MS = 1000,        // between rounds through the URL's addresses
+    EAGER_MS = 60 * 1000, // ... until a peer has been missed for this long
+    ASK_LATE_MS = 10 * 1000,
+};
+_Static_assert((int)ASK_LATE_MS < PEER_ADDRESSES_TOLD_MS,
+               "a listing lasts until the next");
+
+/* ---- frames ---- */
+
+static struct paxos_id cluster_id_of(const struct engine *engine)
+{
+    return paxos_latest_of(replica_core(engine->replica))->cluster_id;
+}
+
+void peer_discovery_take_call(struct engine *engine,
+                              struct cs_view frame,
+                              struct shared *owner,
+                              uint64_t now_ms)
+{
+    if (!realm_admit_token(&engine->realm, &frame, now_ms)) {
+        return;
+    }
+    const size_t labeled_bytes = frame.bytes;
+    if (!realm_admit(&engine->realm, &frame, now_ms)) {
+        peers_reply(engine->peers, realm_refusal(&engine->realm));
+        return;
+    }
+    replica_on_frame(engine->replica, frame, owner, now_ms);
+    const struct frame_sender sender = replica_last_sender(engine->replica);
+    // Founders send no label, and have no cluster id by which to tell them from those of elsewhere.
+    if (sender.may_be_dialed &&
+        (engine->realm.name[0] == '\0' || frame.bytes < labeled_bytes ||
+         !id_is_none(cluster_id_of(engine)))) {
+        peers_hint_caller(engine->peers, sender.seat);
+    }
+}
+
+void peer_discovery_take_reply(struct engine *engine,
+                               struct cs_view frame,
+                               uint64_t now_ms)
+{
+    if (realm_is_refusal(frame) || !realm_admit_token(&engine->realm, &frame, now_ms) ||
+        !realm_admit(&engine->realm, &frame, now_ms)) {
+        peers_note_responder(engine->peers, "of another realm");
+        return;
+    }
+    replica_on_frame(engine->replica, frame, NULL, now_ms);
+    enum kinship kinship = replica_last_sender(engine->replica).kinship;
+    if (kinship != KIN_UNKNOWN) {
+        peers_note_responder(engine->peers, kinship == KIN_FOREIGN ? "of another cluster"
+                                            : kinship == KIN_CLONE ? "a clone"
+                                                                   : NULL);
+    }
+}
+
+void peer_discovery_note_lost(struct engine *engine, uint32_t seat, uint64_t now_ms)
+{
+    replica_on_peer_lost(engine->replica, seat, now_ms);
+    mtu_probe_note_closed(engine->replica, seat);
+}
+
+/* ---- the URL ---- */
+
+struct inquiry { // of one address
+    struct join_round round;
+    bool is_over; // the round
+    enum fetch_outcome outcome;
+    struct join_listing listing;
+};
+
+static void inquire(void *data)
+{
+    struct inquiry *inquiry = data;
+    struct error unused;
+    inquiry->is_over = !join_round_advance(&inquiry->round, &unused);
+    if (!inquiry->is_over) {
+        inquiry->outcome = join_round_ask(&inquiry->round, &inquiry->listing, &unused);
+    }
+}
+
+void peer_discovery_fini(struct peer_discovery *finder)
+{
+    task_destroy(&finder->task);
+}
+
+static void take_listing(struct engine *engine, const struct inquiry *inquiry)
+{
+    const struct join_listing *listing = &inquiry->listing;
+    const struct paxos_id own_id = cluster_id_of(engine);
+    if (id_is_none(listing->cluster_id)) {
+        return;
+    }
+    if (!id_is_none(own_id) && !field_same_id(listing->cluster_id, own_id)) {
+        if (!engine->finder.is_foreign_logged) {
+            log_line(
+                LOG_LEVEL_WARN,
+                "event=join_url_foreign url=%s meaning=\"this URL leads to a node of "
+                "another cluster, which is ignored\"",
+                engine->settings->join_url);
+        }
+        engine->finder.is_foreign_logged = true;
+        return;
+    }
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        const struct card *card = &listing->book.cards[i];
+        if (card->name[0] == '\0') {
+            continue;
+        }
+        bool is_own = strcmp(card->name, listing->node) == 0;
+        uint32_t seat =
+            replica_tell_address(engine->replica, card->name, card->peer, is_own);
+        if (is_own && seat < PAXOS_MEMBERS_MAX) { // its host name may not lead there
+            peers_hint(engine->peers, seat, inquiry->round.asked);
+        }
+    }
+}
+
+static void begin_round(struct engine *engine)
+{
+    struct peer_discovery *finder = &engine->finder;
+    if (finder->task == NULL) {
+        finder->task = task_new(inquire, sizeof(struct inquiry));
+    }
+    struct inquiry *inquiry = task_data(finder->task);
+    join_round_init(&inquiry->round, engine->settings);
+    finder->is_asking = true;
+    task_start(finder->task);
+}
+
+static void continue_round(struct engine *engine, uint64_t now_ms)
+{
+    struct peer_discovery *finder = &engine->finder;
+    int error = 0;
+    if (!task_take(finder->task, &error)) {
+        return;
+    }
+    struct inquiry *inquiry = task_data(finder->task);
+    if (error != 0 || inquiry->is_over || finder->missed == 0) {
+        bool is_late = now_ms >= finder->missed_ms + EAGER_MS;
+        finder->ask_at_ms = now_ms + (is_late ? ASK_LATE_MS : ASK_MS);
+        finder->is_asking = false;
+        join_round_fini(&inquiry->round);
+        return;
+    }
+    if (inquiry->outcome == FETCH_OK) {
+        take_listing(engine, inquiry);
+    }
+    task_start(finder->task);
+}
+
+static void log_lossy_paths(struct engine *engine)
+{
+    uint32_t lossy = mtu_probe_find_lossy(engine->replica);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(lossy & ~engine->finder.lossy, seat)) {
+            const char *name = replica_name(engine->replica, seat);
+            log_line(LOG_LEVEL_WARN,
+                     "event=peer_mtu peer=%s meaning=\"" MTU_PROBE_WARNING "\"", name,
+                     replica_own_name(engine->replica), name);
+        }
+    }
+    engine->finder.lossy = lossy;
+}
+
+void peer_discovery_tick(struct engine *engine, uint64_t now_ms)
+{
+    struct peer_discovery *finder = &engine->finder;
+    uint32_t missed = replica_missed_peers(engine->replica);
+    log_lossy_paths(engine);
+    peers_note_missed(engine->peers, missed);
+    replica_note_roaming(engine->replica, peers_roaming(engine->peers));
+    missed &= replica_view(engine->replica)->peers;
+    if ((missed & ~finder->missed) != 0) {
+        finder->missed_ms = now_ms;
+        finder->ask_at_ms = now_ms + ASK_MS;
+    }
+    finder->missed = missed;
+    if (finder->is_asking) {
+        continue_round(engine, now_ms);
+    } else if (missed != 0 && now_ms >= finder->ask_at_ms &&
+               engine->settings->join_url[0] != '\0') {
+        begin_round(engine);
+    }
+}

@@ -1,0 +1,215 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
+#include "node/starting/bootstrap_warnings.h"
+
+#include "base/log.h"
+#include "config/rejoin.h"
+#include "node/starting/boot.h"
+#include "paxos/member.h"
+#include "replica/origin.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+static const char *own_name(const struct settings *settings)
+{
+    return settings->nodes[settings->node_index].name;
+}
+
+/* ---- etcd's directory ---- */
+
+static void explain_etcd(const struct settings *settings, struct error *out)
+{
+    (void)error_set(
+        out,
+        "the data directory %s also holds etcd's data, which %s does not serve. If "
+        "clients need those keys, copy them, or serve them with consens etcd "
+        "(move-from-etcd.md). Otherwise move etcd's files elsewhere",
+        settings->data, own_name(settings));
+}
+
+/* ---- unused data ---- */
+
+static void resolve_paths(const struct settings *settings, struct bootstrap *founding)
+{
+    for (uint32_t i = 0; i < founding->neighbors.count; i++) {
+        char path[sizeof settings->data_directory + NEARBY_DATA_PATH_BYTES];
+        char absolute[PATH_MAX];
+        (void)snprintf(path, sizeof path, "%s/%s", settings->data_directory,
+                       founding->neighbors.items[i].path);
+        (void)snprintf(founding->shown[i], sizeof founding->shown[i], "%.*s",
+                       SETTINGS_PATH_BYTES - 1,
+                       realpath(path, absolute) != NULL ? absolute : path);
+    }
+}
+
+/* The file precedes the cluster, so that no crash can lose the warning. */
+static void note_neighbors(struct engine *engine)
+{
+    struct bootstrap *founding = &engine->founding;
+    int error = nearby_data_store(&engine->files, &founding->neighbors);
+    founding->is_stored = error == 0;
+    if (error != 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=file_not_written file=" NEARBY_DATA_NAME " reason=\"%s\"",
+                 files_strerror(error).text);
+    }
+}
+
+/* A fellow member that is stopped has the same cluster id. */
+static bool explain_neighbors(const struct engine *engine, struct error *out)
+{
+    const struct bootstrap *founding = &engine->founding;
+    const struct paxos_id *own =
+        &paxos_config_of(replica_core(engine->replica))->cluster_id;
+    uint32_t unused =
+        atomic_load(&founding->stage) == BOOTSTRAP_FOUNDED ? founding->unused_mask : 0;
+    struct error paths = {0};
+    for (uint32_t i = 0; i < founding->neighbors.count; i++) {
+        const struct nearby_directory *neighbor = &founding->neighbors.items[i];
+        if (mask_has(unused, i) && memcmp(&neighbor->cluster_id, own, sizeof *own) != 0) {
+            error_add(&paths, "%s%s%s", paths.text[0] != '\0' ? ", " : "",
+                      founding->shown[i], neighbor->is_etcd ? " (etcd's)" : "");
+        }
+    }
+    if (paths.text[0] == '\0') {
+        return false;
+    }
+    const struct settings *settings = engine->settings;
+    (void)error_set(
+        out,
+        "%s founded a new, empty cluster beside the unused data in %.1000s. If it should "
+        "serve a node's earlier data, stop it and correct its name, port or data "
+        "directory; writes made since then stay in %s. Otherwise move the unused data "
+        "elsewhere, or delete %s/" NEARBY_DATA_NAME " to keep it there",
+        own_name(settings), paths.text, settings->data_directory,
+        settings->data_directory);
+    return true;
+}
+
+/* ---- settings that list no other member ---- */
+
+static bool explain_alone(const struct engine *engine, struct error *out)
+{
+    const struct settings *settings = engine->settings;
+    // `consens dev` lists the members anew for each start.
+    if (!rejoin_is_missing(settings) || settings->faults != NULL) {
+        return false;
+    }
+    const struct address_book *book = replica_book(engine->replica);
+    const struct paxos_view *view = replica_view(engine->replica);
+    struct rejoin_contact contacts[PAXOS_MEMBERS_MAX];
+    uint32_t count = 0;
+    // Members that are heard come first.
+    const uint32_t groups[] = {view->members & view->heard_mask,
+                               view->members & ~view->heard_mask};
+    for (size_t group = 0; group < sizeof groups / sizeof *groups; group++) {
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            const struct card *card = &book->cards[seat];
+            if (mask_has(groups[group], seat) && seat != book->own_seat) {
+                contacts[count++] =
+                    (struct rejoin_contact){card->name, card->http, card->peer};
+            }
+        }
+    }
+    return rejoin_explain(settings, contacts, count, out);
+}
+
+/* The operator who adds the second member reads this node's log, not the first member's. */
+static void remind_of_first_member(const struct engine *engine)
+{
+    const struct address_book *book = &engine->membership.seating.book;
+    uint32_t others = engine->membership.seating.members & ~(1u << book->own_seat);
+    if (mask_count(others) == 1) {
+        log_line(LOG_LEVEL_INFO,
+                 "event=first_member_needs_join meaning=\"unless the settings of %s name "
+                 "another member, it would found a new cluster after the loss of its "
+                 "disk. Its status has the line to add\"",
+                 book->cards[__builtin_ctz(others)].name);
+    }
+}
+
+/* ---- the steps ---- */
+
+void bootstrap_prepare(struct engine *engine)
+{
+    const struct settings *settings = engine->settings;
+    const struct address_book *book = &engine->membership.seating.book;
+    struct bootstrap *founding = &engine->founding;
+    if (engine->recovery.core.config.member_count > 0) {
+        nearby_data_load(settings, &founding->neighbors);
+        founding->is_stored = true;
+        atomic_store(&founding->stage, BOOTSTRAP_FOUNDED); // or it has no such file
+    } else if (book->cards[book->own_seat].has_joined) {
+        note_neighbors(engine); // an earlier attempt to found may have left the file
+        remind_of_first_member(engine);
+    } else if (!origin_is_one(engine->recovery.base.origin)) {
+        nearby_data_find(settings, &founding->neighbors);
+        note_neighbors(engine);
+    }
+    resolve_paths(settings, founding);
+    atomic_store(&founding->is_in_etcd, nearby_data_find_etcd(settings) != NULL);
+    bootstrap_refresh(engine);
+    if (atomic_load(&founding->is_in_etcd)) {
+        struct error warning;
+        explain_etcd(settings, &warning);
+        log_line(LOG_LEVEL_WARN, "event=etcd_data_ignored meaning=\"%s\"", warning.text);
+    }
+}
+
+void bootstrap_watch(struct engine *engine)
+{
+    struct bootstrap *founding = &engine->founding;
+    const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
+    struct error warning;
+    if (config->member_count == 0) {
+        return;
+    }
+    if (!founding->has_logged_neighbors) {
+        founding->has_logged_neighbors = true;
+        if (atomic_load(&founding->stage) == BOOTSTRAP_OPEN) {
+            atomic_store(&founding->stage,
+                         config->is_guest != 0 ? BOOTSTRAP_JOINED : BOOTSTRAP_FOUNDED);
+        }
+        if (explain_neighbors(engine, &warning)) {
+            log_line(LOG_LEVEL_WARN, "event=founded_beside_data meaning=\"%s\"",
+                     warning.text);
+        }
+    }
+    if (!founding->has_logged_alone && config->member_count > 1 &&
+        explain_alone(engine, &warning)) {
+        founding->has_logged_alone = true;
+        log_line(LOG_LEVEL_WARN, "event=would_found_anew meaning=\"%s\"", warning.text);
+    }
+}
+
+void bootstrap_describe(const struct engine *engine, struct security_stats *out)
+{
+    if (atomic_load(&engine->founding.is_in_etcd)) {
+        explain_etcd(engine->settings, &out->warnings[NODE_STATS_WARNING_ETCD]);
+    }
+    (void)explain_neighbors(engine, &out->warnings[NODE_STATS_WARNING_UNUSED]);
+    (void)explain_alone(engine, &out->warnings[NODE_STATS_WARNING_ALONE]);
+}
+
+void bootstrap_refresh(struct engine *engine)
+{
+    const struct settings *settings = engine->settings;
+    struct bootstrap *founding = &engine->founding;
+    if (atomic_load(&founding->is_in_etcd) && nearby_data_find_etcd(settings) == NULL) {
+        atomic_store(&founding->is_in_etcd, false);
+    }
+    uint32_t unused = 0;
+    if (founding->neighbors.count > 0 &&
+        (!founding->is_stored || nearby_data_are_stored(settings))) {
+        for (uint32_t i = 0; i < founding->neighbors.count; i++) {
+            unused |= nearby_data_is_unused(settings, &founding->neighbors.items[i])
+                          ? 1u << i
+                          : 0;
+        }
+        if (atomic_load(&founding->stage) == BOOTSTRAP_JOINED) {
+            // If this fails, the next refresh tries again.
+            (void)nearby_data_store(&engine->files, &(const struct nearby_data){0});
+        }
+    }
+    atomic_store(&founding->unused_mask, unused);
+}

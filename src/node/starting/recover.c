@@ -1,0 +1,124 @@
+#include "node/starting/recover.h"
+
+#include "base/clock.h"
+#include "node/running/members_writer.h"
+#include "node/starting/directory.h"
+#include "node/starting/restore.h"
+#include "node/starting/state_file.h"
+#include "replica/origin.h"
+#include "start/peer_facts.h"
+#include "wal/restored.h"
+#include "wire/card.h"
+
+#include <string.h>
+
+/* ---- the new cluster ---- */
+
+/*
+ * The Config has a generation, so it holds the node's name and counts whichever other nodes the
+ * settings list. The node keeps its seat among those: they expect it there.
+ */
+static struct paxos_config draw_config(const struct settings *settings,
+                                       struct paxos_id origin,
+                                       const struct recover_chance *chance)
+{
+    uint32_t seat = settings->node_index;
+    const struct settings_node *own = &settings->nodes[seat];
+    uint64_t site = digest_128(own->peer_advertise, strlen(own->peer_advertise), 0).low;
+    struct paxos_id incarnation = chance->incarnation;
+    struct paxos_config config = {
+        .cluster_id =
+            origin_draw_cluster_id(origin, site, chance->wall_us, chance->cluster),
+        .epoch = 1,
+        .member_count = seat + 1,
+        .started = 1,
+        .generation = RECOVERY_GENERATION,
+        .vacant = (1u << seat) - 1,
+        .founders = incarnation.high ^ incarnation.low,
+    };
+    config.node[seat] = seat + 1;
+    config.incarnation[seat] = incarnation;
+    config.name[seat] = card_name_digest(own->name);
+    return config;
+}
+
+static bool write_cluster(const struct files *stage, void *context, struct error *out_why)
+{
+    const struct recover_job *job = context;
+    const struct offline_replay *survivor = job->survivor;
+    struct snapshot_head head = survivor->head;
+    head.digest =
+        head.state; // there is no backup file from which the origin could follow
+    restore_prepare(survivor->kv, &head, "", job->jump);
+    struct wal_base base = snapshot_base_of(&head);
+    base.origin = head.cluster_id;
+    struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
+    config.cluster_id =
+        origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
+    // A node that starts as etcd, and this command, take the node's name from its book.
+    struct address_book book = {.own_seat = job->settings->node_index};
+    memcpy(book.cards[book.own_seat].name, job->settings->nodes[book.own_seat].name,
+           CARD_NAME_BYTES);
+    int error = restored_format_member(stage, &base, &config);
+    error = error != 0 ? error : members_writer_write(stage, &book);
+    return error == 0 ? state_file_write(stage, survivor->kv, &head, out_why)
+                      : error_set(out_why, "%s", files_strerror(error).text);
+}
+
+/* A second recovery would lose the mark of the lost cluster (Z13). */
+static bool is_just_recovered(const struct recover_job *job)
+{
+    const struct settings *settings = job->settings;
+    struct superblock found;
+    return datadir_read_superblock(job->files, &found) && found.boot == 0 &&
+           found.config.generation == RECOVERY_GENERATION &&
+           found.config.name[settings->node_index] ==
+               card_name_digest(settings->nodes[settings->node_index].name);
+}
+
+/* ---- the steps ---- */
+
+struct recover_chance recover_draw_chance(void)
+{
+    return (struct recover_chance){directory_draw_id(), directory_draw_id(),
+                                   clock_wall_us()};
+}
+
+int recover_read(struct recover_job *job, struct error *out_error)
+{
+    const struct settings *settings = job->settings;
+    struct address_book book;
+    members_writer_read(job->files, &book);
+    const char *name = book.cards[book.own_seat].name;
+    const char *given = settings->nodes[settings->node_index].name;
+    // The new Config gives the node the name of its settings, so a mistake would rename it.
+    if (!job->renames && name[0] != '\0' && strcmp(name, given) != 0) {
+        (void)error_set(
+            out_error,
+            "the data directory %s belongs to %s, not to %s. Nothing was changed. "
+            "Pass the options with which that node was started",
+            settings->data_directory, name, given);
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    int code = offline_replay_read_locked(job->files, settings->data_directory,
+                                          job->survivor, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    const struct backup data = {.kv = job->survivor->kv};
+    return restore_choose_jump(settings, &(struct restore_order){0}, &data, &job->jump,
+                               out_error);
+}
+
+int recover_write(struct recover_job *job, struct error *out_error)
+{
+    struct datadir_change change = {FATE_RECOVERY, write_cluster, job,
+                                    datadir_find_kept(job->files)};
+    enum engine_exit code = ENGINE_EXIT_OK;
+    if (change.kept.text[0] == '\0' || !is_just_recovered(job)) {
+        code = directory_replace(job->files, job->settings->data_directory, &change,
+                                 out_error);
+    }
+    job->kept = change.kept;
+    return (int)code;
+}

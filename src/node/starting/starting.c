@@ -1,0 +1,422 @@
+#include "node/starting/starting.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/running/halt_messages.h"
+#include "node/starting/boot.h"
+#include "node/starting/directory.h"
+#include "node/starting/probe.h"
+#include "node/starting/recover.h"
+#include "node/swap/takeover.h"
+#include "node/swap/takeover_import.h"
+#include "paxos/member.h"
+
+enum { WATCH_EVERY_MS = 100, STABLE_MS = 1000 };
+
+static bool *facts_of(struct starting *starting)
+{
+    return starting->found.hearing.start.facts;
+}
+
+/* Takes a step before the node runs, unless *code is a failure. A refusal makes it one. */
+static enum start_action step(struct starting *starting,
+                              enum start_phase phase,
+                              enum engine_exit *code,
+                              struct error *out_error)
+{
+    if (*code != ENGINE_EXIT_OK) {
+        return DO_REFUSE;
+    }
+    const struct start_plan plan = start_step(&starting->found.hearing.start, phase, 0);
+    if (plan.action == DO_REFUSE || plan.action == DO_YIELD) {
+        *code = disk_facts_explain(&starting->found, plan.reason, NULL, out_error);
+    }
+    return plan.action;
+}
+
+/* ---- the stage of a rejoin (Z14) ---- */
+
+/* Settings that list no other node leave only the addresses that the old directory knows. */
+static int pass_on_book(const struct settings *settings,
+                        const struct files *old,
+                        const struct files *stage)
+{
+    struct address_book book;
+    members_writer_read(old, &book);
+    struct card *own = &book.cards[book.own_seat];
+    if (settings->node_count > 1 || own->name[0] == '\0') {
+        return 0;
+    }
+    own->has_joined = true;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (seat != book.own_seat && strcmp(book.cards[seat].name, own->name) == 0) {
+            book.cards[seat] = (struct card){0}; // a seat that this node had earlier
+        }
+    }
+    return members_writer_write(stage, &book);
+}
+
+static enum engine_exit enter_stage(struct starting *starting,
+                                    const struct settings *settings,
+                                    struct error *out_error)
+{
+    const char *path = settings->data_directory;
+    struct settings *staged = &starting->staged;
+    struct files *old = &starting->old_files;
+    struct files stage;
+    *staged = *settings;
+    if (snprintf(staged->data_directory, sizeof staged->data_directory, "%s/%s", path,
+                 DATADIR_NAMES[PART_STAGE]) >= (int)sizeof staged->data_directory) {
+        staged->data_directory[0] = '\0'; // which cannot be opened
+    }
+    staged->is_join = true; // this directory only joins
+    staged->is_adopt = false;
+    staged->restore[0] = staged->recover[0] = '\0';
+    starting->former = starting->found.stored_id;
+    log_line(LOG_LEVEL_INFO,
+             "event=rejoining meaning=\"this node is no longer a member. With "
+             "server/rejoin it asks to be admitted again, and keeps its old data "
+             "until then\"");
+    enum engine_exit code = directory_open(old, path, FOR_NODE, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    int error = datadir_stage(old, &stage);
+    if (error == 0) {
+        error = pass_on_book(settings, old, &stage);
+        stage.close_inside(stage.context);
+    }
+    files_close_directory(old);
+    return files_inspect_directory(old, path, out_error->text, sizeof out_error->text) ==
+                   0
+               ? directory_check(path, error, out_error)
+               : ENGINE_EXIT_DIRECTORY;
+}
+
+static bool has_staged_config(const struct files *files)
+{
+    struct files stage;
+    struct superblock superblock;
+    if (files->open_inside(files->context, DATADIR_NAMES[PART_STAGE], &stage) != 0) {
+        return false;
+    }
+    bool is_read = datadir_read_superblock(&stage, &superblock);
+    stage.close_inside(stage.context);
+    return is_read && !id_is_none(superblock.config.cluster_id);
+}
+
+/* If the admission has not reached the disk, the node applies again. */
+static enum engine_exit
+commit_stage(struct starting *starting, const char *path, struct error *out_error)
+{
+    struct files files;
+    files_close_directory(&starting->old_files);
+    if (files_open_directory(&files, path, out_error->text, sizeof out_error->text) !=
+        0) {
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    bool is_admitted = has_staged_config(&files);
+    int error = is_admitted ? datadir_commit(&files, FATE_REJOIN) : 0;
+    files_close_directory(&files);
+    facts_of(starting)[WAS_STAGED] = false;
+    facts_of(starting)[WAS_DROPPED] = !is_admitted;
+    if (is_admitted && error == 0) {
+        log_line(LOG_LEVEL_INFO, "event=rejoined");
+    }
+    return directory_check(path, error, out_error);
+}
+
+/* ---- before the log is opened ---- */
+
+enum engine_exit starting_look(struct starting *starting,
+                               const struct settings *settings,
+                               struct error *out_error)
+{
+    struct disk_facts *found = &starting->found;
+    enum engine_exit code =
+        starting->next == DO_COMMIT
+            ? commit_stage(starting, settings->data_directory, out_error)
+            : ENGINE_EXIT_OK;
+    starting->is_renamed = starting->next == DO_RECOVER &&
+                           starting_has(starting, SET_FORCE) &&
+                           starting_has(starting, SET_NAME);
+    if (starting->is_renamed) {
+        starting->renamed = *settings;
+        takeover_rename(&starting->renamed);
+    }
+    settings = starting->renamed.node_count > 0 ? &starting->renamed : settings;
+    peer_facts_take_settings(&found->hearing, settings);
+    code = code == ENGINE_EXIT_OK ? disk_facts_take_paths(found, out_error) : code;
+    if (step(starting, START_LOOKED, &code, out_error) == DO_STAGE) {
+        code = enter_stage(starting, settings, out_error);
+    }
+    if (starting_has(starting, WAS_STAGED)) {
+        peer_facts_take_settings(&found->hearing, &starting->staged);
+    }
+    return code;
+}
+
+static enum engine_exit read_disk(struct engine *engine, struct error *out_error)
+{
+    int error = disk_facts_take_disk(&engine->starting->found, &engine->files);
+    return directory_check(engine->settings->data_directory, error, out_error);
+}
+
+enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
+{
+    struct starting *starting = engine->starting;
+    enum engine_exit code = read_disk(engine, out_error);
+    facts_of(starting)[SET_NAME] = takeover_has_other_name(engine->settings);
+    facts_of(starting)[FILES_PENDING] = takeover_is_pending(engine->settings);
+    enum start_action action = step(starting, START_LOCKED, &code, out_error);
+    starting->next = action != DO_NOTHING ? action : starting->next;
+    return code;
+}
+
+/* A directory that cannot be recovered stays as it is. The node runs on it, if it has its name. */
+static enum engine_exit recover(struct engine *engine, struct error *out_error)
+{
+    struct offline_replay survivor = {0};
+    struct recover_job job = {engine->settings, &engine->files, &survivor,
+                              .chance = recover_draw_chance(),
+                              .renames = engine->starting->is_renamed};
+    log_line(LOG_LEVEL_INFO, "event=recovery_begins");
+    int code = recover_read(&job, out_error);
+    if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
+        (void)error_set(out_error,
+                        "its log is incomplete: %s. Choose another survivor. Or give "
+                        "up the later writes: restore a backup, or run consens recover "
+                        "--force --partial",
+                        survivor.damage.text);
+        code = ENGINE_EXIT_DAMAGED;
+    }
+    if (code != ENGINE_EXIT_OK) {
+        engine->starting->found.failure = *out_error;
+        facts_of(engine->starting)[WAS_FAILURE] = true;
+        kv_destroy(&survivor.kv);
+        return job.renames ? (enum engine_exit)code : ENGINE_EXIT_OK;
+    }
+    code = recover_write(&job, out_error);
+    if (code == ENGINE_EXIT_OK) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=cluster_recovered revision=%llu keys=%llu kept=%s/%s meaning=\""
+                 "%s made this node a new cluster of one. Writes that only the "
+                 "lost nodes had are lost\"",
+                 (unsigned long long)survivor.head.revision,
+                 (unsigned long long)kv_item_count(survivor.kv),
+                 engine->settings->data_directory, job.kept.text,
+                 starting_has(engine->starting, SET_FORCE) ? "force-new-cluster"
+                                                           : "server/recover");
+    }
+    kv_destroy(&survivor.kv);
+    return (enum engine_exit)code;
+}
+
+static enum engine_exit set_aside(struct engine *engine, struct error *out_error)
+{
+    const struct settings *settings = engine->settings;
+    struct datadir_change change = {.fate = FATE_RECOVERY};
+    if (starting_has(engine->starting, SET_OUTSIDER) || settings->node_count == 1) {
+        members_writer_read(
+            &engine->files,
+            &engine->membership.sources.told); // the settings lack the survivor
+    }
+    enum engine_exit code =
+        directory_replace(&engine->files, settings->data_directory, &change, out_error);
+    if (code == ENGINE_EXIT_OK) {
+        directory_log_kept(settings->data_directory, &change.kept);
+    }
+    return code;
+}
+
+static enum engine_exit
+replace_files(struct engine *engine, enum start_action action, struct error *out_error)
+{
+    struct starting *starting = engine->starting;
+    if (action == DO_DISCARD) {
+        log_line(
+            LOG_LEVEL_INFO,
+            "event=restore_begins_again meaning=\"this directory was never part of a "
+            "cluster, and is emptied\"");
+        return directory_drop(&engine->files, engine->settings->data_directory,
+                              out_error);
+    }
+    if (action == DO_RESTORE) {
+        return restore_setting_write(&starting->restoring, &starting->found,
+                                     &engine->files, out_error);
+    }
+    if (action == DO_IMPORT) {
+        return takeover_import(engine, out_error);
+    }
+    return action == DO_SET_ASIDE ? set_aside(engine, out_error)
+           : action == DO_RECOVER ? recover(engine, out_error)
+                                  : ENGINE_EXIT_OK;
+}
+
+enum engine_exit starting_prepare(struct engine *engine, struct error *out_error)
+{
+    struct starting *starting = engine->starting;
+    struct member_index_sources *sources = &engine->membership.sources;
+    int error = disk_facts_drop_outlived(&starting->found, &engine->files);
+    enum engine_exit code =
+        directory_check(engine->settings->data_directory, error, out_error);
+    if (code == ENGINE_EXIT_OK && starting->next != DO_NOTHING) {
+        code = replace_files(engine, starting->next, out_error);
+        code = code == ENGINE_EXIT_OK ? read_disk(engine, out_error) : code;
+    }
+    starting->next = DO_NOTHING;
+    sources->settings = engine->settings;
+    members_writer_load(&engine->book_store, &engine->files, &sources->stored);
+    facts_of(starting)[SEAT_GIVEN] = sources->is_reseated = starting->is_reseated;
+    if (starting->is_reseated) {
+        sources->told = starting->book;
+    }
+    return code;
+}
+
+/* ---- once it is open ---- */
+
+/* A note blocks for two syncs, once for each value. */
+static void note(struct engine *engine, const struct start_plan *plan)
+{
+    int error = disk_facts_note(&engine->starting->found, &engine->files, plan);
+    if (error != 0) {
+        log_line(LOG_LEVEL_WARN, "event=file_not_written reason=\"%s\"",
+                 files_strerror(error).text);
+    }
+}
+
+enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
+{
+    struct starting *starting = engine->starting;
+    struct peer_facts *hearing = &starting->found.hearing;
+    struct member_index_sources *sources = &engine->membership.sources;
+    enum engine_exit code = ENGINE_EXIT_OK;
+    sources->config = engine->recovery.core.config;
+    sources->incarnation = engine->recovery.incarnation;
+    peer_facts_take_config(hearing, &sources->config, engine->recovery.base.origin);
+    enum start_action action = step(starting, START_OPENED, &code, out_error);
+    if (action == DO_ASK_TO_JOIN) {
+        code = membership_ask_to_join(sources, out_error);
+        if (code != ENGINE_EXIT_OK && starting_has(starting, WAS_STAGED)) {
+            log_text(LOG_LEVEL_WARN, "%s. It calls the members that it knows instead",
+                     out_error->text);
+            code = ENGINE_EXIT_OK;
+        }
+    } else if (action == DO_ASK_URL) {
+        membership_ask_url(sources, hearing);
+        if (step(starting, START_OPENED, &code, out_error) == DO_YIELD) {
+            note(engine, &(struct start_plan){DO_YIELD, .reason = WHY_REPLACED});
+        }
+    }
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    if (member_index_choose(sources, &engine->membership.seating)) {
+        peer_facts_take_seating(hearing, &engine->membership.seating);
+    } else {
+        facts_of(starting)[DISK_MISPLACED] = true;
+        halt_message_misplaced(engine, &starting->found.detail);
+    }
+    while ((action = step(starting, START_SEATED, &code, out_error)) == DO_ASK_PORT) {
+        facts_of(starting)[PORT_DIALED] =
+            probe_finds_peer(engine->settings, NULL, 0, PROBE_ROUND_MS);
+    }
+    starting->may_found = action == DO_FOUND;
+    return code;
+}
+
+/* ---- while the node runs ---- */
+
+/* Shows each warning, and logs it once it has stayed the same for a second. */
+static void notify(struct engine *engine, const struct start_plan *plan, uint64_t now_ms)
+{
+    static const char *const EVENTS[START_WARNINGS] = {
+        "cluster_in_doubt", "restore_setting", "recover_setting"};
+    struct error text;
+    for (size_t i = 0; i < START_WARNINGS; i++) {
+        struct start_notice *notice = &engine->starting->notices[i];
+        if (plan->warnings[i] == WHY_NONE) {
+            notice->shown.text[0] = '\0';
+            continue;
+        }
+        (void)disk_facts_explain(&engine->starting->found, plan->warnings[i],
+                                 replica_book(engine->replica), &text);
+        if (strcmp(text.text, notice->shown.text) != 0) {
+            *notice = (struct start_notice){.shown = text, .changed_ms = now_ms};
+        }
+        // The advice of a swap is logged like any other (operator_log.c).
+        if (i != WARNING_OF_SWAP && !notice->is_logged &&
+            now_ms >= notice->changed_ms + STABLE_MS) {
+            notice->is_logged = true;
+            log_line(LOG_LEVEL_WARN, "event=%s", EVENTS[i]);
+            log_text(LOG_LEVEL_WARN, "%s", text.text);
+        }
+    }
+}
+
+static void act(struct engine *engine, const struct start_plan *plan)
+{
+    struct starting *starting = engine->starting;
+    note(engine, plan);
+    if (plan->action == DO_REFUSE || plan->action == DO_YIELD) {
+        struct error why;
+        engine->exit_code =
+            (int)disk_facts_explain(&starting->found, plan->reason, NULL, &why);
+        log_line(LOG_LEVEL_ERROR, "event=halt reason=%s",
+                 plan->reason == WHY_PARTIAL_LOG ? "unreadable" : "replaced");
+        log_message("%s", why.text);
+    } else if (plan->action >= DO_RESTART) {
+        starting->next = plan->action;
+        engine->exit_code = ENGINE_EXIT_AGAIN;
+    }
+}
+
+void starting_watch(struct engine *engine, uint64_t now_ms)
+{
+    struct starting *starting = engine->starting;
+    struct peer_facts *hearing = &starting->found.hearing;
+    // A node that is about to vote or to serve must act on each message.
+    bool is_regular = now_ms >= starting->watch_ms;
+    if ((!is_regular && starting_has(starting, SEAT_FOLLOWS) &&
+         !starting_has(starting, WAS_STAGED)) ||
+        engine->exit_code != ENGINE_EXIT_OK ||
+        replica_halt(engine->replica) != PAXOS_HALT_NONE ||
+        replica_received(engine->replica)->slot != 0 ||
+        atomic_load(&engine->is_stop_requested)) {
+        return;
+    }
+    if (is_regular && starting_has(starting, SET_RESTORE) &&
+        !starting_has(starting, DISK_CONFIG)) {
+        restore_setting_look(&starting->restoring, &starting->found, now_ms);
+    }
+    const struct start_plan plan =
+        peer_facts_step(hearing, engine->replica, &engine->membership.seating, now_ms);
+    if (is_regular) {
+        starting->watch_ms = now_ms + WATCH_EVERY_MS;
+        notify(engine, &plan, now_ms);
+    }
+    act(engine, &plan);
+}
+
+bool starting_rejoins(struct starting *starting)
+{
+    return start_step(&starting->found.hearing.start, START_REMOVED, 0).action ==
+           DO_RESTART;
+}
+
+void starting_end(struct engine *engine)
+{
+    struct starting *starting = engine->starting;
+    const struct replica *replica = engine->replica;
+    facts_of(starting)[WAS_RUN] = true;
+    starting->is_reseated =
+        replica != NULL && replica_halt(replica) == PAXOS_HALT_RESEATED;
+    if (starting->is_reseated) {
+        const struct paxos_config *config = paxos_latest_of(replica_core(replica));
+        member_index_move(replica_book(replica), config, replica_halt_peer(replica),
+                          &starting->book);
+        // The replica keeps no card for the member that has this node's former seat.
+        member_index_complete(&engine->membership.seating.book, config, &starting->book);
+    }
+}
