@@ -43,7 +43,7 @@ struct driver_operation {
     uint64_t version;       // of the key; UINT64_MAX: not told
 };
 
-struct client { // operations of the plan's batch
+struct load_client { // operations of the plan's batch
     struct driver_operation *operations;
     uint64_t due_ns;     // open loop: when it should have been sent
     uint64_t started_ns; // when it was
@@ -61,7 +61,7 @@ struct driver_cause { // of an endpoint's last failure, where the result does no
 struct driver_setup {
     const struct plan *plan;
     uint32_t thread;
-    struct client *clients; // of this thread
+    struct load_client *clients; // of this thread
     uint32_t client_count;
     struct driver_cause *causes; // by endpoint
     void *context;

@@ -70,9 +70,9 @@ struct plan {
     const char *certificate_file;
     const char *key_file;
     // Set by security.h:
-    char token[TOKEN_TEXT_BYTES]; // "": none
-    struct credential curve;      // the first key is used
-    SSL_CTX *tls;                 // NULL: HTTP is plain
+    char token[TOKEN_TEXT_BYTES];   // "": none
+    struct client_credential curve; // the first key is used
+    SSL_CTX *tls;                   // NULL: HTTP is plain
 
     uint32_t clients; // each has one message under way
     uint32_t batch;   // operations of a message

@@ -200,7 +200,7 @@ static void draw_operation(struct worker *worker, struct driver_operation *opera
 
 static void start(struct worker *worker, uint32_t index, uint64_t due_ns)
 {
-    struct client *client = &worker->clients[index];
+    struct load_client *client = &worker->clients[index];
     for (uint32_t i = 0; i < worker->plan->batch; i++) {
         draw_operation(worker, &client->operations[i]);
     }
@@ -276,7 +276,7 @@ static void add(_Atomic uint64_t *counter, uint32_t count)
 }
 
 static void count_at_endpoint(struct worker *worker,
-                              const struct client *client,
+                              const struct load_client *client,
                               uint32_t result,
                               uint32_t count,
                               uint64_t now)
@@ -294,7 +294,7 @@ static void count_at_endpoint(struct worker *worker,
 
 /* Counts `count` operations of the client's message that have the same kind and result. */
 static void count_results(struct worker *worker,
-                          const struct client *client,
+                          const struct load_client *client,
                           const struct driver_operation *operation,
                           uint32_t count,
                           uint64_t now)
@@ -356,7 +356,7 @@ static void note(struct worker *worker,
 static void finish(void *context, uint32_t index)
 {
     struct worker *worker = context;
-    struct client *client = &worker->clients[index];
+    struct load_client *client = &worker->clients[index];
     uint64_t now = now_ns();
     uint32_t batch = worker->plan->batch;
     uint32_t counted = 0;
@@ -395,7 +395,7 @@ static void expire_late(struct worker *worker, uint64_t now)
     }
     worker->scan_ns = now + SCAN_MS * NS_PER_MS;
     for (uint32_t i = 0; i < worker->client_count; i++) {
-        const struct client *client = &worker->clients[i];
+        const struct load_client *client = &worker->clients[i];
         if (client->is_busy &&
             client->started_ns + worker->plan->timeout_ms * NS_PER_MS <= now) {
             expire(worker, i);

@@ -56,7 +56,7 @@ struct worker {
     _Atomic int is_done;
     uint32_t index;
     uint32_t first_client; // the number of its client 0 among all threads'
-    struct client *clients;
+    struct load_client *clients;
     struct driver_operation *operations;
     uint32_t client_count;
     uint32_t *idle; // a ring of clients

@@ -390,6 +390,7 @@ tidy: ## sizes, banned calls, tabs, threads named, known rules, mutants that app
 	@tests/tools/etcd_fields.py
 	@tests/tools/docs.py
 	@tests/tools/advice.py
+	@tests/tools/tags.py
 	@tests/tools/tidy.sh $(C_FILES); code=$$?; \
 	    awk -f tests/tools/plant.awk $(wildcard tests/mutants/*.txt) && exit $$code
 

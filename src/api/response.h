@@ -42,7 +42,7 @@ struct key_result {
 /* The path that a transaction took. All 0: unknown. */
 struct txn_trace {
     uint8_t branch;     // the branch whose conditions held, from 1
-    uint8_t cause;      // enum kv_cause: why its operations were refused
+    uint8_t cause;      // enum kv_reason: why its operations were refused
     uint16_t operation; // the refused operation, from 1; 0: all of them together
 };
 

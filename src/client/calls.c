@@ -103,7 +103,7 @@ static uint64_t failover_ms_of(const struct calls *calls,
     return request_failover_ms(future->request);
 }
 
-static void schedule_retry(struct calls *calls, struct call *call, uint64_t now_ms)
+static void schedule_retry(struct calls *calls, struct client_call *call, uint64_t now_ms)
 {
     uint32_t nodes = calls->links.address_count;
     uint32_t tries = call->try_count - call->event_tries;
@@ -121,7 +121,7 @@ static void lose_try(struct calls *calls,
                      const char *reason,
                      uint64_t now_ms)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     call->is_in_doubt = call->is_in_doubt || request_is_write(future->request);
     holds_end(calls_link_of(calls, call), call);
     links_avoid(&calls->links, call->link);
@@ -178,7 +178,7 @@ get_number(struct calls *calls, struct consens_future *future, uint64_t now_ms)
 }
 
 /* The last try had no effect: the link's queue was full, or the node rejected its batch. */
-static void take_back(struct calls *calls, struct call *call, uint64_t now_ms)
+static void take_back(struct calls *calls, struct client_call *call, uint64_t now_ms)
 {
     call->is_held = false;
     links_avoid(&calls->links, call->link);
@@ -226,7 +226,7 @@ static void transmit(struct calls *calls,
                      const struct request *request,
                      uint64_t now_ms)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     enum batch_kind kind = choose_batch(calls, future);
     call->is_merged = false;
     if (kind != BATCH_NONE) {
@@ -248,14 +248,14 @@ static void transmit(struct calls *calls,
 /* The write was certainly not applied, and too little time is left for another try. */
 static bool is_certain_enough(const struct consens_future *future, uint64_t now_ms)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     return request_is_write(future->request) && !call->is_in_doubt &&
            outcome_is_set(&call->outcome) && future->deadline_ms - now_ms < TRY_MS_MIN;
 }
 
 static void try_send(struct calls *calls, struct consens_future *future, uint64_t now_ms)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     uint32_t index = 0;
     uint64_t again_ms = 0;
     uint64_t failover_ms = failover_ms_of(calls, future);
@@ -291,7 +291,7 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
 static void
 avoid_if_silent(struct calls *calls, const struct consens_future *future, uint64_t now_ms)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     uint64_t since_ms = call->is_held ? call->hold_until_ms : call->sent_ms;
     uint64_t silent_at_ms = since_ms + failover_ms_of(calls, future);
     if (now_ms >= silent_at_ms) {
@@ -303,7 +303,7 @@ avoid_if_silent(struct calls *calls, const struct consens_future *future, uint64
 
 static void scan_call(struct calls *calls, struct consens_future *future, uint64_t now_ms)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     if (atomic_load(&future->is_done)) { // cancelled
         complete_silently(calls, future);
         return;
@@ -350,7 +350,7 @@ static void scan_opener(struct calls *calls, uint64_t now_ms)
     if (calls->opener == NULL) {
         return;
     }
-    struct call *call = &calls->opener->call;
+    struct client_call *call = &calls->opener->call;
     uint64_t until_ms = call->sent_ms + failover_ms_of(calls, calls->opener);
     if (call->state == CALL_SENT && until_ms < call->due_ms) {
         call->due_ms = until_ms; // a write with a shorter timeout is now waiting
@@ -423,7 +423,7 @@ void calls_end_batch(struct calls *calls, uint32_t link, uint64_t now_ms)
     item->has_rejected = false;
     TAILQ_FOREACH(future, &calls->active, call.links)
     {
-        struct call *call = &future->call;
+        struct client_call *call = &future->call;
         if (call->state == CALL_SENT && call->link == link && call->is_merged) {
             take_back(calls, call, now_ms);
         }
@@ -471,7 +471,7 @@ static void refuse(struct calls *calls,
                    const struct response *response,
                    uint64_t now_ms)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     struct outcome refusal = outcome_from_reply(response, calls_endpoint_of(calls, call));
     bool is_expired =
         response->result.status == CS_SESSION_EXPIRED && call->sequence != 0;
@@ -563,7 +563,7 @@ void calls_receive(struct calls *calls,
     if (future == NULL) {
         return;
     }
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     bool is_last_try = call->state == CALL_SENT && call->link == link &&
                        (has_no_id || response->id == tries_id(call));
     bool is_event = response->event != WATCH_EVENT_NONE;

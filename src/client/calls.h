@@ -35,14 +35,14 @@ struct calls {
 };
 
 static inline struct link *calls_link_of(const struct calls *calls,
-                                         const struct call *call)
+                                         const struct client_call *call)
 {
     return &calls->links.items[call->link];
 }
 
 /* Of the last try; NULL: there was none. */
 static inline const char *calls_endpoint_of(const struct calls *calls,
-                                            const struct call *call)
+                                            const struct client_call *call)
 {
     return call->try_count > 0 ? calls_link_of(calls, call)->endpoint : NULL;
 }

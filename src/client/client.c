@@ -264,7 +264,7 @@ static bool has_resources(struct error *out_error)
 
 static bool start(struct consens_client *client,
                   const struct endpoints *endpoints,
-                  const struct credential *credential,
+                  const struct client_credential *credential,
                   struct error *out_error)
 {
     static const char shortage[] = "cannot create a client: out of files or threads";
@@ -282,7 +282,7 @@ static bool start(struct consens_client *client,
 }
 
 consens_client_t *client_new(const struct endpoints *endpoints,
-                             const struct credential *credential,
+                             const struct client_credential *credential,
                              struct error *out_error)
 {
     // The client's threads start with all signals blocked, so that no handler runs on them.
@@ -301,7 +301,7 @@ consens_client_t *client_new(const struct endpoints *endpoints,
 }
 
 static consens_client_t *new_from_text(const char *endpoints,
-                                       const struct credential *credential,
+                                       const struct client_credential *credential,
                                        struct error *out_error)
 {
     struct endpoints list;
@@ -314,7 +314,7 @@ static consens_client_t *new_from_text(const char *endpoints,
 consens_client_t *
 consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
 {
-    const struct credential none = {0};
+    const struct client_credential none = {0};
     struct error error = {0};
     consens_client_t *client = new_from_text(endpoints, &none, &error);
     if (client == NULL) {
@@ -329,7 +329,7 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
                                             char *out_error,
                                             size_t error_bytes)
 {
-    struct credential credential;
+    struct client_credential credential;
     struct error error = {0};
     consens_client_t *client =
         credential_from_token(token, ca_file, &credential, &error) &&
@@ -349,7 +349,7 @@ consens_client_t *consens_client_new_user(const char *endpoints,
                                           char *out_error,
                                           size_t error_bytes)
 {
-    struct credential credential = {0};
+    struct client_credential credential = {0};
     struct error error = {0};
     consens_client_t *client =
         credential_add_password(name, password, &credential, &error)

@@ -12,7 +12,7 @@
 
 /* Like consens_client_new(), with any credential. Both are copied. Thread: any. */
 consens_client_t *client_new(const struct endpoints *endpoints,
-                             const struct credential *credential,
+                             const struct client_credential *credential,
                              struct error *out_error);
 /* The key that a node proved last; zeros if no secure connection was made. Thread: any. */
 void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES]);

@@ -4,7 +4,7 @@
 
 void complete_silently(struct calls *calls, struct consens_future *future)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     holds_end(calls_link_of(calls, call), call);
     if (calls->first_new == future) {
         calls->first_new = TAILQ_NEXT(future, call.links);
@@ -145,7 +145,7 @@ void complete_waiting_for_session(struct calls *calls, const struct outcome *ref
 
 void complete_closed(struct calls *calls, struct consens_future *future)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     bool is_in_doubt = request_is_write(future->request) &&
                        (call->is_in_doubt || call->state == CALL_SENT);
     struct outcome outcome = outcome_of(
@@ -194,7 +194,7 @@ static void complete_unsent(struct calls *calls, struct consens_future *future)
 
 void complete_at_deadline(struct calls *calls, struct consens_future *future)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     bool is_write = request_is_write(future->request);
     if (call->state == CALL_SENT) {
         links_avoid(&calls->links, call->link);

@@ -43,7 +43,8 @@ static int read_file(const char *path, int flags, struct cs_buffer *out)
     return error;
 }
 
-void credential_trust(struct credential *credential, const struct server_keys *trusted)
+void credential_trust(struct client_credential *credential,
+                      const struct server_keys *trusted)
 {
     for (uint32_t i = 0; i < trusted->count; i++) {
         credential->keys[i].own = credential->keys[0].own;
@@ -52,7 +53,7 @@ void credential_trust(struct credential *credential, const struct server_keys *t
     credential->key_count = trusted->count;
 }
 
-static void take_server_keys(struct credential *credential, struct cs_view text)
+static void take_server_keys(struct client_credential *credential, struct cs_view text)
 {
     struct server_keys found = server_keys_find(text);
     if (found.count > 0) {
@@ -62,7 +63,7 @@ static void take_server_keys(struct credential *credential, struct cs_view text)
     }
 }
 
-static void reload_ca_file(struct credential *credential)
+static void reload_ca_file(struct client_credential *credential)
 {
     struct cs_buffer text = {0};
     // Without O_NONBLOCK, a pipe that has no writer would stop the I/O thread.
@@ -73,7 +74,7 @@ static void reload_ca_file(struct credential *credential)
 }
 
 /* The process may change its directory. Symbolic links are kept, because they may be replaced. */
-static bool set_file(struct credential *credential, const char *path)
+static bool set_file(struct client_credential *credential, const char *path)
 {
     char directory[CREDENTIAL_PATH_BYTES] = "";
     bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;
@@ -82,8 +83,9 @@ static bool set_file(struct credential *credential, const char *path)
     return bytes >= 0 && (size_t)bytes < sizeof credential->file;
 }
 
-static bool
-load_ca_file(struct credential *credential, const char *path, struct error *out_error)
+static bool load_ca_file(struct client_credential *credential,
+                         const char *path,
+                         struct error *out_error)
 {
     struct cs_buffer text = {0};
     int error = set_file(credential, path) ? read_file(path, 0, &text) : ENAMETOOLONG;
@@ -111,11 +113,12 @@ load_ca_file(struct credential *credential, const char *path, struct error *out_
 
 bool credential_from_token(const char *token,
                            const char *ca_file,
-                           struct credential *out_credential,
+                           struct client_credential *out_credential,
                            struct error *out_error)
 {
     struct token parsed;
-    *out_credential = (struct credential){.key_count = 1, .mismatch = TOKEN_MISMATCH};
+    *out_credential =
+        (struct client_credential){.key_count = 1, .mismatch = TOKEN_MISMATCH};
     if (!token_parse(view_of_text(token), &parsed, out_error)) {
         return false;
     }
@@ -127,7 +130,7 @@ bool credential_from_token(const char *token,
 
 bool credential_add_password(const char *name,
                              const char *password,
-                             struct credential *credential,
+                             struct client_credential *credential,
                              struct error *out_error)
 {
     if (name != NULL && password != NULL) {
@@ -139,7 +142,7 @@ bool credential_add_password(const char *name,
                      LIMIT_USER_NAME_BYTES);
 }
 
-bool credential_check_server_key(const struct credential *credential,
+bool credential_check_server_key(const struct client_credential *credential,
                                  struct error *out_error)
 {
     static const uint8_t NONE[CURVE_KEY_BYTES] = {0};
@@ -150,20 +153,20 @@ bool credential_check_server_key(const struct credential *credential,
                      "--ca");
 }
 
-void credential_fini(struct credential *credential)
+void credential_fini(struct client_credential *credential)
 {
     explicit_bzero(credential->keys, sizeof credential->keys);
     explicit_bzero(credential->prefix, sizeof credential->prefix);
 }
 
-void credential_reload(struct credential *credential)
+void credential_reload(struct client_credential *credential)
 {
     if (credential->reload != NULL) {
         credential->reload(credential);
     }
 }
 
-const struct credential_key *credential_key_at(const struct credential *credential,
+const struct credential_key *credential_key_at(const struct client_credential *credential,
                                                uint32_t index)
 {
     uint32_t count = credential->key_count;
@@ -175,7 +178,9 @@ static void set_key(void *socket, int option, const uint8_t key[CURVE_KEY_BYTES]
     CHECK(zmq_setsockopt(socket, option, key, CURVE_KEY_BYTES) == 0);
 }
 
-void credential_apply(const struct credential *credential, uint32_t index, void *socket)
+void credential_apply(const struct client_credential *credential,
+                      uint32_t index,
+                      void *socket)
 {
     const struct credential_key *key = credential_key_at(credential, index);
     if (key == NULL) {

@@ -18,14 +18,14 @@ struct credential_key {
     uint8_t server_key[CURVE_KEY_BYTES];
 };
 
-struct credential {
+struct client_credential {
     uint32_t key_count; // 0: the client connects in plain
     struct credential_key keys[SERVER_KEYS_MAX];
     const char *mismatch; // the error if no server key fits; a constant
     bool has_ca_keys;     // the server keys are from a CA file
     char file[CREDENTIAL_PATH_BYTES];
     // Replaces the keys by those of `file`, or keeps them if it has none. NULL: there is no file.
-    void (*reload)(struct credential *credential);
+    void (*reload)(struct client_credential *credential);
     size_t prefix_bytes;                       // 0: there is no password
     uint8_t prefix[PASSWORD_PREFIX_BYTES_MAX]; // of every message
 };
@@ -33,27 +33,30 @@ struct credential {
 /* `ca_file` may be NULL. The errors never quote the token. */
 bool credential_from_token(const char *token,
                            const char *ca_file,
-                           struct credential *out_credential,
+                           struct client_credential *out_credential,
                            struct error *out_error);
 /* The credential has keys, or is all zero. */
 bool credential_add_password(const char *name,
                              const char *password,
-                             struct credential *credential,
+                             struct client_credential *credential,
                              struct error *out_error);
 /* False if it has only the empty server key of a token that was made without the cluster. */
-bool credential_check_server_key(const struct credential *credential,
+bool credential_check_server_key(const struct client_credential *credential,
                                  struct error *out_error);
 /* Replaces the server keys of a token's credential. `trusted` has at least one. */
-void credential_trust(struct credential *credential, const struct server_keys *trusted);
+void credential_trust(struct client_credential *credential,
+                      const struct server_keys *trusted);
 /* Erases the keys and the password. */
-void credential_fini(struct credential *credential);
+void credential_fini(struct client_credential *credential);
 
 /* Calls `reload`, if there is one. */
-void credential_reload(struct credential *credential);
+void credential_reload(struct client_credential *credential);
 /* Any index is valid, because it wraps around. NULL: there are no keys. */
-const struct credential_key *credential_key_at(const struct credential *credential,
+const struct credential_key *credential_key_at(const struct client_credential *credential,
                                                uint32_t index);
 /* Makes the socket a CURVE client with that key, if there is one. */
-void credential_apply(const struct credential *credential, uint32_t index, void *socket);
+void credential_apply(const struct client_credential *credential,
+                      uint32_t index,
+                      void *socket);
 
 #endif

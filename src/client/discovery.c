@@ -131,7 +131,7 @@ static bool read_endpoint(struct cs_view text, bool is_local, struct endpoint *o
 }
 
 void discovery_list(const struct endpoints_report *report,
-                    const struct credential *credential,
+                    const struct client_credential *credential,
                     bool is_local,
                     struct endpoints *out)
 {

@@ -47,7 +47,7 @@ bool discovery_receive(struct discovery *discovery,
 bool discovery_is_allowed(void);
 /* Fills an empty list with the members' endpoints. `is_local`: the report came over loopback. */
 void discovery_list(const struct endpoints_report *report,
-                    const struct credential *credential,
+                    const struct client_credential *credential,
                     bool is_local,
                     struct endpoints *out);
 

@@ -47,7 +47,7 @@ enum call_state {
     CALL_SENT,    // the try is lost unless a response arrives by due_ms
 };
 
-struct call { // the I/O thread's state of one request
+struct client_call { // the I/O thread's state of one request
     TAILQ_ENTRY(consens_future) links;
     enum call_state state;
     uint64_t due_ms;
@@ -97,7 +97,7 @@ struct consens_future { // one allocation, with the request and a small result
     void *context;
     STAILQ_ENTRY(consens_future) in_submitted;
     TAILQ_ENTRY(consens_future) in_callbacks;
-    struct call call;
+    struct client_call call;
     struct consens_request copy;
     // Only these two are not initialized:
     _Alignas(max_align_t) uint8_t result_storage[FUTURE_RESULT_BYTES];

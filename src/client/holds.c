@@ -30,7 +30,8 @@ static bool is_checked(const struct consens_future *future)
     return future->call.is_held && request_is_repeatable(future->request);
 }
 
-static uint64_t silent_since_ms(const struct link_health *health, const struct call *call)
+static uint64_t silent_since_ms(const struct link_health *health,
+                                const struct client_call *call)
 {
     return larger(health->ready_ms, call->sent_ms);
 }
@@ -57,7 +58,7 @@ bool holds_is_overdue(const struct link *link,
 uint64_t
 holds_probe(struct link *link, const struct consens_future *future, uint64_t now_ms)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     struct link_health *health = &link->health;
     uint64_t timeout_ms = future->request->base.timeout_ms;
     uint64_t pause_ms = timeout_ms / REPEAT_SHARE + 1;
@@ -95,7 +96,7 @@ void holds_note_response(struct link *link,
     }
 }
 
-void holds_end(struct link *link, struct call *call)
+void holds_end(struct link *link, struct client_call *call)
 {
     if (call->is_held && link->state == LINK_READY) {
         (void)links_send_operation(link, OP_CANCEL, tries_id(call));
@@ -120,7 +121,7 @@ _Static_assert((int)CONSENS_EVENT_SYNC == (int)WATCH_EVENT_SYNC, "same numbers")
 
 void holds_take_event(struct consens_future *future, const struct response *response)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     if (response->event == WATCH_EVENT_OTHER) {
         return;
     }
@@ -140,7 +141,7 @@ void holds_take_event(struct consens_future *future, const struct response *resp
     outcome_fini(&outcome);
 }
 
-bool holds_may_move(struct call *call,
+bool holds_may_move(struct client_call *call,
                     const struct response *response,
                     uint32_t node_count)
 {

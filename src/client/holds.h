@@ -27,7 +27,7 @@ void holds_note_response(struct link *link,
                          const struct response *response,
                          uint64_t now_ms);
 /* Cancels the last try if a node holds it, so that it is not executed and acquires no lock. */
-void holds_end(struct link *link, struct call *call);
+void holds_end(struct link *link, struct client_call *call);
 /* True if the result of an earlier try must be ignored: a node responds to a cancelled watch with
  * `ok`, and to a cancelled long poll with the unchanged state. */
 bool holds_must_ignore(const struct consens_future *future, uint64_t now_ms);
@@ -39,7 +39,7 @@ bool holds_must_settle(const struct consens_future *future,
 /* Advances the watch's position and delivers the event to its callback. */
 void holds_take_event(struct consens_future *future, const struct response *response);
 /* Counts a `changes_lost`. True if another node may still have those changes. */
-bool holds_may_move(struct call *call,
+bool holds_may_move(struct client_call *call,
                     const struct response *response,
                     uint32_t node_count);
 

@@ -126,7 +126,7 @@ void link_fail(struct link *link, const char *error, uint64_t now_ms)
 
 static bool send_with_password(struct link *link, struct cs_view bytes)
 {
-    const struct credential *credential = link->credential;
+    const struct client_credential *credential = link->credential;
     zmq_msg_t message;
     if (zmq_msg_init_size(&message, credential->prefix_bytes + bytes.bytes) != 0) {
         return false;

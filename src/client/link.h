@@ -76,11 +76,11 @@ struct link {
     const char *error;        // the reason for the last failure; "": none
     const char *last_refusal; // of an earlier connection's report; NULL: none
     enum link_denial denial;
-    uint64_t failure_number;       // of its last failure, among those of all links
-    struct credential *credential; // shared by all links
-    uint32_t key_index;            // of the credential's keys: the one in use
-    uint32_t keys_tried;           // without success, in this attempt
-    bool is_asking;                // `dealer` is a stream socket that reads the greeting
+    uint64_t failure_number;              // of its last failure, among those of all links
+    struct client_credential *credential; // shared by all links
+    uint32_t key_index;                   // of the credential's keys: the one in use
+    uint32_t keys_tried;                  // without success, in this attempt
+    bool is_asking; // `dealer` is a stream socket that reads the greeting
     struct greeting greeting;
     uint32_t socket_count; // makes the monitor's name unique: libzmq frees it late
     void *zmq_context;

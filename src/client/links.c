@@ -38,16 +38,16 @@ static void *open_context(void)
 
 /* `first` and `count` of the name are set, and its links are closed and have no address. */
 static void
-set_endpoint(struct links *links, struct name *name, const struct endpoint *endpoint)
+set_endpoint(struct links *links, struct host_name *name, const struct endpoint *endpoint)
 {
     bool is_url = endpoint->locate != NULL;
     bool is_name = is_url || endpoint->address.name[0] != '\0';
-    *name = (struct name){.endpoint = *endpoint,
-                          .task = is_name ? host_new(endpoint) : NULL,
-                          .first = name->first,
-                          .count = name->count,
-                          .must_look_up = is_name,
-                          .awaited_ms = is_url ? clock_now_ms() : 0};
+    *name = (struct host_name){.endpoint = *endpoint,
+                               .task = is_name ? host_new(endpoint) : NULL,
+                               .first = name->first,
+                               .count = name->count,
+                               .must_look_up = is_name,
+                               .awaited_ms = is_url ? clock_now_ms() : 0};
     for (uint32_t i = 0; i < name->count; i++) {
         struct link *link = &links->items[name->first + i];
         *link = (struct link){.endpoint = name->endpoint.name,
@@ -62,9 +62,9 @@ set_endpoint(struct links *links, struct name *name, const struct endpoint *endp
     }
 }
 
-static struct name *add_name(struct links *links, uint32_t link_count)
+static struct host_name *add_name(struct links *links, uint32_t link_count)
 {
-    struct name *name = &links->names[links->name_count++];
+    struct host_name *name = &links->names[links->name_count++];
     name->first = links->count;
     name->count = link_count;
     links->count += link_count;
@@ -111,7 +111,7 @@ static uint64_t look_up(struct links *links, uint64_t now_ms)
 {
     uint64_t again_ms = UINT64_MAX;
     for (uint32_t i = 0; i < links->name_count; i++) {
-        struct name *name = &links->names[i];
+        struct host_name *name = &links->names[i];
         if (!name->must_look_up || name->is_resolving || name->is_former) {
             continue;
         }
@@ -139,7 +139,8 @@ static bool has_address(const struct host *host, const char *address)
 }
 
 /* Gives the address to a free link of the name, if no link has it. */
-static void add_address(struct links *links, const struct name *name, const char *address)
+static void
+add_address(struct links *links, const struct host_name *name, const char *address)
 {
     struct link *unused = NULL;
     for (uint32_t i = name->count; i > 0; i--) {
@@ -160,7 +161,7 @@ static void add_address(struct links *links, const struct name *name, const char
 
 /* An address that the name no longer resolves to is kept while it is connected. */
 static void
-take_addresses(struct links *links, const struct name *name, const struct host *host)
+take_addresses(struct links *links, const struct host_name *name, const struct host *host)
 {
     for (uint32_t i = 0; i < name->count; i++) {
         struct link *link = &links->items[name->first + i];
@@ -182,7 +183,7 @@ bool links_take_names(struct links *links)
 {
     bool is_any = false;
     for (uint32_t i = 0; i < links->name_count; i++) {
-        struct name *name = &links->names[i];
+        struct host_name *name = &links->names[i];
         struct host host;
         if (!name->is_resolving || !host_take(name->task, &host)) {
             continue;
@@ -261,7 +262,7 @@ static bool is_given(const struct links *links, const char *text)
 }
 
 /* Frees a former member's name for another one. False: calls may be in flight on its links. */
-static bool vacate(struct links *links, struct name *name)
+static bool vacate(struct links *links, struct host_name *name)
 {
     for (uint32_t i = 0; i < name->count; i++) {
         if (links->items[name->first + i].state != LINK_CLOSED) {
@@ -277,9 +278,9 @@ static bool vacate(struct links *links, struct name *name)
 
 static void add_learned(struct links *links, const struct endpoint *endpoint)
 {
-    struct name *vacant = NULL;
+    struct host_name *vacant = NULL;
     for (uint32_t i = links->given_name_count; i < links->name_count; i++) {
-        struct name *name = &links->names[i];
+        struct host_name *name = &links->names[i];
         if (name->is_former && vacate(links, name)) {
             vacant = name;
         } else if (strcmp(name->endpoint.name, endpoint->name) == 0) {
@@ -298,7 +299,7 @@ static void add_learned(struct links *links, const struct endpoint *endpoint)
 void links_learn(struct links *links, const struct endpoints *learned)
 {
     for (uint32_t i = links->given_name_count; i < links->name_count; i++) {
-        struct name *name = &links->names[i];
+        struct host_name *name = &links->names[i];
         name->is_former = name->is_former || !is_listed(learned, name->endpoint.name);
         if (name->is_former) {
             (void)vacate(links, name);
@@ -433,7 +434,7 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
     struct link *link = &links->items[index];
     link_fail(link, link->error, now_ms);
     link->failure_number = ++links->failure_count;
-    struct name *name = &links->names[endpoint_index_of(links, index)];
+    struct host_name *name = &links->names[endpoint_index_of(links, index)];
     name->must_look_up = name->task != NULL;
 }
 
@@ -459,7 +460,7 @@ bool links_are_denied(const struct links *links, uint64_t since)
             is_unknown_user || (has_failed && link->denial == LINK_UNKNOWN_USER);
     }
     for (uint32_t i = 0; i < links->given_name_count; i++) {
-        const struct name *name = &links->names[i];
+        const struct host_name *name = &links->names[i];
         if (name->is_resolving && links->items[name->first].address[0] == '\0') {
             return false; // its node has not been tried
         }
@@ -509,7 +510,7 @@ void links_add_errors(const struct links *links, struct error *message)
 {
     const char *separator = ": ";
     for (uint32_t i = 0; i < links->name_count; i++) {
-        const struct name *name = &links->names[i];
+        const struct host_name *name = &links->names[i];
         const struct endpoint *endpoint = &name->endpoint;
         if (name->error[0] != '\0') {
             error_add(message, "%s%s: %s", separator, endpoint->name, name->error);

@@ -17,7 +17,7 @@ enum {
     LINKS_MAX = CONSENS_ENDPOINTS_MAX * HOST_ADDRESSES_MAX + LEARNED_LINKS_MAX,
 };
 
-struct name { // an endpoint, and the lookup of its host name or URL
+struct host_name { // an endpoint, and the lookup of its host name or URL
     struct endpoint endpoint;
     bool is_former;      // it was learned, and is no member's any more
     struct task *task;   // resolves it; NULL: it is a numeric client port
@@ -35,16 +35,16 @@ struct name { // an endpoint, and the lookup of its host name or URL
 
 struct links {
     void *zmq_context;
-    struct name names[CONSENS_ENDPOINTS_MAX + LEARNED_MAX];
+    struct host_name names[CONSENS_ENDPOINTS_MAX + LEARNED_MAX];
     uint32_t name_count;
     uint32_t given_name_count;
     struct link *items; // in the order of the names
     uint32_t count;
-    uint32_t given_count;         // links of the given endpoints
-    uint32_t address_count;       // links that have an address
-    uint32_t preferred;           // is tried first
-    struct credential credential; // set before the first connection
-    uint64_t failure_count;       // of all links
+    uint32_t given_count;                // links of the given endpoints
+    uint32_t address_count;              // links that have an address
+    uint32_t preferred;                  // is tried first
+    struct client_credential credential; // set before the first connection
+    uint64_t failure_count;              // of all links
 };
 
 /* Returns false if too many files are open. */

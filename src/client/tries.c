@@ -99,7 +99,7 @@ bool tries_has_number(const struct tries *tries)
     return find_free(tries) < tries->session_count;
 }
 
-bool tries_give_number(struct tries *tries, struct call *call)
+bool tries_give_number(struct tries *tries, struct client_call *call)
 {
     uint32_t index = find_free(tries);
     if (index == tries->session_count) {
@@ -123,7 +123,7 @@ void tries_init(struct tries *tries)
 
 void tries_add(struct tries *tries, struct consens_future *future)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     CHECK(tries->free_count > 0);
     if (tries->last_number == NUMBER_MAX) {
         tries->last_number = 0;
@@ -134,7 +134,7 @@ void tries_add(struct tries *tries, struct consens_future *future)
     tries->slots[call->slot] = future;
 }
 
-void tries_remove(struct tries *tries, const struct call *call)
+void tries_remove(struct tries *tries, const struct client_call *call)
 {
     uint32_t index = find_session(tries, call->session);
     if (index < tries->session_count) {
@@ -144,7 +144,7 @@ void tries_remove(struct tries *tries, const struct call *call)
     tries->free_slots[tries->free_count++] = call->slot;
 }
 
-uint64_t tries_id(const struct call *call)
+uint64_t tries_id(const struct client_call *call)
 {
     return call->number << (TRY_BITS + SLOT_BITS) |
            (call->try_count & TRY_MASK) << SLOT_BITS | call->slot;
@@ -169,7 +169,7 @@ enum {
  */
 static bool may_be_logged(const struct consens_future *future)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     return call->is_in_doubt ||
            (request_op(future->request) == OP_SESSION && outcome_is_set(&call->outcome) &&
             call->outcome.answer.applied == CONSENS_APPLIED_UNKNOWN);
@@ -178,7 +178,7 @@ static bool may_be_logged(const struct consens_future *future)
 struct try_times
 tries_plan(const struct consens_future *future, uint64_t failover_ms, uint64_t now_ms)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     uint64_t hold_ms = call->hold_until_ms > now_ms ? call->hold_until_ms - now_ms : 0;
     uint64_t left_ms = future->deadline_ms - now_ms - hold_ms;
     bool fails_over = request_is_repeatable(future->request) && left_ms > failover_ms;
@@ -209,7 +209,7 @@ static bool must_flip_long_keys(const struct consens_future *future,
 
 bool tries_amend(struct consens_future *future, enum cs_status status)
 {
-    struct call *call = &future->call;
+    struct client_call *call = &future->call;
     if (status == CS_MALFORMED && future->request->base.wants_leases &&
         !call->omits_leases) {
         call->omits_leases = true;
@@ -226,7 +226,7 @@ void tries_describe(const struct tries *tries,
                     uint64_t hold_ms,
                     struct try_message *out_message)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     struct request *wire = &out_message->request;
     *wire = future->request->base;
     wire->ticket = tries_id(call);

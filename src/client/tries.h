@@ -50,9 +50,9 @@ void tries_init(struct tries *tries);
 /* Gives a new call its slot and numbers. */
 void tries_add(struct tries *tries, struct consens_future *future);
 /* Frees the call's slot and its number in the session. */
-void tries_remove(struct tries *tries, const struct call *call);
+void tries_remove(struct tries *tries, const struct client_call *call);
 /* The id of the last try. */
-uint64_t tries_id(const struct call *call);
+uint64_t tries_id(const struct client_call *call);
 /* Returns NULL if the call is complete or the id is unknown. */
 struct consens_future *tries_find(const struct tries *tries, uint64_t id);
 
@@ -62,7 +62,7 @@ void tries_add_session(struct tries *tries, uint64_t id);
 void tries_forget_session(struct tries *tries, uint64_t id);
 bool tries_has_number(const struct tries *tries);
 /* Sets the call's session and sequence number. Returns false if all windows are full. */
-bool tries_give_number(struct tries *tries, struct call *call);
+bool tries_give_number(struct tries *tries, struct client_call *call);
 
 struct try_times {
     uint64_t hold_ms;    // for which the node may hold the try

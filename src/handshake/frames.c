@@ -59,7 +59,7 @@ static bool feed_later_version(struct frames *frames, uint8_t byte)
 }
 
 /* True: a frame begins. The first byte of a short command counts as part of its header. */
-static bool feed(struct frames *frames, uint8_t byte, struct frame *out_frame)
+static bool feed(struct frames *frames, uint8_t byte, struct zmtp_frame *out_frame)
 {
     if (frames->stage == FRAMES_GREETING) {
         feed_greeting(frames, byte);
@@ -75,9 +75,10 @@ static bool feed(struct frames *frames, uint8_t byte, struct frame *out_frame)
         frames->stage = FRAMES_NAME;
         return false;
     }
-    *out_frame = (struct frame){.bytes = frames->size,
-                                .has_more = (frames->flags & FLAG_MORE) != 0,
-                                .is_heartbeat = is_name && byte == HEARTBEAT_NAME_BYTES};
+    *out_frame =
+        (struct zmtp_frame){.bytes = frames->size,
+                            .has_more = (frames->flags & FLAG_MORE) != 0,
+                            .is_heartbeat = is_name && byte == HEARTBEAT_NAME_BYTES};
     frames->stage = FRAMES_HEADER;
     frames->at = 0;
     frames->left_bytes = frames->size - is_name;
@@ -93,7 +94,7 @@ static void skip_body(struct frames *frames, struct cs_view *rest)
 
 // The bytes are in a buffer of libzmq, and TSan cannot see how that passes between threads.
 __attribute__((no_sanitize("thread"))) bool
-frames_next(struct frames *frames, struct cs_view *rest, struct frame *out_frame)
+frames_next(struct frames *frames, struct cs_view *rest, struct zmtp_frame *out_frame)
 {
     skip_body(frames, rest);
     while (rest->bytes > 0) {

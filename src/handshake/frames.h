@@ -16,7 +16,7 @@
 
 #include "base/bytes.h"
 
-struct frame {
+struct zmtp_frame {
     uint64_t bytes; // of its body
     bool has_more;  // further frames of its message follow
     // An unencrypted command whose name has four letters: PING or PONG. libzmq keeps none of them.
@@ -39,6 +39,8 @@ struct frames { // starts zeroed
  * Consumes *rest up to the end of the next frame, or as much of that frame as it has. False: *rest
  * has ended before the next header was complete.
  */
-bool frames_next(struct frames *frames, struct cs_view *rest, struct frame *out_frame);
+bool frames_next(struct frames *frames,
+                 struct cs_view *rest,
+                 struct zmtp_frame *out_frame);
 
 #endif

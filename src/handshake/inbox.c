@@ -512,8 +512,9 @@ static void finish_frame(struct inbox *inbox, struct account *account)
 }
 
 /* False: the frame is too large. libzmq needs 40 times the size of a handshake's properties. */
-static bool
-begin_frame(const struct inbox *inbox, struct connection *connection, struct frame frame)
+static bool begin_frame(const struct inbox *inbox,
+                        struct connection *connection,
+                        struct zmtp_frame frame)
 {
     bool is_handshake = connection->handshakes > 0;
     bool is_free = is_handshake || (frame.is_heartbeat && !inbox->is_curve);
@@ -530,7 +531,7 @@ static bool
 take_frames(struct inbox *inbox, struct account *account, struct cs_view bytes)
 {
     struct connection *connection = &account->connection;
-    struct frame frame;
+    struct zmtp_frame frame;
     if (connection->frame_cost > 0 && bytes.bytes >= connection->frames.left_bytes) {
         finish_frame(inbox, account);
     }

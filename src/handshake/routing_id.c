@@ -44,7 +44,7 @@ bool routing_id_feed(struct routing_id *id, struct cs_view bytes)
     buffer_append(&id->opening, bytes.data, bytes.bytes);
     struct cs_view rest = view_of_buffer(&id->opening);
     struct frames frames = {0};
-    struct frame frame;
+    struct zmtp_frame frame;
     if (!frames_next(&frames, &rest, &frame) || frames.left_bytes > 0) {
         return false;
     }

@@ -8,13 +8,15 @@
 
 enum { PLACE_TEXT_BYTES = 4096 }; // of a request, for each further place that it takes
 
-void admission_init_line(struct line *line, struct admission *admission, uint32_t index)
+void admission_init_line(struct admission_queue *line,
+                         struct admission *admission,
+                         uint32_t index)
 {
-    *line = (struct line){.admission = admission, .index = index};
+    *line = (struct admission_queue){.admission = admission, .index = index};
     TAILQ_INIT(&line->waiting);
 }
 
-static bool take_place(const struct line *line, uint64_t since_ms)
+static bool take_place(const struct admission_queue *line, uint64_t since_ms)
 {
     struct admission *admission = line->admission;
     for (uint32_t i = 0; i < admission->line_count; i++) {
@@ -32,14 +34,14 @@ static bool take_place(const struct line *line, uint64_t since_ms)
     return false;
 }
 
-static void publish_oldest(const struct line *line)
+static void publish_oldest(const struct admission_queue *line)
 {
     const struct place *first = TAILQ_FIRST(&line->waiting);
     atomic_store(&line->admission->oldest_ms[line->index],
                  first != NULL ? first->since_ms : 0);
 }
 
-bool admission_enter(struct line *line, struct place *place, uint64_t now_ms)
+bool admission_enter(struct admission_queue *line, struct place *place, uint64_t now_ms)
 {
     if (!TAILQ_EMPTY(&line->waiting) || !take_place(line, now_ms)) {
         return false;
@@ -49,7 +51,7 @@ bool admission_enter(struct line *line, struct place *place, uint64_t now_ms)
     return true;
 }
 
-bool admission_enter_reserve(struct line *line,
+bool admission_enter_reserve(struct admission_queue *line,
                              struct place *place,
                              const struct share *share)
 {
@@ -65,7 +67,7 @@ bool admission_enter_reserve(struct line *line,
     return true;
 }
 
-void admission_await(struct line *line, struct place *place, uint64_t now_ms)
+void admission_await(struct admission_queue *line, struct place *place, uint64_t now_ms)
 {
     *place = (struct place){.line = line, .is_waiting = true, .since_ms = now_ms};
     TAILQ_INSERT_TAIL(&line->waiting, place, links);
@@ -80,7 +82,7 @@ static void end_wait(struct place *place)
     publish_oldest(place->line);
 }
 
-bool admission_is_due(struct line *line, uint64_t now_ms)
+bool admission_is_due(struct admission_queue *line, uint64_t now_ms)
 {
     const struct admission *admission = line->admission;
     if (TAILQ_EMPTY(&line->waiting) ||
@@ -91,7 +93,7 @@ bool admission_is_due(struct line *line, uint64_t now_ms)
     return true;
 }
 
-struct place *admission_next(struct line *line)
+struct place *admission_next(struct admission_queue *line)
 {
     struct place *first = TAILQ_FIRST(&line->waiting);
     if (first == NULL || !take_place(line, first->since_ms)) {

@@ -31,15 +31,15 @@ struct admission { // starts zeroed, except the first two
     _Atomic uint64_t oldest_ms[ADMISSION_LINES_MAX]; // of each line; 0: it is empty
 };
 
-struct place {         // a request's; starts zeroed
-    struct line *line; // NULL: neither admitted nor waiting
+struct place {                    // a request's; starts zeroed
+    struct admission_queue *line; // NULL: neither admitted nor waiting
     bool is_waiting;
     bool is_in_reserve;
     uint64_t since_ms;
     TAILQ_ENTRY(place) links;
 };
 
-struct line {
+struct admission_queue {
     struct admission *admission;
     uint32_t index;
     uint32_t count;  // of its places, admitted or waiting
@@ -47,21 +47,23 @@ struct line {
     TAILQ_HEAD(place_list, place) waiting;
 };
 
-void admission_init_line(struct line *line, struct admission *admission, uint32_t index);
+void admission_init_line(struct admission_queue *line,
+                         struct admission *admission,
+                         uint32_t index);
 /* False: there is no room, or others are first. */
-bool admission_enter(struct line *line, struct place *place, uint64_t now_ms);
+bool admission_enter(struct admission_queue *line, struct place *place, uint64_t now_ms);
 /* About `size` further places are a reserve for callers that hold few (B5). */
-bool admission_enter_reserve(struct line *line,
+bool admission_enter_reserve(struct admission_queue *line,
                              struct place *place,
                              const struct share *share);
-void admission_await(struct line *line, struct place *place, uint64_t now_ms);
+void admission_await(struct admission_queue *line, struct place *place, uint64_t now_ms);
 /*
  * Whether to admit waiting requests now: half of the places are free, or the last time is long ago.
  * Requests that reach the engine together share a round of messages and a sync.
  */
-bool admission_is_due(struct line *line, uint64_t now_ms);
+bool admission_is_due(struct admission_queue *line, uint64_t now_ms);
 /* Admits the first waiting request. NULL: there is none, or no room for it. */
-struct place *admission_next(struct line *line);
+struct place *admission_next(struct admission_queue *line);
 /* Ends the admission or the wait, if there is one. */
 void admission_leave(struct place *place);
 

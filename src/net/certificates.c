@@ -33,7 +33,7 @@ struct certificates {
     _Atomic uint64_t generation; // of `client_cas`; changes after `context`
     atomic_bool has_kept_ca;     // in their last change; changes before `generation`
     // For the thread that refreshes:
-    struct identity identity;
+    struct tls_identity identity;
     STACK_OF(X509) * client_cas; // NULL: not set
     STACK_OF(X509_CRL) * crls;   // likewise
     struct source sources[CERT_EXPIRY_SUBJECTS];
@@ -46,7 +46,7 @@ struct certificates {
 /* ---- changing the context ---------------------------------------------------------- */
 
 static bool publish(struct certificates *all,
-                    const struct identity *identity,
+                    const struct tls_identity *identity,
                     const STACK_OF(X509) * client_cas,
                     struct error *out_error)
 {
@@ -65,8 +65,9 @@ static bool publish(struct certificates *all,
 }
 
 // Takes the identity, even on failure.
-static bool
-use_identity(struct certificates *all, struct identity *identity, struct error *out_error)
+static bool use_identity(struct certificates *all,
+                         struct tls_identity *identity,
+                         struct error *out_error)
 {
     if (!publish(all, identity, all->client_cas, out_error)) {
         identity_fini(identity);
@@ -78,7 +79,7 @@ use_identity(struct certificates *all, struct identity *identity, struct error *
     return true;
 }
 
-static bool is_valid_at(const struct identity *identity, int64_t now_s)
+static bool is_valid_at(const struct tls_identity *identity, int64_t now_s)
 {
     const struct cert_expiry validity =
         pem_validity_of(sk_X509_value(identity->chain, 0));
@@ -87,7 +88,7 @@ static bool is_valid_at(const struct identity *identity, int64_t now_s)
 
 // A certificate that clients would reject does not replace one that they accept.
 static bool check_dates(struct certificates *all,
-                        const struct identity *next,
+                        const struct tls_identity *next,
                         struct error *out_error)
 {
     if (all->identity.chain == NULL || is_valid_at(next, all->polled_s) ||
@@ -108,7 +109,7 @@ static bool load_identity(struct certificates *all,
                           const struct pem_file *key,
                           struct error *out_error)
 {
-    struct identity identity = {0};
+    struct tls_identity identity = {0};
     if (!pem_parse_identity(certificate, key, &identity, out_error)) {
         return false;
     }
@@ -176,7 +177,7 @@ static bool maybe_issue(struct certificates *all, int64_t now_s, struct error *o
         now_s < all->issued_s + DAY_S) {
         return true;
     }
-    struct identity identity = {.chain = sk_X509_new_null()};
+    struct tls_identity identity = {.chain = sk_X509_new_null()};
     X509 *certificate = authority_issue(&all->secrets.lines[0],
                                         settings->nodes[settings->node_index].name,
                                         settings->own_hosts, now_s, &identity.key);
@@ -384,7 +385,7 @@ void certificates_free_ssl(struct certificates *certificates, SSL *ssl)
 void certificates_verify(struct certificates *certificates,
                          const SSL *ssl,
                          int64_t now_s,
-                         struct verdict *verdict)
+                         struct certificate_verdict *verdict)
 {
     uint64_t generation = atomic_load(&certificates->generation);
     if (verdict->result != X509_V_OK ||

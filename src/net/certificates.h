@@ -36,10 +36,10 @@ const struct settings *certificates_settings(const struct certificates *certific
 SSL *certificates_new_ssl(struct certificates *certificates, uint64_t *out_generation);
 void certificates_free_ssl(struct certificates *certificates, SSL *ssl);
 
-struct verdict {         // on a client's certificate
-    uint64_t generation; // of the CAs
-    int64_t until_s;     // when to verify again
-    int result;          // X509_V_OK or the reason; a failure is final
+struct certificate_verdict { // on a client's certificate
+    uint64_t generation;     // of the CAs
+    int64_t until_s;         // when to verify again
+    int result;              // X509_V_OK or the reason; a failure is final
     // After a failure: the client may already have a valid certificate for its next connection.
     // False if the CAs were all withdrawn at once, which no certificate outlasts.
     bool may_be_renewed;
@@ -49,6 +49,6 @@ struct verdict {         // on a client's certificate
 void certificates_verify(struct certificates *certificates,
                          const SSL *ssl,
                          int64_t now_s,
-                         struct verdict *verdict);
+                         struct certificate_verdict *verdict);
 
 #endif

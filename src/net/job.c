@@ -300,7 +300,7 @@ static enum job_outcome await_admission(struct job *job)
 // A write that gets no place is tried once, if regular places are ample: its lock may be free.
 static bool enter_long_poll(struct job *job, uint64_t now_ms)
 {
-    struct line *line = &job->host->lines[SERVER_LONG_POLLS];
+    struct admission_queue *line = &job->host->lines[SERVER_LONG_POLLS];
     job->share =
         share_of(SHARE_HTTP_POLLS, view_of_text(job->request.address), job->plan.user, 0);
     if (job->place.line != NULL || admission_enter(line, &job->place, now_ms) ||
@@ -326,7 +326,7 @@ static bool enter_long_poll(struct job *job, uint64_t now_ms)
 static enum job_outcome admit(struct job *job)
 {
     bool is_long_poll = job->plan.pool == HTTP_POOL_LONG_POLL;
-    struct line *line =
+    struct admission_queue *line =
         &job->host->lines[is_long_poll ? SERVER_LONG_POLLS : SERVER_REGULAR];
     uint64_t now_ms = clock_now_ms();
     if (is_long_poll ? enter_long_poll(job, now_ms)

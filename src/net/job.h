@@ -27,7 +27,7 @@ enum job_outcome {
 struct job_host { // the state that the jobs of one worker share
     struct http *http;
     void *sessions[2]; // of the handlers, by port_role.is_etcd
-    struct line lines[SERVER_POOLS];
+    struct admission_queue lines[SERVER_POOLS];
     uint32_t login_count; // of jobs that wait for the check of a password
     struct cs_buffer out; // scratch space for a reply
 };

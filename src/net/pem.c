@@ -208,7 +208,7 @@ static EVP_PKEY *parse_key(const struct pem_file *file, struct error *out_error)
 }
 
 // -1: no certificate belongs to the key.
-static int find_own_certificate(const struct identity *identity)
+static int find_own_certificate(const struct tls_identity *identity)
 {
     int index = 0;
     int count = sk_X509_num(identity->chain);
@@ -222,7 +222,7 @@ static int find_own_certificate(const struct identity *identity)
 
 bool pem_parse_identity(const struct pem_file *certificate,
                         const struct pem_file *key,
-                        struct identity *out,
+                        struct tls_identity *out,
                         struct error *out_error)
 {
     out->chain = pem_parse_certificates(certificate, out_error);
@@ -252,11 +252,11 @@ bool pem_parse_identity(const struct pem_file *certificate,
                      key->path, key->setting, certificate->path);
 }
 
-void identity_fini(struct identity *identity)
+void identity_fini(struct tls_identity *identity)
 {
     pem_free_certificates(identity->chain);
     EVP_PKEY_free(identity->key);
-    *identity = (struct identity){0};
+    *identity = (struct tls_identity){0};
 }
 
 /* ---- validity ---------------------------------------------------------------------- */

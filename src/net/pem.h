@@ -20,7 +20,7 @@ struct pem_file {        // starts zeroed, except the first two
     int error; // an errno, or 0
 };
 
-struct identity {           // of a server
+struct tls_identity {       // of a server
     STACK_OF(X509) * chain; // begins with the certificate of `key`
     EVP_PKEY *key;
 };
@@ -44,9 +44,9 @@ void pem_free_crls(STACK_OF(X509_CRL) * crls);
 /* Both may be the same file. On failure, *out stays zeroed. */
 bool pem_parse_identity(const struct pem_file *certificate,
                         const struct pem_file *key,
-                        struct identity *out,
+                        struct tls_identity *out,
                         struct error *out_error);
-void identity_fini(struct identity *identity);
+void identity_fini(struct tls_identity *identity);
 
 struct cert_expiry pem_validity_of(const X509 *certificate);
 /* Of the certificate that expires first. `certificates` may be NULL. */

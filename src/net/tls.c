@@ -31,7 +31,7 @@ struct tls {
     uint8_t *name;          // of the client's certificate; or NULL
     size_t name_bytes;
     bool has_certificate;
-    struct verdict verdict;
+    struct certificate_verdict verdict;
 };
 
 /* ---- OpenSSL's access to the socket ------------------------------------------------ */

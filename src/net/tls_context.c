@@ -62,7 +62,7 @@ static void set_policy(SSL_CTX *context)
     SSL_CTX_set_alpn_select_cb(context, select_protocol, NULL);
 }
 
-static bool use_identity(SSL_CTX *context, const struct identity *identity)
+static bool use_identity(SSL_CTX *context, const struct tls_identity *identity)
 {
     bool is_used =
         SSL_CTX_use_certificate(context, sk_X509_value(identity->chain, 0)) == 1 &&
@@ -89,7 +89,7 @@ static void trust(SSL_CTX *context, const STACK_OF(X509) * client_cas)
     (void)SSL_CTX_set_max_cert_list(context, CLIENT_CHAIN_BYTES_MAX);
 }
 
-SSL_CTX *tls_context_new(const struct identity *identity,
+SSL_CTX *tls_context_new(const struct tls_identity *identity,
                          const STACK_OF(X509) * client_cas,
                          struct error *out_error)
 {

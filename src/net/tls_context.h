@@ -14,7 +14,7 @@
  * Keeps its own references to the arguments. Clients are asked for a certificate unless
  * `client_cas` is NULL. Returns NULL if OpenSSL rejects the identity.
  */
-SSL_CTX *tls_context_new(const struct identity *identity,
+SSL_CTX *tls_context_new(const struct tls_identity *identity,
                          const STACK_OF(X509) * client_cas,
                          struct error *out_error);
 

@@ -223,7 +223,7 @@ static bool admit_waiting(struct worker *worker)
 {
     bool has_waiting = false;
     for (size_t i = 0; i < SERVER_POOLS; i++) {
-        struct line *line = &worker->host.lines[i];
+        struct admission_queue *line = &worker->host.lines[i];
         struct place *place = NULL;
         bool is_due = admission_is_due(line, worker->now_ms);
         while (is_due && (place = admission_next(line)) != NULL) {
@@ -315,7 +315,7 @@ static void tick(struct worker *worker)
 
 static bool can_parse(const struct worker *worker)
 {
-    const struct line *lines = worker->host.lines;
+    const struct admission_queue *lines = worker->host.lines;
     uint32_t unpooled_count = worker->job_count - worker->host.login_count -
                               lines[SERVER_REGULAR].count -
                               lines[SERVER_LONG_POLLS].count;

@@ -231,7 +231,7 @@ struct reads {
     uint64_t asked_ms;
 };
 
-enum phase {           // of phase 1
+enum paxos_phase {     // of phase 1
     PHASE_COLLECT = 1, // promises
     PHASE_FETCH,       // entries of the best log that are missing here
 };

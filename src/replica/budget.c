@@ -61,7 +61,7 @@ static uint64_t find_state_max(const struct budget_facts *facts)
  * their space, too. It releases them if its own start created them, or after deletes.
  */
 static uint64_t find_crowded_log_max(const struct budget_facts *facts,
-                                     const struct budget *budget)
+                                     const struct replica_budget *budget)
 {
     uint64_t left =
         minus(facts->capacity_bytes, facts->base_bytes + budget->snapshot_bytes);
@@ -77,7 +77,7 @@ uint64_t budget_snapshot_bytes(const struct budget_facts *facts)
     return file_bytes_of(facts->state_bytes + uncounted_bytes(facts));
 }
 
-struct budget budget_of(const struct budget_facts *facts)
+struct replica_budget budget_of(const struct budget_facts *facts)
 {
     uint64_t capacity = facts->capacity_bytes;
     uint64_t segment = facts->segment_bytes;
@@ -87,7 +87,7 @@ struct budget budget_of(const struct budget_facts *facts)
     uint64_t largest = larger(next, find_snapshot_max(facts));
     uint64_t for_log = minus(capacity, largest + larger(base, largest));
     bool can_cycle = for_log >= WORKING_SEGMENTS * segment;
-    struct budget budget = {
+    struct replica_budget budget = {
         .log_bytes_max =
             can_cycle ? larger(for_log - segment, WORKING_SEGMENTS * segment) : files,
         .snapshot_bytes = next,

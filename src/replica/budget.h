@@ -23,7 +23,7 @@ struct budget_facts {
     bool is_starting;        // segments were prepared before the budget was known
 };
 
-struct budget {
+struct replica_budget {
     uint64_t state_bytes_max; // the node's limit (S9); UINT64_MAX if is_short
     uint64_t log_bytes_max;   // for all segments, without the reserve of one more
     uint64_t snapshot_bytes;  // upper bound for a snapshot of the current state
@@ -37,7 +37,7 @@ struct budget {
 
 /* The field of that name; it depends only on the facts about the state. */
 uint64_t budget_snapshot_bytes(const struct budget_facts *facts);
-struct budget budget_of(const struct budget_facts *facts);
+struct replica_budget budget_of(const struct budget_facts *facts);
 
 /* Below this capacity sessions and remembered deletions alone can break the invariant. */
 uint64_t budget_capacity_min(uint64_t segment_bytes);

@@ -14,8 +14,8 @@
  *     time (G2); nothing is refused then.
  *   - Commands that are still queued when a leadership ends are refused, not proposed later.
  *   - A follower may repeat a frame, with its number. It puts a write into a new frame only if the
- *     old one was refused or can no longer be applied (inflight.c). Any other write waits until it is
- *     applied, or has an unknown outcome at its deadline.
+ *     old one was refused or can no longer be applied (inflight.c). Any other write waits until it
+ *     is applied, or has an unknown outcome at its deadline.
  */
 #include "base/check.h"
 #include "replica/internal.h"

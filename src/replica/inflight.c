@@ -33,13 +33,13 @@
 
 #include <stdlib.h>
 
-void inflight_init(struct settling *settling, const struct paxos_recovered *recovered)
+void inflight_init(struct inflight *settling, const struct paxos_recovered *recovered)
 {
-    *settling = (struct settling){.accepted = recovered->accepted,
+    *settling = (struct inflight){.accepted = recovered->accepted,
                                   .accepted_length = recovered->length};
 }
 
-void inflight_add(struct settling *settling,
+void inflight_add(struct inflight *settling,
                   struct write_item *item,
                   enum write_state state,
                   struct paxos_ballot ballot)
@@ -54,7 +54,7 @@ void inflight_add(struct settling *settling,
     }
 }
 
-struct write_item *inflight_find(const struct settling *settling, uint64_t request_id)
+struct write_item *inflight_find(const struct inflight *settling, uint64_t request_id)
 {
     struct write_item *item =
         LIST_FIRST(&settling->buckets[request_id % INFLIGHT_BUCKETS]);
@@ -64,7 +64,7 @@ struct write_item *inflight_find(const struct settling *settling, uint64_t reque
     return item;
 }
 
-void inflight_forget(struct settling *settling, struct write_item *item)
+void inflight_forget(struct inflight *settling, struct write_item *item)
 {
     CHECK(write_item_is_in_flight(item));
     item->state = WRITE_IDLE;
@@ -77,7 +77,7 @@ void inflight_forget(struct settling *settling, struct write_item *item)
 }
 
 /* True if this step decided a slot that was proposed under view->accepted. */
-static bool decides_own_slot(const struct settling *settling,
+static bool decides_own_slot(const struct inflight *settling,
                              const struct paxos_view *view,
                              const struct paxos_event *event,
                              cs_slot decided_before)
@@ -93,7 +93,7 @@ static bool decides_own_slot(const struct settling *settling,
            view->decided > settling->accepted_length;
 }
 
-void inflight_note_step(struct settling *settling,
+void inflight_note_step(struct inflight *settling,
                         const struct paxos_view *view,
                         const struct paxos_event *event,
                         cs_slot decided_before)
@@ -110,7 +110,7 @@ void inflight_note_step(struct settling *settling,
     }
 }
 
-void inflight_note_applied(struct settling *settling, uint64_t request_id)
+void inflight_note_applied(struct inflight *settling, uint64_t request_id)
 {
     const struct write_item *item = inflight_find(settling, request_id);
     if (item == NULL || item->state != WRITE_SENT) {
@@ -129,7 +129,7 @@ static bool is_sent_under(const struct write_item *item, struct paxos_ballot bal
     return item->state == WRITE_SENT && ballot_is(item->ballot, ballot);
 }
 
-static bool is_overtaken(const struct settling *settling, const struct write_item *item)
+static bool is_overtaken(const struct inflight *settling, const struct write_item *item)
 {
     return is_sent_under(item, settling->gap_ballot) &&
            item->sequence < settling->gap_sequence;
@@ -142,7 +142,7 @@ static int compare_ids(const void *left, const void *right)
     return (left_id > right_id) - (left_id < right_id);
 }
 
-static void requeue(struct settling *settling,
+static void requeue(struct inflight *settling,
                     struct write_item *item,
                     struct write_queue *queue,
                     const struct replica_observer *observer)
@@ -157,7 +157,7 @@ static void requeue(struct settling *settling,
     }
 }
 
-void inflight_requeue(struct settling *settling,
+void inflight_requeue(struct inflight *settling,
                       struct write_queue *queue,
                       const struct replica_observer *observer)
 {
@@ -202,7 +202,7 @@ static uint32_t keep_if_last(struct write_item *item,
     return count + 1;
 }
 
-struct repetition inflight_pack_last(struct settling *settling,
+struct repetition inflight_pack_last(struct inflight *settling,
                                      struct paxos_ballot ballot,
                                      struct batch_builder *out_batch)
 {
@@ -231,7 +231,7 @@ struct repetition inflight_pack_last(struct settling *settling,
     return last;
 }
 
-static void count_open(struct settling *settling)
+static void count_open(struct inflight *settling)
 {
     settling->open_count = 0;
     for (uint32_t i = 0; i < INFLIGHT_BUCKETS && settling->count > 0; i++) {
@@ -243,7 +243,7 @@ static void count_open(struct settling *settling)
     }
 }
 
-bool inflight_needs_slot(struct settling *settling,
+bool inflight_needs_slot(struct inflight *settling,
 
                          struct paxos_ballot leader,
                          uint64_t now_ms)

@@ -198,7 +198,7 @@ void replica_stay_until(struct replica *replica, uint64_t until_ms)
     replica->settings.returning.stays_until_ms = until_ms;
 }
 
-const struct rejoin *replica_returning(const struct replica *replica)
+const struct rejoin *replica_rejoin(const struct replica *replica)
 {
     return &replica->settings.returning;
 }

@@ -69,7 +69,7 @@ struct replica_settings {
 const struct replica_settings *replica_settings_of(const struct replica *replica);
 /* Never NULL; its name is "" while it is unknown. A vacated seat keeps its last card. */
 const struct card *replica_card(const struct replica *replica, uint32_t seat);
-const struct rejoin *replica_returning(const struct replica *replica);
+const struct rejoin *replica_rejoin(const struct replica *replica);
 /* Until then, the node tells its peers that their cluster has been serving (Z16). */
 void replica_stay_until(struct replica *replica, uint64_t until_ms);
 const struct address_book *replica_book(const struct replica *replica);

@@ -154,8 +154,8 @@ uint64_t renewals_time_limit_ms(const struct replica *replica);
 
 enum { LOG_READS_MAX = 12 }; // at a time; further ones are dropped, and the peers retry
 
-struct log_read {    // a Fetch that is served from disk
-    uint64_t cookie; // 0: free
+struct replica_log_read { // a Fetch that is served from disk
+    uint64_t cookie;      // 0: free
     uint32_t to;
     struct paxos_ballot ballot;
     cs_slot first;
@@ -165,7 +165,7 @@ struct log_read {    // a Fetch that is served from disk
 };
 
 struct log_reads {
-    struct log_read table[LOG_READS_MAX];
+    struct replica_log_read table[LOG_READS_MAX];
     uint64_t last_cookie;
 };
 
@@ -349,7 +349,7 @@ struct space {
     struct snapshot_usage usage; // as last measured
     uint64_t measured_bytes;     // that usage plus the free space
     uint64_t capacity_bytes;     // the larger of the last two such sums; 0: unknown
-    struct budget budget;
+    struct replica_budget budget;
     struct wal_limit log_limit; // as last sent to the log
 };
 
@@ -412,7 +412,7 @@ struct noted_watermarks { // the peers' watermarks, as last written to the log
     struct paxos_watermark seats[PAXOS_MEMBERS_MAX];
 };
 
-struct output {
+struct replica_output {
     struct held_frame *held; // a ring of HELD_FRAMES_MAX, ordered by token
     uint32_t held_first;
     uint32_t held_count;
@@ -424,8 +424,8 @@ struct output {
     struct cs_buffer frame;
 };
 
-void output_init(struct output *output, const struct paxos_settings *settings);
-void output_fini(struct output *output);
+void output_init(struct replica_output *output, const struct paxos_settings *settings);
+void output_fini(struct replica_output *output);
 /* Sends the frame that the caller has packed into output.frame. */
 void output_send_frame(struct replica *replica, uint32_t seat);
 /* Sends a message of the core. Its entries must be in memory. */
@@ -464,7 +464,7 @@ struct trial {
     uint64_t until_ms; // of the trial, then of the pause after it
 };
 
-struct refusal { // of the address that a process has stated for a silent member
+struct replica_refusal { // of the address that a process has stated for a silent member
     char address[CARD_ADDRESS_BYTES];
     uint64_t since_ms;
     uint64_t until_ms;
@@ -482,7 +482,7 @@ struct contact {
     struct card applicant;     // of the last one for this seat
     uint64_t farewell_ms;      // the route of a vacated seat is closed then; 0: it is not
     struct trial trial;
-    struct refusal refusal;
+    struct replica_refusal refusal;
     struct told told;
     bool uses_fallback;   // the card's address is dialed in place of the settings' one
     uint64_t turn_ms;     // when the turn of the dialed one began
@@ -562,7 +562,7 @@ struct replica {
     uint64_t gather_until_ms; // a small batch may wait until then (A7)
     struct renewals renewals;
     struct forwarding forwarding;
-    struct settling settling;
+    struct inflight settling;
     struct log_repair repair;
     struct log_reads log_reads;
     struct saving saving;
@@ -575,7 +575,7 @@ struct replica {
     struct levels levels;
     struct replica_liveness liveness;
     struct freshness freshness;
-    struct output output;
+    struct replica_output output;
     struct members members;
     struct learner_admission tickets;
     struct mtu_path paths[PAXOS_MEMBERS_MAX];

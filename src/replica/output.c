@@ -14,7 +14,7 @@ enum {
     NOTE_EVERY_MS = 10 * 1000, // between writes of the peers' watermarks (G3)
 };
 
-void output_init(struct output *output, const struct paxos_settings *settings)
+void output_init(struct replica_output *output, const struct paxos_settings *settings)
 {
     size_t count = settings->ring_entries;
     count = count < LIMIT_MESSAGE_ENTRIES ? LIMIT_MESSAGE_ENTRIES : count;
@@ -23,7 +23,7 @@ void output_init(struct output *output, const struct paxos_settings *settings)
     output->payloads = alloc_zeroed(count, sizeof(struct shared *));
 }
 
-void output_fini(struct output *output)
+void output_fini(struct replica_output *output)
 {
     for (uint32_t i = 0; i < HELD_FRAMES_MAX; i++) {
         buffer_fini(&output->held[i].bytes);
@@ -37,7 +37,7 @@ void output_fini(struct output *output)
 /* Fills the scratch arrays with `count` slots from `first` on. */
 static void collect(struct replica *replica, cs_slot first, uint32_t count)
 {
-    struct output *output = &replica->output;
+    struct replica_output *output = &replica->output;
     for (uint32_t i = 0; i < count; i++) {
         output->entries[i] = *paxos_entry_at(replica->core, first + i);
         output->payloads[i] = payloads_get(&replica->payloads, &output->entries[i]);
@@ -68,7 +68,7 @@ static cs_slot entries_follow(const struct paxos_message *message)
 static void
 pack(struct replica *replica, const struct paxos_message *message, struct cs_buffer *out)
 {
-    struct output *output = &replica->output;
+    struct replica_output *output = &replica->output;
     CHECK(message->to != replica->settings.core.seat);
     CHECK(message->to < PAXOS_MEMBERS_MAX);
     CHECK(message->entry_count <= LIMIT_MESSAGE_ENTRIES);
@@ -130,7 +130,7 @@ void output_hold(struct replica *replica,
                  const struct paxos_message *message,
                  uint64_t token)
 {
-    struct output *output = &replica->output;
+    struct replica_output *output = &replica->output;
     if (output->held_count == HELD_FRAMES_MAX) {
         return; // any frame may be lost; the core resends it
     }
@@ -144,7 +144,7 @@ void output_hold(struct replica *replica,
 
 void output_send_held(struct replica *replica)
 {
-    struct output *output = &replica->output;
+    struct replica_output *output = &replica->output;
     while (output->held_count > 0) {
         struct held_frame *held = &output->held[output->held_first];
         if (held->token > replica->view.durable_token) {

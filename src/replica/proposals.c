@@ -254,7 +254,7 @@ uint64_t proposals_next_expiry_ms(const struct replica *replica)
  */
 static void ask_for_slot(struct replica *replica)
 {
-    struct settling *settling = &replica->settling;
+    struct inflight *settling = &replica->settling;
     bool is_needed = inflight_needs_slot(settling, replica->view.leader, replica->now_ms);
     cs_slot begin = has_restored_base(replica) ? replica->saving.base.slot : 0;
     // Elections and restarts fill the log without adding a slot, and only a newer snapshot compacts

@@ -426,7 +426,7 @@ void saves_take_notice(struct replica *replica, const struct snapshot_notice *no
         saving->head = notice->head;
         saving->stage = SAVE_DURABLE;
     } else if (notice->kind == NOTICE_ABORTED) {
-        const struct budget *budget = &replica->space.budget;
+        const struct replica_budget *budget = &replica->space.budget;
         bool is_urgent = budget->wants_snapshot && !budget->is_crowded;
         stop(replica);
         saving->retry_at_ms = replica->now_ms + (is_urgent ? RETRY_SOON_MS : RETRY_MS);

@@ -39,7 +39,7 @@ static void serve_from_memory(struct replica *replica, const struct paxos_serve 
 }
 
 /* The read with this cookie, or NULL. Cookie 0 finds a free entry. */
-static struct log_read *find_read(struct log_reads *reads, uint64_t cookie)
+static struct replica_log_read *find_read(struct log_reads *reads, uint64_t cookie)
 {
     for (uint32_t i = 0; i < LOG_READS_MAX; i++) {
         if (reads->table[i].cookie == cookie) {
@@ -51,14 +51,14 @@ static struct log_read *find_read(struct log_reads *reads, uint64_t cookie)
 
 static void serve_from_log(struct replica *replica, const struct paxos_serve *serve)
 {
-    struct log_read *read = find_read(&replica->log_reads, 0);
+    struct replica_log_read *read = find_read(&replica->log_reads, 0);
     bool is_known = serve->first <= replica->view.length;
     cs_slot last = serve->last;
     last = is_known && last > replica->view.durable ? replica->view.durable : last;
     if (read == NULL || last < serve->first) {
         return;
     }
-    *read = (struct log_read){
+    *read = (struct replica_log_read){
         .cookie = ++replica->log_reads.last_cookie,
         .to = serve->to,
         .ballot = serve->ballot,
@@ -91,7 +91,7 @@ void serve_fetch(struct replica *replica, const struct paxos_serve *serve)
  * then return them (log_repair.c). Otherwise each node would wait for the other.
  */
 static void serve_after_lost(struct replica *replica,
-                             const struct log_read *asked,
+                             const struct replica_log_read *asked,
                              const struct wal_fault *fault)
 {
     const struct paxos_serve serve = {.to = asked->to,
@@ -105,10 +105,10 @@ static void serve_after_lost(struct replica *replica,
 
 void serve_slice(struct replica *replica, uint64_t cookie, const struct wal_slice *slice)
 {
-    struct log_read *read = find_read(&replica->log_reads, cookie);
+    struct replica_log_read *read = find_read(&replica->log_reads, cookie);
     CHECK(cookie != 0 && read != NULL);
-    struct log_read asked = *read;
-    *read = (struct log_read){0};
+    struct replica_log_read asked = *read;
+    *read = (struct replica_log_read){0};
     if (slice == NULL) {
         return; // the peer asks again
     }

@@ -44,7 +44,7 @@ static uint64_t find_waiting_bytes(const struct replica *replica)
 static void limit_log(struct replica *replica)
 {
     struct space *space = &replica->space;
-    const struct budget *budget = &space->budget;
+    const struct replica_budget *budget = &space->budget;
     const struct wal_limit limit = {
         .bytes = budget->log_bytes_max,
         .waiting_bytes = find_waiting_bytes(replica),

@@ -215,10 +215,10 @@ static void connect_parts(struct service *service)
     watches_init(&service->watches, responder);
     service->watches.postponed = &service->postponed;
     service->watches.etcd_sync_ms = service->settings.progress_interval_ms;
-    service->admission = (struct admission){.replica = replica,
-                                            .responder = responder,
-                                            .barrier = barrier,
-                                            .watches = &service->watches};
+    service->admission = (struct watch_admission){.replica = replica,
+                                                  .responder = responder,
+                                                  .barrier = barrier,
+                                                  .watches = &service->watches};
     connect_access(service);
     service->announcer = (struct announcer){.replica = replica,
                                             .settings = &service->settings,

@@ -43,7 +43,7 @@ struct service {
     struct top_and_brake inquiries;
     struct peer_reports peer_reports;
     struct watches watches;
-    struct admission admission;
+    struct watch_admission admission;
     struct postponed postponed;
     struct authorizer authorizer;
     struct logins logins;

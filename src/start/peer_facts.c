@@ -159,7 +159,7 @@ is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
 {
     bool is_back = false;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        is_back |= now_ms < replica_returning(replica)->replied_until_ms[seat] &&
+        is_back |= now_ms < replica_rejoin(replica)->replied_until_ms[seat] &&
                    card_name_digest(replica_card(replica, seat)->name) == name;
     }
     return is_back;
@@ -205,7 +205,7 @@ static void hear_clusters(struct peer_facts *hearing,
 
 static void hear_returning(bool *facts, const struct replica *replica, uint64_t now_ms)
 {
-    const struct rejoin *returning = replica_returning(replica);
+    const struct rejoin *returning = replica_rejoin(replica);
     uint32_t voters = replica_view(replica)->voters;
     uint32_t replied = 1u << replica_book(replica)->own_seat;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {

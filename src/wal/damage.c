@@ -24,7 +24,7 @@ struct resume {
     bool knows_truncations;  // state.truncation_count is known
 };
 
-static enum wal_status fail_damaged(struct scan *scan)
+static enum wal_status fail_damaged(struct wal_scan *scan)
 {
     char name[FILES_NAME_BYTES];
     const struct wal_damage *damage = &scan->wal->damages[scan->wal->damage_count - 1];
@@ -37,7 +37,7 @@ static enum wal_status fail_damaged(struct scan *scan)
 }
 
 /* Only for a single node: in a cluster the peers would detect the loss. */
-static enum wal_status fail_end_lost(struct scan *scan)
+static enum wal_status fail_end_lost(struct wal_scan *scan)
 {
     char name[FILES_NAME_BYTES];
     const struct wal_damage *damage = &scan->wal->damages[scan->wal->damage_count - 1];
@@ -52,7 +52,7 @@ static enum wal_status fail_end_lost(struct scan *scan)
 
 /* ---- the list of damaged regions --------------------------------------------------- */
 
-static void begin_damage(struct scan *scan)
+static void begin_damage(struct wal_scan *scan)
 {
     struct wal *wal = scan->wal;
     struct wal_damage *damages =
@@ -66,7 +66,7 @@ static void begin_damage(struct scan *scan)
 }
 
 /* The damage is not at scan->offset but in the header of the next segment. */
-static void move_damage(struct scan *scan)
+static void move_damage(struct wal_scan *scan)
 {
     struct wal_damage *damage = &scan->wal->damages[scan->wal->damage_count - 1];
     damage->segment = scan->number + 1;
@@ -74,7 +74,7 @@ static void move_damage(struct scan *scan)
 }
 
 /* Ends the last damaged region at scan->offset. */
-static void end_damage(struct scan *scan, uint64_t last_block)
+static void end_damage(struct wal_scan *scan, uint64_t last_block)
 {
     extents_close_last(&scan->wal->extents);
     struct wal_damage *damage = &scan->wal->damages[scan->wal->damage_count - 1];
@@ -85,7 +85,7 @@ static void end_damage(struct scan *scan, uint64_t last_block)
 /* ---- the state after the damage ---------------------------------------------------- */
 
 /* Finds the last slot that was certainly not replaced, and its chain. False if unknown. */
-static bool find_kept(const struct scan *scan,
+static bool find_kept(const struct wal_scan *scan,
                       const struct resume *resume,
                       cs_slot *out_kept,
                       struct paxos_digest *out_chain)
@@ -119,7 +119,7 @@ static bool find_kept(const struct scan *scan,
     return tail_chain_of(scan->tail, before->decided, out_chain);
 }
 
-static void lose_slots(struct scan *scan,
+static void lose_slots(struct wal_scan *scan,
                        cs_slot kept,
                        struct paxos_digest kept_chain,
                        const struct log_state *later)
@@ -147,7 +147,7 @@ static bool is_later(const struct log_state *before, const struct log_state *lat
 }
 
 /* Continues at scan->offset with this state. False if it contradicts the log so far. */
-static bool resume_scan(struct scan *scan, const struct resume *resume)
+static bool resume_scan(struct wal_scan *scan, const struct resume *resume)
 {
     struct wal *wal = scan->wal;
     struct log_state *state = &wal->state;
@@ -182,7 +182,7 @@ static bool resume_scan(struct scan *scan, const struct resume *resume)
  * decided only as of after the block. If a record of the block may have set those, the values from
  * before the damage are used, and the scan then applies that record.
  */
-static bool find_state_before(const struct scan *scan,
+static bool find_state_before(const struct wal_scan *scan,
                               const uint8_t *block,
                               const struct block_header *header,
                               struct resume *out_resume)
@@ -218,7 +218,7 @@ static bool find_state_before(const struct scan *scan,
 }
 
 /* Continues the scan with the block at `at`. False if no block of this log is there. */
-static bool resume_at_block(struct scan *scan, uint64_t at)
+static bool resume_at_block(struct wal_scan *scan, uint64_t at)
 {
     struct block_header header = {0};
     const uint8_t *block = segment_reader_block(&scan->reader, scan->seed, at, &header);
@@ -246,7 +246,7 @@ static bool resume_at_block(struct scan *scan, uint64_t at)
 }
 
 /* Searches the open segment for a block to continue with. Sets result->used_bytes. */
-static enum wal_status search_segment(struct scan *scan, uint64_t first, bool *found)
+static enum wal_status search_segment(struct wal_scan *scan, uint64_t first, bool *found)
 {
     for (uint64_t at = first; scan_is_inside(scan, at, BLOCK_ALIGN_BYTES);
          at += BLOCK_ALIGN_BYTES) {
@@ -289,7 +289,7 @@ static struct resume resume_of_segment(const struct segment_header *header)
  * Enters the next segment, even if its header is damaged too. Sets `*found` if the scan can resume
  * from the header.
  */
-static enum wal_status enter_next(struct scan *scan, bool *found)
+static enum wal_status enter_next(struct wal_scan *scan, bool *found)
 {
     struct segment_header header = {0};
     bool is_valid = false;
@@ -323,7 +323,8 @@ static enum wal_status enter_next(struct scan *scan, bool *found)
  * True if more bytes were written from that position on than the missing blocks up to the floor
  * would need at one page each.
  */
-static bool has_more_than_floor(const struct scan *scan, uint64_t segment, uint64_t from)
+static bool
+has_more_than_floor(const struct wal_scan *scan, uint64_t segment, uint64_t from)
 {
     uint64_t missing = scan->wal->superblock.floor_block - scan->wal->block;
     return scan->number != segment ||
@@ -335,7 +336,7 @@ static bool has_more_than_floor(const struct scan *scan, uint64_t segment, uint6
  * blocks were acknowledged, the peers remember their number (G2); a single node refuses to start.
  */
 static enum wal_status
-end_by_superblock(struct scan *scan, uint64_t segment, uint64_t from)
+end_by_superblock(struct wal_scan *scan, uint64_t segment, uint64_t from)
 {
     const struct superblock *superblock = &scan->wal->superblock;
     const struct resume resume = {
@@ -358,7 +359,7 @@ end_by_superblock(struct scan *scan, uint64_t segment, uint64_t from)
     return resume_scan(scan, &resume) ? WAL_OK : fail_damaged(scan);
 }
 
-enum wal_status damage_skip(struct scan *scan, bool *out_continues)
+enum wal_status damage_skip(struct wal_scan *scan, bool *out_continues)
 {
     uint64_t segment = scan->number;
     uint64_t from = scan->offset;

@@ -13,7 +13,7 @@ void frame_send(void *socket, uint8_t kind, struct cs_view body)
     socket_pair_send(socket, parts, sizeof parts / sizeof parts[0]);
 }
 
-bool frame_receive(void *socket, zmq_msg_t *message, struct frame *out_frame)
+bool frame_receive(void *socket, zmq_msg_t *message, struct log_frame *out_frame)
 {
     if (!socket_pair_receive(socket, message, ZMQ_DONTWAIT, &out_frame->body)) {
         return false;
@@ -22,7 +22,7 @@ bool frame_receive(void *socket, zmq_msg_t *message, struct frame *out_frame)
     return true;
 }
 
-void frame_unpack(const struct frame *frame, void *out, size_t bytes)
+void frame_unpack(const struct log_frame *frame, void *out, size_t bytes)
 {
     CHECK(frame->body.bytes == bytes);
     memcpy(out, frame->body.data, bytes);
@@ -36,7 +36,7 @@ void frame_send_record(void *socket, struct queued_record **record)
     frame_send(socket, FRAME_RECORD, view_of(&address, sizeof address));
 }
 
-struct queued_record *frame_take_record(const struct frame *frame)
+struct queued_record *frame_take_record(const struct log_frame *frame)
 {
     void *address = NULL;
     frame_unpack(frame, &address, sizeof address);

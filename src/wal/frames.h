@@ -68,7 +68,7 @@ struct frame_prepared {
     char message[512];
 };
 
-struct frame {
+struct log_frame {
     uint8_t kind;
     struct cs_view body; // valid until the message is closed
 };
@@ -76,13 +76,13 @@ struct frame {
 /* Never blocks and never fails: the sockets have no high-water mark. */
 void frame_send(void *socket, uint8_t kind, struct cs_view body);
 /* `message` owns the frame's bytes afterwards. Returns false if no frame is pending. */
-bool frame_receive(void *socket, zmq_msg_t *message, struct frame *out_frame);
+bool frame_receive(void *socket, zmq_msg_t *message, struct log_frame *out_frame);
 /* Copies a body that is a struct of `bytes`. */
-void frame_unpack(const struct frame *frame, void *out, size_t bytes);
+void frame_unpack(const struct log_frame *frame, void *out, size_t bytes);
 
 void frame_send_record(void *socket, struct queued_record **record);
 /* The caller owns the record. */
-struct queued_record *frame_take_record(const struct frame *frame);
+struct queued_record *frame_take_record(const struct log_frame *frame);
 
 /* The caller still owns the completion's slice. */
 void frame_send_completion(void *socket, const struct wal_completion *completion);

@@ -14,7 +14,7 @@ enum {
 /* ---- reports ----------------------------------------------------------------------- */
 
 /* Why the limit leaves the log no space, or "". */
-static const char *limit_error(const struct log_thread *log)
+static const char *limit_error(const struct log_writer *log)
 {
     if (log->shortage[0] == '\0' && log->is_overdue) {
         return "the log has used its share of the disk and is waiting for a snapshot";
@@ -22,7 +22,7 @@ static const char *limit_error(const struct log_thread *log)
     return log->shortage;
 }
 
-void log_space_report(struct log_thread *log)
+void log_space_report(struct log_writer *log)
 {
     const char *reason =
         wal_has_space(log->wal) ? limit_error(log) : wal_space_error(log->wal);
@@ -44,20 +44,20 @@ void log_space_report(struct log_thread *log)
 
 /* True if the log, `old_bytes` of obsolete files and one more segment total at most `bytes_max`. */
 static bool
-fits_with(const struct log_thread *log, uint64_t old_bytes, uint64_t bytes_max)
+fits_with(const struct log_writer *log, uint64_t old_bytes, uint64_t bytes_max)
 {
     return old_bytes <= bytes_max &&
            wal_fits_segments(log->wal, 1, bytes_max - old_bytes);
 }
 
 /* True if the next segment needs the space of the obsolete files (S10). */
-static bool needs_old_space(const struct log_thread *log)
+static bool needs_old_space(const struct log_writer *log)
 {
     return wal_has_old_files(log->wal) &&
            !fits_with(log, log->removal.bytes, log->limit.bytes);
 }
 
-static void report_compacted(struct log_thread *log)
+static void report_compacted(struct log_writer *log)
 {
     struct wal_completion completion = {.kind = WAL_COMPLETION_COMPACTED};
     log->is_compacting = false;
@@ -70,7 +70,7 @@ static void report_compacted(struct log_thread *log)
  * report waits for the removal, unless the log's share can hold that snapshot too. Only half of the
  * share counts: beyond that, the obsolete segments would make another snapshot due (S10).
  */
-void log_space_begin_removal(struct log_thread *log,
+void log_space_begin_removal(struct log_writer *log,
                              uint64_t segment_bytes,
                              uint64_t snapshot_bytes)
 {
@@ -90,7 +90,7 @@ void log_space_begin_removal(struct log_thread *log,
 }
 
 /* The number of bytes to free now; 0 during the pause between two steps. */
-static uint64_t find_step_bytes(const struct log_thread *log)
+static uint64_t find_step_bytes(const struct log_writer *log)
 {
     const struct log_removal *removal = &log->removal;
     if (!removal->is_paced || needs_old_space(log) || !wal_has_space(log->wal)) {
@@ -104,7 +104,7 @@ static uint64_t find_step_bytes(const struct log_thread *log)
     return clock_now_ms() >= removal->resume_at_ms ? REMOVAL_STEP_BYTES : 0;
 }
 
-static void request_removal(struct log_thread *log)
+static void request_removal(struct log_writer *log)
 {
     if (log->is_helper_busy || log->has_failed || log->is_stopping ||
         !wal_has_old_files(log->wal)) {
@@ -118,7 +118,7 @@ static void request_removal(struct log_thread *log)
     }
 }
 
-static void end_removal(struct log_thread *log)
+static void end_removal(struct log_writer *log)
 {
     log->removal = (struct log_removal){0};
     if (log->is_compacting && !log->has_failed) {
@@ -127,7 +127,7 @@ static void end_removal(struct log_thread *log)
 }
 
 /* The pause is longer than the step, so that commits have the disk most of the time. */
-void log_space_take_removed(struct log_thread *log, const struct frame_removed *removed)
+void log_space_take_removed(struct log_writer *log, const struct frame_removed *removed)
 {
     log->is_helper_busy = false;
     log->removal.freed_bytes += removed->freed_bytes;
@@ -143,7 +143,7 @@ void log_space_take_removed(struct log_thread *log, const struct frame_removed *
 /* ---- segments ---------------------------------------------------------------------- */
 
 /* While there is no space, a timer retries the commit: a ready segment may have failed to open. */
-void log_space_wait(struct log_thread *log)
+void log_space_wait(struct log_writer *log)
 {
     log->is_waiting = true;
     log->has_waited = true;
@@ -156,13 +156,13 @@ void log_space_wait(struct log_thread *log)
     log_space_report(log);
 }
 
-void log_space_stop_waiting(struct log_thread *log)
+void log_space_stop_waiting(struct log_writer *log)
 {
     log->is_waiting = false;
     log->resume_at_ms = 0;
 }
 
-void log_space_take_limit(struct log_thread *log, const struct wal_limit *limit)
+void log_space_take_limit(struct log_writer *log, const struct wal_limit *limit)
 {
     if (limit->snapshot_bytes == 0) {
         log->shortage[0] = '\0';
@@ -178,7 +178,7 @@ void log_space_take_limit(struct log_thread *log, const struct wal_limit *limit)
 }
 
 /* The limit allows no segment, so an earlier failure to create one no longer matters. */
-static void stay_at_limit(struct log_thread *log)
+static void stay_at_limit(struct log_writer *log)
 {
     uint64_t now_ms = clock_now_ms();
     log->retry_at_ms = 0;
@@ -193,7 +193,7 @@ static void stay_at_limit(struct log_thread *log)
 }
 
 /* True if the limit allows another segment. Removes preallocated ones that exceed it (S10). */
-static bool enforce_limit(struct log_thread *log)
+static bool enforce_limit(struct log_writer *log)
 {
     const struct wal_limit *limit = &log->limit;
     while (!log->has_waited && wal_trim_ready(log->wal, limit->bytes)) {
@@ -208,7 +208,7 @@ static bool enforce_limit(struct log_thread *log)
     return !needs_old_space(log);
 }
 
-static void request_segment(struct log_thread *log)
+static void request_segment(struct log_writer *log)
 {
     uint64_t number = 0;
     if (log->is_helper_busy || log->has_failed || !enforce_limit(log) ||
@@ -222,13 +222,13 @@ static void request_segment(struct log_thread *log)
     frame_send(log->helper, FRAME_PREPARE, view_of(&order, sizeof order));
 }
 
-void log_space_request(struct log_thread *log)
+void log_space_request(struct log_writer *log)
 {
     request_segment(log);
     request_removal(log);
 }
 
-bool log_space_take_prepared(struct log_thread *log,
+bool log_space_take_prepared(struct log_writer *log,
                              const struct frame_prepared *prepared)
 {
     log->is_helper_busy = false;

@@ -11,25 +11,25 @@
 #include "wal/log_thread.h"
 
 /* Sends WAL_COMPLETION_SPACE if its content has changed. */
-void log_space_report(struct log_thread *log);
-void log_space_take_limit(struct log_thread *log, const struct wal_limit *limit);
+void log_space_report(struct log_writer *log);
+void log_space_take_limit(struct log_writer *log, const struct wal_limit *limit);
 
 /* Gives an idle helper its next job, if one is due. */
-void log_space_request(struct log_thread *log);
+void log_space_request(struct log_writer *log);
 /* Takes the helper's replies. False: the disk has failed (W5). */
-bool log_space_take_prepared(struct log_thread *log,
+bool log_space_take_prepared(struct log_writer *log,
                              const struct frame_prepared *prepared);
-void log_space_take_removed(struct log_thread *log, const struct frame_removed *removed);
+void log_space_take_removed(struct log_writer *log, const struct frame_removed *removed);
 
 /* Holds the pending records until the helper has created a segment. */
-void log_space_wait(struct log_thread *log);
-void log_space_stop_waiting(struct log_thread *log);
+void log_space_wait(struct log_writer *log);
+void log_space_stop_waiting(struct log_writer *log);
 
 /*
  * Call after wal_set_base(), with the sizes of the segments and the snapshot that it made obsolete.
  * WAL_COMPLETION_COMPACTED follows, now or after their removal.
  */
-void log_space_begin_removal(struct log_thread *log,
+void log_space_begin_removal(struct log_writer *log,
                              uint64_t segment_bytes,
                              uint64_t snapshot_bytes);
 

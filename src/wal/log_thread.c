@@ -20,7 +20,7 @@ enum { DRAIN_MAX = 4096 };
 
 /* ---- completions for the engine ---------------------------------------------------- */
 
-static void report_failed(struct log_thread *log, const char *message)
+static void report_failed(struct log_writer *log, const char *message)
 {
     if (log->has_failed) {
         return;
@@ -32,7 +32,7 @@ static void report_failed(struct log_thread *log, const char *message)
     frame_send_completion(log->engine, &completion);
 }
 
-static void report_durable(const struct log_thread *log, uint64_t sync_us)
+static void report_durable(const struct log_writer *log, uint64_t sync_us)
 {
     const struct wal_completion completion = {
         .kind = WAL_COMPLETION_DURABLE,
@@ -48,7 +48,7 @@ static void report_durable(const struct log_thread *log, uint64_t sync_us)
  * A sync without records makes no new token durable. But if it was reported as slow, its end must
  * be reported too, or the node would not lead until the next record (E5, E6).
  */
-static void report_end_of_slow(const struct log_thread *log, uint64_t sync_us)
+static void report_end_of_slow(const struct log_writer *log, uint64_t sync_us)
 {
     if (sync_us >= WAL_SLOW_US) {
         report_durable(log, sync_us);
@@ -57,7 +57,7 @@ static void report_end_of_slow(const struct log_thread *log, uint64_t sync_us)
 
 /* ---- blocks ------------------------------------------------------------------------ */
 
-static void begin_sync(struct log_thread *log)
+static void begin_sync(struct log_writer *log)
 {
     log->longest_sync_us = 0;
     atomic_store(log->sync_started_us, clock_now_us());
@@ -66,7 +66,7 @@ static void begin_sync(struct log_thread *log)
 /* One operation may need several syncs. Each is timed alone: a slow disk is not stuck (E10). */
 static void split_sync(void *context)
 {
-    struct log_thread *log = context;
+    struct log_writer *log = context;
     uint64_t started_us = atomic_load(log->sync_started_us);
     if (started_us != 0) {
         uint64_t now_us = clock_now_us();
@@ -78,14 +78,14 @@ static void split_sync(void *context)
 }
 
 /* Returns the duration of the operation's longest sync. */
-static uint64_t end_sync(struct log_thread *log)
+static uint64_t end_sync(struct log_writer *log)
 {
     split_sync(log);
     atomic_store(log->sync_started_us, 0);
     return log->longest_sync_us;
 }
 
-static void plan_after_commit(struct log_thread *log)
+static void plan_after_commit(struct log_writer *log)
 {
     uint64_t now_ms = clock_now_ms();
     log->seal_at_ms = now_ms + WAL_SEAL_AFTER_MS;
@@ -94,7 +94,7 @@ static void plan_after_commit(struct log_thread *log)
     }
 }
 
-static void commit(struct log_thread *log)
+static void commit(struct log_writer *log)
 {
     struct cs_view records = record_queue_pack(&log->pending, wal_block_body(log->wal),
                                                wal_block_body_max(&log->settings));
@@ -121,7 +121,7 @@ static void commit(struct log_thread *log)
     log_space_report(log);
 }
 
-static void seal(struct log_thread *log)
+static void seal(struct log_writer *log)
 {
     begin_sync(log);
     enum wal_status status = wal_seal(log->wal);
@@ -140,7 +140,7 @@ static void seal(struct log_thread *log)
     report_end_of_slow(log, sync_us);
 }
 
-static void sync_written(struct log_thread *log)
+static void sync_written(struct log_writer *log)
 {
     log->sync_at_ms = 0;
     begin_sync(log);
@@ -155,7 +155,7 @@ static void sync_written(struct log_thread *log)
 
 /* ---- compaction -------------------------------------------------------------------- */
 
-static void set_base(struct log_thread *log, const struct wal_base *base)
+static void set_base(struct log_writer *log, const struct wal_base *base)
 {
     uint64_t segment_bytes = wal_segment_bytes(log->wal);
     uint64_t snapshot_bytes = wal_snapshot_bytes(log->wal);
@@ -173,7 +173,7 @@ static void set_base(struct log_thread *log, const struct wal_base *base)
 
 /* ---- removed files ----------------------------------------------------------------- */
 
-static void check_files(struct log_thread *log)
+static void check_files(struct log_writer *log)
 {
     char name[FILES_NAME_BYTES] = "";
     bool has_vanished = wal_find_vanished(log->wal, name);
@@ -190,7 +190,7 @@ static void check_files(struct log_thread *log)
 
 /* ---- reads ------------------------------------------------------------------------- */
 
-static void serve_read(struct log_thread *log)
+static void serve_read(struct log_writer *log)
 {
     const struct frame_read *read = &log->reads[log->read_first];
     struct wal_completion completion = {.kind = WAL_COMPLETION_SLICE,
@@ -213,7 +213,7 @@ static void serve_read(struct log_thread *log)
     wal_slice_fini(&completion.slice);
 }
 
-static void queue_read(struct log_thread *log, const struct frame_read *read)
+static void queue_read(struct log_writer *log, const struct frame_read *read)
 {
     if (log->read_count == LOG_THREAD_READS_MAX) {
         serve_read(log);
@@ -224,7 +224,7 @@ static void queue_read(struct log_thread *log, const struct frame_read *read)
 
 /* ---- the loop ---------------------------------------------------------------------- */
 
-static void take_request(struct log_thread *log, const struct frame *frame)
+static void take_request(struct log_writer *log, const struct log_frame *frame)
 {
     struct queued_record *record = NULL;
     struct frame_read read = {0};
@@ -262,11 +262,11 @@ static void take_request(struct log_thread *log, const struct frame *frame)
  * Takes queued messages until the records fill a block. While a commit waits for a segment it takes
  * all of them: they may include reads.
  */
-static void drain_engine(struct log_thread *log)
+static void drain_engine(struct log_writer *log)
 {
     size_t body_max = wal_block_body_max(&log->settings);
     zmq_msg_t message;
-    struct frame frame = {0};
+    struct log_frame frame = {0};
     CHECK(zmq_msg_init(&message) == 0);
     for (int i = 0; i < DRAIN_MAX && !log->is_stopping; i++) {
         bool is_enough = log->pending.bytes >= body_max && !log->is_waiting;
@@ -278,7 +278,7 @@ static void drain_engine(struct log_thread *log)
     CHECK(zmq_msg_close(&message) == 0);
 }
 
-static void take_reply(struct log_thread *log, const struct frame *frame)
+static void take_reply(struct log_writer *log, const struct log_frame *frame)
 {
     CHECK(log->is_helper_busy);
     if (frame->kind == FRAME_REMOVED) {
@@ -295,10 +295,10 @@ static void take_reply(struct log_thread *log, const struct frame *frame)
     }
 }
 
-static void drain_helper(struct log_thread *log)
+static void drain_helper(struct log_writer *log)
 {
     zmq_msg_t message;
-    struct frame frame = {0};
+    struct log_frame frame = {0};
     CHECK(zmq_msg_init(&message) == 0);
     bool may_hold =
         log->is_helper_busy || poll_set_is_ready(&log->input, log->helper_member);
@@ -314,7 +314,7 @@ static bool is_due(uint64_t at_ms)
 }
 
 /* Does the most urgent work. Returns false if there was none. */
-static bool do_next(struct log_thread *log)
+static bool do_next(struct log_writer *log)
 {
     if (log->has_failed) {
         record_queue_drop(&log->pending, log->pending.bytes);
@@ -350,7 +350,7 @@ static bool do_next(struct log_thread *log)
 }
 
 /* The time until the next deadline; UINT64_MAX if there is none. */
-static uint64_t idle_ms(const struct log_thread *log)
+static uint64_t idle_ms(const struct log_writer *log)
 {
     const uint64_t times_ms[] = {
         log->sync_at_ms,
@@ -374,7 +374,7 @@ static uint64_t idle_ms(const struct log_thread *log)
     return next_ms > now_ms ? next_ms - now_ms : 0;
 }
 
-static void wait_for_message(struct log_thread *log)
+static void wait_for_message(struct log_writer *log)
 {
     poll_set_ask(&log->input, log->engine_member); // the thread has sent on it
     if (log->is_helper_busy) {
@@ -384,7 +384,7 @@ static void wait_for_message(struct log_thread *log)
 }
 
 /* Waits for the helper's reply first: it cannot be sent once this socket is closed. */
-static void stop_helper(struct log_thread *log)
+static void stop_helper(struct log_writer *log)
 {
     while (log->is_helper_busy) {
         zmq_pollitem_t item = {.socket = log->helper, .events = ZMQ_POLLIN};
@@ -398,7 +398,7 @@ static void stop_helper(struct log_thread *log)
  * Makes everything durable and closes the log. The engine no longer receives completions,
  * so wal_thread_stop() returns a failure of these steps.
  */
-static void finish(struct log_thread *log)
+static void finish(struct log_writer *log)
 {
     bool had_failed = log->has_failed;
     if (wal_wants_seal(log->wal)) {
@@ -422,7 +422,7 @@ static void finish(struct log_thread *log)
 void *log_thread_run(void *context)
 {
     thread_set_name("wal");
-    struct log_thread *log = context;
+    struct log_writer *log = context;
     log->engine_member = poll_set_add_socket(&log->input, log->engine);
     log->helper_member = poll_set_add_socket(&log->input, log->helper);
     wal_use_helper(log->wal);

@@ -22,7 +22,7 @@ struct log_removal { // of obsolete files (W8)
     uint64_t resume_at_ms; // the end of the pause after a step
 };
 
-struct log_thread {
+struct log_writer {
     struct wal *wal;
     void *engine; // socket
     void *helper; // socket
@@ -67,7 +67,7 @@ struct log_thread {
     bool is_stopping;
 };
 
-/* `context` is a struct log_thread. After FRAME_STOP it closes wal and sockets. */
+/* `context` is a struct log_writer. After FRAME_STOP it closes wal and sockets. */
 void *log_thread_run(void *context);
 
 #endif

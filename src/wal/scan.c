@@ -17,14 +17,14 @@ struct found { // at the position where the next block should begin
     struct log_state after; // if is_chained
 };
 
-bool scan_has_segment(const struct scan *scan)
+bool scan_has_segment(const struct wal_scan *scan)
 {
     return scan->number > scan->wal->superblock.deleted_segments;
 }
 
 /* ---- error messages ---------------------------------------------------------------- */
 
-enum wal_status scan_fail_unreadable(struct scan *scan, uint64_t offset)
+enum wal_status scan_fail_unreadable(struct wal_scan *scan, uint64_t offset)
 {
     return wal_set_error(
         scan->wal, WAL_DAMAGED, "%s cannot be read at offset %" PRIu64 ": %s. %s",
@@ -35,7 +35,7 @@ enum wal_status scan_fail_unreadable(struct scan *scan, uint64_t offset)
 }
 
 /* Only a single node refuses to start: in a cluster the node becomes a learner. */
-static enum wal_status fail_short(struct scan *scan)
+static enum wal_status fail_short(struct wal_scan *scan)
 {
     return wal_set_error(
         scan->wal, WAL_AMNESIA,
@@ -49,7 +49,7 @@ static enum wal_status fail_short(struct scan *scan)
 
 /* ---- segments ---------------------------------------------------------------------- */
 
-enum wal_status scan_read_next_header(struct scan *scan,
+enum wal_status scan_read_next_header(struct wal_scan *scan,
                                       struct segment_header *out_header,
                                       bool *out_is_valid)
 {
@@ -82,8 +82,9 @@ enum wal_status scan_read_next_header(struct scan *scan,
 }
 
 /* Checks whether the next segment continues after wal->block. */
-static enum wal_status
-check_next_segment(struct scan *scan, struct segment_header *header, bool *out_follows)
+static enum wal_status check_next_segment(struct wal_scan *scan,
+                                          struct segment_header *header,
+                                          bool *out_follows)
 {
     const struct wal *wal = scan->wal;
     bool is_valid = false;
@@ -94,7 +95,7 @@ check_next_segment(struct scan *scan, struct segment_header *header, bool *out_f
     return status;
 }
 
-void scan_enter_segment(struct scan *scan, const struct segment_header *header)
+void scan_enter_segment(struct wal_scan *scan, const struct segment_header *header)
 {
     scan->number = header->number;
     scan->generation = header->generation;
@@ -117,7 +118,7 @@ bool scan_is_zero(const uint8_t *data, size_t bytes)
     return data[0] == 0 && memcmp(data, data + 1, bytes - 1) == 0;
 }
 
-bool scan_is_inside(const struct scan *scan, uint64_t offset, size_t bytes)
+bool scan_is_inside(const struct wal_scan *scan, uint64_t offset, size_t bytes)
 {
     return offset <= scan->reader.file_bytes && bytes <= scan->reader.file_bytes - offset;
 }
@@ -149,7 +150,7 @@ static bool apply_records(const struct found *found, struct log_state *after)
            paxos_ballot_compare(after->accepted, header->accepted) == 0;
 }
 
-bool scan_is_next_block(const struct scan *scan, const struct block_header *header)
+bool scan_is_next_block(const struct wal_scan *scan, const struct block_header *header)
 {
     const struct wal *wal = scan->wal;
     return header->number == wal->block + 1 &&
@@ -159,7 +160,7 @@ bool scan_is_next_block(const struct scan *scan, const struct block_header *head
 }
 
 /* Examines scan->offset alone, ignoring later data. */
-static enum wal_status observe_place(struct scan *scan, struct found *found)
+static enum wal_status observe_place(struct wal_scan *scan, struct found *found)
 {
     struct recovery_observation *observation = &found->observation;
     const struct superblock *superblock = &scan->wal->superblock;
@@ -193,7 +194,7 @@ static enum wal_status observe_place(struct scan *scan, struct found *found)
 }
 
 /* Searches the rest of the segment for proof that the missing block was durable. */
-static enum wal_status find_evidence(struct scan *scan, bool *has_evidence)
+static enum wal_status find_evidence(struct wal_scan *scan, bool *has_evidence)
 {
     uint64_t missing = scan->wal->block + 1;
     uint64_t offset = scan->offset;
@@ -217,7 +218,7 @@ static enum wal_status find_evidence(struct scan *scan, bool *has_evidence)
 }
 
 /* Examines where the next block should begin: at scan->offset, or in the next segment. */
-static enum wal_status observe(struct scan *scan, struct found *found)
+static enum wal_status observe(struct wal_scan *scan, struct found *found)
 {
     enum wal_status status = observe_place(scan, found);
     struct recovery_observation *observation = &found->observation;
@@ -261,7 +262,7 @@ static void add_entries(struct tail *tail, const struct record *record)
     }
 }
 
-static void accept_block(struct scan *scan, const struct found *found)
+static void accept_block(struct wal_scan *scan, const struct found *found)
 {
     struct wal *wal = scan->wal;
     struct cs_view body = block_body(found->block, &found->header);
@@ -289,7 +290,7 @@ static void accept_block(struct scan *scan, const struct found *found)
     scan->result->used_bytes = scan->offset;
 }
 
-static void finish(struct scan *scan)
+static void finish(struct wal_scan *scan)
 {
     struct wal *wal = scan->wal;
     wal->segment = (struct wal_segment){
@@ -305,8 +306,9 @@ static void finish(struct scan *scan)
  * Acts on the table's decision for a position without a next block. If `*out_continues`, the log
  * continues at the new scan->offset.
  */
-static enum wal_status
-apply_decision(struct scan *scan, enum recovery_decision decision, bool *out_continues)
+static enum wal_status apply_decision(struct wal_scan *scan,
+                                      enum recovery_decision decision,
+                                      bool *out_continues)
 {
     *out_continues = false;
     switch (decision) {
@@ -329,7 +331,7 @@ apply_decision(struct scan *scan, enum recovery_decision decision, bool *out_con
 }
 
 /* True if earlier segments are deleted, or if the log began after a restored snapshot (C9). */
-static bool begins_late(struct scan *scan)
+static bool begins_late(struct wal_scan *scan)
 {
     struct segment_header header = {0};
     bool is_valid = false;
@@ -340,7 +342,7 @@ static bool begins_late(struct scan *scan)
            header.has_state && header.first_block == 1 && header.length > 0;
 }
 
-static enum wal_status scan_blocks(struct scan *scan)
+static enum wal_status scan_blocks(struct wal_scan *scan)
 {
     bool continues = true;
     enum wal_status status = WAL_OK;
@@ -371,11 +373,11 @@ enum wal_status scan_log(struct wal *wal,
                          struct scan_result *out_result)
 {
     *out_result = (struct scan_result){0};
-    struct scan scan = {.wal = wal,
-                        .tail = tail,
-                        .result = out_result,
-                        .last_segment = last_segment,
-                        .number = wal->superblock.deleted_segments};
+    struct wal_scan scan = {.wal = wal,
+                            .tail = tail,
+                            .result = out_result,
+                            .last_segment = last_segment,
+                            .number = wal->superblock.deleted_segments};
     if (wal->settings.progress != NULL) {
         atomic_store(&wal->settings.progress->files,
                      last_segment > scan.number ? last_segment - scan.number : 0);

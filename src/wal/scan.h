@@ -31,7 +31,7 @@ enum wal_status scan_log(struct wal *wal,
 
 /* ---- shared by scan.c and damage.c ------------------------------------------------- */
 
-struct scan {
+struct wal_scan {
     struct wal *wal;
     struct segment_reader reader;
     struct tail *tail;
@@ -44,28 +44,28 @@ struct scan {
 };
 
 /* False until the first segment is entered. */
-bool scan_has_segment(const struct scan *scan);
-enum wal_status scan_fail_unreadable(struct scan *scan, uint64_t offset);
-bool scan_is_inside(const struct scan *scan, uint64_t offset, size_t bytes);
+bool scan_has_segment(const struct wal_scan *scan);
+enum wal_status scan_fail_unreadable(struct wal_scan *scan, uint64_t offset);
+bool scan_is_inside(const struct wal_scan *scan, uint64_t offset, size_t bytes);
 bool scan_is_zero(const uint8_t *data, size_t bytes);
 
 /* True if this is the header of the block after wal->block. */
-bool scan_is_next_block(const struct scan *scan, const struct block_header *header);
+bool scan_is_next_block(const struct wal_scan *scan, const struct block_header *header);
 
 /*
  * Reads the header of the next segment. Fails if the file cannot be read or was written
  * by another release or node.
  */
-enum wal_status scan_read_next_header(struct scan *scan,
+enum wal_status scan_read_next_header(struct wal_scan *scan,
                                       struct segment_header *out_header,
                                       bool *out_is_valid);
-void scan_enter_segment(struct scan *scan, const struct segment_header *header);
+void scan_enter_segment(struct wal_scan *scan, const struct segment_header *header);
 
 /*
  * Skips the damage at scan->offset and records the lost slots. If `*out_continues`, the log
  * continues at the new scan->offset; otherwise it ends there. Fails with WAL_DAMAGED if no later
  * data records this node's promises.
  */
-enum wal_status damage_skip(struct scan *scan, bool *out_continues);
+enum wal_status damage_skip(struct wal_scan *scan, bool *out_continues);
 
 #endif

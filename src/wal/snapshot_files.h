@@ -4,7 +4,7 @@
  *
  *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being removed
  *   snapshot-N           complete and durable
- *   history-N            the changes that led to that state (node/starting/history_file.h); optional
+ *   history-N            the changes before that state (node/starting/history_file.h); optional
  *
  * The superblock names the snapshot from which the log continues. All others are leftovers of a
  * crash: unfinished, not yet named, or replaced but not yet removed.

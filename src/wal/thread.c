@@ -40,7 +40,7 @@ struct helper {
 struct wal_thread {
     void *socket;
     pthread_t thread;
-    struct log_thread log;
+    struct log_writer log;
     struct helper helper;
     _Atomic uint64_t sync_started_us;
     uint64_t slow_started_us;  // start of the last sync that was reported as slow ...
@@ -85,7 +85,7 @@ static void remove_old(struct helper *helper, const struct frame_remove *order)
 /* Serves all queued requests. Returns false if the helper must stop. */
 static bool serve_requests(struct helper *helper, zmq_msg_t *message)
 {
-    struct frame frame = {0};
+    struct log_frame frame = {0};
     while (frame_receive(helper->socket, message, &frame)) {
         if (frame.kind == FRAME_PREPARE) {
             struct frame_prepare order;
@@ -146,7 +146,7 @@ struct wal_thread *wal_thread_start(void *zmq_context,
     thread->socket = engine.near;
     thread->helper =
         (struct helper){.socket = helper.far, .files = *files, .settings = *settings};
-    thread->log = (struct log_thread){
+    thread->log = (struct log_writer){
         .wal = *wal,
         .engine = engine.far,
         .helper = helper.near,

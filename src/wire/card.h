@@ -39,8 +39,8 @@ struct address_book { // the content of the file `members`
 /* For paxos_config.name; never 0. */
 uint64_t card_name_digest(const char *name);
 
-struct
-    home { // what a stored book says about the last run of its directory as a member (Z9)
+/* The last run of a directory as a member, according to its stored book (Z9). */
+struct home {
     bool is_here;        // it had the address that the node has now
     bool has_moved;      // it had another one
     struct card stopped; // its card, if it ended with a clean stop; otherwise all zero

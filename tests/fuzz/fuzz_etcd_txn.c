@@ -117,7 +117,7 @@ static struct cs_view select_operations(struct walk *walk,
 }
 
 static void check_branches(const Pb__TxnRequest *txn,
-                           const struct plan *plan,
+                           const struct txn_plan *plan,
                            const struct branches *branches,
                            uint64_t truths)
 {
@@ -159,7 +159,7 @@ static void check_plan(const Pb__TxnRequest *txn,
     const enum deferred_scope scope = level == LEVEL_GUARDS && truths % 3 == 0
                                           ? DEFERRED_ALL_POSSIBLE
                                           : DEFERRED_NAMED_REVISIONS;
-    struct plan plan;
+    struct txn_plan plan;
     struct cs_buffer packed = {0};
     const char *reason = NULL;
     struct failure failure =

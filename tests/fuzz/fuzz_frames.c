@@ -21,7 +21,7 @@ struct findings {
 
 static void feed(struct findings *findings, struct cs_view bytes)
 {
-    struct frame frame;
+    struct zmtp_frame frame;
     findings->id_count += routing_id_feed(&findings->id, bytes);
     while (frames_next(&findings->frames, &bytes, &frame)) {
         const uint64_t fields[] = {frame.bytes, frame.has_more, frame.is_heartbeat};

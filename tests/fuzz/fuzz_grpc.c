@@ -24,9 +24,9 @@ static void check_frames(struct cs_view out)
     CHECK(at == out.bytes);
 }
 
-static void check_bounds(const struct session *session)
+static void check_bounds(const struct grpc_session *session)
 {
-    const struct hub *hub = session->hub;
+    const struct thread_state *hub = session->hub;
     const struct stream *stream = NULL;
     size_t reserved_bytes = 0;
     TAILQ_FOREACH(stream, &session->streams, siblings)
@@ -41,7 +41,8 @@ static void check_bounds(const struct session *session)
     CHECK(session->is_trusted || (fake.link_count == 1 && reserved_bytes == 0));
 }
 
-static void take_step(struct session *session, struct input *input, struct cs_buffer *out)
+static void
+take_step(struct grpc_session *session, struct input *input, struct cs_buffer *out)
 {
     uint8_t step = input_take_byte(input);
     struct cs_view bytes = input_take(input, input_take_byte(input));
@@ -76,14 +77,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
     struct cs_buffer out = {0};
-    struct hub hub;
+    struct thread_state hub;
     log_set_level(LOG_LEVEL_ERROR);
     fake.is_secure = fake_json.is_secure = (input_take_byte(&input) & 1) != 0;
     CHECK(rig_init(&hub));
     hub.now_ms = 1;
-    struct session session = {.hub = &hub,
-                              .address = "::1",
-                              .is_trusted = !fake.is_secure};
+    struct grpc_session session = {.hub = &hub,
+                                   .address = "::1",
+                                   .is_trusted = !fake.is_secure};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
     while (input.left_bytes > 0 && !session.is_broken) {

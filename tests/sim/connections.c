@@ -16,15 +16,15 @@ enum {
 _Static_assert(RECONNECTED_MS == UNACKED_MS + CONNECT_MS + RECONNECT_MAX_MS,
                "a connection closes, and one attempt fails");
 
-void connections_init(struct connections *connections, struct machines *machines)
+void connections_init(struct sim_connections *connections, struct machines *machines)
 {
-    *connections = (struct connections){.machines = machines};
+    *connections = (struct sim_connections){.machines = machines};
     random_init(&connections->random, machines->world->seed, 54);
 }
 
 /* ---- faults ---- */
 
-void connections_cut(struct connections *connections,
+void connections_cut(struct sim_connections *connections,
                      uint32_t index,
                      uint32_t others,
                      enum ways ways,
@@ -40,7 +40,7 @@ void connections_cut(struct connections *connections,
     }
 }
 
-void connections_narrow(struct connections *connections,
+void connections_narrow(struct sim_connections *connections,
                         uint32_t index,
                         uint32_t others,
                         enum ways ways)
@@ -53,7 +53,7 @@ void connections_narrow(struct connections *connections,
     }
 }
 
-void connections_heal(struct connections *connections)
+void connections_heal(struct sim_connections *connections)
 {
     TRACE(connections->machines->world, NULL, "the links heal");
     for (uint32_t from = 0; from < NODES_MAX; from++) {
@@ -72,7 +72,7 @@ static bool is_down(const struct outage *outage, uint64_t at_us)
            (at_us - outage->begin_us) % outage->period_us < outage->down_us;
 }
 
-static const struct outage *find_outage(const struct connections *connections,
+static const struct outage *find_outage(const struct sim_connections *connections,
                                         uint32_t from,
                                         uint32_t to,
                                         bool is_urgent)
@@ -96,14 +96,14 @@ static uint64_t find_passage_us(const struct outage *outage, uint64_t sent_us)
 
 /* ---- frames ---- */
 
-static uint64_t block(struct connection *connection, uint64_t until_us)
+static uint64_t block(struct sim_connection *connection, uint64_t until_us)
 {
     connection->is_blocked = true;
     connection->until_us = smaller(connection->until_us, until_us);
     return NEVER;
 }
 
-uint64_t connections_transmit(struct connections *connections,
+uint64_t connections_transmit(struct sim_connections *connections,
                               uint32_t from,
                               uint32_t to,
                               bool is_urgent,
@@ -111,7 +111,7 @@ uint64_t connections_transmit(struct connections *connections,
 {
     struct world *world = connections->machines->world;
     struct direction *direction = &connections->directions[from][to];
-    struct connection *connection = &direction->connections[is_urgent];
+    struct sim_connection *connection = &direction->connections[is_urgent];
     if (!connection->is_open || connection->is_blocked) {
         return NEVER;
     }
@@ -152,15 +152,15 @@ static bool runs(const struct machine *machine)
 
 /* Returns true if the connection has closed now. */
 static bool
-tend(struct connections *connections, uint32_t from, uint32_t to, bool is_urgent)
+tend(struct sim_connections *connections, uint32_t from, uint32_t to, bool is_urgent)
 {
     struct direction *direction = &connections->directions[from][to];
-    struct connection *connection = &direction->connections[is_urgent];
+    struct sim_connection *connection = &direction->connections[is_urgent];
     const struct machine *sender = &connections->machines->at[from];
     const struct machine *receiver = &connections->machines->at[to];
     uint64_t now_us = connections->machines->world->now_us;
     if (connection->lives[0] != sender->life) {
-        *connection = (struct connection){.lives = {sender->life}};
+        *connection = (struct sim_connection){.lives = {sender->life}};
     }
     bool is_orphan = receiver->replica == NULL || connection->lives[1] != receiver->life;
     if (now_us < connection->until_us && !(connection->is_open && is_orphan)) {
@@ -178,9 +178,10 @@ tend(struct connections *connections, uint32_t from, uint32_t to, bool is_urgent
                  : random_between(&connections->random, RECONNECT_MS, RECONNECT_MAX_MS) +
                        (is_reached ? 0 : CONNECT_MS);
     bool opens = !was_open && is_reached && runs(receiver);
-    *connection = (struct connection){.is_open = opens,
-                                      .until_us = opens ? NEVER : now_us + pause_ms * MS,
-                                      .lives = {sender->life, receiver->life}};
+    *connection =
+        (struct sim_connection){.is_open = opens,
+                                .until_us = opens ? NEVER : now_us + pause_ms * MS,
+                                .lives = {sender->life, receiver->life}};
     if (was_open || opens) {
         TRACE(connections->machines->world, NULL, "n%u to n%u %s, urgent=%d", from, to,
               opens ? "opens" : "closes", is_urgent);
@@ -188,7 +189,7 @@ tend(struct connections *connections, uint32_t from, uint32_t to, bool is_urgent
     return was_open;
 }
 
-static void tend_link(struct connections *connections, uint32_t from, uint32_t to)
+static void tend_link(struct sim_connections *connections, uint32_t from, uint32_t to)
 {
     struct replica *replica = connections->machines->at[from].replica;
     (void)tend(connections, from, to, true); // a server does not notice when it closes
@@ -201,7 +202,7 @@ static void tend_link(struct connections *connections, uint32_t from, uint32_t t
     }
 }
 
-void connections_turn(struct connections *connections)
+void connections_turn(struct sim_connections *connections)
 {
     const struct machines *machines = connections->machines;
     for (uint32_t from = 0; from < machines->count; from++) {

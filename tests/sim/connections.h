@@ -27,7 +27,7 @@ struct outage { // from `begin_us` to `end_us`, for the first `down_us` of each 
     bool spares_heartbeats; // their connection takes another path
 };
 
-struct connection {
+struct sim_connection {
     bool is_open;
     bool is_blocked;   // no further frame arrives before it closes
     uint64_t until_us; // it closes then, or tries to open; NEVER: it stays open
@@ -37,12 +37,12 @@ struct connection {
 
 struct direction {
     struct outage outage;
-    bool is_narrow;                   // it loses frames above MTU_BYTES
-    uint64_t bytes_per_s;             // of such frames; 0: no limit
-    struct connection connections[2]; // by is_urgent
+    bool is_narrow;                       // it loses frames above MTU_BYTES
+    uint64_t bytes_per_s;                 // of such frames; 0: no limit
+    struct sim_connection connections[2]; // by is_urgent
 };
 
-struct connections {
+struct sim_connections {
     struct machines *machines;
     struct random random;
     struct direction directions[NODES_MAX][NODES_MAX]; // from, to
@@ -51,27 +51,27 @@ struct connections {
     uint64_t lost_us;    // when the first large frame was lost; 0: none yet
 };
 
-void connections_init(struct connections *connections, struct machines *machines);
+void connections_init(struct sim_connections *connections, struct machines *machines);
 /* For machine_hooks.transmit. */
-uint64_t connections_transmit(struct connections *connections,
+uint64_t connections_transmit(struct sim_connections *connections,
                               uint32_t from,
                               uint32_t to,
                               bool is_urgent,
                               size_t bytes);
 /* Before each turn of the machines: closes and opens connections, and tells the replicas. */
-void connections_turn(struct connections *connections);
+void connections_turn(struct sim_connections *connections);
 
 /* These strike the links between a machine and those in the mask. */
-void connections_cut(struct connections *connections,
+void connections_cut(struct sim_connections *connections,
                      uint32_t index,
                      uint32_t others,
                      enum ways ways,
                      const struct outage *outage);
-void connections_narrow(struct connections *connections,
+void connections_narrow(struct sim_connections *connections,
                         uint32_t index,
                         uint32_t others,
                         enum ways ways);
 /* Ends all outages and limits. */
-void connections_heal(struct connections *connections);
+void connections_heal(struct sim_connections *connections);
 
 #endif

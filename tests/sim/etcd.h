@@ -49,7 +49,7 @@ enum etcd_sight {
 
 struct node;
 
-struct etcd_call {
+struct sim_etcd_call {
     struct request request;
     bool is_logged;
     bool is_later_page;
@@ -80,7 +80,7 @@ struct etcd_term {
 struct sim_etcd {
     struct random random;
     struct ledger ledger;
-    struct etcd_call calls[ETCD_CALLS_MAX];
+    struct sim_etcd_call calls[ETCD_CALLS_MAX];
     uint32_t call_count;
     uint32_t watches[ETCD_WATCHES]; // the newest calls of their kind, plus 1
     struct request next_page;       // operation 0: none
@@ -106,7 +106,7 @@ void etcd_take_response(struct world *world,
 void etcd_judge(struct world *world);
 /* Reports `what`, with the two descriptions. */
 void etcd_fail(struct world *world,
-               const struct etcd_call *call,
+               const struct sim_etcd_call *call,
                const char *rule,
                const char *what);
 /* False if the node must be able to serve what follows this revision. */
@@ -123,10 +123,10 @@ bool etcd_take_event(struct world *world,
                      const struct response *response);
 void etcd_judge_watch_end(struct world *world,
                           const struct node *node,
-                          const struct etcd_call *watch,
+                          const struct sim_etcd_call *watch,
                           const struct response *response);
 void etcd_judge_progress(struct world *world,
-                         const struct etcd_call *progress,
+                         const struct sim_etcd_call *progress,
                          const struct response *response);
 
 #endif

@@ -11,7 +11,7 @@ static const char *text_of(const struct cs_buffer *text)
 }
 
 void etcd_fail(struct world *world,
-               const struct etcd_call *call,
+               const struct sim_etcd_call *call,
                const char *rule,
                const char *what)
 {
@@ -42,7 +42,7 @@ bool etcd_may_lack(const struct world *world,
 
 static void judge_write(struct world *world,
                         const struct node *node,
-                        const struct etcd_call *call,
+                        const struct sim_etcd_call *call,
                         const struct response *response)
 {
     struct sim_etcd *etcd = &world->etcd;
@@ -87,8 +87,8 @@ void etcd_judge(struct world *world)
         names[i] = ledger_name(&etcd->calls[i].request.command);
     }
     for (size_t i = 0; (write = ledger_write(&etcd->ledger, i)) != NULL; i++) {
-        struct etcd_call *blamed = NULL;
-        struct etcd_call *call = etcd->calls;
+        struct sim_etcd_call *blamed = NULL;
+        struct sim_etcd_call *call = etcd->calls;
         for (; call < etcd->calls + etcd->call_count; call++) {
             blamed = names[call - etcd->calls] == write->name ? call : blamed;
             if (blamed == call && call->is_logged && !call->is_refused) {
@@ -105,14 +105,14 @@ void etcd_judge(struct world *world)
 
 /* ---- reads ---- */
 
-static bool is_local(const struct etcd_call *call)
+static bool is_local(const struct sim_etcd_call *call)
 {
     return call->request.consistency == REQUEST_LOCAL;
 }
 
 static bool may_refuse(const struct world *world,
                        const struct node *node,
-                       const struct etcd_call *call,
+                       const struct sim_etcd_call *call,
                        uint64_t revision)
 {
     uint64_t current = kv_revision(replica_state(node->replica));
@@ -124,7 +124,7 @@ static bool may_refuse(const struct world *world,
 /* False: the read was refused. */
 static bool judge_revision(struct world *world,
                            const struct node *node,
-                           const struct etcd_call *call,
+                           const struct sim_etcd_call *call,
                            const struct response *response)
 {
     const struct past past = call->request.past;
@@ -170,7 +170,7 @@ static void drop_time_left(struct cs_buffer *text)
 
 /* States of one revision differ in their leases. A linearizable read sees no outdated one. */
 static void judge_state(struct world *world,
-                        const struct etcd_call *call,
+                        const struct sim_etcd_call *call,
                         const struct response *response)
 {
     struct sim_etcd *etcd = &world->etcd;
@@ -199,7 +199,7 @@ static void judge_state(struct world *world,
 
 static void judge_wait(struct world *world,
                        const struct node *node,
-                       const struct etcd_call *call,
+                       const struct sim_etcd_call *call,
                        const struct response *response)
 {
     uint64_t waited_ms = clock_own_ms(world, node) - call->delivered_ms;
@@ -213,7 +213,7 @@ static void judge_wait(struct world *world,
 }
 
 static void plan_next_page(struct sim_etcd *etcd,
-                           const struct etcd_call *call,
+                           const struct sim_etcd_call *call,
                            const struct response *response)
 {
     struct response_item item;
@@ -229,7 +229,7 @@ static void plan_next_page(struct sim_etcd *etcd,
 
 static void judge_read(struct world *world,
                        const struct node *node,
-                       const struct etcd_call *call,
+                       const struct sim_etcd_call *call,
                        const struct response *response)
 {
     uint32_t operation = call->request.command.op.number;
@@ -254,7 +254,7 @@ static void judge_read(struct world *world,
 /* Within one life of the node: a crash may take back a ballot that was not yet durable. */
 static void judge_header(struct world *world,
                          const struct node *node,
-                         const struct etcd_call *call,
+                         const struct sim_etcd_call *call,
                          const struct response *response)
 {
     const struct ledger *ledger = &world->etcd.ledger;
@@ -291,7 +291,7 @@ void etcd_take_response(struct world *world,
                         const struct response *response)
 {
     struct sim_etcd *etcd = &world->etcd;
-    struct etcd_call *call = &etcd->calls[client - ETCD_FIRST_CLIENT];
+    struct sim_etcd_call *call = &etcd->calls[client - ETCD_FIRST_CLIENT];
     uint32_t operation = call->request.command.op.number;
     enum cs_status status = response->result.status;
     TRACE(world, node, "call %u ends: %s, revision %llu", (uint32_t)(call - etcd->calls),

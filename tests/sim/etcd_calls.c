@@ -173,7 +173,7 @@ static struct condition draw_condition(struct world *world)
 }
 
 /* Its first condition always holds. It makes the command unique, and needs cluster level 4. */
-static void draw_txn(struct world *world, struct etcd_call *call, bool only_reads)
+static void draw_txn(struct world *world, struct sim_etcd_call *call, bool only_reads)
 {
     char name[KEY_NAME_BYTES];
     (void)snprintf(name, sizeof name, "call/%u", world->etcd.call_count);
@@ -237,7 +237,7 @@ static void draw_past_read(struct world *world, struct request *request)
     }
 }
 
-static void draw_lease_call(struct world *world, struct etcd_call *call)
+static void draw_lease_call(struct world *world, struct sim_etcd_call *call)
 {
     static const uint32_t OPERATIONS[] = {
         OP_LEASE_GRANT,  OP_LEASE_GRANT, OP_LEASE_GRANT, OP_LEASE_RENEW, OP_LEASE_RENEW,
@@ -258,12 +258,12 @@ static void draw_lease_call(struct world *world, struct etcd_call *call)
 }
 
 /* It replaces an earlier watch, and often resumes that one on its own node. */
-static void draw_watch(struct world *world, struct etcd_call *call)
+static void draw_watch(struct world *world, struct sim_etcd_call *call)
 {
     struct sim_etcd *etcd = &world->etcd;
     struct request *request = &call->request;
     uint32_t *place = &etcd->watches[draw_below(world, ETCD_WATCHES)];
-    const struct etcd_call *old = *place == 0 ? NULL : &etcd->calls[*place - 1];
+    const struct sim_etcd_call *old = *place == 0 ? NULL : &etcd->calls[*place - 1];
     if (old != NULL && !old->is_answered && world->nodes[old->node].life == old->life) {
         const struct inbox_item cancel = {.kind = INBOX_REQUEST,
                                           .index = (uint32_t)old->request.ticket};
@@ -290,7 +290,7 @@ static void draw_watch(struct world *world, struct etcd_call *call)
     call->known = request->watching.since;
 }
 
-static void draw_call(struct world *world, struct etcd_call *call)
+static void draw_call(struct world *world, struct sim_etcd_call *call)
 {
     struct request *request = &call->request;
     uint64_t kind = draw_below(world, 20);
@@ -368,12 +368,12 @@ void etcd_act(struct world *world)
     const struct inbox_item item = {.kind = INBOX_REQUEST,
                                     .index = ETCD_FIRST_CLIENT + etcd->call_count};
     if (node_push(world, node, &item)) {
-        struct etcd_call *call = &etcd->calls[etcd->call_count];
-        *call = (struct etcd_call){.node = node->index,
-                                   .life = node->life,
-                                   .chosen = world->judge.chosen.length,
-                                   .acked_revision = world->history.acked_revision,
-                                   .acked_state = etcd->acked_state};
+        struct sim_etcd_call *call = &etcd->calls[etcd->call_count];
+        *call = (struct sim_etcd_call){.node = node->index,
+                                       .life = node->life,
+                                       .chosen = world->judge.chosen.length,
+                                       .acked_revision = world->history.acked_revision,
+                                       .acked_state = etcd->acked_state};
         draw_call(world, call);
         etcd->call_count++;
     }
@@ -388,7 +388,7 @@ bool etcd_is_client(uint64_t client)
 /* A second delivery cancels the call. */
 void etcd_deliver(struct world *world, struct node *node, uint64_t client)
 {
-    struct etcd_call *call = &world->etcd.calls[client - ETCD_FIRST_CLIENT];
+    struct sim_etcd_call *call = &world->etcd.calls[client - ETCD_FIRST_CLIENT];
     const struct request cancel = {.ticket = client, .command.op.number = OP_CANCEL};
     struct request request = call->is_delivered ? cancel : call->request;
     const struct operation *op = &request.command.op;

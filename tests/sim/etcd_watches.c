@@ -13,8 +13,9 @@ static const struct model *state_at(const struct world *world, uint64_t revision
 }
 
 /* The watched keys that a revision above 0 has changed, as bits; all if it was never reached. */
-static uint32_t
-changes_of(const struct world *world, const struct etcd_call *watch, uint64_t revision)
+static uint32_t changes_of(const struct world *world,
+                           const struct sim_etcd_call *watch,
+                           uint64_t revision)
 {
     const struct operation *op = &watch->request.command.op;
     const struct model *before = state_at(world, revision - 1);
@@ -33,7 +34,7 @@ changes_of(const struct world *world, const struct etcd_call *watch, uint64_t re
 }
 
 static bool
-has_gap(const struct world *world, const struct etcd_call *watch, uint64_t revision)
+has_gap(const struct world *world, const struct sim_etcd_call *watch, uint64_t revision)
 {
     for (; revision > watch->known; revision--) {
         if (changes_of(world, watch, revision) != 0) {
@@ -53,14 +54,14 @@ static bool was_mark(const struct ledger *ledger, uint64_t revision)
     return state != NULL && state->mark == revision;
 }
 
-static bool wants_previous(const struct etcd_call *watch)
+static bool wants_previous(const struct sim_etcd_call *watch)
 {
     return (watch->request.command.op.flags & OPERATION_PREV_ITEM) != 0;
 }
 
 /* Appends both descriptions of a change, with its previous item. */
 static void describe_change(struct world *world,
-                            const struct etcd_call *watch,
+                            const struct sim_etcd_call *watch,
                             uint64_t revision,
                             const struct response_item *change)
 {
@@ -91,7 +92,7 @@ static void describe_change(struct world *world,
 }
 
 static void judge_changes(struct world *world,
-                          const struct etcd_call *watch,
+                          const struct sim_etcd_call *watch,
                           const struct response *response)
 {
     const struct sim_etcd *etcd = &world->etcd;
@@ -119,7 +120,7 @@ bool etcd_take_event(struct world *world,
                      const struct response *response)
 {
     struct sim_etcd *etcd = &world->etcd;
-    struct etcd_call *watch = &etcd->calls[client - ETCD_FIRST_CLIENT];
+    struct sim_etcd_call *watch = &etcd->calls[client - ETCD_FIRST_CLIENT];
     if (random_permille(&etcd->random, SLOW_PERMILLE)) {
         return false;
     }
@@ -152,7 +153,7 @@ bool etcd_take_event(struct world *world,
 
 void etcd_judge_watch_end(struct world *world,
                           const struct node *node,
-                          const struct etcd_call *watch,
+                          const struct sim_etcd_call *watch,
                           const struct response *response)
 {
     uint64_t revision = kv_revision(replica_state(node->replica));
@@ -168,11 +169,11 @@ void etcd_judge_watch_end(struct world *world,
 }
 
 void etcd_judge_progress(struct world *world,
-                         const struct etcd_call *progress,
+                         const struct sim_etcd_call *progress,
                          const struct response *response)
 {
     bool is_ahead = false;
-    for (const struct etcd_call *watch = world->etcd.calls;
+    for (const struct sim_etcd_call *watch = world->etcd.calls;
          watch < world->etcd.calls + world->etcd.call_count; watch++) {
         if (watch->request.command.op.number != OP_WATCH || !watch->is_delivered ||
             watch->is_answered || watch->node != progress->node ||

@@ -8,7 +8,7 @@ enum { REPEAT_MS = 20, READ_PERMILLE = 300, CALL_TIMEOUT_MS = 1000 };
 
 /* ---- the true state of the cluster ---- */
 
-struct host *fleet_host(struct fleet *fleet, const struct machine *machine)
+struct fleet_host *fleet_host(struct fleet *fleet, const struct machine *machine)
 {
     return &fleet->hosts[machine - fleet->machines.at];
 }
@@ -18,7 +18,7 @@ fleet_member(struct fleet *fleet, const struct paxos_config *config, uint32_t se
 {
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct machine *machine = &fleet->machines.at[i];
-        const struct host *host = &fleet->hosts[i];
+        const struct fleet_host *host = &fleet->hosts[i];
         if (host->is_used && !host->is_stale && !host->is_clone &&
             configs_seats_of(config, machine->incarnation) == 1u << seat) {
             return machine;
@@ -113,22 +113,22 @@ struct machine *fleet_draw_running(struct fleet *fleet)
 
 void fleet_wipe(struct fleet *fleet, struct machine *machine, uint64_t down_us)
 {
-    struct host *host = fleet_host(fleet, machine);
+    struct fleet_host *host = fleet_host(fleet, machine);
     machine_crash(machine, down_us);
     sim_disk_reset(machine->disk, random_draw(&fleet->random));
     machine->next_seat = PAXOS_MEMBERS_MAX;
     machine->level_max = fleet->level_max;
-    *host = (struct host){.is_used = true,
-                          .is_stale = true,
-                          .has_url = host->has_url,
-                          .is_mistyped = host->is_mistyped};
+    *host = (struct fleet_host){.is_used = true,
+                                .is_stale = true,
+                                .has_url = host->has_url,
+                                .is_mistyped = host->is_mistyped};
 }
 
 void fleet_discard(struct fleet *fleet, struct machine *machine)
 {
     TRACE(fleet->world, NULL, "%s is gone for good", machine_label(machine));
     fleet_wipe(fleet, machine, NEVER);
-    *fleet_host(fleet, machine) = (struct host){0};
+    *fleet_host(fleet, machine) = (struct fleet_host){0};
 }
 
 void fleet_move(struct fleet *fleet, struct machine *machine)
@@ -187,7 +187,7 @@ struct machine *fleet_join(struct fleet *fleet, const char *name, bool is_replic
 /* A start with --join=URL and no Config waits until a member answers there. */
 static void maybe_ask_url(struct fleet *fleet, struct machine *machine)
 {
-    const struct host *host = fleet_host(fleet, machine);
+    const struct fleet_host *host = fleet_host(fleet, machine);
     uint64_t next_us = fleet->world->now_us + MACHINES_TURN_MS * MS;
     if (!host->has_url || host->has_config || machine->replica != NULL ||
         machine->start_at_us > next_us || machine->next_seat < PAXOS_MEMBERS_MAX) {
@@ -256,9 +256,9 @@ uint32_t fleet_call(struct fleet *fleet, struct machine *machine, bool is_read)
     request.command.op.number = read_of != 0 ? OP_GET : OP_PUT;
     request.command.op.key = fleet_key(read_of != 0 ? read_of : ticket, key);
     request.command.op.value = view_of_text(read_of != 0 ? "" : "v");
-    fleet->calls[ticket] = (struct call){.read_of = read_of,
-                                         .is_timed = machine == fleet->timed,
-                                         .sent_us = fleet->world->now_us};
+    fleet->calls[ticket] = (struct fleet_call){.read_of = read_of,
+                                               .is_timed = machine == fleet->timed,
+                                               .sent_us = fleet->world->now_us};
     fleet->world->stats->operations++;
     service_on_request(machine->service, 1, &request, fleet->world->now_us / MS);
     return ticket;

@@ -16,7 +16,7 @@
 
 enum { FLEET_CALLS_MAX = 4096, FLEET_CHANGES_MAX = 3, FLEET_KEY_BYTES = 16 };
 
-struct host {         // what the operator knows of a machine
+struct fleet_host {   // what the operator knows of a machine
     bool is_used;     // it has a name and a directory
     bool has_left;    // it has said that it was removed
     bool is_stray;    // its directory is that of another cluster (Z8)
@@ -30,7 +30,7 @@ struct host {         // what the operator knows of a machine
     bool has_image;   // of its disk
 };
 
-struct call {         // a write of a key of its own, or a read of an earlier write's key
+struct fleet_call {   // a write of a key of its own, or a read of an earlier write's key
     uint32_t read_of; // ticket of that write; 0: this is one
     bool is_answered;
     bool is_refused;   // certainly not applied
@@ -50,7 +50,7 @@ struct fleet {
     struct world *world;
     struct random random;
     struct machines machines;
-    struct host hosts[MACHINES_MAX];
+    struct fleet_host hosts[MACHINES_MAX];
     uint32_t name_count;
     uint32_t address_count;
     uint32_t level_max;      // of the machines that start now
@@ -61,7 +61,7 @@ struct fleet {
     struct machine *trapped; // it has just made such a step
     uint32_t call_permille;  // of the turns
     struct machine *timed;   // all calls go there, and must succeed in time; or NULL
-    struct call calls[FLEET_CALLS_MAX]; // by ticket
+    struct fleet_call calls[FLEET_CALLS_MAX]; // by ticket
     uint32_t call_count;
     uint32_t acknowledged; // ticket of the last write
     struct change_request changes[FLEET_CHANGES_MAX];
@@ -74,7 +74,7 @@ struct fleet {
 
 /* ---- fleet.c ---- */
 
-struct host *fleet_host(struct fleet *fleet, const struct machine *machine);
+struct fleet_host *fleet_host(struct fleet *fleet, const struct machine *machine);
 /* The machine that has this member's directory, as it left it; or NULL. */
 struct machine *
 fleet_member(struct fleet *fleet, const struct paxos_config *config, uint32_t seat);

@@ -101,7 +101,7 @@ static const char *find_lack(struct fleet *fleet,
                              const struct machine *leader)
 {
     const struct paxos_config *config = settled_of(fleet);
-    const struct host *host = fleet_host(fleet, machine);
+    const struct fleet_host *host = fleet_host(fleet, machine);
     uint32_t seats = configs_seats_of(config, machine->incarnation);
     if (!host->is_used || host->is_stray ||
         (machine->replica == NULL && machine->start_at_us == NEVER)) {
@@ -207,7 +207,7 @@ static void probe(struct fleet *fleet)
                 fleet, fleet_member(fleet, settled_of(fleet), seat), round == 1);
         }
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-            const struct call *call = &fleet->calls[tickets[seat]];
+            const struct fleet_call *call = &fleet->calls[tickets[seat]];
             while (tickets[seat] != 0 && !call->is_answered &&
                    fleet->world->now_us < call->sent_us + SECOND && !has_failed(fleet)) {
                 fleet_turn(fleet);

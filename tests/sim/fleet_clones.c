@@ -63,10 +63,10 @@ static struct machine *make_clone(struct fleet *fleet, struct machine *original)
     clone->settings = original->settings;
     clone->joins = original->joins;
     fleet_move(fleet, clone);
-    *fleet_host(fleet, clone) = (struct host){.is_used = true,
-                                              .is_stray = true,
-                                              .is_clone = true,
-                                              .has_config = true};
+    *fleet_host(fleet, clone) = (struct fleet_host){.is_used = true,
+                                                    .is_stray = true,
+                                                    .is_clone = true,
+                                                    .has_config = true};
     TRACE(fleet->world, NULL, "%s is a clone", machine_label(clone));
     return clone;
 }

@@ -95,7 +95,7 @@ static void judge_leading(struct fleet *fleet,
  * Z8: a stale only voter goes on alone. That continues the cluster if it has the newest directory
  * of the only member. Otherwise it is another cluster, which must do this one no harm.
  */
-static void note_alone(struct fleet *fleet, struct host *host)
+static void note_alone(struct fleet *fleet, struct fleet_host *host)
 {
     FLEET_SAW(fleet, ALONE);
     host->is_stray = !host->is_heir;
@@ -161,7 +161,7 @@ static void judge_step(void *context,
 {
     struct fleet *fleet = context;
     struct judge *judge = &fleet->world->judge;
-    struct host *host = fleet_host(fleet, machine);
+    struct fleet_host *host = fleet_host(fleet, machine);
     const struct paxos_config *config = paxos_config_of(core);
     fleet->world->stats->events++;
     host->is_stray = host->is_stray ||
@@ -202,7 +202,7 @@ static void judge_step(void *context,
 static void judge_stored(void *context, struct machine *machine)
 {
     struct fleet *fleet = context;
-    struct host *host = fleet_host(fleet, machine);
+    struct fleet_host *host = fleet_host(fleet, machine);
     const struct paxos_core *core = replica_core(machine->replica);
     const struct paxos_config *config = paxos_config_of(core);
     const struct paxos_view view = paxos_view_of(core);
@@ -244,7 +244,7 @@ judge_leaving(struct fleet *fleet, const struct machine *machine, uint32_t halt)
 static bool judge_halt(void *context, struct machine *machine, uint32_t halt)
 {
     struct fleet *fleet = context;
-    struct host *host = fleet_host(fleet, machine);
+    struct fleet_host *host = fleet_host(fleet, machine);
     if (host->is_clone && halt != PAXOS_HALT_NONE) {
         if (halt == PAXOS_HALT_TWIN) {
             FLEET_SAW(fleet, CLONED);
@@ -278,7 +278,7 @@ static bool judge_halt(void *context, struct machine *machine, uint32_t halt)
 
 static void judge_pause(struct fleet *fleet,
                         const struct machine *machine,
-                        const struct call *call,
+                        const struct fleet_call *call,
                         enum cs_status status)
 {
     struct stats *stats = fleet->world->stats;
@@ -298,7 +298,7 @@ judge_answer(void *context, const struct machine *machine, const struct response
 {
     struct fleet *fleet = context;
     uint32_t ticket = (uint32_t)reply->id;
-    struct call *call = &fleet->calls[ticket];
+    struct fleet_call *call = &fleet->calls[ticket];
     enum cs_status status = reply->result.status;
     TRACE(fleet->world, NULL, "%s answers call %u: %s", machine_label(machine), ticket,
           status_word(status));
@@ -323,7 +323,7 @@ judge_answer(void *context, const struct machine *machine, const struct response
 void fleet_judge_state(struct fleet *fleet, const struct machine *machine)
 {
     for (uint32_t ticket = 1; ticket <= fleet->call_count; ticket++) {
-        const struct call *call = &fleet->calls[ticket];
+        const struct fleet_call *call = &fleet->calls[ticket];
         char key[FLEET_KEY_BYTES];
         struct kv_item item = {0};
         bool is_there = kv_get(replica_state(machine->replica), fleet_key(ticket, key),

@@ -154,7 +154,7 @@ static bool may_lose(struct fleet *fleet, const struct machine *machine)
 
 static void lose_disk(struct fleet *fleet, struct machine *machine)
 {
-    struct host *host = fleet_host(fleet, machine);
+    struct fleet_host *host = fleet_host(fleet, machine);
     uint64_t kind = random_below(&fleet->random, 4);
     bool is_switched = replica_view(machine->replica)->is_switched;
     if (!may_lose(fleet, machine)) {
@@ -181,7 +181,7 @@ static void lose_disk(struct fleet *fleet, struct machine *machine)
 /* The directory is replaced by a copy of itself, as it is or as it was. */
 static void copy(struct fleet *fleet, struct machine *machine)
 {
-    struct host *host = fleet_host(fleet, machine);
+    struct fleet_host *host = fleet_host(fleet, machine);
     bool is_single = fleet->name_count == 1 && !fleet->hosts[1].is_used &&
                      fleet->world->judge.settled.generation == 0;
     if (!host->has_config || !(is_single || may_lose(fleet, machine))) {
@@ -205,7 +205,7 @@ static void copy(struct fleet *fleet, struct machine *machine)
 /* An old copy of the directory is started beside it, on a machine with another address. */
 static void start_twin(struct fleet *fleet, const struct machine *machine)
 {
-    const struct host *host = fleet_host(fleet, machine);
+    const struct fleet_host *host = fleet_host(fleet, machine);
     struct machine *copy =
         host->has_image ? fleet_join(fleet, machine->name, machine->is_replica) : NULL;
     if (copy == NULL) {
@@ -225,7 +225,7 @@ static void start_twin(struct fleet *fleet, const struct machine *machine)
 static void keep_images(struct fleet *fleet)
 {
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
-        struct host *host = &fleet->hosts[i];
+        struct fleet_host *host = &fleet->hosts[i];
         struct machine *machine = &fleet->machines.at[i];
         if (machine->replica != NULL && !host->is_stray && !host->has_image &&
             host->is_member) {

@@ -55,7 +55,7 @@ struct mtu {
     struct random random;
     struct machines machines;
     enum shape shape;
-    struct connections connections;
+    struct sim_connections connections;
     uint32_t writers; // mask of the machines that get writes
     size_t value_bytes;
     uint64_t write_ms;          // between writes at one machine

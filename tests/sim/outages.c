@@ -57,7 +57,7 @@ struct outages {
     struct world *world;
     struct random random;
     struct machines machines;
-    struct connections connections;
+    struct sim_connections connections;
     struct go_clients clients;
     enum fault fault;
     uint32_t follower; // that the fault strikes
@@ -168,7 +168,7 @@ static struct outage draw_outage(struct outages *self, uint64_t end_us)
 
 static void strike(struct outages *self, uint32_t leader, uint64_t end_us)
 {
-    struct connections *connections = &self->connections;
+    struct sim_connections *connections = &self->connections;
     struct machine *machine = &self->machines.at[leader];
     uint64_t now_us = self->world->now_us;
     uint32_t follower = draw_other(self, leader);

@@ -39,7 +39,7 @@ struct slow {
     struct world *world;
     struct random random;
     struct machines machines;
-    struct slow_log logs[NODES];
+    struct sim_slow_log logs[NODES];
     uint64_t sync_us;    // the longest that a slow sync takes
     bool is_varying;     // from a tenth of that on
     uint64_t ramp_us;    // until syncs take that long

@@ -33,7 +33,7 @@ void slow_log_attach(struct machine *machine)
     machine->files.sync_directory = sync_directory;
 }
 
-static void begin_sync(struct slow_log *log, uint64_t now_us, uint64_t sync_us)
+static void begin_sync(struct sim_slow_log *log, uint64_t now_us, uint64_t sync_us)
 {
     log->began_us = now_us;
     log->ends_us = now_us + sync_us;
@@ -41,7 +41,8 @@ static void begin_sync(struct slow_log *log, uint64_t now_us, uint64_t sync_us)
     log->longest_us = sync_us > log->longest_us ? sync_us : log->longest_us;
 }
 
-static void maybe_begin(struct slow_log *log, struct machine *machine, uint64_t sync_us)
+static void
+maybe_begin(struct sim_slow_log *log, struct machine *machine, uint64_t sync_us)
 {
     uint64_t now_us = machine->machines->world->now_us;
     sync_count = 0;
@@ -58,7 +59,7 @@ static void maybe_begin(struct slow_log *log, struct machine *machine, uint64_t 
     begin_sync(log, now_us, sync_us);
 }
 
-static void finish(struct slow_log *log, struct machine *machine)
+static void finish(struct sim_slow_log *log, struct machine *machine)
 {
     uint64_t now_us = machine->machines->world->now_us;
     log->seal_at_us = now_us + WAL_SEAL_AFTER_MS * MS;
@@ -68,11 +69,11 @@ static void finish(struct slow_log *log, struct machine *machine)
     }
 }
 
-void slow_log_turn(struct slow_log *log, struct machine *machine, uint64_t sync_us)
+void slow_log_turn(struct sim_slow_log *log, struct machine *machine, uint64_t sync_us)
 {
     uint64_t now_us = machine->machines->world->now_us;
     if (log->life != machine->life) {
-        *log = (struct slow_log){.life = machine->life};
+        *log = (struct sim_slow_log){.life = machine->life};
     }
     if (log->syncs_left > 0 && now_us >= log->ends_us) {
         if (--log->syncs_left > 0) {

@@ -9,7 +9,7 @@
 
 #include "sim/machines.h"
 
-struct slow_log {
+struct sim_slow_log {
     uint64_t life;          // of the machine's process
     uint32_t syncs_left;    // of the running operation; 0: there is none
     bool is_seal;           // ... which is no commit
@@ -24,6 +24,6 @@ struct slow_log {
 /* Lets slow_log_turn() count the syncs of this machine. Call it before its first start. */
 void slow_log_attach(struct machine *machine);
 /* One turn. A sync that begins in it takes `sync_us`. */
-void slow_log_turn(struct slow_log *log, struct machine *machine, uint64_t sync_us);
+void slow_log_turn(struct sim_slow_log *log, struct machine *machine, uint64_t sync_us);
 
 #endif

@@ -44,7 +44,7 @@ struct tolerance {
     struct world *world;
     struct random random;
     struct machines machines;
-    struct connections connections;
+    struct sim_connections connections;
     uint32_t kinds;           // mask of the faults that have struck
     uint32_t cuts[NODES_MAX]; // masks of the machines to which a link is faulty
     bool is_idle;             // no requests arrive

@@ -27,7 +27,7 @@ static struct budget_facts empty_node(uint64_t capacity_bytes, uint64_t segment_
 static void assert_worst_case_fits(uint64_t capacity_bytes, uint64_t segment_bytes)
 {
     struct budget_facts facts = empty_node(capacity_bytes, segment_bytes);
-    const struct budget first = budget_of(&facts);
+    const struct replica_budget first = budget_of(&facts);
     assert_false(first.is_short);
     assert_true(first.state_bytes_max >= 4 * MIB);
     assert_true(first.log_bytes_max >= 2 * segment_bytes);
@@ -38,7 +38,7 @@ static void assert_worst_case_fits(uint64_t capacity_bytes, uint64_t segment_byt
     facts.log_count = (uint32_t)(first.log_bytes_max / segment_bytes);
     facts.log_bytes = facts.log_count * segment_bytes;
     facts.ready_bytes = 0;
-    const struct budget last = budget_of(&facts);
+    const struct replica_budget last = budget_of(&facts);
     assert_false(last.is_short || last.is_crowded);
     assert_true(last.wants_snapshot);
     assert_int_equal(last.state_bytes_max, first.state_bytes_max);
@@ -92,7 +92,7 @@ static void a_node_that_others_crowd_keeps_its_segments_and_sets_no_limit(void *
 {
     (void)state;
     const struct budget_facts facts = crowded_node();
-    const struct budget budget = budget_of(&facts);
+    const struct replica_budget budget = budget_of(&facts);
     assert_true(budget.is_crowded && budget.is_short && budget.is_stuck);
     assert_int_equal(budget.log_bytes_max, 160 * MIB);
     assert_true(budget.state_bytes_max == UINT64_MAX);
@@ -103,7 +103,7 @@ static void a_start_gives_up_the_segments_that_crowd_the_snapshot(void **state)
     (void)state;
     struct budget_facts facts = crowded_node();
     facts.is_starting = true;
-    const struct budget budget = budget_of(&facts);
+    const struct replica_budget budget = budget_of(&facts);
     assert_false(budget.is_short);
     assert_in_range(budget.log_bytes_max, 80 * MIB, 120 * MIB - 1);
 }
@@ -114,7 +114,7 @@ static void deletes_make_space_on_a_volume_without_a_free_byte(void **state)
     struct budget_facts facts = crowded_node();
     facts.capacity_bytes = facts.log_bytes + facts.ready_bytes + facts.base_bytes;
     facts.state_bytes = MIB;
-    const struct budget budget = budget_of(&facts);
+    const struct replica_budget budget = budget_of(&facts);
     assert_true(budget.wants_snapshot);
     assert_false(budget.is_stuck);
     assert_true(budget.log_bytes_max + facts.base_bytes + budget.snapshot_bytes <=

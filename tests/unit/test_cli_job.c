@@ -20,7 +20,7 @@ enum { PATIENCE_MS = 10 * 1000 };
 #define WORKER   "setsid sh -c 'echo $$ >new; mv new worker; exec sleep 20' & "
 #define STUBBORN "trap '' TERM; " WORKER
 
-static struct job job;
+static struct child_job job;
 
 static int set_up(void **state)
 {

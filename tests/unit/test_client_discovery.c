@@ -264,7 +264,7 @@ static void locate(const struct endpoint *endpoint, struct host *host)
 
 static void the_port_of_a_url_must_show_its_cluster_or_its_process(void **state)
 {
-    static const struct credential PLAIN;
+    static const struct client_credential PLAIN;
     static struct endpoints url = {.count = 1,
                                    .items = {{.name = "url", .locate = locate}}};
     struct error error = {0};

@@ -434,7 +434,7 @@ static bool is_late(uint64_t since_ms)
 
 static void check_held(const struct consens_future *future)
 {
-    const struct call *call = &future->call;
+    const struct client_call *call = &future->call;
     const struct net_node *node = &sim.net->node[call->link / sim.spacing];
     uint64_t since_ms = node->fault_ms > call->sent_ms ? node->fault_ms : call->sent_ms;
     bool is_silent = node->fault == NET_HUNG || node->fault == NET_UNREACHABLE;

@@ -14,7 +14,7 @@
 #define SICK(reason) "{\"health\":\"false\",\"reason\":\"" reason "\"}"
 #define LEARNER      "[-]non_learner failed: not supported for learner\n\n"
 
-static bool find(const char *target, struct probe *out)
+static bool find(const char *target, struct health_probe *out)
 {
     struct cs_view query = view_of_text(target);
     struct cs_view path = {0};
@@ -24,7 +24,7 @@ static bool find(const char *target, struct probe *out)
 
 static void expect(const char *target, uint32_t troubles, int status, const char *text)
 {
-    struct probe probe;
+    struct health_probe probe;
     struct cs_buffer body = {0};
     assert_true(find(target, &probe));
     assert_int_equal(probes_reply(&probe, troubles, &body).status, status);
@@ -69,7 +69,7 @@ static void a_replica_is_ready_and_a_joining_node_is_not(void **state)
 static void liveness_does_not_ask_the_engine(void **state)
 {
     (void)state;
-    struct probe probe;
+    struct health_probe probe;
     assert_true(find("/livez", &probe) && probes_method_of(&probe) == NULL);
     assert_true(find("/health?exclude=NOSPACE&serializable=true", &probe) &&
                 probes_method_of(&probe) == NULL);

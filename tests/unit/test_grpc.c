@@ -295,9 +295,9 @@ static void a_stranger_can_cancel_all_calls_but_not_endlessly(void **state)
 static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
 {
     (void)state;
-    struct totals totals = {.thread_count = 2};
-    struct hub busy = {.totals = &totals};
-    struct hub other = {.totals = &totals};
+    struct node_quotas totals = {.thread_count = 2};
+    struct thread_state busy = {.totals = &totals};
+    struct thread_state other = {.totals = &totals};
     assert_true(node_quotas_take(&busy, QUOTA_POOLED, 4, true));
     assert_false(node_quotas_must_wake(&busy));
     assert_false(node_quotas_take(&busy, QUOTA_POOLED, 1, false));

@@ -205,7 +205,7 @@ static void responses_share_the_windows_and_an_error_needs_none(void **state)
 static void reconnect(void)
 {
     session_fini(&session);
-    session = (struct session){.hub = &hub, .address = "::1", .is_trusted = true};
+    session = (struct grpc_session){.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, BYTES(PREFACE));
 }

@@ -27,11 +27,11 @@ static void take_data(struct cs_view frames, struct cs_buffer *out)
 static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
 {
     (void)state;
-    struct hub hub;
+    struct thread_state hub;
     struct cs_buffer frames = {0};
     struct cs_buffer data = {0};
     assert_true(rig_init(&hub));
-    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    struct grpc_session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, view_of(PREFACE CALL, sizeof(PREFACE CALL) - 1));
     rig_settle(&session, NULL);
@@ -59,7 +59,8 @@ static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
 }
 
 // The stream gets the prefix of the message, and the rest if it has memory for it.
-static struct stream *offer(struct session *session, uint8_t id, struct cs_view message)
+static struct stream *
+offer(struct grpc_session *session, uint8_t id, struct cs_view message)
 {
     uint8_t header[] = CALL;
     header[FRAME_HEAD_BYTES - 1] = id;
@@ -80,9 +81,9 @@ static void a_turn_takes_few_parts_however_fast_the_engine_is(void **state)
 {
     (void)state;
     enum { PARTS = 100 };
-    struct hub hub;
+    struct thread_state hub;
     assert_true(rig_init(&hub));
-    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    struct grpc_session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
     fake.is_held = true;
@@ -104,7 +105,7 @@ static void without_memory_a_large_request_waits_for_others_or_is_refused(void *
     (void)state;
     enum { MIB = 1 << 20 };
     static uint8_t value[MIB];
-    struct hub hub;
+    struct thread_state hub;
     uint64_t taken_bytes = 0;
     struct cs_buffer message = {0};
     Pb__PutRequest request = PB__PUT_REQUEST__INIT;
@@ -114,7 +115,7 @@ static void without_memory_a_large_request_waits_for_others_or_is_refused(void *
     message_pack(&message, &request.base);
     assert_int_equal(message.bytes, PREFIX_BYTES + MIB + 8);
     assert_true(rig_init(&hub));
-    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    struct grpc_session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
     memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
@@ -145,7 +146,7 @@ static void without_memory_a_large_request_waits_for_others_or_is_refused(void *
 #define WIDEN(id)    "\0\0\4\x08\0\0\0\0" id "\0\4\0\0" // its window, by 256 KiB
 #define FRAMES(text) view_of(text, sizeof(text) - 1)
 
-static void talk(struct session *session, struct cs_view frames, uint64_t then_ms)
+static void talk(struct grpc_session *session, struct cs_view frames, uint64_t then_ms)
 {
     struct cs_buffer output = {0};
     session_receive(session, frames);
@@ -161,10 +162,10 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
 {
     (void)state;
     static const uint8_t events[RIG_VALUE_BYTES];
-    struct hub hub;
+    struct thread_state hub;
     struct stream *stream = NULL;
     assert_true(rig_init(&hub));
-    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    struct grpc_session session = {.hub = &hub, .address = "::1", .is_trusted = true};
     session_init(&session);
     talk(&session, FRAMES(PREFACE WIDEN("\0") WATCH("\1") WATCH("\3") WATCH("\5")), 0);
     TAILQ_FOREACH(stream, &session.streams, siblings)

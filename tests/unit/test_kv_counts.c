@@ -141,13 +141,13 @@ static void counts_equal_those_of_a_walk(void **state)
     }
 }
 
-static struct page read_page(const struct kv *kv, struct listing listing)
+static struct list_page read_page(const struct kv *kv, struct listing listing)
 {
     const struct page_query query = {.range.key = view_of_text("k"),
                                      .listing = listing,
                                      .bytes_max = LIMIT_LIST_BYTES};
     struct cs_buffer items = {0};
-    struct page page;
+    struct list_page page;
     assert_true(page_read(kv, &query, UINT64_MAX, &items, &page));
     buffer_fini(&items);
     assert_in_range(page.work, 1,
@@ -173,7 +173,7 @@ static void a_page_with_its_count_costs_its_own_length(void **state)
     kv_mark_after(kv, 0);
     assert_int_equal(APPLY(kv, OPERATION(CLEAR, "k00")), CS_OK);
     assert_int_equal(kv_marked_count(kv), COUNT / 2);
-    const struct page page = read_page(kv, listing);
+    const struct list_page page = read_page(kv, listing);
     assert_true(page.count == COUNT / 2 && page.item_count == 10 && page.has_more);
     kv_destroy(&kv);
 }
@@ -189,7 +189,7 @@ static void the_last_keys_are_found_without_a_walk(void **state)
     struct kv *kv = kv_new();
     struct cs_buffer items = {0};
     struct response_item item;
-    struct page page;
+    struct list_page page;
     kv_raise_level(kv, LEVEL_OWN);
     assert_int_equal(cases_rig_fill(kv, OPERATION(PUT, "k"), 1000), CS_OK);
     kv_mark_after(kv, 0);

@@ -36,7 +36,7 @@ struct lister {
     bool is_current;
     struct cs_buffer items;
     struct cs_buffer expected_items;
-    struct page expected;
+    struct list_page expected;
 };
 
 static struct world {
@@ -212,9 +212,9 @@ static void expect(struct lister *lister, uint64_t revision)
 {
     const struct page_query *query = &lister->query;
     const struct listing *listing = &query->listing;
-    struct page *page = &lister->expected;
+    struct list_page *page = &lister->expected;
     struct cs_view last = {0};
-    *page = (struct page){0};
+    *page = (struct list_page){0};
     lister->expected_items.bytes = 0;
     for (size_t i = 0; i < KEYS; i++) {
         const struct kv_item *item = &world.states[revision % STATES][i];
@@ -240,7 +240,7 @@ static void expect(struct lister *lister, uint64_t revision)
     }
 }
 
-static void assert_expected(const struct lister *lister, const struct page *page)
+static void assert_expected(const struct lister *lister, const struct list_page *page)
 {
     assert_int_equal(page->item_count, lister->expected.item_count);
     assert_int_equal(page->has_more, lister->expected.has_more);
@@ -254,7 +254,7 @@ static void begin_scan(struct lister *lister)
 {
     const uint64_t current = kv_revision(world.kv);
     const uint64_t depth = current - history_oldest_readable(kv_history(world.kv));
-    struct page page;
+    struct list_page page;
     assert_in_range(depth, 0, STATES - 1);
     lister->query = draw_query();
     lister->items.bytes = 0;
@@ -273,7 +273,7 @@ static void begin_scan(struct lister *lister)
 
 static void read_once(struct lister *lister)
 {
-    struct page page;
+    struct list_page page;
     const bool is_new = lister->scan == NULL;
     if (is_new) {
         begin_scan(lister);
@@ -449,7 +449,7 @@ static void a_large_owner_is_listed_in_slices_while_it_is_deleted(void **state)
     struct kv *kv = new_state(4096);
     struct cs_buffer items = {0};
     struct response_item item;
-    struct page page;
+    struct list_page page;
     assert_int_equal(APPLY(kv, OPERATION(PUT, "a"), OPERATION(PUT, "o")), CS_OK);
     assert_int_equal(cases_rig_fill(kv, OWNED("k", "o"), COUNT), CS_OK);
     assert_false(page_read(kv, &query, COUNT, &items, &page));

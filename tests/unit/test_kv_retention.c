@@ -281,7 +281,7 @@ static uint64_t read_page(uint32_t index)
         .bytes_max = LIMIT_LIST_BYTES};
     struct cs_buffer items = {0};
     struct page_scan *scan = page_scan_new(kv, &query, OLD_KEYS, &items);
-    struct page page;
+    struct list_page page;
     uint64_t work = 0;
     enum scan_state state = SCAN_RUNNING;
     while (state == SCAN_RUNNING) {

@@ -10,7 +10,7 @@
 enum { NOW_MS = 1000, LATER_MS = 2000 };
 
 static struct admission pool;
-static struct line lines[2];
+static struct admission_queue lines[2];
 static struct place places[4];
 
 static void fill(uint32_t size)

@@ -306,7 +306,7 @@ static void a_client_is_distrusted_when_it_or_its_ca_expires(void **state)
     } CASES[] = {{"old", 100}, {"lasting", 1000}};
     for (size_t i = 0; i < 2; i++) {
         SSL *server = accept_client(CASES[i].name);
-        struct verdict verdict = {0};
+        struct certificate_verdict verdict = {0};
         certificates_verify(certificates, server, now_s + (CASES[i].days - 1) * DAY_S,
                             &verdict);
         assert_int_equal(verdict.result, X509_V_OK);

@@ -3,7 +3,7 @@
  */
 #include "unit/support/port_rig.h"
 
-#include "front/zmq/calls.h"
+#include "unit/support/port_calls_names.h"
 
 static void a_slot_of_the_table_is_used_any_number_of_times(void **state)
 {

@@ -56,7 +56,8 @@ static void a_report_sums_the_nodes_and_forgets_idle_callers(void **state)
 static void strangers_cannot_crowd_users_out_of_the_table(void **state)
 {
     (void)state;
-    struct usage *usage = &secure.nodes->node[secure.leader].service->responder.usage;
+    struct caller_usage *usage =
+        &secure.nodes->node[secure.leader].service->responder.usage;
     struct request request = secure_request(NULL, OP_GET, "k");
     char address[16];
     for (int i = 0; i < 2 * USAGE_ROWS_MAX; i++) {

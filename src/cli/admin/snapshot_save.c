@@ -443,7 +443,7 @@ static bool run_then(const char *command, const char *path, struct error *out_er
                           .argv = argv,
                           .variables = (const char *[]){variable, NULL},
                           .input = -1};
-    struct job job;
+    struct child_job job;
     (void)snprintf(variable, sizeof variable, "CONSENS_BACKUP=%s", path);
     (void)fflush(stdout);
     // output_open() ignores it, which a child would inherit.

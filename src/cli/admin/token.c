@@ -202,7 +202,7 @@ static int print_new(const struct remote *remote)
     const uint8_t unknown[CURVE_KEY_BYTES] = {0};
     struct token token = token_generate(unknown);
     char text[TOKEN_TEXT_BYTES];
-    struct credential credential;
+    struct client_credential credential;
     struct error error = {0};
     token_format(&token, text);
     if (!credential_from_token(text, remote->target.ca, &credential, &error)) {

@@ -26,8 +26,10 @@ struct disk_tree_base { // the predecessor of a new version
 
 #define DISK_TREE_STAGED "new/root" // no other user can enter its parent
 
-/* Writes the tree to DISK_TREE_STAGED in `store`, durably. The entries get the owner and the group of
- * their root. 0 or an errno. */
+/*
+ * Writes the tree to DISK_TREE_STAGED in `store`, durably. The entries get the owner and the group
+ * of their root. 0 or an errno.
+ */
 int disk_tree_stage(int store,
                     const struct tree *tree,
                     mode_t file_mode,

@@ -29,7 +29,7 @@ struct env {
     struct skipped skipped;
     struct cs_buffer wanted;  // the variables of the last copy
     struct cs_buffer running; // those of the program
-    struct job job;
+    struct child_job job;
 };
 
 static size_t bytes_of(char *const *strings)
@@ -128,7 +128,7 @@ static bool is_in_foreground(void)
 /* Returns the exit code of the last program. */
 static int supervise(struct env *env)
 {
-    struct job *job = &env->job;
+    struct child_job *job = &env->job;
     struct termios terminal;
     bool has_terminal = is_in_foreground() && tcgetattr(STDIN_FILENO, &terminal) == 0;
     start(env);

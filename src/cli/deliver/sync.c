@@ -30,7 +30,7 @@ struct sync {
     struct mirror mirror;
     struct target_dir dir;
     struct skipped skipped;
-    struct job job;
+    struct child_job job;
     bool needs_update; // DIR has not been compared with the last copy
     bool needs_reload;
     enum { IDLE, CHECKING, RELOADING } state;
@@ -128,7 +128,7 @@ static void start_check(struct sync *sync)
 /* A check that has received a signal may exit with 0 without having done its work. */
 static void finish_check(struct sync *sync)
 {
-    const struct job *job = &sync->job;
+    const struct child_job *job = &sync->job;
     struct error error = {0};
     sync->state = IDLE;
     target_dir_end_check(&sync->dir);
@@ -148,7 +148,7 @@ static void finish_check(struct sync *sync)
 /* A reload that has received a signal may exit with 0 without having done its work. */
 static void finish_reload(struct sync *sync)
 {
-    const struct job *job = &sync->job;
+    const struct child_job *job = &sync->job;
     struct error error = {0};
     sync->state = IDLE;
     if (job->signal != 0) {

@@ -32,11 +32,11 @@ static bool is_handled(int number)
     return is_listed || number >= SIGRTMIN;
 }
 
-void job_open(struct job *job)
+void job_open(struct child_job *job)
 {
     struct sigaction action;
     sigset_t handled;
-    *job = (struct job){.socket = -1, .grace_ms = JOB_GRACE_MS};
+    *job = (struct child_job){.socket = -1, .grace_ms = JOB_GRACE_MS};
     job_set_deadline(job, UINT64_MAX, UINT64_MAX);
     (void)signal(SIGCHLD, SIG_DFL); // an ignored SIGCHLD is never delivered
     (void)sigemptyset(&handled);
@@ -65,21 +65,23 @@ static void raise_default(int number)
     (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
 }
 
-static void send_request(const struct job *job, const struct subreaper_request *request)
+static void send_request(const struct child_job *job,
+                         const struct subreaper_request *request)
 {
     if (job_is_running(job)) {
         (void)send(job->socket, request, sizeof *request, MSG_NOSIGNAL | MSG_DONTWAIT);
     }
 }
 
-static void send_signal(const struct job *job, enum subreaper_action action, int number)
+static void
+send_signal(const struct child_job *job, enum subreaper_action action, int number)
 {
     send_request(job, &(struct subreaper_request){.action = action, .signal = number});
 }
 
 /* The terminal signals our whole process group, so the command misses them only if it has created
  * its own group, as timeout(1) does. A hangup is sent only to the session leader. */
-static void forward_signal(struct job *job, int number, bool is_from_terminal)
+static void forward_signal(struct child_job *job, int number, bool is_from_terminal)
 {
     if (number == SIGTSTP) {
         // An orphaned group ignores SIGTSTP.
@@ -103,7 +105,7 @@ static void forward_signal(struct job *job, int number, bool is_from_terminal)
     }
 }
 
-static void handle_signals(struct job *job)
+static void handle_signals(struct child_job *job)
 {
     struct signalfd_siginfo info;
     while (read(job->signals, &info, sizeof info) > 0) {
@@ -113,7 +115,7 @@ static void handle_signals(struct job *job)
     }
 }
 
-void job_close(struct job *job, int fatal_signal)
+void job_close(struct child_job *job, int fatal_signal)
 {
     CHECK(!job_is_running(job));
     if (fatal_signal != 0) {
@@ -131,7 +133,7 @@ void job_wake(void)
 
 /* ---- the guard ---------------------------------------------------------------------- */
 
-void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms)
+void job_set_deadline(struct child_job *job, uint64_t term_ms, uint64_t kill_ms)
 {
     job->deadline = (struct subreaper_request){.action = SUBREAPER_DEADLINE,
                                                .term_ms = term_ms,
@@ -141,7 +143,7 @@ void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms)
 
 /* Returns the guard's pid, or -1 with errno set. */
 static pid_t
-fork_guard(const struct job *job, const struct child *child, const int ends[2])
+fork_guard(const struct child_job *job, const struct child *child, const int ends[2])
 {
     sigset_t all;
     sigset_t old_mask;
@@ -157,7 +159,7 @@ fork_guard(const struct job *job, const struct child *child, const int ends[2])
     return pid;
 }
 
-bool job_start(struct job *job, struct child *child)
+bool job_start(struct child_job *job, struct child *child)
 {
     int ends[2] = {-1, -1};
     child->mask = &job->old_mask;
@@ -180,12 +182,12 @@ bool job_start(struct job *job, struct child *child)
     return job_is_running(job);
 }
 
-bool job_is_running(const struct job *job)
+bool job_is_running(const struct child_job *job)
 {
     return job->socket >= 0;
 }
 
-void job_describe_failure(const struct job *job, struct error *out)
+void job_describe_failure(const struct child_job *job, struct error *out)
 {
     if (job->is_overdue) {
         error_add(out, "did not finish in time, and was terminated");
@@ -196,14 +198,14 @@ void job_describe_failure(const struct job *job, struct error *out)
     }
 }
 
-void job_end(struct job *job, uint64_t grace_ms)
+void job_end(struct child_job *job, uint64_t grace_ms)
 {
     job->is_interrupted = true;
     send_request(job, &(struct subreaper_request){.action = SUBREAPER_END,
                                                   .kill_ms = clock_boot_ms() + grace_ms});
 }
 
-static void forget_guard(struct job *job)
+static void forget_guard(struct child_job *job)
 {
     children_disown();
     (void)close(job->socket);
@@ -211,7 +213,7 @@ static void forget_guard(struct job *job)
 }
 
 /* After a normal exit, the command's daemons keep running and are not adopted. */
-static void dismiss_guard(struct job *job)
+static void dismiss_guard(struct child_job *job)
 {
     children_disown();
     (void)kill(job->guard, SIGKILL);
@@ -220,7 +222,7 @@ static void dismiss_guard(struct job *job)
 }
 
 /* If the guard was killed, the processes of the job have become our children. */
-static void reap_guard(struct job *job)
+static void reap_guard(struct child_job *job)
 {
     int code = child_wait(job->guard);
     if (code != CLI_OK && code != CLI_OS_ERROR) {
@@ -235,7 +237,7 @@ static void reap_guard(struct job *job)
     forget_guard(job);
 }
 
-static void receive_report(struct job *job)
+static void receive_report(struct child_job *job)
 {
     struct subreaper_report report;
     ssize_t bytes = recv(job->socket, &report, sizeof report, MSG_DONTWAIT);
@@ -257,7 +259,7 @@ static void receive_report(struct job *job)
     }
 }
 
-bool job_wait(struct job *job, int file, short events, int wait_ms)
+bool job_wait(struct child_job *job, int file, short events, int wait_ms)
 {
     struct pollfd polled[] = {{.fd = file, .events = events},
                               {.fd = job->socket, .events = POLLIN},

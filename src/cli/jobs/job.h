@@ -16,7 +16,7 @@
 
 enum { JOB_GRACE_MS = 5000 };
 
-struct job {
+struct child_job {
     int signal;        // the last signal received, even between commands; 0: none
     int stop_signal;   // the last SIGTERM, SIGINT or SIGQUIT among them
     int code;          // exit code of the last command
@@ -35,24 +35,24 @@ struct job {
 
 /* Until job_close(), signals are handled only in job_wait(), and SIGPIPE is ignored. All other
  * threads must block signals. */
-void job_open(struct job *job);
+void job_open(struct child_job *job);
 /* No job may be running. If `fatal_signal` is not 0, raises it with its default action. */
-void job_close(struct job *job, int fatal_signal);
+void job_close(struct child_job *job, int fatal_signal);
 
 /* All processes of the job receive SIGTERM and SIGKILL at these times of clock_boot_ms(), even if
  * this process is stopped. A later call replaces the deadline. */
-void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms);
+void job_set_deadline(struct child_job *job, uint64_t term_ms, uint64_t kill_ms);
 /* Sets child->mask and starts the command. False: an error was printed. */
-bool job_start(struct job *job, struct child *child);
-bool job_is_running(const struct job *job);
+bool job_start(struct child_job *job, struct child *child);
+bool job_is_running(const struct child_job *job);
 /* Appends how the last command has failed, such as "exited with code 7". */
-void job_describe_failure(const struct job *job, struct error *out);
+void job_describe_failure(const struct child_job *job, struct error *out);
 /* Sends SIGTERM to the job now, and SIGKILL after `grace_ms` or at the deadline. */
-void job_end(struct job *job, uint64_t grace_ms);
+void job_end(struct child_job *job, uint64_t grace_ms);
 
 /* Waits for a signal, which it forwards, for the end of the job, for job_wake(), for `wait_ms` (-1:
  * no limit), or for the poll() `events` on `file` (-1: none). True: `file` is ready. */
-bool job_wait(struct job *job, int file, short events, int wait_ms);
+bool job_wait(struct child_job *job, int file, short events, int wait_ms);
 void job_wake(void);
 
 #endif

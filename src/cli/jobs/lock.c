@@ -64,7 +64,7 @@ struct lock {
     atomic_bool needs_renewal; // a write may have changed the TTL
     enum state state;
     struct error denial; // the message for DENIED
-    struct job job;
+    struct child_job job;
 };
 
 /* ---- waiting ------------------------------------------------------------------------ */
@@ -464,7 +464,7 @@ static bool start(struct lock *lock)
 /* Renews the lock until the job is over. Returns the exit code. */
 static int hold(struct lock *lock)
 {
-    struct job *job = &lock->job;
+    struct child_job *job = &lock->job;
     watch_key(lock);
     while (job_is_running(job) && lock->state == HELD) {
         (void)job_wait(job, -1, 0, poll_ms_of(lock));

@@ -51,7 +51,7 @@ struct watch {
     bool is_over;            // ended by the node or by the reader of stdout
     uint64_t silent_ms;      // when to warn of silence; UINT64_MAX: already warned
     char *const *child_argv; // NULL: changes are printed
-    struct job job;
+    struct child_job job;
     struct cs_buffer running; // names the change of the last command, until it is checked
 };
 
@@ -272,7 +272,7 @@ static void warn_skipped(struct watch *watch, const struct change *change)
 /* A command that ends after a signal to this process is not expected to succeed. */
 static void check_command(struct watch *watch)
 {
-    const struct job *job = &watch->job;
+    const struct child_job *job = &watch->job;
     if (watch->running.bytes == 0 || job_is_running(job)) {
         return;
     }
@@ -390,7 +390,7 @@ static void follow_lines(struct watch *watch)
  * not started again, and this process dies of that signal when the job has ended. */
 static void follow_with_command(struct watch *watch)
 {
-    struct job *job = &watch->job;
+    struct child_job *job = &watch->job;
     job_open(job);
     while (job_is_running(job) || (!watch->is_over && job->signal == 0)) {
         size_t bytes =

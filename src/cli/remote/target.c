@@ -200,7 +200,7 @@ static const char SECRET_MISMATCH[] =
     "belongs to another cluster";
 
 /* Each line of the secret file yields a root token and the server key that belongs to it. */
-static bool load_root(struct credential *credential, struct error *out_error)
+static bool load_root(struct client_credential *credential, struct error *out_error)
 {
     struct secrets secrets;
     if (!secrets_load(credential->file, &secrets, out_error)) {
@@ -216,18 +216,18 @@ static bool load_root(struct credential *credential, struct error *out_error)
 }
 
 /* Runs on the client's I/O thread. */
-static void reload_root(struct credential *credential)
+static void reload_root(struct client_credential *credential)
 {
     struct error ignored = {0};
     (void)load_root(credential, &ignored);
 }
 
 static bool act_as_root(const struct settings *settings,
-                        struct credential *out_credential,
+                        struct client_credential *out_credential,
                         struct error *out_error)
 {
     *out_credential =
-        (struct credential){.mismatch = SECRET_MISMATCH, .reload = reload_root};
+        (struct client_credential){.mismatch = SECRET_MISMATCH, .reload = reload_root};
     (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
                    settings->secret);
     if (!load_root(out_credential, out_error)) {
@@ -240,7 +240,7 @@ static bool act_as_root(const struct settings *settings,
 }
 
 /* Keeps the server keys if the secret file cannot be read. Also runs on the client's I/O thread. */
-static void reload_server_keys(struct credential *credential)
+static void reload_server_keys(struct client_credential *credential)
 {
     struct secrets secrets;
     struct error ignored = {0};
@@ -258,7 +258,7 @@ static void reload_server_keys(struct credential *credential)
 
 static bool use_token(const struct sources *sources,
                       const struct settings *settings,
-                      struct credential *out_credential,
+                      struct client_credential *out_credential,
                       struct error *out_error)
 {
     if (!credential_from_token(sources->token, sources->ca, out_credential, out_error)) {

@@ -37,7 +37,7 @@ struct target_options {
 struct target {
     const char *command; // for errors
     struct endpoints endpoints;
-    struct credential credential;
+    struct client_credential credential;
 };
 
 /* Reads --token-file or the user. Call it once, after parsing: it may read a pipe or ask. */

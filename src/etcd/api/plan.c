@@ -45,13 +45,13 @@ static size_t follow(struct cursor *cursor, const Pb__TxnRequest *txn)
     return leaf_count;
 }
 
-static struct cs_view path_at(const struct plan *plan, uint32_t index)
+static struct cs_view path_at(const struct txn_plan *plan, uint32_t index)
 {
     return view_of(plan->paths[index], LIMIT_CASES);
 }
 
 /* False: there are more than LIMIT_CASES. */
-static bool list_paths(const Pb__TxnRequest *txn, struct plan *plan)
+static bool list_paths(const Pb__TxnRequest *txn, struct txn_plan *plan)
 {
     uint8_t path[LIMIT_CASES];
     memset(path, DECISION_HOLDS, sizeof path);
@@ -218,7 +218,7 @@ add_path(struct packing *packing, struct cursor *cursor, const Pb__TxnRequest *t
 /* False: the txn does not fit this form. */
 static bool pack_paths(const Pb__TxnRequest *txn,
                        struct arena *arena,
-                       struct plan *plan,
+                       struct txn_plan *plan,
                        struct cs_buffer *out_packed)
 {
     struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
@@ -334,7 +334,7 @@ add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
 static struct failure pack_guarded(const Pb__TxnRequest *txn,
                                    bool has_account,
                                    struct arena *arena,
-                                   struct plan *plan,
+                                   struct txn_plan *plan,
                                    struct cs_buffer *out_packed)
 {
     struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
@@ -357,7 +357,7 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
 struct failure plan_make(const Pb__TxnRequest *txn,
                          struct plan_terms terms,
                          struct arena *arena,
-                         struct plan *out_plan,
+                         struct txn_plan *out_plan,
                          struct cs_buffer *out_packed)
 {
     struct txn_survey survey;
@@ -368,7 +368,7 @@ struct failure plan_make(const Pb__TxnRequest *txn,
     if (terms.has_short_keys) {
         keys_shorten_txn(txn, arena);
     }
-    *out_plan = (struct plan){
+    *out_plan = (struct txn_plan){
         .has_writes = survey.write_count > 0,
         .is_local = survey.write_count == 0 && survey.range_count > 0 &&
                     survey.serializable_count == survey.range_count,
@@ -418,7 +418,7 @@ static Pb__TxnResponse *outline_path(struct cursor *cursor,
 
 // NOLINTEND(misc-no-recursion)
 
-static struct cs_view find_path(const struct plan *plan, struct cs_view branch)
+static struct cs_view find_path(const struct txn_plan *plan, struct cs_view branch)
 {
     uint32_t index = 0;
     while (view_compare(txn_branch_name(index + 1), branch) != 0) {
@@ -429,7 +429,7 @@ static struct cs_view find_path(const struct plan *plan, struct cs_view branch)
 }
 
 struct plan_outline plan_outline(const Pb__TxnRequest *txn,
-                                 const struct plan *plan,
+                                 const struct txn_plan *plan,
                                  struct cs_view branch,
                                  struct arena *arena)
 {

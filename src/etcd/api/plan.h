@@ -22,7 +22,7 @@
 #include "etcd/api/deferred_reads.h"
 #include "etcd/api/failure.h"
 
-struct plan {
+struct txn_plan {
     bool has_writes; // otherwise the branches have only their conditions
     bool is_local;   // it has ranges and nothing else, and all are serializable
     struct deferred_reads late; // of a txn with writes; the native form leaves them out
@@ -45,7 +45,7 @@ struct plan_terms {
 struct failure plan_make(const Pb__TxnRequest *txn,
                          struct plan_terms terms,
                          struct arena *arena,
-                         struct plan *out_plan,
+                         struct txn_plan *out_plan,
                          struct cs_buffer *out_packed);
 
 struct plan_leaf { // a range, a put or a delete
@@ -62,7 +62,7 @@ struct plan_outline {
 
 /* Builds the response in the arena. `branch` is that of the native response. */
 struct plan_outline plan_outline(const Pb__TxnRequest *txn,
-                                 const struct plan *plan,
+                                 const struct txn_plan *plan,
                                  struct cs_view branch,
                                  struct arena *arena);
 

@@ -16,7 +16,7 @@
 
 struct txn_state {
     const Pb__TxnRequest *request;
-    struct plan plan;
+    struct txn_plan plan;
     struct plan_outline outline;
     bool is_deletion; // the call is a DeleteRange, and `request` has only that step
     bool is_large;    // the engine has refused the first attempt

@@ -19,8 +19,8 @@ enum export_thread_state {
     EXPORT_THREAD_FAILED,
 };
 
-struct
-    export_thread_part { // the last one is the hash, and only follows a complete database
+/* The last one is the hash, and only follows a complete database. */
+struct export_thread_part {
     struct cs_view bytes;
     uint64_t remaining_bytes; // of the database
     uint64_t revision;

@@ -52,7 +52,7 @@ struct session {
 struct exchange { // one request
     struct session *session;
     const struct http_request *request;
-    struct target target;
+    struct gateway_target target;
     struct etcd_caller caller;
     struct cs_buffer password; // holds its token, if that came as Basic credentials
     struct json_call relay;
@@ -414,7 +414,7 @@ static enum http_step serve_call(struct exchange *exchange)
 
 static void put_probe(struct exchange *exchange)
 {
-    const struct probe *probe = &exchange->target.probe;
+    const struct health_probe *probe = &exchange->target.probe;
     const struct json_call *relay = &exchange->relay;
     bool has_result = relay->has_ended && relay->code == ETCD_OK;
     uint32_t troubles =
@@ -441,7 +441,7 @@ static void read_page_body(struct exchange *exchange)
 
 static enum http_step serve_page(struct exchange *exchange)
 {
-    const struct target *target = &exchange->target;
+    const struct gateway_target *target = &exchange->target;
     if (target->method != NULL && !exchange->is_running) {
         if (open_unpooled_call(exchange)) {
             read_page_body(exchange);

@@ -25,17 +25,20 @@ static bool refuse_method(const char *allowed, struct refusal *refusal)
     return refuse(refusal, CS_METHOD, "this path takes only %s", allowed);
 }
 
-static struct target find_page(struct cs_view path, struct cs_view query)
+static struct gateway_target find_page(struct cs_view path, struct cs_view query)
 {
-    struct target target = {0};
+    struct gateway_target target = {0};
     if (view_is_text(path, "/version")) {
         target.page = PAGE_VERSION;
     } else if (view_is_text(path, "/metrics")) {
-        target = (struct target){.method = &etcd_metrics_page, .page = PAGE_METRICS};
+        target =
+            (struct gateway_target){.method = &etcd_metrics_page, .page = PAGE_METRICS};
     } else if (view_is_text(path, "/-/callers")) {
-        target = (struct target){.method = &etcd_callers_page, .page = PAGE_CALLERS};
+        target =
+            (struct gateway_target){.method = &etcd_callers_page, .page = PAGE_CALLERS};
     } else if (view_is_text(path, "/-/brake")) {
-        target = (struct target){.method = &etcd_brake_page, .page = PAGE_CALLERS};
+        target =
+            (struct gateway_target){.method = &etcd_brake_page, .page = PAGE_CALLERS};
     } else if (view_is_text(path, "/-/snapshot")) {
         target.is_backup = true;
         target.method = view_is_text(query, "consistency=local") ? &etcd_local_backup_page
@@ -48,7 +51,7 @@ static struct target find_page(struct cs_view path, struct cs_view query)
 }
 
 bool paths_find_target(const struct http_request *request,
-                       struct target *out,
+                       struct gateway_target *out,
                        struct refusal *refusal)
 {
     // HAProxy checks with OPTIONS by default, which etcd answers on every path.

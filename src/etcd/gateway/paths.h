@@ -13,7 +13,7 @@
     "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION       \
     "\",\"storage\":\"" ETCD_CLUSTER_VERSION "\"}"
 
-enum page {
+enum gateway_page {
     PAGE_NONE, // the reply is the call's response
     PAGE_VERSION,
     PAGE_PROBE,
@@ -21,16 +21,16 @@ enum page {
     PAGE_CALLERS, // and brakes
 };
 
-struct target {
+struct gateway_target {
     const struct etcd_method *method; // to call; NULL for a fixed page
-    enum page page;
-    struct probe probe; // of PAGE_PROBE
-    bool is_backup;     // it is served like a call, but is no JSON
+    enum gateway_page page;
+    struct health_probe probe; // of PAGE_PROBE
+    bool is_backup;            // it is served like a call, but is no JSON
 };
 
 /* False: 404 or 405. */
 bool paths_find_target(const struct http_request *request,
-                       struct target *out,
+                       struct gateway_target *out,
                        struct refusal *refusal);
 
 #endif

@@ -58,11 +58,11 @@ static bool is_path_of(const struct check *check, struct cs_view path)
                         check->name);
 }
 
-bool probes_find(struct cs_view path, struct cs_view query, struct probe *out)
+bool probes_find(struct cs_view path, struct cs_view query, struct health_probe *out)
 {
     bool is_root = false;
-    *out = (struct probe){.is_json = view_is_text(path, "/health"),
-                          .is_verbose = text_has_option(query, "verbose")};
+    *out = (struct health_probe){.is_json = view_is_text(path, "/health"),
+                                 .is_verbose = text_has_option(query, "verbose")};
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
         if (view_is_text(path, CHECKS[i].root)) {
             is_root = true;
@@ -75,7 +75,7 @@ bool probes_find(struct cs_view path, struct cs_view query, struct probe *out)
     return is_root || out->is_single;
 }
 
-const struct etcd_method *probes_method_of(const struct probe *probe)
+const struct etcd_method *probes_method_of(const struct health_probe *probe)
 {
     uint32_t troubles = 0;
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
@@ -87,14 +87,15 @@ const struct etcd_method *probes_method_of(const struct probe *probe)
 }
 
 // Unlike etcd's learners, a replica serves all requests, so /readyz does not ask for its vote.
-static bool is_made(const struct probe *probe, uint32_t index, uint32_t troubles)
+static bool is_made(const struct health_probe *probe, uint32_t index, uint32_t troubles)
 {
     bool is_replica = (troubles & (TROUBLE_NO_VOTE | TROUBLE_JOINING)) == TROUBLE_NO_VOTE;
     return (probe->checks >> index & 1u) != 0 &&
            (probe->is_single || !is_replica || CHECKS[index].troubles != TROUBLE_NO_VOTE);
 }
 
-static void put_lines(const struct probe *probe, uint32_t troubles, struct cs_buffer *out)
+static void
+put_lines(const struct health_probe *probe, uint32_t troubles, struct cs_buffer *out)
 {
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
         bool has_failed = (CHECKS[i].troubles & troubles) != 0;
@@ -109,7 +110,7 @@ static void put_lines(const struct probe *probe, uint32_t troubles, struct cs_bu
 }
 
 // NULL: all checks pass.
-static const char *find_reason(const struct probe *probe, uint32_t troubles)
+static const char *find_reason(const struct health_probe *probe, uint32_t troubles)
 {
     for (uint32_t i = 0; i < CHECK_COUNT; i++) {
         if (is_made(probe, i, troubles) && (CHECKS[i].troubles & troubles) != 0) {
@@ -120,7 +121,7 @@ static const char *find_reason(const struct probe *probe, uint32_t troubles)
 }
 
 struct http_reply
-probes_reply(const struct probe *probe, uint32_t troubles, struct cs_buffer *body)
+probes_reply(const struct health_probe *probe, uint32_t troubles, struct cs_buffer *body)
 {
     const char *reason = find_reason(probe, troubles);
     if (probe->is_json) {

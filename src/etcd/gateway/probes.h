@@ -9,7 +9,7 @@
 #include "etcd/api/etcd.h"
 #include "net/http.h"
 
-struct probe {
+struct health_probe {
     uint32_t checks; // bits, by the rows of the table in probes.c
     bool is_json;    // /health
     bool is_verbose;
@@ -17,11 +17,11 @@ struct probe {
 };
 
 /* False: the path is no health check. */
-bool probes_find(struct cs_view path, struct cs_view query, struct probe *out);
+bool probes_find(struct cs_view path, struct cs_view query, struct health_probe *out);
 /* The call that finds the node's troubles. NULL: the reply does not depend on them. */
-const struct etcd_method *probes_method_of(const struct probe *probe);
+const struct etcd_method *probes_method_of(const struct health_probe *probe);
 /* `troubles` is of enum cluster_trouble. The reply's body is in `body`. */
 struct http_reply
-probes_reply(const struct probe *probe, uint32_t troubles, struct cs_buffer *body);
+probes_reply(const struct health_probe *probe, uint32_t troubles, struct cs_buffer *body);
 
 #endif

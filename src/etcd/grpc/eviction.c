@@ -7,33 +7,33 @@ enum {
     NEIGHBOR_BYTES = 64,   // decides between strangers of about the same size
 };
 
-static uint64_t count_neighbors(const struct client *client)
+static uint64_t count_neighbors(const struct grpc_client *client)
 {
     return share_weight(&client->channel->share) / SHARE_LEVELS;
 }
 
-uint64_t victims_weigh_transfers(const struct client *client)
+uint64_t victims_weigh_transfers(const struct grpc_client *client)
 {
     return client->session.memory_bytes;
 }
 
-uint64_t victims_weigh_stranger(const struct client *client)
+uint64_t victims_weigh_stranger(const struct grpc_client *client)
 {
     return client->session.is_trusted
                ? 0
                : client->session.memory_bytes + NEIGHBOR_BYTES * count_neighbors(client);
 }
 
-uint64_t victims_weigh_standing(const struct client *client)
+uint64_t victims_weigh_standing(const struct grpc_client *client)
 {
     return client->session.standing_bytes + SESSION_BYTES * count_neighbors(client);
 }
 
-struct client *eviction_find_largest(const struct client_list *clients,
-                                     victim_weight *weigh)
+struct grpc_client *eviction_find_largest(const struct client_list *clients,
+                                          victim_weight *weigh)
 {
-    struct client *largest = TAILQ_FIRST(clients);
-    struct client *client = NULL;
+    struct grpc_client *largest = TAILQ_FIRST(clients);
+    struct grpc_client *client = NULL;
     uint64_t lead = weigh == victims_weigh_standing ? 1 : 0;
     CHECK(largest != NULL);
     TAILQ_FOREACH(client, clients, links)
@@ -43,15 +43,15 @@ struct client *eviction_find_largest(const struct client_list *clients,
     return largest;
 }
 
-struct client *eviction_find_replaceable(const struct client_list *clients,
-                                         uint64_t now_ms)
+struct grpc_client *eviction_find_replaceable(const struct client_list *clients,
+                                              uint64_t now_ms)
 {
-    struct client *victim = NULL;
-    struct client *client = NULL;
+    struct grpc_client *victim = NULL;
+    struct grpc_client *client = NULL;
     uint64_t most = 0;
     TAILQ_FOREACH(client, clients, links)
     {
-        const struct session *session = &client->session;
+        const struct grpc_session *session = &client->session;
         if (session->is_trusted &&
             (!TAILQ_EMPTY(&session->streams) || client->unsent.bytes > 0 ||
              now_ms - session->active_ms < REPLACEABLE_MS)) {

@@ -9,10 +9,10 @@
 #include "etcd/grpc/state.h"
 #include "net/h2_connection.h"
 
-struct client {
-    struct session session;       // must come first
-    TAILQ_ENTRY(client) links;    // among all
-    TAILQ_ENTRY(client) siblings; // on its thread
+struct grpc_client {
+    struct grpc_session session;       // must come first
+    TAILQ_ENTRY(grpc_client) links;    // among all
+    TAILQ_ENTRY(grpc_client) siblings; // on its thread
     struct h2_connection *channel;
     struct polled polled;
     uint32_t events;         // that are polled
@@ -20,17 +20,17 @@ struct client {
     uint64_t closing_ms;     // since when its output has ended; 0: it has not
 };
 
-TAILQ_HEAD(client_list, client);
+TAILQ_HEAD(client_list, grpc_client);
 
-typedef uint64_t victim_weight(const struct client *client);
+typedef uint64_t victim_weight(const struct grpc_client *client);
 /* The last two also count the other connections of its address. */
 victim_weight victims_weigh_transfers, victims_weigh_stranger, victims_weigh_standing;
 
 /* The list must not be empty. Of equal ones: the oldest, but by standing memory the newest. */
-struct client *eviction_find_largest(const struct client_list *clients,
-                                     victim_weight *weigh);
+struct grpc_client *eviction_find_largest(const struct client_list *clients,
+                                          victim_weight *weigh);
 /* A stranger, or else an idle one: of the largest address, and then the oldest. NULL: none. */
-struct client *eviction_find_replaceable(const struct client_list *clients,
-                                         uint64_t now_ms);
+struct grpc_client *eviction_find_replaceable(const struct client_list *clients,
+                                              uint64_t now_ms);
 
 #endif

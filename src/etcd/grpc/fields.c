@@ -40,13 +40,13 @@ static bool is_grpc_type(struct cs_view type)
            view_begins_with(type, view_of_text("application/grpc;"));
 }
 
-static void set_token(struct fields *fields, struct cs_view value)
+static void set_token(struct header_fields *fields, struct cs_view value)
 {
     fields->token.bytes = 0;
     buffer_append(&fields->token, value.data, value.bytes);
 }
 
-void fields_add(struct fields *fields, struct cs_view name, struct cs_view value)
+void fields_add(struct header_fields *fields, struct cs_view name, struct cs_view value)
 {
     fields->bytes += name.bytes + value.bytes + FIELD_OVERHEAD_BYTES;
     if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
@@ -74,7 +74,7 @@ void fields_add(struct fields *fields, struct cs_view name, struct cs_view value
     }
 }
 
-void fields_fini(struct fields *fields)
+void fields_fini(struct header_fields *fields)
 {
     buffer_fini(&fields->token);
 }

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "etcd/api/etcd.h"
 
-struct fields { // starts zeroed
+struct header_fields { // starts zeroed
     size_t
         bytes; // as HTTP/2 counts them; fields beyond LIMIT_GRPC_HEADER_BYTES are ignored
     const struct etcd_method *method;
@@ -24,8 +24,8 @@ struct fields { // starts zeroed
     struct cs_buffer token;
 };
 
-void fields_add(struct fields *fields, struct cs_view name, struct cs_view value);
-void fields_fini(struct fields *fields);
+void fields_add(struct header_fields *fields, struct cs_view name, struct cs_view value);
+void fields_fini(struct header_fields *fields);
 
 /* Appends the text in the percent-encoding of `grpc-message`. Cuts it at 1 KiB. */
 void fields_append_message(struct cs_buffer *out, const char *text);

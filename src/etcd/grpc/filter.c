@@ -10,14 +10,14 @@ enum {
     PRIORITY_BYTES = 5,
 };
 
-void filter_init(struct session *session)
+void filter_init(struct grpc_session *session)
 {
     session->filter.rest_bytes = NGHTTP2_CLIENT_MAGIC_LEN;
     CHECK(nghttp2_session_set_local_window_size(session->http2, NGHTTP2_FLAG_NONE, 0,
                                                 CONNECTION_WINDOW_BYTES) == 0);
 }
 
-static void pass(struct session *session, const uint8_t *data, size_t bytes)
+static void pass(struct grpc_session *session, const uint8_t *data, size_t bytes)
 {
     if (!session->is_broken) {
         ssize_t used = nghttp2_session_mem_recv(session->http2, data, bytes);
@@ -28,7 +28,7 @@ static void pass(struct session *session, const uint8_t *data, size_t bytes)
 }
 
 // A known client may begin and cancel calls at any rate, and may send a ping with each reset.
-static int32_t cost_of(const struct session *session, const nghttp2_frame_hd *head)
+static int32_t cost_of(const struct grpc_session *session, const nghttp2_frame_hd *head)
 {
     switch (head->type) {
     case NGHTTP2_DATA:
@@ -46,17 +46,17 @@ static int32_t cost_of(const struct session *session, const nghttp2_frame_hd *he
     }
 }
 
-static bool is_unknown(const struct session *session, int32_t id)
+static bool is_unknown(const struct grpc_session *session, int32_t id)
 {
     return id != 0 && nghttp2_session_get_stream_remote_close(session->http2, id) < 0;
 }
 
-static bool has_input_ended(const struct session *session, int32_t id)
+static bool has_input_ended(const struct grpc_session *session, int32_t id)
 {
     return nghttp2_session_get_stream_remote_close(session->http2, id) == 1;
 }
 
-static bool is_ignored(const struct session *session, const nghttp2_frame_hd *head)
+static bool is_ignored(const struct grpc_session *session, const nghttp2_frame_hd *head)
 {
     int32_t id = head->stream_id;
     const uint8_t *number = session->filter.start + FRAME_HEAD_BYTES;
@@ -80,7 +80,7 @@ static bool is_ignored(const struct session *session, const nghttp2_frame_hd *he
     }
 }
 
-static void count_data(struct session *session, const nghttp2_frame_hd *head)
+static void count_data(struct grpc_session *session, const nghttp2_frame_hd *head)
 {
     nghttp2_session *http2 = session->http2;
     struct filter *filter = &session->filter;
@@ -102,7 +102,7 @@ static void count_data(struct session *session, const nghttp2_frame_hd *head)
 
 // Fields after the end of a request must still be decoded. nghttp2 tolerates them once their stream
 // is closed, so both sides get a reset.
-static void close_stream(struct session *session, int32_t id)
+static void close_stream(struct grpc_session *session, int32_t id)
 {
     uint8_t reset[FRAME_HEAD_BYTES + FRAME_NUMBER_BYTES] = {0, 0, FRAME_NUMBER_BYTES,
                                                             NGHTTP2_RST_STREAM};
@@ -112,7 +112,7 @@ static void close_stream(struct session *session, int32_t id)
     pass(session, reset, sizeof reset);
 }
 
-static void begin_frame(struct session *session)
+static void begin_frame(struct grpc_session *session)
 {
     struct filter *filter = &session->filter;
     const nghttp2_frame_hd head = {
@@ -151,7 +151,7 @@ static size_t count_missing(const struct filter *filter)
     return (has_number ? sizeof filter->start : FRAME_HEAD_BYTES) - filter->start_bytes;
 }
 
-void filter_take(struct session *session, struct cs_view bytes)
+void filter_take(struct grpc_session *session, struct cs_view bytes)
 {
     struct filter *filter = &session->filter;
     while (bytes.bytes > 0 && !session->is_broken) {

@@ -14,8 +14,8 @@
 #include "etcd/grpc/state.h"
 
 /* Opens the connection's window, which the filter renews. */
-void filter_init(struct session *session);
+void filter_init(struct grpc_session *session);
 /* The bytes may end anywhere. */
-void filter_take(struct session *session, struct cs_view bytes);
+void filter_take(struct grpc_session *session, struct cs_view bytes);
 
 #endif

@@ -6,7 +6,7 @@
 
 enum { LOG_PERIOD_MS = 10 * 1000, LOG_PERIOD_LINES = 16, REASON_BYTES = 128 };
 
-static void submit(struct session *session, uint32_t code, const char *reason)
+static void submit(struct grpc_session *session, uint32_t code, const char *reason)
 {
     if (!session->is_draining) {
         session->is_draining = true;
@@ -17,14 +17,14 @@ static void submit(struct session *session, uint32_t code, const char *reason)
     state_mark_dirty(session);
 }
 
-void goaway_drain(struct session *session, const char *reason)
+void goaway_drain(struct grpc_session *session, const char *reason)
 {
     if (!session->is_draining) {
         submit(session, NGHTTP2_NO_ERROR, reason);
     }
 }
 
-void goaway_fail(struct session *session, uint32_t code, const char *reason)
+void goaway_fail(struct grpc_session *session, uint32_t code, const char *reason)
 {
     if (!session->is_broken) {
         session->is_broken = true;
@@ -47,7 +47,7 @@ static const char *explain(uint32_t code)
     }
 }
 
-void goaway_notice(struct session *session, const nghttp2_goaway *frame)
+void goaway_notice(struct grpc_session *session, const nghttp2_goaway *frame)
 {
     char reason[REASON_BYTES];
     if (frame->opaque_data_len == 0) {
@@ -63,7 +63,7 @@ void goaway_notice(struct session *session, const nghttp2_goaway *frame)
     }
 }
 
-void goaway_complete(struct session *session, struct cs_buffer *out, size_t start)
+void goaway_complete(struct grpc_session *session, struct cs_buffer *out, size_t start)
 {
     if (session->owed_reason != NULL) {
         text_append(out, session->owed_reason);
@@ -73,9 +73,9 @@ void goaway_complete(struct session *session, struct cs_buffer *out, size_t star
     }
 }
 
-void goaway_log(struct session *session, uint32_t code, const char *reason)
+void goaway_log(struct grpc_session *session, uint32_t code, const char *reason)
 {
-    struct totals *totals = session->hub->totals;
+    struct node_quotas *totals = session->hub->totals;
     if (session->hub->now_ms >= totals->log_period_end_ms) {
         totals->log_period_end_ms = session->hub->now_ms + LOG_PERIOD_MS;
         totals->goaway_count = 0;

@@ -46,12 +46,12 @@ static void log_closing(struct grpc *grpc, const char *address, const char *mean
 
 static void close_largest(struct grpc *grpc, victim_weight *weigh, const char *meaning)
 {
-    struct client *largest = eviction_find_largest(&grpc->clients, weigh);
+    struct grpc_client *largest = eviction_find_largest(&grpc->clients, weigh);
     log_closing(grpc, largest->channel->address, meaning);
     loop_close(largest);
 }
 
-static void dismiss(struct grpc *grpc, struct client *client, const char *reason)
+static void dismiss(struct grpc *grpc, struct grpc_client *client, const char *reason)
 {
     log_closing(grpc, client->channel->address, reason);
     loop_dismiss(client, reason);
@@ -85,7 +85,7 @@ static void limit_memory(struct grpc *grpc)
     }
     // Watches and connections are shed first, which takes a few turns.
     while (has_excess(grpc) && !must_shed(grpc)) {
-        struct session *largest =
+        struct grpc_session *largest =
             &eviction_find_largest(&grpc->clients, victims_weigh_transfers)->session;
         if (response_shed_reads(largest, memory_excess() + 1)) {
             node_quotas_publish(largest->hub);
@@ -120,7 +120,7 @@ static bool
 make_room(struct grpc *grpc, const struct h2_connection *channel, const char *shortage)
 {
     uint64_t now_ms = clock_now_ms();
-    struct client *victim = eviction_find_replaceable(&grpc->clients, now_ms);
+    struct grpc_client *victim = eviction_find_replaceable(&grpc->clients, now_ms);
     // An address does not displace one that holds far less.
     if (victim != NULL &&
         (!victim->session.is_trusted ||
@@ -313,7 +313,7 @@ void grpc_take(void *grpc_pointer, struct h2_connection *channel)
     }
 }
 
-static void ask_phase(struct grpc *grpc, enum phase phase)
+static void ask_phase(struct grpc *grpc, enum loop_phase phase)
 {
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     grpc->wanted_phase = phase;

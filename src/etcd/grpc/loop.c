@@ -31,7 +31,7 @@ void loop_drop(struct loop *loop, struct h2_connection *channel)
     descriptors_count(DESCRIPTORS_GRPC, -1);
 }
 
-static void close_client(struct loop *loop, struct client *client)
+static void close_client(struct loop *loop, struct grpc_client *client)
 {
     session_fini(&client->session);
     node_quotas_publish(&loop->hub);
@@ -51,7 +51,7 @@ static void close_client(struct loop *loop, struct client *client)
     free(client);
 }
 
-static void check_certificate(struct client *client)
+static void check_certificate(struct grpc_client *client)
 {
     struct refusal refusal = {0};
     if (!tls_check_client(client->channel->tls, &refusal)) {
@@ -59,7 +59,7 @@ static void check_certificate(struct client *client)
     }
 }
 
-static void take_event(struct loop *loop, struct client *client, uint32_t events)
+static void take_event(struct loop *loop, struct grpc_client *client, uint32_t events)
 {
     state_mark_dirty(&client->session);
     if (events == EPOLLOUT) {
@@ -74,7 +74,7 @@ static void take_event(struct loop *loop, struct client *client, uint32_t events
     }
 }
 
-static bool update_poll(const struct loop *loop, struct client *client)
+static bool update_poll(const struct loop *loop, struct grpc_client *client)
 {
     bool wants_input = client->closing_ms != 0 || session_wants_input(&client->session);
     struct epoll_event event = {.events = (wants_input ? EPOLLIN : 0) |
@@ -87,7 +87,7 @@ static bool update_poll(const struct loop *loop, struct client *client)
 }
 
 // Sends the rest of the last write, or else new frames. False: the client has disconnected.
-static bool send_frames(struct loop *loop, struct client *client)
+static bool send_frames(struct loop *loop, struct grpc_client *client)
 {
     struct cs_buffer *frames = &client->unsent;
     if (frames->bytes == 0) {
@@ -115,9 +115,9 @@ static bool send_frames(struct loop *loop, struct client *client)
     return is_connected;
 }
 
-static void flush(struct loop *loop, struct client *client)
+static void flush(struct loop *loop, struct grpc_client *client)
 {
-    struct session *session = &client->session;
+    struct grpc_session *session = &client->session;
     bool is_open =
         (client->closing_ms != 0 || send_frames(loop, client)) && !session->is_broken;
     // The socket stays open for a while, because a reset could destroy the last responses.
@@ -136,23 +136,23 @@ static void flush(struct loop *loop, struct client *client)
 // A session that becomes dirty again gets the next turn.
 static void flush_all(struct loop *loop)
 {
-    struct session_queue *dirty = &loop->hub.dirty;
-    const struct session *last = TAILQ_LAST(dirty, session_queue);
+    struct grpc_session_queue *dirty = &loop->hub.dirty;
+    const struct grpc_session *last = TAILQ_LAST(dirty, grpc_session_queue);
     bool is_done = last == NULL;
     while (!is_done) {
-        struct session *session = TAILQ_FIRST(dirty);
+        struct grpc_session *session = TAILQ_FIRST(dirty);
         is_done = session == last;
         state_mark_clean(session);
-        flush(loop, (struct client *)session);
+        flush(loop, (struct grpc_client *)session);
     }
 }
 
-void loop_close(struct client *client)
+void loop_close(struct grpc_client *client)
 {
     close_client((struct loop *)client->session.hub, client);
 }
 
-void loop_dismiss(struct client *client, const char *reason)
+void loop_dismiss(struct grpc_client *client, const char *reason)
 {
     session_drain(&client->session, reason);
     (void)send_frames((struct loop *)client->session.hub, client);
@@ -168,17 +168,18 @@ static bool is_catching_up(const struct loop *loop)
 
 void loop_adopt(struct loop *loop, struct h2_connection *channel)
 {
-    struct client *client = alloc_bytes(sizeof *client);
-    *client = (struct client){.session = {.hub = &loop->hub,
-                                          .address = channel->address,
-                                          .descriptor = channel->descriptor,
-                                          .client_name = channel->client_name,
-                                          .is_tls = channel->tls != NULL,
-                                          .is_trusted = !loop->all->setup.has_strangers,
-                                          .is_withheld = is_catching_up(loop)},
-                              .channel = channel,
-                              .polled = {SOURCE_SOCKET, client},
-                              .events = EPOLLIN};
+    struct grpc_client *client = alloc_bytes(sizeof *client);
+    *client =
+        (struct grpc_client){.session = {.hub = &loop->hub,
+                                         .address = channel->address,
+                                         .descriptor = channel->descriptor,
+                                         .client_name = channel->client_name,
+                                         .is_tls = channel->tls != NULL,
+                                         .is_trusted = !loop->all->setup.has_strangers,
+                                         .is_withheld = is_catching_up(loop)},
+                             .channel = channel,
+                             .polled = {SOURCE_SOCKET, client},
+                             .events = EPOLLIN};
     TAILQ_INSERT_TAIL(&loop->clients, client, siblings);
     CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
     TAILQ_INSERT_TAIL(&loop->all->clients, client, links);
@@ -195,10 +196,10 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
     }
 }
 
-static void enter_phase(struct loop *loop, enum phase phase)
+static void enter_phase(struct loop *loop, enum loop_phase phase)
 {
-    struct client *client = NULL;
-    struct client *next = NULL;
+    struct grpc_client *client = NULL;
+    struct grpc_client *next = NULL;
     loop->phase = phase;
     loop->stop_ms = loop->hub.now_ms + STOP_MS;
     // Calls that the engine has answered keep their response.
@@ -220,7 +221,7 @@ static void enter_phase(struct loop *loop, enum phase phase)
 // calls to other nodes, or wait.
 static void maybe_greet(struct loop *loop)
 {
-    struct client *client = NULL;
+    struct grpc_client *client = NULL;
     if (loop->may_withhold && !is_catching_up(loop)) {
         loop->may_withhold = false;
         TAILQ_FOREACH(client, &loop->clients, siblings)
@@ -236,7 +237,7 @@ static void take_arrivals(struct loop *loop)
     (void)eventfd_read(loop->waker, &ignored);
     CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
     STAILQ_CONCAT(&loop->taken, &loop->arrived);
-    enum phase phase = loop->all->wanted_phase;
+    enum loop_phase phase = loop->all->wanted_phase;
     CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
     if (phase != loop->phase) {
         enter_phase(loop, phase);
@@ -245,8 +246,8 @@ static void take_arrivals(struct loop *loop)
 
 static void tick(struct loop *loop)
 {
-    struct client *client = NULL;
-    struct client *next = NULL;
+    struct grpc_client *client = NULL;
+    struct grpc_client *next = NULL;
     loop->ticked_ms = loop->hub.now_ms;
     loop->hub.is_starved = starvation_poll(&loop->starvation);
     block_cache_empty(&loop->recycler);
@@ -293,7 +294,7 @@ static void take_events(struct loop *loop, const struct epoll_event *events, int
 
 void loop_receive(struct loop *loop)
 {
-    struct hub *hub = &loop->hub;
+    struct thread_state *hub = &loop->hub;
     struct epoll_event events[EVENTS_MAX];
     int wait_ms =
         !TAILQ_EMPTY(&loop->clients) || loop->recycler.bytes > 0 ? SESSION_TICK_MS : -1;

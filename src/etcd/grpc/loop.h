@@ -13,19 +13,19 @@
 
 #include <pthread.h>
 
-enum phase { SERVING, DRAINING, STOPPING };
+enum loop_phase { SERVING, DRAINING, STOPPING };
 
 STAILQ_HEAD(channel_list, h2_connection);
 
 struct loop {
-    struct hub hub; // must come first
+    struct thread_state hub; // must come first
     struct grpc *all;
     pthread_t thread;
     int waker;                   // eventfd
     struct channel_list arrived; // under the lock
     atomic_uint channel_count;   // of clients and arrivals
     struct polled polled;
-    enum phase phase;
+    enum loop_phase phase;
     struct channel_list taken; // arrivals of this turn
     bool may_withhold;         // some sessions
     struct client_list clients;
@@ -38,7 +38,7 @@ struct loop {
 
 struct grpc {
     struct grpc_setup setup;
-    struct totals totals;
+    struct node_quotas totals;
     struct loop loops[LIMIT_THREADS];
     uint32_t started_count;
     atomic_bool wants_pause;
@@ -47,7 +47,7 @@ struct grpc {
     pthread_mutex_t lock;
     pthread_cond_t resumed;
     // Under the lock:
-    enum phase wanted_phase;
+    enum loop_phase wanted_phase;
     struct client_list clients; // oldest first; a pause also allows reading it
     uint32_t next_index;        // of the loop that is preferred among equal ones
     uint32_t running_count;     // of threads that neither pause nor have ended
@@ -64,8 +64,8 @@ void loop_send(struct loop *loop);
 void loop_adopt(struct loop *loop, struct h2_connection *channel);
 void loop_drop(struct loop *loop, struct h2_connection *channel);
 
-void loop_close(struct client *client);
+void loop_close(struct grpc_client *client);
 /* The same after GOAWAY, which leads the client to another node. */
-void loop_dismiss(struct client *client, const char *reason);
+void loop_dismiss(struct grpc_client *client, const char *reason);
 
 #endif

@@ -1,6 +1,6 @@
 #include "etcd/grpc/node_quotas.h"
 
-void node_quotas_publish(struct hub *hub)
+void node_quotas_publish(struct thread_state *hub)
 {
     const uint64_t own[SUMS] = {[SUM_MEMORY] = hub->memory_bytes,
                                 [SUM_STANDING] = hub->standing_bytes,
@@ -15,15 +15,18 @@ void node_quotas_publish(struct hub *hub)
     }
 }
 
-uint64_t node_quotas_of_others(const struct hub *hub, enum sum sum)
+uint64_t node_quotas_of_others(const struct thread_state *hub, enum sum sum)
 {
     return hub->totals->sums[sum] - hub->published[sum];
 }
 
-bool node_quotas_take(struct hub *hub, enum quota quota, uint64_t amount, bool fits)
+bool node_quotas_take(struct thread_state *hub,
+                      enum quota quota,
+                      uint64_t amount,
+                      bool fits)
 {
-    struct totals *totals = hub->totals;
-    const struct hub *next = totals->next[quota];
+    struct node_quotas *totals = hub->totals;
+    const struct thread_state *next = totals->next[quota];
     if (fits && (next == NULL || next == hub)) {
         totals->taken[quota] += amount;
         hub->taken[quota] += amount;
@@ -40,7 +43,7 @@ bool node_quotas_take(struct hub *hub, enum quota quota, uint64_t amount, bool f
     return false;
 }
 
-void node_quotas_release(struct hub *hub, enum quota quota, uint64_t amount)
+void node_quotas_release(struct thread_state *hub, enum quota quota, uint64_t amount)
 {
     if (amount > 0) {
         hub->totals->taken[quota] -= amount;
@@ -49,7 +52,7 @@ void node_quotas_release(struct hub *hub, enum quota quota, uint64_t amount)
     }
 }
 
-void node_quotas_withdraw(const struct hub *hub)
+void node_quotas_withdraw(const struct thread_state *hub)
 {
     for (int quota = 0; quota < QUOTAS; quota++) {
         if (hub->totals->next[quota] == hub) {
@@ -58,7 +61,7 @@ void node_quotas_withdraw(const struct hub *hub)
     }
 }
 
-bool node_quotas_must_wake(struct hub *hub)
+bool node_quotas_must_wake(struct thread_state *hub)
 {
     bool has_changed = hub->has_changed_quota;
     hub->has_changed_quota = false;

@@ -19,7 +19,7 @@ enum {
 
 enum phase { PLANNING, READING, ADMITTING, RESPONDING, SENDING_PARTS, STREAMING };
 
-struct exchange {
+struct plain_request {
     struct http_client client; // must come first
     struct stream *stream;
     enum phase phase;
@@ -54,7 +54,7 @@ void plain_request_keep_field(struct cs_buffer *kept,
     buffer_append(kept, value.data, value.bytes);
 }
 
-static void take_field(struct exchange *exchange, struct http_field field)
+static void take_field(struct plain_request *exchange, struct http_field field)
 {
     struct http_request *request = &exchange->request;
     if (view_is_text(field.name, ":method")) {
@@ -79,7 +79,7 @@ static void take_field(struct exchange *exchange, struct http_field field)
     }
 }
 
-static void take_fields(struct exchange *exchange)
+static void take_fields(struct plain_request *exchange)
 {
     struct http_request *request = &exchange->request;
     for (size_t at = 0; at < exchange->kept.bytes;) {
@@ -104,7 +104,7 @@ static void take_fields(struct exchange *exchange)
 
 static void wake_client(struct http_client *client)
 {
-    state_wake(((struct exchange *)client)->stream);
+    state_wake(((struct plain_request *)client)->stream);
 }
 
 // A reset or the end of the connection closes the exchange at once.
@@ -117,10 +117,10 @@ static enum http_presence check_client(struct http_client *client, bool is_long_
 
 void plain_request_open(struct stream *stream, struct cs_buffer *kept)
 {
-    const struct session *session = stream->session;
-    struct hub *hub = session->hub;
-    struct exchange *exchange = alloc_bytes(sizeof *exchange);
-    *exchange = (struct exchange){
+    const struct grpc_session *session = stream->session;
+    struct thread_state *hub = session->hub;
+    struct plain_request *exchange = alloc_bytes(sizeof *exchange);
+    *exchange = (struct plain_request){
         .client = {.wake = wake_client, .check = check_client, .descriptor = -1},
         .stream = stream,
         .kept = *kept,
@@ -142,10 +142,10 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
 /* ---- turns at the engine ---- */
 
 // Strangers get no pool, and one connection could otherwise ask as much as thousands of HTTP/1.1.
-static bool begin_asking(struct exchange *exchange)
+static bool begin_asking(struct plain_request *exchange)
 {
-    struct session *session = exchange->stream->session;
-    struct hub *hub = session->hub;
+    struct grpc_session *session = exchange->stream->session;
+    struct thread_state *hub = session->hub;
     if (session->is_trusted || exchange->is_asking) {
         return true;
     }
@@ -157,10 +157,10 @@ static bool begin_asking(struct exchange *exchange)
     return true;
 }
 
-static void end_turn(struct exchange *exchange)
+static void end_turn(struct plain_request *exchange)
 {
-    struct session *session = exchange->stream->session;
-    struct hub *hub = session->hub;
+    struct grpc_session *session = exchange->stream->session;
+    struct thread_state *hub = session->hub;
     node_quotas_release(hub, QUOTA_ASKING, exchange->is_asking ? 1 : 0);
     node_quotas_release(hub, QUOTA_POOLED, exchange->is_pooled ? 1 : 0);
     session->is_asking = session->is_asking && !exchange->is_asking;
@@ -169,19 +169,19 @@ static void end_turn(struct exchange *exchange)
 
 /* ---- the request; each step returns whether the next one may follow at once ---- */
 
-static bool enter(struct exchange *exchange, enum phase phase)
+static bool enter(struct plain_request *exchange, enum phase phase)
 {
     exchange->phase = phase;
     exchange->since_ms = exchange->stream->session->hub->now_ms;
     return true;
 }
 
-static uint64_t count_waited_ms(const struct exchange *exchange)
+static uint64_t count_waited_ms(const struct plain_request *exchange)
 {
     return exchange->stream->session->hub->now_ms - exchange->since_ms;
 }
 
-static bool refuse_distrusted(struct exchange *exchange)
+static bool refuse_distrusted(struct plain_request *exchange)
 {
     return refuse(
         &exchange->refusal,
@@ -189,9 +189,9 @@ static bool refuse_distrusted(struct exchange *exchange)
         "the client certificate is no longer valid. Connect again with a new one");
 }
 
-static bool plan(struct exchange *exchange)
+static bool plan(struct plain_request *exchange)
 {
-    struct session *session = exchange->stream->session;
+    struct grpc_session *session = exchange->stream->session;
     if (!begin_asking(exchange)) {
         return false;
     }
@@ -211,7 +211,7 @@ static bool plan(struct exchange *exchange)
     return enter(exchange, step == HTTP_STEP_DONE ? READING : RESPONDING);
 }
 
-static bool check_size(struct exchange *exchange)
+static bool check_size(struct plain_request *exchange)
 {
     const struct stream *stream = exchange->stream;
     uint64_t bytes = stream->input.bytes;
@@ -228,9 +228,9 @@ static bool check_size(struct exchange *exchange)
 }
 
 // A body may be waiting behind others, so it pauses only while its connection brings no data.
-static bool check_time(struct exchange *exchange)
+static bool check_time(struct plain_request *exchange)
 {
-    const struct session *session = exchange->stream->session;
+    const struct grpc_session *session = exchange->stream->session;
     uint64_t waited_ms = count_waited_ms(exchange);
     if (waited_ms >= LIMIT_GRPC_REQUEST_MS) {
         return refuse(&exchange->refusal, CS_MALFORMED,
@@ -243,7 +243,7 @@ static bool check_time(struct exchange *exchange)
                   CONNECTION_READ_PAUSE_MS);
 }
 
-static bool read_body(struct exchange *exchange)
+static bool read_body(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
     if (!check_size(exchange)) {
@@ -276,10 +276,10 @@ static bool read_body(struct exchange *exchange)
     return false;
 }
 
-static bool admit(struct exchange *exchange)
+static bool admit(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
-    struct hub *hub = stream->session->hub;
+    struct thread_state *hub = stream->session->hub;
     if (stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES) {
         (void)enter(exchange, ADMITTING);
         return stream_limits_wait(stream);
@@ -301,9 +301,9 @@ static bool admit(struct exchange *exchange)
 }
 
 // The steps before the request runs. A refusal skips the remaining ones.
-static bool prepare(struct exchange *exchange)
+static bool prepare(struct plain_request *exchange)
 {
-    const struct session *session = exchange->stream->session;
+    const struct grpc_session *session = exchange->stream->session;
     bool goes_on = false;
     if (session->is_distrusted) {
         (void)refuse_distrusted(exchange);
@@ -323,7 +323,7 @@ static bool prepare(struct exchange *exchange)
 
 /* ---- the reply ---- */
 
-static void put_reply(struct exchange *exchange, const struct http_reply *reply)
+static void put_reply(struct plain_request *exchange, const struct http_reply *reply)
 {
     struct stream *stream = exchange->stream;
     const struct render_options options = {.now_s = clock_wall_s(), .is_head = true};
@@ -336,7 +336,7 @@ static void put_reply(struct exchange *exchange, const struct http_reply *reply)
     }
 }
 
-static void finish(struct exchange *exchange)
+static void finish(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
     if (exchange->state != NULL) {
@@ -357,7 +357,7 @@ static void wake_stream(void *stream)
     state_wake(stream);
 }
 
-static bool open_source(struct exchange *exchange, struct http_stream *source)
+static bool open_source(struct plain_request *exchange, struct http_stream *source)
 {
     struct stream *stream = exchange->stream;
     stream->is_lasting = true;
@@ -373,7 +373,7 @@ static bool open_source(struct exchange *exchange, struct http_stream *source)
     return enter(exchange, STREAMING);
 }
 
-static bool respond(struct exchange *exchange)
+static bool respond(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
     const struct http_reply *reply =
@@ -399,10 +399,10 @@ static bool respond(struct exchange *exchange)
     return enter(exchange, SENDING_PARTS);
 }
 
-static bool send_part(struct exchange *exchange)
+static bool send_part(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
-    const struct session *session = stream->session;
+    const struct grpc_session *session = stream->session;
     struct cs_view part = {0};
     if (response_is_full(stream) && !session->is_distrusted) {
         return false;
@@ -425,7 +425,7 @@ static bool send_part(struct exchange *exchange)
 }
 
 // Some clients parse each piece of the body by itself, so a frame never has two parts.
-static bool read_source(struct exchange *exchange)
+static bool read_source(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
     struct http_stream *source = exchange->source;
@@ -454,7 +454,7 @@ static bool read_source(struct exchange *exchange)
 
 void plain_request_advance(struct stream *stream)
 {
-    struct exchange *exchange = stream->exchange;
+    struct plain_request *exchange = stream->exchange;
     bool goes_on = true;
     while (goes_on && !stream->has_ended) {
         goes_on = exchange->phase < RESPONDING       ? prepare(exchange)
@@ -466,14 +466,14 @@ void plain_request_advance(struct stream *stream)
 
 bool plain_request_needs_ticks(const struct stream *stream)
 {
-    const struct exchange *exchange = stream->exchange;
+    const struct plain_request *exchange = stream->exchange;
     return exchange->source == NULL || !exchange->has_head ||
            !exchange->source->lane.has_sent;
 }
 
 void plain_request_close(struct stream *stream)
 {
-    struct exchange *exchange = stream->exchange;
+    struct plain_request *exchange = stream->exchange;
     finish(exchange);
     if (exchange->source != NULL) {
         exchange->source->destroy(exchange->source);

@@ -32,8 +32,8 @@ bool response_is_full(const struct stream *stream)
 static void count_output(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
-    struct session *session = stream->session;
-    struct hub *hub = session->hub;
+    struct grpc_session *session = stream->session;
+    struct thread_state *hub = session->hub;
     size_t change =
         count_unsent(stream) - stream->counted_unsent_bytes; // may wrap around
     bool has_shrunk = count_unsent(stream) < stream->counted_unsent_bytes;
@@ -49,7 +49,7 @@ static void count_output(struct stream *stream)
 
 void response_count(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     bool is_kept = stream->is_in_parts && stream->output.bytes == 0;
     size_t output_bytes = is_kept ? stream->output.capacity_bytes : stream->output.bytes;
     count_output(stream);
@@ -89,7 +89,7 @@ static void store_prefix(uint8_t *to, uint64_t bytes)
 // A burst of reads passes LIMIT_GRPC_UNSENT_BYTES whole, because that is checked before a call.
 static bool must_refuse(const struct stream *stream, const ProtobufCMessage *message)
 {
-    const struct hub *hub = stream->session->hub;
+    const struct thread_state *hub = stream->session->hub;
     return stream->sink.is_read && !stream->fields.method->gives_stream &&
            stream->session->unsent_bytes >= FULL_BYTES &&
            memory_room(MEMORY_TRANSFERS) < state_share_bytes() &&
@@ -217,7 +217,7 @@ void response_replace(struct stream *stream, enum etcd_code code, const char *te
     response_count(stream);
 }
 
-bool response_shed_reads(struct session *session, uint64_t bytes)
+bool response_shed_reads(struct grpc_session *session, uint64_t bytes)
 {
     const size_t before_bytes = session->memory_bytes;
     struct stream *stream = TAILQ_LAST(&session->streams, stream_queue);
@@ -251,7 +251,7 @@ static nghttp2_nv constant_of(const char *name, const char *value)
 
 static size_t put_header(const struct stream *stream, nghttp2_nv *out)
 {
-    const struct fields *fields = &stream->fields;
+    const struct header_fields *fields = &stream->fields;
     // Beyond the limit, its method and type may have been ignored.
     bool is_grpc =
         (fields->is_post && fields->is_grpc) || fields->bytes > LIMIT_GRPC_HEADER_BYTES;
@@ -274,7 +274,7 @@ static size_t put_trailers(const struct stream *stream, nghttp2_nv *out)
 
 static void submit_trailers(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     nghttp2_nv fields[FIELDS_MAX];
     size_t count = put_trailers(stream, fields);
     stream->is_complete = true;
@@ -320,7 +320,7 @@ static ssize_t read_data(nghttp2_session *http2,
 {
     (void)http2;
     (void)id;
-    struct session *session = context;
+    struct grpc_session *session = context;
     struct stream *stream = source->ptr;
     size_t bytes =
         count_ready(stream) < capacity_bytes ? count_ready(stream) : capacity_bytes;
@@ -352,7 +352,7 @@ static ssize_t read_data(nghttp2_session *http2,
 
 static void submit_header(struct stream *stream, const nghttp2_nv *fields, size_t count)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     const nghttp2_data_provider data = {.source.ptr = stream, .read_callback = read_data};
     stream->has_response = true;
     stream->is_complete = count_ready(stream) == 0;
@@ -428,7 +428,7 @@ void response_submit(struct stream *stream)
 // curl 7.88 would lose the reply to a reset, so a client of JSON may first send the rest.
 void response_discard_input(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     if (stream->is_json) {
         stream->deadline_ms = session->hub->now_ms + LIMIT_GRPC_REQUEST_MS;
         (void)nghttp2_submit_window_update(session->http2, NGHTTP2_FLAG_NONE, stream->id,

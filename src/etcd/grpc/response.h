@@ -19,7 +19,7 @@ void response_reset(struct stream *stream, nghttp2_error_code code);
 /* Drops its output, and ends it with this error, even if it has ended. */
 void response_replace(struct stream *stream, enum etcd_code code, const char *text);
 /* Fails the newest reads that have unsent output, until `bytes` are free. False: it has none. */
-bool response_shed_reads(struct session *session, uint64_t bytes);
+bool response_shed_reads(struct grpc_session *session, uint64_t bytes);
 /* True while the call must produce no further output. Sending then wakes the stream. */
 bool response_is_full(const struct stream *stream);
 /* Tells nghttp2 about new output. */

@@ -34,7 +34,7 @@ static void take_turns(nghttp2_session *http2, int32_t id)
 static int
 on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
-    struct session *session = context;
+    struct grpc_session *session = context;
     // GOAWAY may still be queued. The client will repeat this call, so it must not run here.
     if (session->is_draining) {
         return 0;
@@ -60,13 +60,13 @@ static int on_header(nghttp2_session *http2,
                      void *context)
 {
     (void)flags;
-    struct session *session = context;
+    struct grpc_session *session = context;
     struct stream *stream =
         nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
     if (stream == NULL || stream->has_fields) { // trailers are ignored
         return 0;
     }
-    struct fields *fields = &stream->fields;
+    struct header_fields *fields = &stream->fields;
     fields_add(fields, view_of(name, name_bytes), view_of(value, value_bytes));
     if (view_is_text(view_of(name, name_bytes), ":authority")) {
         session->authority_bytes =
@@ -88,7 +88,7 @@ static int on_data(nghttp2_session *http2,
                    void *context)
 {
     (void)flags;
-    struct session *session = context;
+    struct grpc_session *session = context;
     struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
     session->received_ms = session->hub->now_ms;
     if (stream != NULL) {
@@ -99,7 +99,7 @@ static int on_data(nghttp2_session *http2,
 
 static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
-    struct session *session = context;
+    struct grpc_session *session = context;
     struct stream *stream =
         nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
     if (stream == NULL ||
@@ -177,7 +177,7 @@ static void *resize(void *memory, size_t bytes, void *context)
 
 /* ---- the session ---- */
 
-static void open_http2(struct session *session)
+static void open_http2(struct grpc_session *session)
 {
     nghttp2_session_callbacks *callbacks = NULL;
     nghttp2_option *option = NULL;
@@ -206,7 +206,7 @@ static void open_http2(struct session *session)
     nghttp2_session_callbacks_del(callbacks);
 }
 
-void session_init(struct session *session)
+void session_init(struct grpc_session *session)
 {
     TAILQ_INIT(&session->streams);
     session->credit = CREDIT_MAX;
@@ -219,7 +219,7 @@ void session_init(struct session *session)
     session_count(session, 0);
 }
 
-void session_fini(struct session *session)
+void session_fini(struct grpc_session *session)
 {
     struct stream *stream = NULL;
     struct stream *next = NULL;
@@ -234,18 +234,18 @@ void session_fini(struct session *session)
     state_mark_clean(session);
 }
 
-bool session_wants_input(const struct session *session)
+bool session_wants_input(const struct grpc_session *session)
 {
     return nghttp2_session_get_outbound_queue_size(session->http2) < QUEUED_FRAMES_MAX;
 }
 
-void session_receive(struct session *session, struct cs_view bytes)
+void session_receive(struct grpc_session *session, struct cs_view bytes)
 {
     filter_take(session, bytes);
     state_mark_dirty(session);
 }
 
-void session_send(struct session *session, struct cs_buffer *out, size_t bytes)
+void session_send(struct grpc_session *session, struct cs_buffer *out, size_t bytes)
 {
     if (session->is_withheld && !session->is_broken) {
         return;
@@ -262,7 +262,7 @@ void session_send(struct session *session, struct cs_buffer *out, size_t bytes)
     }
 }
 
-void session_count(struct session *session, size_t unsent_bytes)
+void session_count(struct grpc_session *session, size_t unsent_bytes)
 {
     size_t frames = nghttp2_session_get_outbound_queue_size(session->http2);
     size_t stranger_bytes = session->is_trusted ? 0 : SESSION_BYTES;
@@ -271,13 +271,13 @@ void session_count(struct session *session, size_t unsent_bytes)
                 stranger_bytes + frames * QUEUED_FRAME_BYTES + unsent_bytes);
 }
 
-bool session_is_over(const struct session *session)
+bool session_is_over(const struct grpc_session *session)
 {
     return session->is_draining && TAILQ_EMPTY(&session->streams) &&
            nghttp2_session_want_write(session->http2) == 0;
 }
 
-void session_tick(struct session *session)
+void session_tick(struct grpc_session *session)
 {
     uint64_t age_ms = session->hub->now_ms - session->opened_ms;
     struct stream *stream = NULL;
@@ -295,12 +295,12 @@ void session_tick(struct session *session)
     }
 }
 
-void session_drain(struct session *session, const char *reason)
+void session_drain(struct grpc_session *session, const char *reason)
 {
     goaway_drain(session, reason);
 }
 
-void session_distrust(struct session *session, const struct refusal *refusal)
+void session_distrust(struct grpc_session *session, const struct refusal *refusal)
 {
     const char *reason = refusal_detail(refusal);
     struct stream *stream = NULL;
@@ -323,7 +323,7 @@ void session_distrust(struct session *session, const struct refusal *refusal)
     }
 }
 
-void session_stop(struct session *session)
+void session_stop(struct grpc_session *session)
 {
     struct stream *stream = NULL;
     atomic_store(&session->hub->is_stopping, true);

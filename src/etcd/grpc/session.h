@@ -11,27 +11,27 @@
 enum { SESSION_TICK_MS = 250 };
 
 /* The caller sets `hub`, `address`, `client_name`, `is_tls`, `is_trusted` and `is_withheld`. */
-void session_init(struct session *session);
+void session_init(struct grpc_session *session);
 /* Cancels its calls. */
-void session_fini(struct session *session);
+void session_fini(struct grpc_session *session);
 
 /* False while the client does not read the replies to its earlier frames. */
-bool session_wants_input(const struct session *session);
-void session_receive(struct session *session, struct cs_view bytes);
+bool session_wants_input(const struct grpc_session *session);
+void session_receive(struct grpc_session *session, struct cs_view bytes);
 /* Appends frames until `out` has at least `bytes`, or none is left. */
-void session_send(struct session *session, struct cs_buffer *out, size_t bytes);
+void session_send(struct grpc_session *session, struct cs_buffer *out, size_t bytes);
 /* Updates its memory, given the bytes that the socket has not taken. */
-void session_count(struct session *session, size_t unsent_bytes);
+void session_count(struct grpc_session *session, size_t unsent_bytes);
 /* True once it has nothing more to receive or to send. */
-bool session_is_over(const struct session *session);
+bool session_is_over(const struct grpc_session *session);
 
 /* Call every SESSION_TICK_MS. Enforces the deadlines. */
-void session_tick(struct session *session);
+void session_tick(struct grpc_session *session);
 /* Sends GOAWAY: running calls go on, and the client repeats later ones on another connection. */
-void session_drain(struct session *session, const char *reason);
+void session_drain(struct grpc_session *session, const char *reason);
 /* Drains it, and ends all calls except those that await the outcome of a request. */
-void session_distrust(struct session *session, const struct refusal *refusal);
+void session_distrust(struct grpc_session *session, const struct refusal *refusal);
 /* Drains it, and ends all calls. */
-void session_stop(struct session *session);
+void session_stop(struct grpc_session *session);
 
 #endif

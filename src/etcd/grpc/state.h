@@ -38,7 +38,7 @@ enum {
 
 #define REASON_STOPPING "the node is stopping" // of GOAWAY
 
-enum source {
+enum grpc_source {
     SOURCE_WAKER,
     SOURCE_SOCKET,
     SOURCE_SHARED_LINK,
@@ -47,12 +47,12 @@ enum source {
 };
 
 struct polled { // the data of an epoll event
-    enum source source;
+    enum grpc_source source;
     void *owner;
 };
 
 TAILQ_HEAD(stream_queue, stream);
-TAILQ_HEAD(session_queue, session);
+TAILQ_HEAD(grpc_session_queue, grpc_session);
 
 enum sum {
     SUM_MEMORY,
@@ -69,20 +69,20 @@ enum quota {
     QUOTAS
 };
 
-struct totals { // of all threads (node_quotas.h)
+struct node_quotas { // of all threads (node_quotas.h)
     uint32_t thread_count;
     _Atomic uint64_t sums[SUMS];
     _Atomic uint64_t taken[QUOTAS];
-    const struct hub *_Atomic next[QUOTAS]; // or NULL
+    const struct thread_state *_Atomic next[QUOTAS]; // or NULL
     atomic_bool has_waiter;
     _Atomic uint64_t log_period_end_ms;
     atomic_uint goaway_count;   // in this period
     atomic_uint unlogged_count; // since the last line
 };
 
-struct hub {
+struct thread_state {
     struct etcd *etcd;
-    struct totals *totals;
+    struct node_quotas *totals;
     uint64_t published[SUMS];
     uint64_t taken[QUOTAS];
     bool has_changed_quota; // in this turn
@@ -105,11 +105,11 @@ struct hub {
     struct stream_queue lasting; // likewise, but they share a slice of each turn (Q6)
     uint64_t slice_end_ms;
     struct stream_queue
-        waiting;                // for a state without an event; tried again in every turn
-    struct stream_queue due;    // in this turn
-    bool has_released;          // something that a waiting stream may need
-    struct session_queue dirty; // these may have output
-    size_t lasting_bytes;       // unsent output of lasting calls
+        waiting;             // for a state without an event; tried again in every turn
+    struct stream_queue due; // in this turn
+    bool has_released;       // something that a waiting stream may need
+    struct grpc_session_queue dirty; // these may have output
+    size_t lasting_bytes;            // unsent output of lasting calls
     // Beyond this, such a call reads its link only when it has no output left.
     uint64_t lasting_bytes_max;
     bool is_starved; // during a tick: a watcher waits for memory (limits/starvation.h)
@@ -127,8 +127,8 @@ struct filter {
     int32_t data_bytes; // since the last update of the connection's window
 };
 
-struct session {
-    struct hub *hub;
+struct grpc_session {
+    struct thread_state *hub;
     const char *address;
     int descriptor; // only to ask for its local address
     // Of the latest head. A connection's requests rarely differ in it, and streams must be small.
@@ -142,7 +142,7 @@ struct session {
     struct stream_queue streams;
     int32_t served_id;       // once it drains: no later stream has run
     const char *owed_reason; // of the GOAWAY that nghttp2 is sending; or NULL
-    TAILQ_ENTRY(session) dirty_links;
+    TAILQ_ENTRY(grpc_session) dirty_links;
     bool is_dirty;
     bool is_trusted;
     bool is_draining;   // GOAWAY has been queued
@@ -172,13 +172,13 @@ struct session {
 
 struct stream {
     struct etcd_sink sink; // must come first
-    struct session *session;
+    struct grpc_session *session;
     int32_t id;
     TAILQ_ENTRY(stream) siblings;
     TAILQ_ENTRY(stream) links;
     struct stream_queue *queue; // of the hub; or NULL
     // The request:
-    struct fields fields;
+    struct header_fields fields;
     bool has_fields; // all of them
     struct cs_buffer input;
     bool has_input_ended;  // on the wire
@@ -188,9 +188,9 @@ struct stream {
     uint64_t awaited_ms;   // since when the client owes input; 0: it does not
     uint64_t deadline_ms;  // 0: none
     // The call:
-    uint64_t began_us;         // while the metrics count it as open; else 0
-    bool is_json;              // or anything else but gRPC
-    struct exchange *exchange; // then, instead of `call`
+    uint64_t began_us;              // while the metrics count it as open; else 0
+    bool is_json;                   // or anything else but gRPC
+    struct plain_request *exchange; // then, instead of `call`
     struct etcd_call *call;
     bool is_probe; // it only checks the credential
     bool is_authenticating;
@@ -219,9 +219,9 @@ struct stream {
 
 /* Changes a part of the session's memory from *counted_bytes to `bytes`. */
 static inline void
-state_count(struct session *session, size_t *counted_bytes, size_t bytes)
+state_count(struct grpc_session *session, size_t *counted_bytes, size_t bytes)
 {
-    struct hub *hub = session->hub;
+    struct thread_state *hub = session->hub;
     session->memory_bytes = session->memory_bytes - *counted_bytes + bytes;
     hub->memory_bytes = hub->memory_bytes - *counted_bytes + bytes;
     if (!session->is_trusted) {
@@ -241,20 +241,20 @@ static inline size_t state_session_bytes(bool is_tls)
     return SESSION_BYTES + (is_tls ? SESSION_TLS_BYTES : 0);
 }
 
-static inline void state_set_standing(struct session *session, uint64_t bytes)
+static inline void state_set_standing(struct grpc_session *session, uint64_t bytes)
 {
     session->hub->standing_bytes += bytes - session->standing_bytes; // may wrap around
     memory_count(MEMORY_CONNECTIONS, &session->standing_bytes, bytes);
 }
 
 /* A stranger's memory has its own limit, and must not displace the watches of others. */
-static inline void state_count_standing(struct session *session)
+static inline void state_count_standing(struct grpc_session *session)
 {
     uint64_t bytes = state_session_bytes(session->is_tls) + session->open_ended_bytes;
     state_set_standing(session, session->is_trusted ? bytes : 0);
 }
 
-static inline void state_mark_dirty(struct session *session)
+static inline void state_mark_dirty(struct grpc_session *session)
 {
     if (!session->is_dirty) {
         session->is_dirty = true;
@@ -262,7 +262,7 @@ static inline void state_mark_dirty(struct session *session)
     }
 }
 
-static inline void state_mark_clean(struct session *session)
+static inline void state_mark_clean(struct grpc_session *session)
 {
     if (session->is_dirty) {
         session->is_dirty = false;
@@ -276,7 +276,7 @@ static inline bool state_is_open_ended(const struct stream *stream)
     return stream->standing_bytes > 0;
 }
 
-static inline void state_earn(struct session *session, int32_t credit)
+static inline void state_earn(struct grpc_session *session, int32_t credit)
 {
     credit += session->credit;
     session->credit = credit < CREDIT_MAX ? credit : CREDIT_MAX;
@@ -306,12 +306,12 @@ static inline void state_queue(struct stream *stream, struct stream_queue *queue
 
 static inline void state_wake(struct stream *stream)
 {
-    struct hub *hub = stream->session->hub;
+    struct thread_state *hub = stream->session->hub;
     state_queue(stream, stream->is_lasting ? &hub->lasting : &hub->ready);
 }
 
 /* Ends the withholding of a session. */
-static inline void state_greet(struct session *session)
+static inline void state_greet(struct grpc_session *session)
 {
     struct stream *stream = NULL;
     if (session->is_withheld) {

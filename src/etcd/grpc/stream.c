@@ -24,7 +24,7 @@ enum {
 // Any method that is neither lasting nor public can check a credential. It gets no request.
 #define PROBE_PATH "/etcdserverpb.KV/Put"
 
-struct stream *stream_new(struct session *session, int32_t id)
+struct stream *stream_new(struct grpc_session *session, int32_t id)
 {
     struct stream *stream = block_cache_alloc(sizeof *stream);
     *stream = (struct stream){.sink = response_sink,
@@ -41,7 +41,7 @@ struct stream *stream_new(struct session *session, int32_t id)
 
 static bool is_trusted(const struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     if (!session->is_trusted && stream->call != NULL &&
         etcd_call_is_trusted(stream->call)) {
         stream_limits_trust(session);
@@ -61,7 +61,7 @@ static bool await_trust(struct stream *stream)
 
 static void open_call(struct stream *stream, const struct etcd_method *method)
 {
-    const struct session *session = stream->session;
+    const struct grpc_session *session = stream->session;
     const struct etcd_caller caller = {
         .token = view_of_buffer(&stream->fields.token),
         .client_name = session->client_name,
@@ -83,7 +83,7 @@ static void wake(void *stream)
 
 static void open_link(struct stream *stream)
 {
-    struct hub *hub = stream->session->hub;
+    struct thread_state *hub = stream->session->hub;
     mux_stream_open(&stream->lane, &hub->trunk, wake, stream);
     stream->link = etcd_link_open_lane(hub->etcd, &stream->lane);
 }
@@ -152,7 +152,7 @@ static void close_call(struct stream *stream)
 
 void stream_destroy(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     close_call(stream);
     state_queue(stream, NULL);
     stream->sent_bytes = 0;
@@ -172,8 +172,8 @@ void stream_destroy(struct stream *stream)
 
 void stream_begin(struct stream *stream)
 {
-    const struct fields *fields = &stream->fields;
-    struct session *session = stream->session;
+    const struct header_fields *fields = &stream->fields;
+    struct grpc_session *session = stream->session;
     stream->has_fields = true;
     stream->is_lasting = fields->method != NULL && fields->method->is_lasting;
     if (fields->method != NULL) {
@@ -342,7 +342,7 @@ static void take_messages(struct stream *stream)
 
 static void read_link(struct stream *stream)
 {
-    const struct hub *hub = stream->session->hub;
+    const struct thread_state *hub = stream->session->hub;
     uint64_t bytes_max = hub->lasting_bytes_max;
     uint32_t count = 0;
     stream->awaits_output = false;
@@ -395,7 +395,7 @@ void stream_advance(struct stream *stream)
 // Counts ticks instead of time, so that a pause of this thread is not blamed on the client.
 static bool is_stalled(struct stream *stream)
 {
-    const struct session *session = stream->session;
+    const struct grpc_session *session = stream->session;
     bool is_read =
         session->has_sent_data || (session->has_drained && !stream->is_lasting);
     if (stream->counted_unsent_bytes == 0 ||
@@ -426,7 +426,7 @@ static void end_stalled(struct stream *stream)
 
 void stream_tick(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     uint64_t now_ms = session->hub->now_ms;
     bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
                    now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;

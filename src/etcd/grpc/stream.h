@@ -9,7 +9,7 @@
 
 #include "etcd/grpc/state.h"
 
-struct stream *stream_new(struct session *session, int32_t id);
+struct stream *stream_new(struct grpc_session *session, int32_t id);
 /* Cancels the call if it is running. */
 void stream_destroy(struct stream *stream);
 

@@ -9,7 +9,7 @@ enum {
     REQUEST_COPIES = 3
 }; // of a large request: the call's, the engine's, and a previous value
 
-void stream_limits_trust(struct session *session)
+void stream_limits_trust(struct grpc_session *session)
 {
     if (!session->is_trusted) {
         session->is_trusted = true;
@@ -28,8 +28,8 @@ bool stream_limits_wait(struct stream *stream)
 // Memory is reserved for a whole request. With shares of it, each stream could wait for the others.
 enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
 {
-    struct session *session = stream->session;
-    struct hub *hub = session->hub;
+    struct grpc_session *session = stream->session;
+    struct thread_state *hub = session->hub;
     uint64_t running_bytes = hub->totals->taken[QUOTA_RESERVED];
     uint64_t held_bytes = hub->memory_bytes + node_quotas_of_others(hub, SUM_MEMORY);
     // An excess would cost clients their connections. Running calls will free their memory.
@@ -52,7 +52,7 @@ enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
 
 void stream_limits_release(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     if (stream->reserved_bytes > 0) {
         session->reserved_bytes -= stream->reserved_bytes;
         node_quotas_release(session->hub, QUOTA_RESERVED, stream->reserved_bytes);
@@ -73,7 +73,7 @@ void stream_limits_window(struct stream *stream, size_t buffered_bytes, size_t b
     }
 }
 
-void stream_limits_announce(struct session *session)
+void stream_limits_announce(struct grpc_session *session)
 {
     const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, session->streams_max},
@@ -88,7 +88,7 @@ bool stream_limits_open_end(struct stream *stream,
                             size_t bytes,
                             struct refusal *out_refusal)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     const struct cs_view address = view_of_text(session->address);
     const struct cs_view token = view_of_buffer(&stream->fields.token);
     uint64_t user = share_user_of(token.bytes > 0 ? token : session->client_name);
@@ -127,7 +127,7 @@ bool stream_limits_open_end(struct stream *stream,
 
 void stream_limits_close_end(struct stream *stream)
 {
-    struct session *session = stream->session;
+    struct grpc_session *session = stream->session;
     if (state_is_open_ended(stream)) {
         session->open_ended_bytes -= stream->standing_bytes;
         session->open_ended_count--;

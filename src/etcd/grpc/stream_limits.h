@@ -13,7 +13,7 @@
 enum granting { GRANT_GIVEN, GRANT_LATER, GRANT_REFUSED };
 
 /* The engine has accepted a credential of the session. */
-void stream_limits_trust(struct session *session);
+void stream_limits_trust(struct grpc_session *session);
 /* Tries the stream again in the next turn. Always returns false. */
 bool stream_limits_wait(struct stream *stream);
 
@@ -23,7 +23,7 @@ void stream_limits_release(struct stream *stream);
 /* Lets the client send the rest of a request of `bytes`, and as much more as the window holds. */
 void stream_limits_window(struct stream *stream, size_t buffered_bytes, size_t bytes);
 /* Sends the limits of streams and of header fields. */
-void stream_limits_announce(struct session *session);
+void stream_limits_announce(struct grpc_session *session);
 
 /* Admits a stream that may stay open for hours, and holds `bytes`. False: it is refused (B5). */
 bool stream_limits_open_end(struct stream *stream,

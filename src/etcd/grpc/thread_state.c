@@ -19,18 +19,18 @@ enum { // of the shared link, in one turn
 enum { AMPLE_BYTES = 128 * 1024 * 1024 }; // of unsent events
 enum { SLICE_MS = 3 }; // of a turn, for the shared link and for the lasting calls
 
-bool thread_state_init(struct hub *hub,
+bool thread_state_init(struct thread_state *hub,
                        const struct grpc_setup *setup,
-                       struct totals *totals)
+                       struct node_quotas *totals)
 {
-    *hub = (struct hub){.etcd = setup->etcd,
-                        .totals = totals,
-                        .poll = epoll_create1(EPOLL_CLOEXEC),
-                        .polled = {SOURCE_SHARED_LINK, hub},
-                        .trunk_polled = {SOURCE_TRUNK, hub},
-                        .handler = setup->handler,
-                        .gateway_polled = {SOURCE_GATEWAY, hub},
-                        .pooled_max = setup->requests_max};
+    *hub = (struct thread_state){.etcd = setup->etcd,
+                                 .totals = totals,
+                                 .poll = epoll_create1(EPOLL_CLOEXEC),
+                                 .polled = {SOURCE_SHARED_LINK, hub},
+                                 .trunk_polled = {SOURCE_TRUNK, hub},
+                                 .handler = setup->handler,
+                                 .gateway_polled = {SOURCE_GATEWAY, hub},
+                                 .pooled_max = setup->requests_max};
     hub->link = etcd_link_open(setup->etcd, hub->poll, &hub->polled);
     hub->gateway =
         hub->handler->open(setup->handler_context, hub->poll, &hub->gateway_polled);
@@ -43,7 +43,7 @@ bool thread_state_init(struct hub *hub,
     return hub->poll >= 0 && hub->link != NULL;
 }
 
-void thread_state_fini(struct hub *hub)
+void thread_state_fini(struct thread_state *hub)
 {
     etcd_link_close(&hub->link);
     hub->handler->close(hub->gateway);
@@ -53,7 +53,7 @@ void thread_state_fini(struct hub *hub)
     }
 }
 
-void thread_state_notice(struct hub *hub, const struct polled *polled)
+void thread_state_notice(struct thread_state *hub, const struct polled *polled)
 {
     if (polled->source == SOURCE_SHARED_LINK) {
         hub->may_have_responses = true;
@@ -65,7 +65,7 @@ void thread_state_notice(struct hub *hub, const struct polled *polled)
 }
 
 // Returns whether there was a response.
-static bool read_link(struct hub *hub)
+static bool read_link(struct thread_state *hub)
 {
     size_t memory_bytes_max = hub->memory_bytes + RESPONSE_BYTES_MAX;
     const uint64_t end_ms = clock_now_ms() + SLICE_MS;
@@ -91,7 +91,7 @@ static void move_streams(struct stream_queue *from, struct stream_queue *to)
 }
 
 // Half of the memory that other transfers leave, but no more than pacing needs.
-static uint64_t find_lasting_bytes_max(const struct hub *hub)
+static uint64_t find_lasting_bytes_max(const struct thread_state *hub)
 {
     uint64_t half = memory_room(MEMORY_TRANSFERS) / 2 +
                     (hub->lasting_bytes + node_quotas_of_others(hub, SUM_LASTING)) / 2;
@@ -101,7 +101,7 @@ static uint64_t find_lasting_bytes_max(const struct hub *hub)
     return half < ample ? half : ample;
 }
 
-void thread_state_advance(struct hub *hub)
+void thread_state_advance(struct thread_state *hub)
 {
     hub->lasting_bytes_max = find_lasting_bytes_max(hub);
     if (hub->may_have_responses) {
@@ -131,7 +131,7 @@ void thread_state_advance(struct hub *hub)
 }
 
 // Any use of a call may have consumed the link's edge, so the link is read last.
-bool thread_state_has_work(struct hub *hub)
+bool thread_state_has_work(struct thread_state *hub)
 {
     return hub->handler->advance(hub->gateway, false) || hub->may_have_responses ||
            read_link(hub) || hub->trunk.may_have_input || !TAILQ_EMPTY(&hub->ready) ||

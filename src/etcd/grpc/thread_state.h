@@ -16,17 +16,17 @@
  * Opens the epoll descriptor and the shared link. False: one is not available; call
  * thread_state_fini().
  */
-bool thread_state_init(struct hub *hub,
+bool thread_state_init(struct thread_state *hub,
                        const struct grpc_setup *setup,
-                       struct totals *totals);
+                       struct node_quotas *totals);
 /* All sessions must have ended. */
-void thread_state_fini(struct hub *hub);
+void thread_state_fini(struct thread_state *hub);
 
 /* Notes the event of the shared link, the trunk or the gateway, and ignores others. */
-void thread_state_notice(struct hub *hub, const struct polled *polled);
+void thread_state_notice(struct thread_state *hub, const struct polled *polled);
 /* Passes the engine's responses to their calls, and advances each queued stream at most once. */
-void thread_state_advance(struct hub *hub);
+void thread_state_advance(struct thread_state *hub);
 /* Ends a turn. True: the next one must not wait for an event. */
-bool thread_state_has_work(struct hub *hub);
+bool thread_state_has_work(struct thread_state *hub);
 
 #endif

@@ -37,7 +37,7 @@ static bool await_snapshot(struct exchange *exchange, struct response *out)
 bool backup_serve(struct exchange *exchange)
 {
     struct labels *labels = &exchange->labels;
-    struct backup *backup = &exchange->backup;
+    struct backup_download *backup = &exchange->backup;
     struct response response;
     backup->is_counted = backup->is_counted || backup_limit_enter();
     if (!backup->is_counted) {

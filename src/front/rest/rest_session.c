@@ -113,7 +113,7 @@ struct exchange *rest_session_begin(struct rest_session *session,
 bool rest_session_send(struct exchange *exchange, struct request *request)
 {
     struct rest_session *session = exchange->session;
-    struct call *call = &exchange->call;
+    struct rest_call *call = &exchange->call;
     if (session->inproc == NULL) {
         session->inproc =
             inproc_open(session->shared->zmq_context, session->poll, session->event_data);
@@ -144,7 +144,7 @@ bool rest_session_send(struct exchange *exchange, struct request *request)
 // Otherwise the request could acquire a lock that nobody knows of, or follow a later write.
 static void cancel(struct exchange *exchange)
 {
-    struct call *call = &exchange->call;
+    struct rest_call *call = &exchange->call;
     if (call->is_cancellable && !call->is_cancelled) {
         call->is_cancelled = true;
         inproc_cancel(exchange->session->inproc, call->ticket);
@@ -165,7 +165,7 @@ static void maybe_abandon(struct exchange *exchange)
 bool rest_session_resume(struct exchange *exchange)
 {
     struct http_client *client = exchange->request->client;
-    const struct call *call = &exchange->call;
+    const struct rest_call *call = &exchange->call;
     if (call->ticket != 0 && call->is_cancellable &&
         client->check(client, call->is_long_poll) == HTTP_GONE) {
         cancel(exchange);

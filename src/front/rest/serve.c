@@ -148,7 +148,7 @@ static void begin_call(struct exchange *exchange, struct request *request)
 
 static bool end_call(struct exchange *exchange, uint32_t operation)
 {
-    struct call *call = &exchange->call;
+    struct rest_call *call = &exchange->call;
     call->is_open = false;
     bool may_be_applied = op_is_write(operation) &&
                           (!call->has_response ||
@@ -166,7 +166,7 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
 // then run as another user, who does not have its idempotency key.
 static bool maybe_call_again(struct exchange *exchange, struct request *request)
 {
-    const struct call *call = &exchange->call;
+    const struct rest_call *call = &exchange->call;
     if (!response_asks_for_credential(&call->response) ||
         request->command.once.bytes > 0) {
         return false;

@@ -37,7 +37,7 @@ enum trust {
     TRUST_KNOWN,     // the credential is valid, or none is needed
 };
 
-struct call {        // an exchange's request to the engine; see rest_session.h
+struct rest_call {   // an exchange's request to the engine; see rest_session.h
     uint32_t ticket; // while it is pending; otherwise 0
     bool is_open;    // it was sent, and the endpoint has not taken its outcome
     bool is_cancellable;
@@ -71,13 +71,13 @@ struct exchange { // one request and its reply
     bool has_added_prefix;
     bool has_arguments;   // json_form.c has read the body into `notes`
     uint64_t deadline_ms; // see serve_deadline(); or 0
-    struct call call;
-    struct token token;    // that tokens.c has generated
-    bool is_declared;      // the caller has brought its own token instead
-    struct survey *survey; // of metrics.c; or NULL
+    struct rest_call call;
+    struct token token;        // that tokens.c has generated
+    bool is_declared;          // the caller has brought its own token instead
+    struct disk_usage *survey; // of metrics.c; or NULL
     struct labels labels;
     struct http_reply reply;
-    struct backup {
+    struct backup_download {
         bool is_counted; // by backup_limit_enter()
         uint64_t slot;   // of the snapshot
         uint64_t offset; // of the next part

@@ -46,9 +46,10 @@ static int compare(const struct call *left, const struct call *right)
 
 TREE_DEFINE(waiting_calls, call, waiting, compare);
 
-void calls_init(struct calls *calls)
+void calls_init(struct router_calls *calls)
 {
-    *calls = (struct calls){.table = alloc_zeroed(CALLS_MAX, sizeof *calls->table)};
+    *calls =
+        (struct router_calls){.table = alloc_zeroed(CALLS_MAX, sizeof *calls->table)};
     STAILQ_INIT(&calls->abandoned);
 }
 
@@ -61,7 +62,7 @@ static void free_contents(struct call *call)
     }
 }
 
-void calls_fini(struct calls *calls)
+void calls_fini(struct router_calls *calls)
 {
     for (uint32_t i = 0; i < calls->used; i++) {
         free_contents(&calls->table[i]);
@@ -79,10 +80,10 @@ void calls_fini(struct calls *calls)
     }
     free(calls->slots);
     free(calls->table);
-    *calls = (struct calls){0};
+    *calls = (struct router_calls){0};
 }
 
-static struct call *take_free(struct calls *calls)
+static struct call *take_free(struct router_calls *calls)
 {
     struct call *call = calls->free_first;
     if (call != NULL) {
@@ -99,7 +100,8 @@ static struct call *take_free(struct calls *calls)
     return call;
 }
 
-struct call *calls_begin(struct calls *calls, struct client *client, uint32_t part_count)
+struct call *
+calls_begin(struct router_calls *calls, struct client *client, uint32_t part_count)
 {
     CHECK(part_count > 0);
     struct call *call = take_free(calls);
@@ -119,7 +121,7 @@ struct call *calls_begin(struct calls *calls, struct client *client, uint32_t pa
     return call;
 }
 
-static uint32_t take_slot(struct calls *calls)
+static uint32_t take_slot(struct router_calls *calls)
 {
     if (calls->free_slot != 0) {
         uint32_t index = calls->free_slot - 1;
@@ -136,7 +138,7 @@ static uint32_t take_slot(struct calls *calls)
     return calls->slot_count++;
 }
 
-struct call *calls_begin_watch(struct calls *calls, struct client *client)
+struct call *calls_begin_watch(struct router_calls *calls, struct client *client)
 {
     uint32_t index = take_slot(calls);
     struct call *call = alloc_bytes(sizeof *call);
@@ -171,7 +173,7 @@ static void forget_waiting(struct call *call)
     }
 }
 
-static void end_watch(struct calls *calls, struct call *call)
+static void end_watch(struct router_calls *calls, struct call *call)
 {
     uint32_t index = call->index - CALLS_MAX;
     calls->slots[index] =
@@ -181,7 +183,7 @@ static void end_watch(struct calls *calls, struct call *call)
     free(call);
 }
 
-void calls_end(struct calls *calls, struct call *call)
+void calls_end(struct router_calls *calls, struct call *call)
 {
     forget_waiting(call);
     call->client->call_count--;
@@ -255,7 +257,9 @@ struct call *calls_take_any(struct client *client)
     return call;
 }
 
-void calls_abandon_watches(struct calls *calls, struct client *client, bool is_orphan)
+void calls_abandon_watches(struct router_calls *calls,
+                           struct client *client,
+                           bool is_orphan)
 {
     struct watch_calls *watches = watches_of(client);
     client->watches = NULL;
@@ -264,7 +268,7 @@ void calls_abandon_watches(struct calls *calls, struct client *client, bool is_o
     STAILQ_INSERT_TAIL(&calls->abandoned, watches, links);
 }
 
-struct call *calls_take_abandoned(struct calls *calls, struct clients *clients)
+struct call *calls_take_abandoned(struct router_calls *calls, struct clients *clients)
 {
     struct watch_calls *watches = NULL;
     while ((watches = STAILQ_FIRST(&calls->abandoned)) != NULL &&
@@ -289,7 +293,7 @@ uint64_t calls_handle(const struct call *call)
     return (uint64_t)call->generation << 32 | call->index;
 }
 
-struct call *calls_find(const struct calls *calls, uint64_t handle)
+struct call *calls_find(const struct router_calls *calls, uint64_t handle)
 {
     uint32_t index = (uint32_t)handle;
     CHECK(index < calls->used || index - CALLS_MAX < calls->slot_count);

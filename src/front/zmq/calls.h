@@ -62,7 +62,7 @@ struct call {
     RB_ENTRY(call) waiting;
 };
 
-struct calls {
+struct router_calls {
     struct call *table; // CALLS_MAX
     uint32_t used;      // table[used..] has never been used
     struct call *free_first;
@@ -74,13 +74,14 @@ struct calls {
     STAILQ_HEAD(watch_calls_queue, watch_calls) abandoned;
 };
 
-void calls_init(struct calls *calls);
-void calls_fini(struct calls *calls);
+void calls_init(struct router_calls *calls);
+void calls_fini(struct router_calls *calls);
 /* NULL: the table is full. */
-struct call *calls_begin(struct calls *calls, struct client *client, uint32_t part_count);
+struct call *
+calls_begin(struct router_calls *calls, struct client *client, uint32_t part_count);
 /* Begins the call of one watch. The service limits their number. */
-struct call *calls_begin_watch(struct calls *calls, struct client *client);
-void calls_end(struct calls *calls, struct call *call);
+struct call *calls_begin_watch(struct router_calls *calls, struct client *client);
+void calls_end(struct router_calls *calls, struct call *call);
 /* Registers a call with one blocking request or watch, so that it can be cancelled. */
 void calls_note_waiting(struct call *call);
 /*
@@ -92,9 +93,11 @@ calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *e
 /* Unregisters any blocking request of the client. */
 struct call *calls_take_any(struct client *client);
 /* Queues all watches of the client for calls_take_abandoned(), in constant time. */
-void calls_abandon_watches(struct calls *calls, struct client *client, bool is_orphan);
+void calls_abandon_watches(struct router_calls *calls,
+                           struct client *client,
+                           bool is_orphan);
 /* Unregisters one of them. NULL: none is left. It also frees the records of ended lanes. */
-struct call *calls_take_abandoned(struct calls *calls, struct clients *clients);
+struct call *calls_take_abandoned(struct router_calls *calls, struct clients *clients);
 
 /* True if its client has disconnected, so that nothing is sent. */
 static inline bool call_is_orphan(const struct call *call)
@@ -105,6 +108,6 @@ static inline bool call_is_orphan(const struct call *call)
 /* A handle of 62 bits. It recurs only after 2^30 uses of the same table entry. */
 uint64_t calls_handle(const struct call *call);
 /* NULL: the call has ended. */
-struct call *calls_find(const struct calls *calls, uint64_t handle);
+struct call *calls_find(const struct router_calls *calls, uint64_t handle);
 
 #endif

@@ -447,7 +447,7 @@ void connections_begin(struct connections *connections, uint32_t descriptor)
 {
     if (descriptor >= connections->count) {
         uint32_t count = descriptor < CONNECTIONS_MIN ? CONNECTIONS_MIN : 2 * descriptor;
-        struct connection *table =
+        struct router_connection *table =
             alloc_resize(connections->table, count * sizeof *connections->table);
         memset(table + connections->count, 0,
                (count - connections->count) * sizeof *table);
@@ -464,7 +464,7 @@ struct client *connections_end(struct connections *connections, uint32_t descrip
         return NULL;
     }
     struct client *client = connections->table[descriptor].client;
-    connections->table[descriptor] = (struct connection){0};
+    connections->table[descriptor] = (struct router_connection){0};
     if (client != NULL) {
         client->has_connection = false;
     }

@@ -89,7 +89,7 @@ struct client {
     uint8_t name[CLIENT_NAME_BYTES_MAX];
 };
 
-struct connection {
+struct router_connection {
     bool is_open;
     struct client *client; // NULL: no message has arrived yet
     uint64_t serial;       // counts the connections up to this one
@@ -100,7 +100,7 @@ struct connection {
 };
 
 struct connections {
-    struct connection *table; // by descriptor
+    struct router_connection *table; // by descriptor
     uint32_t count;
     uint64_t serial; // of the newest
 };

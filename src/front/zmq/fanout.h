@@ -20,7 +20,7 @@ enum {
 
 struct fanout_trunk {
     struct cs_buffer routing_id;
-    struct cs_buffer events; // struct lane_event
+    struct cs_buffer events; // struct mux_stream_event
 };
 
 struct fanout_event {

@@ -42,7 +42,7 @@ static const char *find_overload(const struct router *router, const struct clien
 }
 
 /* The reason points to router->error. */
-static struct refusal refuse_value(struct router *router, size_t value_bytes)
+static struct router_refusal refuse_value(struct router *router, size_t value_bytes)
 {
     enum { MEBIBYTE = 1024 * 1024 };
     uint64_t limit = router->settings.value_bytes_max;
@@ -51,16 +51,17 @@ static struct refusal refuse_value(struct router *router, size_t value_bytes)
                    "the value is too large: server/limits/value allows %llu %s",
                    (unsigned long long)(is_round ? limit / MEBIBYTE : limit),
                    is_round ? "MiB" : "bytes");
-    return (struct refusal){CS_TOO_LARGE, router->error, limit, value_bytes};
+    return (struct router_refusal){CS_TOO_LARGE, router->error, limit, value_bytes};
 }
 
-static struct refusal find_refusal(struct router *router,
-                                   const struct client *client,
-                                   const struct command *command)
+static struct router_refusal find_refusal(struct router *router,
+                                          const struct client *client,
+                                          const struct command *command)
 {
-    struct refusal too_long = long_keys_check(router, &command->op);
+    struct router_refusal too_long = long_keys_check(router, &command->op);
     if (router_is_rebinding(router)) {
-        return (struct refusal){.status = CS_STOPPING, .reason = ROUTER_KEY_CHANGES};
+        return (struct router_refusal){.status = CS_STOPPING,
+                                       .reason = ROUTER_KEY_CHANGES};
     }
     if (too_long.status != CS_OK) {
         return too_long;
@@ -69,8 +70,8 @@ static struct refusal find_refusal(struct router *router,
         return refuse_value(router, command->op.value.bytes);
     }
     const char *overload = find_overload(router, client);
-    return (struct refusal){.status = overload != NULL ? CS_OVERLOADED : CS_OK,
-                            .reason = overload};
+    return (struct router_refusal){.status = overload != NULL ? CS_OVERLOADED : CS_OK,
+                                   .reason = overload};
 }
 
 static size_t find_largest(const struct branches *branches)
@@ -92,7 +93,7 @@ static bool has_log_form(const struct router *router, const struct request *requ
 }
 
 /* Converts a transaction to its log form. A refusal's reason may point to router->error. */
-static struct refusal
+static struct router_refusal
 convert_txn(struct router *router, struct request *request, struct part *part)
 {
     struct command *command = &request->command;
@@ -105,13 +106,13 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     if (is_converted
             ? !branches_unpack(command->branches, router->storage, &branches, &reason)
             : !txn_unpack(command->branches, router->storage, &branches, router->error)) {
-        return (struct refusal){.status = CS_MALFORMED, .reason = reason};
+        return (struct router_refusal){.status = CS_MALFORMED, .reason = reason};
     }
     bool is_read = txn_only_reads(&branches) && command->once.bytes == 0 &&
                    command->fence.bytes == 0 && request->wait_ms == 0;
     if (!is_read &&
         (request->consistency == REQUEST_LOCAL || request->min_revision > 0)) {
-        return (struct refusal){
+        return (struct router_refusal){
             .status = CS_MALFORMED,
             .reason =
                 "consistency and min_revision are only for a txn that has no writes, "
@@ -119,7 +120,7 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     }
     request->is_lock_txn = txn_takes_lock(&branches);
     part->is_read_txn = is_read;
-    struct refusal too_long = long_keys_check_txn(router, &branches, request);
+    struct router_refusal too_long = long_keys_check_txn(router, &branches, request);
     if (too_long.status != CS_OK) {
         return too_long;
     }
@@ -128,13 +129,13 @@ convert_txn(struct router *router, struct request *request, struct part *part)
         return refuse_value(router, value_bytes);
     }
     if (is_converted) {
-        return (struct refusal){.status = CS_OK};
+        return (struct router_refusal){.status = CS_OK};
     }
     const struct condition fence = command_fence(command);
     branches.fence = command->fence.bytes > 0 ? &fence : NULL;
     if (branches.fence != NULL &&
         branches.total.condition_count + branches.count > LIMIT_CASE_PARTS) {
-        return (struct refusal){
+        return (struct router_refusal){
             .status = CS_MALFORMED,
             .reason = "a txn has at most 1024 conditions; a fence counts as one in "
                       "each branch"};
@@ -144,12 +145,14 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     command->branches = view_of_buffer(&router->branches);
     command->fence = view_of(NULL, 0);
     if (command->branches.bytes > LIMIT_CASES_BYTES) {
-        return (struct refusal){CS_TOO_LARGE, "the txn exceeds the limit of 1.5 MiB",
-                                LIMIT_CASES_BYTES, command->branches.bytes};
+        return (struct router_refusal){CS_TOO_LARGE,
+                                       "the txn exceeds the limit of 1.5 MiB",
+                                       LIMIT_CASES_BYTES, command->branches.bytes};
     }
     bool is_valid =
         branches_unpack(command->branches, router->storage, &branches, &reason);
-    return (struct refusal){.status = is_valid ? CS_OK : CS_MALFORMED, .reason = reason};
+    return (struct router_refusal){.status = is_valid ? CS_OK : CS_MALFORMED,
+                                   .reason = reason};
 }
 
 /* Clients behind a proxy share a connection, but their envelopes differ. */
@@ -214,7 +217,7 @@ static void submit(struct router *router,
     if (request->is_etcd) {
         clients_note_link(&router->clients, call->client);
     }
-    struct refusal refusal = find_refusal(router, call->client, command);
+    struct router_refusal refusal = find_refusal(router, call->client, command);
     if (refusal.status == CS_OK && command->op.number == OP_TXN) {
         refusal = convert_txn(router, request, part);
     }
@@ -223,7 +226,8 @@ static void submit(struct router *router,
     bool may_wait = is_watch || request_needs_client(request);
     if (refusal.status == CS_OK && may_wait &&
         has_disconnected(router, call, request, handler)) {
-        refusal = (struct refusal){.status = CS_TIMED_OUT, .reason = REQUEST_CLIENT_GONE};
+        refusal = (struct router_refusal){.status = CS_TIMED_OUT,
+                                          .reason = REQUEST_CLIENT_GONE};
     }
     if (refusal.status != CS_OK) {
         responses_refuse(router, call, index, &refusal);
@@ -284,7 +288,7 @@ static struct call *begin_call(struct router *router,
                                struct cs_view bytes,
                                struct client_message *out_message)
 {
-    struct refusal refusal = {.status = CS_MALFORMED};
+    struct router_refusal refusal = {.status = CS_MALFORMED};
     struct call *call = NULL;
     router->caller = take_caller(router, client, &bytes);
     if (router_is_curve(router) &&
@@ -293,7 +297,7 @@ static struct call *begin_call(struct router *router,
             "a client with a token must not choose its routing id: do not set "
             "ZMQ_ROUTING_ID";
     } else if (bytes.bytes > LIMIT_CLIENT_MESSAGE_BYTES) {
-        refusal = (struct refusal){
+        refusal = (struct router_refusal){
             CS_TOO_LARGE, "the message is too large; none of its requests was applied",
             LIMIT_CLIENT_MESSAGE_BYTES, bytes.bytes};
     } else if (client_message_open(bytes, &router->decoded, out_message,
@@ -438,7 +442,7 @@ static bool receive_message(struct router *router,
                             const struct router_handler *handler,
                             struct client **out_client)
 {
-    static const struct refusal refusal = {
+    static const struct router_refusal refusal = {
         CS_MALFORMED,
         "a request is one frame; its envelope must end with an empty "
         "frame and may have at most 16 others, of 4096 bytes in total",

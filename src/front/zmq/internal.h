@@ -50,7 +50,7 @@ struct router {
     struct cs_buffer envelope; // of that message
     struct clients clients;
     uint64_t counted_bytes; // in the memory budget: the inbox, and incomplete batches
-    struct calls calls;
+    struct router_calls calls;
     struct remainder_queue remainders; // the oldest first
     struct cs_buffer bundle;           // small responses that are not sent yet
     struct client *bundle_client;      // theirs; NULL: there are none
@@ -84,7 +84,7 @@ static inline bool router_is_curve(const struct router *router)
     return router->settings.curve.zap != NULL;
 }
 
-struct refusal {
+struct router_refusal {
     enum cs_status status; // CS_OK: none
     const char *reason;    // the error message; "": status_text()
     uint64_t limit;        // the limit that was exceeded; 0: none
@@ -97,12 +97,12 @@ extern const char RESPONSES_UNREAD[]; // the error message for too many unread r
 void responses_refuse_message(struct router *router,
                               struct client *client,
                               uint64_t id,
-                              const struct refusal *refusal);
+                              const struct router_refusal *refusal);
 /* Refuses one request. The call ends if that was its last open one. */
 void responses_refuse(struct router *router,
                       struct call *call,
                       uint32_t index,
-                      const struct refusal *refusal);
+                      const struct router_refusal *refusal);
 /* Sends the responses that wait in router->bundle, and the events in router->fanout. */
 void responses_flush(struct router *router);
 /* Removes the request from its client's share of pending requests. */

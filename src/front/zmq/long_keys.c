@@ -6,34 +6,36 @@
 
 /* ---- requests ---- */
 
-static struct refusal refuse_key(struct router *router, size_t bytes, uint64_t limit)
+static struct router_refusal
+refuse_key(struct router *router, size_t bytes, uint64_t limit)
 {
     (void)snprintf(
         router->error, sizeof router->error, "the key is too long: %s %llu bytes",
         limit < LIMIT_KEY_BYTES ? "server/limits/key allows" : "a key has at most",
         (unsigned long long)limit);
-    return (struct refusal){CS_KEY_TOO_LONG, router->error, limit, bytes};
+    return (struct router_refusal){CS_KEY_TOO_LONG, router->error, limit, bytes};
 }
 
-struct refusal long_keys_check(struct router *router, const struct operation *operation)
+struct router_refusal long_keys_check(struct router *router,
+                                      const struct operation *operation)
 {
     size_t bytes = operation->key.bytes + op_suffix_bytes(operation->number);
     if (bytes <= LIMIT_SHORT_KEY_BYTES) {
-        return (struct refusal){.status = CS_OK};
+        return (struct router_refusal){.status = CS_OK};
     }
     uint64_t limit = op_stores_key(operation->number) ? router->settings.key_bytes_max
                                                       : LIMIT_KEY_BYTES;
     if (bytes <= limit) {
-        return (struct refusal){.status = CS_OK};
+        return (struct router_refusal){.status = CS_OK};
     }
     return refuse_key(router, bytes, limit);
 }
 
-struct refusal long_keys_check_txn(struct router *router,
-                                   const struct branches *branches,
-                                   struct request *request)
+struct router_refusal long_keys_check_txn(struct router *router,
+                                          const struct branches *branches,
+                                          struct request *request)
 {
-    struct refusal refusal = {.status = CS_OK};
+    struct router_refusal refusal = {.status = CS_OK};
     for (uint32_t i = 0; i < branches->total.condition_count; i++) {
         request->wants_long_keys |= condition_has_long_key(&branches->conditions[i]);
     }
@@ -126,7 +128,7 @@ void long_keys_review(struct router *router,
     } else if (part->key_bytes > LIMIT_SHORT_KEY_BYTES && part->key_bytes > limit &&
                !response->knows_long_keys &&
                (status == CS_NOT_FOUND || status == CS_OLD_RELEASE)) {
-        struct refusal refusal = refuse_key(router, part->key_bytes, limit);
+        struct router_refusal refusal = refuse_key(router, part->key_bytes, limit);
         *response = (struct response){.id = response->id,
                                       .result.status = refusal.status,
                                       .detail = view_of_text(refusal.reason),

@@ -13,11 +13,12 @@
 #include "front/zmq/internal.h"
 
 /* CS_OK, or CS_KEY_TOO_LONG with a reason in router->error. */
-struct refusal long_keys_check(struct router *router, const struct operation *operation);
+struct router_refusal long_keys_check(struct router *router,
+                                      const struct operation *operation);
 /* The same for each step. Sets wants_long_keys if a step or a condition names a long key. */
-struct refusal long_keys_check_txn(struct router *router,
-                                   const struct branches *branches,
-                                   struct request *request);
+struct router_refusal long_keys_check_txn(struct router *router,
+                                          const struct branches *branches,
+                                          struct request *request);
 
 /* Sets needs_short_keys in both, after a transaction has been checked. */
 void long_keys_note(const struct router *router,

@@ -492,7 +492,7 @@ bool router_has_lost(const struct router *router, uint64_t client)
 
 /* ---- refusals ---------------------------------------------------------------------- */
 
-static struct response response_of(const struct refusal *refusal)
+static struct response response_of(const struct router_refusal *refusal)
 {
     return (struct response){.result.status = refusal->status,
                              .detail = view_of_text(refusal->reason),
@@ -503,7 +503,7 @@ static struct response response_of(const struct refusal *refusal)
 void responses_refuse_message(struct router *router,
                               struct client *client,
                               uint64_t id,
-                              const struct refusal *refusal)
+                              const struct router_refusal *refusal)
 {
     struct response response = response_of(refusal);
     if (router->settings.traffic != NULL) {
@@ -518,7 +518,7 @@ void responses_refuse_message(struct router *router,
 void responses_refuse(struct router *router,
                       struct call *call,
                       uint32_t index,
-                      const struct refusal *refusal)
+                      const struct router_refusal *refusal)
 {
     struct response response = response_of(refusal);
     finish_part(router, call, index, &response);

@@ -57,7 +57,7 @@ void secure_close(struct router *router)
 
 /* The key of a connection is known from its first message on. */
 static bool has_known_key(const struct router *router,
-                          const struct connection *connection)
+                          const struct router_connection *connection)
 {
     const struct router_handler *handler = &router->settings.curve.handler;
     const struct caller caller = caller_of_key(connection->key);
@@ -77,7 +77,7 @@ static void review_connections(struct router *router, uint64_t now_ms)
     const struct connections *connections = &router->clients.connections;
     router->close_at_ms = UINT64_MAX;
     for (uint32_t descriptor = 0; descriptor < connections->count; descriptor++) {
-        struct connection *connection = &connections->table[descriptor];
+        struct router_connection *connection = &connections->table[descriptor];
         bool is_doomed = connection->close_at_ms != 0;
         if (!connection->is_open || !(is_doomed || router->has_revocation)) {
             continue;

@@ -6,7 +6,7 @@
 /* ---- spans ---- */
 
 /* NULL: no span has the key. */
-static const struct span *find_span(const struct spans *spans, struct cs_view key)
+static const struct key_span *find_span(const struct spans *spans, struct cs_view key)
 {
     uint32_t low = 0;
     for (uint32_t high = spans->count; low < high;) {
@@ -17,20 +17,20 @@ static const struct span *find_span(const struct spans *spans, struct cs_view ke
             high = middle;
         }
     }
-    const struct span *span = low > 0 ? &spans->list[low - 1] : NULL;
+    const struct key_span *span = low > 0 ? &spans->list[low - 1] : NULL;
     return span != NULL && (span->end.bytes == 0 || view_compare(key, span->end) < 0)
                ? span
                : NULL;
 }
 
 /* Of the spans of all roles that have the key, the one that reaches furthest. NULL: none. */
-static const struct span *
+static const struct key_span *
 find_longest(const struct account *account, enum permission_type type, struct cs_view key)
 {
-    const struct span *longest = NULL;
+    const struct key_span *longest = NULL;
     for (uint32_t i = 0; i < account->role_count; i++) {
         const struct stored_role *role = stored_account_of(account)->roles[i];
-        const struct span *span =
+        const struct key_span *span =
             find_span(type == PERMISSION_READ ? &role->readable : &role->writable, key);
         if (span != NULL && span->end.bytes == 0) {
             return span;
@@ -54,7 +54,7 @@ static bool
 covers(const struct account *account, enum permission_type type, struct key_range range)
 {
     static const uint8_t FIRST_KEY[1] = {0};
-    const struct span *span = find_longest(
+    const struct key_span *span = find_longest(
         account, type, range.key.bytes > 0 ? range.key : view_of(FIRST_KEY, 1));
     while (span != NULL && span->end.bytes > 0 && !ends_before(range, span->end)) {
         span = find_longest(account, type, span->end);
@@ -69,7 +69,7 @@ bool account_covers_lease(const struct account *account,
     struct item *item =
         account->user->is_admin ? NULL : lease_find_key_from(lease, view_of(NULL, 0));
     while (item != NULL) {
-        const struct span *span = find_longest(account, type, item_key(item));
+        const struct key_span *span = find_longest(account, type, item_key(item));
         if (span == NULL && !item_is_marked(item)) {
             return false;
         }

@@ -13,14 +13,14 @@
 
 #include <bsd/sys/tree.h>
 
-struct span {           // of keys
+struct key_span {       // of keys
     struct cs_view key; // the first
     struct cs_view end; // the first that follows; empty: none
 };
 
 struct spans { // in order; they neither overlap nor touch
     uint32_t count;
-    struct span *list;
+    struct key_span *list;
 };
 
 struct stored_role { // keeps its address until it is removed

@@ -11,7 +11,7 @@
 enum { WORD_BYTES = sizeof(uint64_t) };
 
 _Static_assert(sizeof(struct stored_account) + 128 <= ACCOUNT_HEAD_BYTES &&
-                   sizeof(struct permission) + 2 * sizeof(struct span) <=
+                   sizeof(struct permission) + 2 * sizeof(struct key_span) <=
                        ACCOUNT_PART_BYTES,
                "the memory is accounted");
 _Static_assert(LIMIT_ROLE_BYTES + STATE_RECORD_HEAD_BYTES <= (int)STATE_RECORD_BYTES_MAX,
@@ -173,29 +173,29 @@ static bool has_room(const struct accounts *accounts, size_t old_bytes, size_t b
 /* ---- roles ---- */
 
 /* In a record a zero byte follows each key, which makes the key's successor. */
-static struct span span_of(const struct permission *permission)
+static struct key_span span_of(const struct permission *permission)
 {
     struct cs_view key = permission->key;
     struct cs_view end = permission->end;
     if (end.bytes == 0) {
-        return (struct span){key, view_of(key.data, key.bytes + 1)};
+        return (struct key_span){key, view_of(key.data, key.bytes + 1)};
     }
-    return (struct span){key,
-                         end.bytes == 1 && end.data[0] == 0 ? view_of(NULL, 0) : end};
+    return (struct key_span){key,
+                             end.bytes == 1 && end.data[0] == 0 ? view_of(NULL, 0) : end};
 }
 
 static struct spans merge(const struct role *role, enum permission_type type)
 {
-    struct spans spans = {0,
-                          alloc_zeroed(role->permission_count + 1, sizeof(struct span))};
+    struct spans spans = {
+        0, alloc_zeroed(role->permission_count + 1, sizeof(struct key_span))};
     for (uint32_t i = 0; i < role->permission_count; i++) {
         const struct permission *permission = &role->permissions[i];
-        const struct span span = span_of(permission);
+        const struct key_span span = span_of(permission);
         if ((permission->type != type && permission->type != PERMISSION_READWRITE) ||
             (span.end.bytes > 0 && view_compare(span.key, span.end) >= 0)) {
             continue;
         }
-        struct span *last = spans.count > 0 ? &spans.list[spans.count - 1] : NULL;
+        struct key_span *last = spans.count > 0 ? &spans.list[spans.count - 1] : NULL;
         if (last != NULL && last->end.bytes == 0) {
             break;
         }

@@ -65,7 +65,7 @@ struct page_scan {
     struct cs_buffer *items;
     size_t start_bytes;         // of `items`
     struct cs_view last_prefix; // the last common prefix on the page; empty: none
-    struct page page;
+    struct list_page page;
     LIST_ENTRY(page_scan) links;
     uint8_t *cursor_bytes; // these two have LIMIT_KEY_BYTES
     uint8_t *prefix_bytes;
@@ -480,7 +480,7 @@ bool page_read(const struct kv *kv,
                const struct page_query *query,
                uint64_t visited_max,
                struct cs_buffer *items,
-               struct page *out_page)
+               struct list_page *out_page)
 {
     uint8_t keys[2 * LIMIT_KEY_BYTES];
     struct page_scan scan = scan_of(kv, query, items, keys);
@@ -569,7 +569,7 @@ void page_scan_destroy(struct page_scan **scan)
 }
 
 enum scan_state
-page_scan_continue(struct page_scan *scan, uint64_t work, struct page *out_page)
+page_scan_continue(struct page_scan *scan, uint64_t work, struct list_page *out_page)
 {
     CHECK(work > 0 && !scan->is_done);
     scan->page.work = 0;

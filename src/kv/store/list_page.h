@@ -24,7 +24,7 @@ struct page_query {
         omits_values; // an item has only the size of a value above PAGE_SMALL_VALUE_BYTES
 };
 
-struct page {
+struct list_page {
     uint32_t item_count;
     bool has_more;
     uint64_t count; // if the listing counts: keys, however a delimiter groups them
@@ -41,7 +41,7 @@ bool page_read(const struct kv *kv,
                const struct page_query *query,
                uint64_t visited_max,
                struct cs_buffer *items,
-               struct page *out_page);
+               struct list_page *out_page);
 
 enum scan_state {
     SCAN_RUNNING,
@@ -63,7 +63,7 @@ struct page_scan *page_scan_new(const struct kv *kv,
 void page_scan_destroy(struct page_scan **scan);
 /* Continues for about this much work. out_page->work is that of this call. */
 enum scan_state
-page_scan_continue(struct page_scan *scan, uint64_t work, struct page *out_page);
+page_scan_continue(struct page_scan *scan, uint64_t work, struct list_page *out_page);
 
 /* For state.c: shows all scans an item that is about to change. Returns their work. */
 uint64_t page_note_change(const struct kv *kv, const struct kv_item *old);

@@ -318,7 +318,7 @@ run_list(const struct kv *kv, const struct operation *list, struct key_result *o
                                .listing = list->listing,
                                .bytes_max = UINT64_MAX,
                                .has_leases = true};
-    struct page page;
+    struct list_page page;
     query.listing.limit = limit_of(list);
     items->bytes = 0;
     bool is_complete = page_read(kv, &query, UINT64_MAX, items, &page);

@@ -58,7 +58,7 @@ struct engine {
     struct membership membership;
     struct etcd_join etcd_join;
     struct peer_discovery finder;
-    struct bootstrap founding;
+    struct bootstrap_warnings founding;
     struct starting *starting; // owned by the server
     struct members_writer book_store;
     struct files files;

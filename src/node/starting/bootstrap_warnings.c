@@ -29,7 +29,8 @@ static void explain_etcd(const struct settings *settings, struct error *out)
 
 /* ---- unused data ---- */
 
-static void resolve_paths(const struct settings *settings, struct bootstrap *founding)
+static void resolve_paths(const struct settings *settings,
+                          struct bootstrap_warnings *founding)
 {
     for (uint32_t i = 0; i < founding->neighbors.count; i++) {
         char path[sizeof settings->data_directory + NEARBY_DATA_PATH_BYTES];
@@ -45,7 +46,7 @@ static void resolve_paths(const struct settings *settings, struct bootstrap *fou
 /* The file precedes the cluster, so that no crash can lose the warning. */
 static void note_neighbors(struct engine *engine)
 {
-    struct bootstrap *founding = &engine->founding;
+    struct bootstrap_warnings *founding = &engine->founding;
     int error = nearby_data_store(&engine->files, &founding->neighbors);
     founding->is_stored = error == 0;
     if (error != 0) {
@@ -58,7 +59,7 @@ static void note_neighbors(struct engine *engine)
 /* A fellow member that is stopped has the same cluster id. */
 static bool explain_neighbors(const struct engine *engine, struct error *out)
 {
-    const struct bootstrap *founding = &engine->founding;
+    const struct bootstrap_warnings *founding = &engine->founding;
     const struct paxos_id *own =
         &paxos_config_of(replica_core(engine->replica))->cluster_id;
     uint32_t unused =
@@ -134,7 +135,7 @@ void bootstrap_prepare(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     const struct address_book *book = &engine->membership.seating.book;
-    struct bootstrap *founding = &engine->founding;
+    struct bootstrap_warnings *founding = &engine->founding;
     if (engine->recovery.core.config.member_count > 0) {
         nearby_data_load(settings, &founding->neighbors);
         founding->is_stored = true;
@@ -158,7 +159,7 @@ void bootstrap_prepare(struct engine *engine)
 
 void bootstrap_watch(struct engine *engine)
 {
-    struct bootstrap *founding = &engine->founding;
+    struct bootstrap_warnings *founding = &engine->founding;
     const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
     struct error warning;
     if (config->member_count == 0) {
@@ -194,7 +195,7 @@ void bootstrap_describe(const struct engine *engine, struct security_stats *out)
 void bootstrap_refresh(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    struct bootstrap *founding = &engine->founding;
+    struct bootstrap_warnings *founding = &engine->founding;
     if (atomic_load(&founding->is_in_etcd) && nearby_data_find_etcd(settings) == NULL) {
         atomic_store(&founding->is_in_etcd, false);
     }

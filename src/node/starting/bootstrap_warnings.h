@@ -19,7 +19,7 @@ enum bootstrap_stage {
     BOOTSTRAP_JOINED,
 };
 
-struct bootstrap {
+struct bootstrap_warnings {
     struct nearby_data neighbors;
     char shown[NEARBY_DATA_MAX][SETTINGS_PATH_BYTES]; // their absolute paths
     bool is_stored;                                   // the file lists them

@@ -173,7 +173,7 @@ static enum cs_status apply_txn(struct execution *run, const Pb__TxnRequest *txn
     struct command command =
         command_of(run->account, (struct operation){.number = OP_TXN});
     struct cs_buffer packed = {0};
-    struct plan plan;
+    struct txn_plan plan;
     enum cs_status status = CS_MALFORMED;
     if (plan_make(txn, terms, &run->arena, &plan, &packed).code == ETCD_OK) {
         command.branches = view_of_buffer(&packed);

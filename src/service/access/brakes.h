@@ -24,7 +24,7 @@ struct brake { // a token bucket that holds one second
 
 struct brakes {
     const struct replica *replica;
-    const struct usage *usage;
+    const struct caller_usage *usage;
     const struct service_callbacks *callbacks;
     uint32_t count;
     struct brake items[BRAKES_MAX];

@@ -30,7 +30,7 @@ static void add_request(struct cs_buffer *line,
 }
 
 void slow_log_flush(struct slow_log *slow,
-                    const struct usage *usage,
+                    const struct caller_usage *usage,
                     const struct service_callbacks *callbacks,
                     uint64_t now_ms)
 {

@@ -27,7 +27,7 @@ struct slow_log {
 bool slow_log_add(struct slow_log *slow, uint64_t took_ms, uint64_t now_ms);
 /* Call in each turn. */
 void slow_log_flush(struct slow_log *slow,
-                    const struct usage *usage,
+                    const struct caller_usage *usage,
                     const struct service_callbacks *callbacks,
                     uint64_t now_ms);
 

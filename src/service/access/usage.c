@@ -25,9 +25,9 @@ static uint8_t keep(uint8_t *to, size_t capacity_bytes, struct cs_view from)
     return (uint8_t)from.bytes;
 }
 
-void usage_init(struct usage *usage, const struct callers *callers)
+void usage_init(struct caller_usage *usage, const struct callers *callers)
 {
-    *usage = (struct usage){.callers = callers, .end = USAGE_OTHERS + 1};
+    *usage = (struct caller_usage){.callers = callers, .end = USAGE_OTHERS + 1};
     usage->capacity = usage->end;
     usage->rows = alloc_zeroed(usage->capacity, sizeof *usage->rows);
     struct usage_row *others = &usage->rows[USAGE_OTHERS];
@@ -35,14 +35,14 @@ void usage_init(struct usage *usage, const struct callers *callers)
         keep(others->address, sizeof others->address, view_of_text("others"));
 }
 
-void usage_fini(struct usage *usage)
+void usage_fini(struct caller_usage *usage)
 {
     free(usage->rows);
 }
 
 /* ---- rows ---- */
 
-struct cs_view usage_name_of(const struct usage *usage,
+struct cs_view usage_name_of(const struct caller_usage *usage,
                              const struct identity *identity,
                              const struct caller *caller)
 {
@@ -63,7 +63,8 @@ struct cs_view usage_address_of(const struct caller *caller)
                        : address;
 }
 
-static uint16_t *chain_of(struct usage *usage, uint64_t user, struct cs_view address)
+static uint16_t *
+chain_of(struct caller_usage *usage, uint64_t user, struct cs_view address)
 {
     return &usage->chains[digest_64(address.data, address.bytes, user) % USAGE_CHAINS];
 }
@@ -75,7 +76,7 @@ static bool is_row_of(const struct usage_row *row, uint64_t user, struct cs_view
 }
 
 /* A freed row keeps its counts: a request that waited for a login may still add to them. */
-static uint16_t take_free(struct usage *usage)
+static uint16_t take_free(struct caller_usage *usage)
 {
     uint16_t index = usage->free_first;
     usage->count++;
@@ -89,7 +90,7 @@ static uint16_t take_free(struct usage *usage)
     return (uint16_t)usage->end++;
 }
 
-__attribute__((noinline)) static uint16_t find_or_add(struct usage *usage,
+__attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage,
                                                       uint64_t user,
                                                       const struct identity *identity,
                                                       const struct caller *caller)
@@ -121,7 +122,7 @@ __attribute__((noinline)) static uint16_t find_or_add(struct usage *usage,
     return index;
 }
 
-static void release(struct usage *usage, uint16_t index)
+static void release(struct caller_usage *usage, uint16_t index)
 {
     struct usage_row *row = &usage->rows[index];
     uint16_t *link =
@@ -136,7 +137,7 @@ static void release(struct usage *usage, uint16_t index)
     usage->count--;
 }
 
-void usage_flush(struct usage *usage, uint64_t now_ms)
+void usage_flush(struct caller_usage *usage, uint64_t now_ms)
 {
     if (now_ms < usage->period_ms + USAGE_PERIOD_MS) {
         return;
@@ -157,7 +158,7 @@ void usage_flush(struct usage *usage, uint64_t now_ms)
 
 /* ---- counts ---- */
 
-uint16_t usage_add_request(struct usage *usage,
+uint16_t usage_add_request(struct caller_usage *usage,
                            const struct identity *identity,
                            const struct request *request)
 {
@@ -179,7 +180,7 @@ uint16_t usage_add_request(struct usage *usage,
     return usage->last;
 }
 
-void usage_add_denial(struct usage *usage,
+void usage_add_denial(struct caller_usage *usage,
                       const struct identity *identity,
                       const struct request *request)
 {
@@ -206,8 +207,9 @@ static struct cs_view key_of_txn(const struct branches *branches)
     return total.operation_count > 0 ? branches->operations[0].key : view_of(NULL, 0);
 }
 
-struct usage_sample
-usage_sample_of(const struct usage *usage, const struct command *command, uint64_t work)
+struct usage_sample usage_sample_of(const struct caller_usage *usage,
+                                    const struct command *command,
+                                    uint64_t work)
 {
     struct usage_sample sample = {.work = work, .operation = (uint8_t)command->op.number};
     enum op_right right = op_row_of(command->op.number)->right;
@@ -230,7 +232,7 @@ usage_sample_of(const struct usage *usage, const struct command *command, uint64
     return sample;
 }
 
-void usage_offer(struct usage *usage,
+void usage_offer(struct caller_usage *usage,
                  const struct identity *identity,
                  const struct command *command,
                  const struct response *response)
@@ -284,7 +286,7 @@ uint64_t usage_by_watches(const struct usage_row *row)
     return row->watch_bytes + usage_holding_of(row).bytes;
 }
 
-const struct usage_row *usage_find_most(const struct usage *usage,
+const struct usage_row *usage_find_most(const struct caller_usage *usage,
                                         uint64_t (*measure)(const struct usage_row *))
 {
     const struct usage_row *most = &usage->rows[USAGE_OTHERS];

@@ -54,7 +54,7 @@ struct usage_row {
     uint8_t name[LIMIT_USER_NAME_BYTES];
 };
 
-struct usage {
+struct caller_usage {
     const struct callers *callers;
     struct usage_row *rows; // they move when the table grows
     size_t capacity;
@@ -66,26 +66,26 @@ struct usage {
     uint16_t chains[USAGE_CHAINS];
 };
 
-void usage_init(struct usage *usage, const struct callers *callers);
-void usage_fini(struct usage *usage);
+void usage_init(struct caller_usage *usage, const struct callers *callers);
+void usage_fini(struct caller_usage *usage);
 
 /* The user's name or, while auth is off, that of the client certificate. Empty: none. */
-struct cs_view usage_name_of(const struct usage *usage,
+struct cs_view usage_name_of(const struct caller_usage *usage,
                              const struct identity *identity,
                              const struct caller *caller);
 /* An IPv4 address looks the same on every port, also on one that listens on [::]. */
 struct cs_view usage_address_of(const struct caller *caller);
 
 /* Counts a request whose caller has been checked, and returns its row, for identity.row. */
-uint16_t usage_add_request(struct usage *usage,
+uint16_t usage_add_request(struct caller_usage *usage,
                            const struct identity *identity,
                            const struct request *request);
 /* Counts a request that has failed that check. */
-void usage_add_denial(struct usage *usage,
+void usage_add_denial(struct caller_usage *usage,
                       const struct identity *identity,
                       const struct request *request);
 
-static inline struct usage_row *usage_row_of(const struct usage *usage,
+static inline struct usage_row *usage_row_of(const struct caller_usage *usage,
                                              const struct identity *identity)
 {
     return &usage->rows[identity->row];
@@ -112,16 +112,17 @@ static inline void usage_add_response(struct usage_row *row,
 }
 
 /* Of a txn, the sample has the first range, or else the first key. It never has a value. */
-struct usage_sample
-usage_sample_of(const struct usage *usage, const struct command *command, uint64_t work);
+struct usage_sample usage_sample_of(const struct caller_usage *usage,
+                                    const struct command *command,
+                                    uint64_t work);
 /* Keeps the command's key if it is the caller's costliest of this period. */
-void usage_offer(struct usage *usage,
+void usage_offer(struct caller_usage *usage,
                  const struct identity *identity,
                  const struct command *command,
                  const struct response *response);
 
 /* Call in each turn. */
-void usage_flush(struct usage *usage, uint64_t now_ms);
+void usage_flush(struct caller_usage *usage, uint64_t now_ms);
 
 /* Both periods together, with the counts as rates per second, rounded up. */
 struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms);
@@ -131,8 +132,8 @@ static inline uint64_t usage_work_us(uint64_t work)
     return (work + 9) / 10;
 }
 
-struct
-    usage_holding { // of all users of an address; rarely also of another (limits/shares.h)
+/* Of all users of an address; rarely also of another (limits/shares.h). */
+struct usage_holding {
     uint64_t connections;
     uint64_t bytes; // of those, and of their streams and watches
 };
@@ -142,7 +143,7 @@ struct usage_holding usage_holding_of(const struct usage_row *row);
 uint64_t usage_by_work(const struct usage_row *row);
 uint64_t usage_by_watches(const struct usage_row *row);
 /* The row with the highest of such a measure. */
-const struct usage_row *usage_find_most(const struct usage *usage,
+const struct usage_row *usage_find_most(const struct caller_usage *usage,
                                         uint64_t (*measure)(const struct usage_row *));
 
 struct usage_caller {

@@ -12,7 +12,7 @@ static uint64_t slice_work(const struct read_path *reads)
     return (uint64_t)replica_turn_work(reads->replica) / SLICES_PER_TURN + 1;
 }
 
-static struct read read_of(const struct request *request)
+static struct state_read read_of(const struct request *request)
 {
     // A preferred revision below the minimum would hide the caller's own writes.
     const struct past past = {.revision = request->past.revision,
@@ -22,14 +22,14 @@ static struct read read_of(const struct request *request)
                                           request->past.preferred < request->min_revision
                                       ? UINT64_MAX
                                       : request->past.preferred};
-    return (struct read){.op = request->command.op,
-                         .branches = request->command.branches,
-                         .past = past,
-                         .user = request->command.user,
-                         .is_etcd = request->is_etcd,
-                         .wants_leases = request->wants_leases,
-                         .page_bytes = request->caller.scan.page_bytes,
-                         .scan_flags = request->caller.scan.flags};
+    return (struct state_read){.op = request->command.op,
+                               .branches = request->command.branches,
+                               .past = past,
+                               .user = request->command.user,
+                               .is_etcd = request->is_etcd,
+                               .wants_leases = request->wants_leases,
+                               .page_bytes = request->caller.scan.page_bytes,
+                               .scan_flags = request->caller.scan.flags};
 }
 
 /* Stored responses and waits are the log's business, so these transactions go there. */
@@ -53,7 +53,7 @@ static bool is_readable(const struct read_path *reads)
 }
 
 static bool
-try_read(struct read_path *reads, struct read *read, struct response *out_response)
+try_read(struct read_path *reads, struct state_read *read, struct response *out_response)
 {
     struct error *why = &reads->memory.message;
     enum cs_status status = read->past.at_s != 0
@@ -75,8 +75,9 @@ try_read(struct read_path *reads, struct read *read, struct response *out_respon
     return is_done;
 }
 
-static void
-complete(struct read_path *reads, const struct read *read, struct response *response)
+static void complete(struct read_path *reads,
+                     const struct state_read *read,
+                     struct response *response)
 {
     if (read->op.number == OP_TXN) {
         write_path_explain_txn(reads->writes, read->branches, response);
@@ -175,7 +176,7 @@ static void end_scan(struct read_path *reads, struct waiter *waiter)
 /* Runs one slice. True: the scan needs another, and the waiter is unchanged. */
 static bool run_slice(struct read_path *reads, struct waiter *waiter)
 {
-    struct page page;
+    struct list_page page;
     enum scan_state state = page_scan_continue(waiter->scan, slice_work(reads), &page);
     reads->work -= (int64_t)page.work;
     waiter->scan_work += page.work;
@@ -267,7 +268,7 @@ void read_path_add(struct read_path *reads,
                    const struct requester *from,
                    const struct request *request)
 {
-    struct read read = read_of(request);
+    struct state_read read = read_of(request);
     struct response response;
     bool is_local = request->consistency == REQUEST_LOCAL;
     bool is_ready =

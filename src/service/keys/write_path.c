@@ -31,7 +31,7 @@ enum {
 
 /* ---- failed conditions ---- */
 
-static void explain_key(struct failure *failure, struct response *response)
+static void explain_key(struct write_failure *failure, struct response *response)
 {
     if (response->result.item_revision == 0) {
         (void)error_set(&failure->message,
@@ -44,8 +44,9 @@ static void explain_key(struct failure *failure, struct response *response)
 }
 
 /* Reveals the created revision only to a condition that tests it. */
-static struct cs_view
-hide_created(struct failure *failure, const struct command *command, struct cs_view found)
+static struct cs_view hide_created(struct write_failure *failure,
+                                   const struct command *command,
+                                   struct cs_view found)
 {
     struct branches branches;
     struct key_result result;
@@ -64,7 +65,7 @@ hide_created(struct failure *failure, const struct command *command, struct cs_v
 }
 
 /* Reports on all conditions, in the client's order. A replay keeps its stored results. */
-static void explain_txn(struct failure *failure,
+static void explain_txn(struct write_failure *failure,
                         const struct kv *kv,
                         const struct command *command,
                         struct response *response)
@@ -97,7 +98,7 @@ static void explain_failure(struct write_path *writes,
                             const struct waiter *waiter,
                             struct response *response)
 {
-    struct failure *failure = &writes->failure;
+    struct write_failure *failure = &writes->failure;
     const struct kv *kv = replica_state(writes->replica);
     const struct command command = write_item_command(waiter->item);
     struct kv_obstacle obstacle = {0};
@@ -308,7 +309,7 @@ void write_path_explain_txn(struct write_path *writes,
                             struct cs_view branches,
                             struct response *response)
 {
-    struct failure *failure = &writes->failure;
+    struct write_failure *failure = &writes->failure;
     const struct command command = {.op.number = OP_TXN, .branches = branches};
     complete_txn(response);
     if (response->trace.cause != REASON_NONE) {

@@ -12,7 +12,7 @@
 #include "service/keys/queue_positions.h"
 #include "service/pending/barrier.h"
 
-struct failure { // backs the views of the latest failed write's response
+struct write_failure { // backs the views of the latest failed write's response
     struct error message;
     struct cs_buffer found;   // the values that a txn's conditions found
     struct cs_buffer results; // the part of `found` that the client may see
@@ -27,7 +27,7 @@ struct write_path {
     struct queue_positions places;
     struct pacer pacer;
     struct waiter_list cancelled; // in flight when cancelled; they may come back
-    struct failure failure;
+    struct write_failure failure;
 };
 
 /* Returns the request's id, or 0 if it was refused at once. */

@@ -26,7 +26,7 @@ static const char *reason_of(const struct replica *replica)
 
 bool readmission_add(const struct replica *replica, struct error *out)
 {
-    const struct rejoin *returning = replica_returning(replica);
+    const struct rejoin *returning = replica_rejoin(replica);
     if (!returning->is_applying) {
         return false;
     }

@@ -52,7 +52,7 @@ struct responder {
     struct service_callbacks callbacks;
     struct waiters waiters;
     struct charges charges;
-    struct usage usage;
+    struct caller_usage usage;
     struct slow_log slow;
     uint64_t refused_count;
     uint64_t failed_write_count; // submitted, and not committed in time

@@ -103,7 +103,7 @@ struct waiter {
     uint32_t lane;          // of its connection
     uint64_t charge;        // SUBMITTED: see charges.h
     uint64_t charged_ms;
-    struct read read;
+    struct state_read read;
     struct page_scan *scan; // READY reads; NULL: none is in progress
     uint64_t scan_revision;
     uint64_t scan_work;

@@ -51,7 +51,7 @@ void memory_report_write_metrics(struct cs_buffer *out)
                        memory_room_for_watches());
 }
 
-bool memory_report_add_warning(const struct usage *usage, struct error *out)
+bool memory_report_add_warning(const struct caller_usage *usage, struct error *out)
 {
     uint64_t used_bytes = memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
     uint64_t room_bytes = memory_room_for_watches();

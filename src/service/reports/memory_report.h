@@ -14,6 +14,6 @@
 void memory_report_write_status(struct json *json);
 void memory_report_write_metrics(struct cs_buffer *out);
 /* Appends a warning and returns true if watches and connections have little memory left. */
-bool memory_report_add_warning(const struct usage *usage, struct error *out);
+bool memory_report_add_warning(const struct caller_usage *usage, struct error *out);
 
 #endif

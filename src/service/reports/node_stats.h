@@ -41,7 +41,7 @@ struct security_stats { // all 0 before the node fills it in
     uint64_t peer_sent_bytes[PAXOS_MEMBERS_MAX]; // by seat
     uint64_t peer_dropped_frames[PAXOS_MEMBERS_MAX];
     struct error warnings[NODE_STATS_WARNINGS]; // "": none
-    const struct usage *usage;                  // the service adds this
+    const struct caller_usage *usage;           // the service adds this
 };
 
 /* `security` is an enum service_security. */

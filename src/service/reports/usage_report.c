@@ -63,7 +63,7 @@ put_caller(const struct replica *replica, const struct usage_row *row, struct js
 
 static void put_callers(const struct brakes *brakes, struct json *json)
 {
-    const struct usage *usage = brakes->usage;
+    const struct caller_usage *usage = brakes->usage;
     struct ranked *ranked = alloc_zeroed(usage->end, sizeof *ranked);
     for (uint32_t i = USAGE_OTHERS; i < usage->end; i++) {
         const struct usage_row *row = &usage->rows[i];

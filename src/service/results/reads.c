@@ -13,7 +13,7 @@
 
 enum { JSON_VISIT_BYTES = 8 }; // writing them costs as much as visiting a key
 
-void read_keep(struct read *read, struct cs_buffer *storage)
+void read_keep(struct state_read *read, struct cs_buffer *storage)
 {
     struct operation *op = &read->op;
     struct cs_view *views[] = {&op->end, &op->listing.after, &op->listing.owner,
@@ -34,7 +34,7 @@ void read_keep(struct read *read, struct cs_buffer *storage)
 
 /* ---- the revision ---- */
 
-static uint64_t find_oldest(const struct kv *kv, const struct read *read)
+static uint64_t find_oldest(const struct kv *kv, const struct state_read *read)
 {
     uint64_t oldest = history_oldest_readable(kv_history(kv));
     bool has_begun = (read->scan_flags & SCAN_HAS_BEGUN) != 0;
@@ -44,7 +44,7 @@ static uint64_t find_oldest(const struct kv *kv, const struct read *read)
 
 /* Sets the revision to show, or the refusal. */
 static void choose_revision(const struct kv *kv,
-                            const struct read *read,
+                            const struct state_read *read,
                             struct error *message,
                             struct response *response)
 {
@@ -82,7 +82,7 @@ static void choose_revision(const struct kv *kv,
 
 /* ---- keys and pages ---- */
 
-static struct key_result result_of(const struct read *read,
+static struct key_result result_of(const struct state_read *read,
                                    const struct response_item *item)
 {
     return (struct key_result){
@@ -97,8 +97,9 @@ static struct key_result result_of(const struct read *read,
 }
 
 /* False: only the history knows the key at the response's revision. */
-static bool
-try_key(const struct replica *replica, const struct read *read, struct response *response)
+static bool try_key(const struct replica *replica,
+                    const struct state_read *read,
+                    struct response *response)
 {
     const struct kv *kv = replica_state(replica);
     const bool is_current = response->revision == kv_revision(kv);
@@ -118,7 +119,7 @@ try_key(const struct replica *replica, const struct read *read, struct response 
     return true;
 }
 
-struct page_query read_query(const struct read *read)
+struct page_query read_query(const struct state_read *read)
 {
     const struct operation *op = &read->op;
     if (op->number == OP_LIST) {
@@ -138,9 +139,9 @@ struct page_query read_query(const struct read *read)
 }
 
 struct response read_conclude(const struct replica *replica,
-                              const struct read *read,
+                              const struct state_read *read,
                               uint64_t revision,
-                              const struct page *page,
+                              const struct list_page *page,
                               struct read_memory *memory)
 {
     struct response response = {.revision = revision};
@@ -171,14 +172,14 @@ struct response read_conclude(const struct replica *replica,
 
 /* A page of the current state takes one step: its limits bound the work, also of its count. */
 static bool try_page(const struct replica *replica,
-                     const struct read *read,
+                     const struct state_read *read,
                      struct read_memory *memory,
                      uint64_t *work,
                      struct response *response)
 {
     const struct kv *kv = replica_state(replica);
     const struct page_query query = read_query(read);
-    struct page page;
+    struct list_page page;
     if (response->revision != kv_revision(kv) || query.listing.owner.bytes > 0) {
         return false;
     }
@@ -206,7 +207,7 @@ static void list_users(const struct kv *kv, struct cs_buffer *text)
 }
 
 static uint64_t read_txn(const struct replica *replica,
-                         const struct read *read,
+                         const struct state_read *read,
                          struct response *out_response)
 {
     const struct kv *kv = replica_state(replica);
@@ -221,7 +222,7 @@ static uint64_t read_txn(const struct replica *replica,
 }
 
 bool read_try(const struct replica *replica,
-              const struct read *read,
+              const struct state_read *read,
               struct read_memory *memory,
               uint64_t *work,
               struct response *out_response)

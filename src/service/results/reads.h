@@ -11,7 +11,7 @@
 #include "kv/store/list_page.h"
 #include "replica/inspect.h"
 
-struct read { // the part of a request that determines its result
+struct state_read { // the part of a request that determines its result
     struct operation op;
     struct cs_view branches; // of a transaction that only reads
     struct past past;
@@ -28,25 +28,25 @@ struct read_memory { // backs the views of the latest response
 };
 
 /* Copies the bytes of the views into an empty buffer, and points the views at them. */
-void read_keep(struct read *read, struct cs_buffer *storage);
+void read_keep(struct state_read *read, struct cs_buffer *storage);
 
 /*
  * Sets the response, whose revision is the one that the read shows, and adds to *work. False: the
  * read needs a scan of that revision, and the response has nothing else.
  */
 bool read_try(const struct replica *replica,
-              const struct read *read,
+              const struct state_read *read,
               struct read_memory *memory,
               uint64_t *work,
               struct response *out_response);
 
 /* The query of that scan. Requires read_keep(). */
-struct page_query read_query(const struct read *read);
+struct page_query read_query(const struct state_read *read);
 /* The response from a finished scan of `revision`, whose items are in memory->page. */
 struct response read_conclude(const struct replica *replica,
-                              const struct read *read,
+                              const struct state_read *read,
                               uint64_t revision,
-                              const struct page *page,
+                              const struct list_page *page,
                               struct read_memory *memory);
 
 #endif

@@ -21,7 +21,7 @@ enum {
     TURN_STOPS = 4096, // the same on a node that stops
 };
 
-static bool is_up_to_date(const struct admission *admission)
+static bool is_up_to_date(const struct watch_admission *admission)
 {
     return unavailability_find(admission->replica,
                                UNAVAILABILITY_OLD_STATE | OBSTACLE_GATED |
@@ -30,7 +30,8 @@ static bool is_up_to_date(const struct admission *admission)
 }
 
 /* A watch of etcd's API may start in the future. */
-static bool is_ahead(const struct admission *admission, const struct watcher *watcher)
+static bool is_ahead(const struct watch_admission *admission,
+                     const struct watcher *watcher)
 {
     return !watcher->is_etcd &&
            watcher->sent_revision > kv_revision(replica_state(admission->replica));
@@ -39,7 +40,7 @@ static bool is_ahead(const struct admission *admission, const struct watcher *wa
 /* ---- ending watches ---- */
 
 /* All these statuses are retryable: the client can resume on another node. */
-static void end_unserved(struct admission *admission, struct watcher *watcher)
+static void end_unserved(struct watch_admission *admission, struct watcher *watcher)
 {
     struct error why = {0};
     enum cs_status status = health_find_readiness(admission->replica, &why);
@@ -55,7 +56,7 @@ static void end_unserved(struct admission *admission, struct watcher *watcher)
     watches_end(admission->watches, watcher, status, why.text);
 }
 
-static void end_unreached(struct admission *admission, struct watcher *watcher)
+static void end_unreached(struct watch_admission *admission, struct watcher *watcher)
 {
     struct error why = {0};
     error_add(&why,
@@ -67,7 +68,7 @@ static void end_unreached(struct admission *admission, struct watcher *watcher)
     watches_end(admission->watches, watcher, CS_CHANGES_LOST, why.text);
 }
 
-static bool awaits_deletion(const struct admission *admission)
+static bool awaits_deletion(const struct watch_admission *admission)
 {
     const struct replica *replica = admission->replica;
     return replica_now_ms(replica) < admission->stale_ms + ADMISSION_DELETION_MS &&
@@ -76,7 +77,7 @@ static bool awaits_deletion(const struct admission *admission)
             kv_is_applying(replica_state(replica)));
 }
 
-static void maybe_end_served(struct admission *admission)
+static void maybe_end_served(struct watch_admission *admission)
 {
     if (watches_find_served(admission->watches) == NULL || is_up_to_date(admission)) {
         admission->end_ms = 0;
@@ -97,13 +98,13 @@ static void maybe_end_served(struct admission *admission)
     }
 }
 
-static bool must_shed(const struct admission *admission)
+static bool must_shed(const struct watch_admission *admission)
 {
     return admission->watches->count > 0 &&
            memory_must_shed(admission->watches->counted_bytes);
 }
 
-static void explain_memory(const struct admission *admission,
+static void explain_memory(const struct watch_admission *admission,
                            const struct share *share,
                            struct error *out_why)
 {
@@ -131,7 +132,7 @@ static struct watcher *find_victim(const struct watches *watches)
 }
 
 /* The status is retryable, so their clients resume elsewhere. */
-static void maybe_shed(struct admission *admission)
+static void maybe_shed(struct watch_admission *admission)
 {
     for (int i = 0; i < TURN_ENDS && must_shed(admission); i++) {
         struct error why = {0};
@@ -141,19 +142,19 @@ static void maybe_shed(struct admission *admission)
     }
 }
 
-static bool must_stop(const struct admission *admission)
+static bool must_stop(const struct watch_admission *admission)
 {
     return admission->watches->count > 0 && replica_is_stopping(admission->replica);
 }
 
-void admission_stop(struct admission *admission)
+void admission_stop(struct watch_admission *admission)
 {
     watches_stop(admission->watches, TURN_STOPS);
 }
 
 /* ---- new watches ---- */
 
-static enum cs_status find_refusal(const struct admission *admission,
+static enum cs_status find_refusal(const struct watch_admission *admission,
                                    uint64_t user,
                                    const struct request *request,
                                    struct error *out_why)
@@ -194,7 +195,7 @@ static enum cs_status find_refusal(const struct admission *admission,
     return CS_OK;
 }
 
-void admission_add(struct admission *admission,
+void admission_add(struct watch_admission *admission,
                    const struct requester *from,
                    const struct request *request)
 {
@@ -215,7 +216,8 @@ void admission_add(struct admission *admission,
 }
 
 /* Some of etcd's clients retry without a pause, also if they know no other node. */
-static bool is_refused(const struct admission *admission, const struct watcher *watcher)
+static bool is_refused(const struct watch_admission *admission,
+                       const struct watcher *watcher)
 {
     enum cs_status refusal = responder_refusal(admission->responder, &watcher->identity);
     bool is_paced = refusal == CS_NO_LEADER && watcher->is_etcd &&
@@ -224,7 +226,7 @@ static bool is_refused(const struct admission *admission, const struct watcher *
 }
 
 /* Returns true if the watch has ended. */
-static bool check_pending(struct admission *admission, struct watcher *watcher)
+static bool check_pending(struct watch_admission *admission, struct watcher *watcher)
 {
     bool has_barrier = barrier_has_passed(admission->barrier, watcher->barrier_id);
     if (!is_up_to_date(admission) || (is_ahead(admission, watcher) && !has_barrier)) {
@@ -248,7 +250,7 @@ static bool check_pending(struct admission *admission, struct watcher *watcher)
     return false;
 }
 
-static void maybe_check_pending(struct admission *admission)
+static void maybe_check_pending(struct watch_admission *admission)
 {
     struct watcher *watcher = watcher_queue_first(&admission->watches->pending);
     if (watcher == NULL || replica_now_ms(admission->replica) < admission->check_ms) {
@@ -263,7 +265,7 @@ static void maybe_check_pending(struct admission *admission)
         replica_now_ms(admission->replica) + (watcher == NULL ? CHECK_MS : 0);
 }
 
-void admission_flush(struct admission *admission)
+void admission_flush(struct watch_admission *admission)
 {
     if (must_stop(admission)) {
         admission_stop(admission);
@@ -273,7 +275,7 @@ void admission_flush(struct admission *admission)
     maybe_end_served(admission);
 }
 
-uint64_t admission_next_ms(const struct admission *admission)
+uint64_t admission_next_ms(const struct watch_admission *admission)
 {
     if (must_stop(admission) || must_shed(admission)) {
         return replica_now_ms(admission->replica);

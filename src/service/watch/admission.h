@@ -21,7 +21,7 @@ enum {
     ADMISSION_DELETION_MS = 60 * 1000,
 };
 
-struct admission {
+struct watch_admission {
     const struct replica *replica;
     struct responder *responder;
     struct barrier *barrier;
@@ -31,14 +31,14 @@ struct admission {
     uint64_t end_ms;   // when the served watches end; 0: the node is up to date
 };
 
-void admission_add(struct admission *admission,
+void admission_add(struct watch_admission *admission,
                    const struct requester *from,
                    const struct request *request);
 /* The node stops. Ends some watches now, and the others in the next turns. */
-void admission_stop(struct admission *admission);
+void admission_stop(struct watch_admission *admission);
 /* End of a turn. */
-void admission_flush(struct admission *admission);
+void admission_flush(struct watch_admission *admission);
 /* The time of the next scheduled work; UINT64_MAX: none. */
-uint64_t admission_next_ms(const struct admission *admission);
+uint64_t admission_next_ms(const struct watch_admission *admission);
 
 #endif

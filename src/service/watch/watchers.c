@@ -389,7 +389,7 @@ void watches_clear_message(struct watches *watches)
     watches->is_message_full = false;
 }
 
-static void count_event(struct usage *usage,
+static void count_event(struct caller_usage *usage,
                         const struct watcher *watcher,
                         const struct response *event)
 {

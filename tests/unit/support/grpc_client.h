@@ -20,8 +20,8 @@ enum {
     MIB = 1 << 20
 };
 
-static struct hub hub;
-static struct session session;
+static struct thread_state hub;
+static struct grpc_session session;
 static struct cs_buffer frames; // to the server
 static struct cs_buffer output; // from it
 static struct cs_buffer transcript;
@@ -182,7 +182,8 @@ static inline void start(bool is_secure)
     fake.is_secure = fake_json.is_secure = is_secure;
     assert_true(rig_init(&hub));
     hub.now_ms = 1;
-    session = (struct session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
+    session =
+        (struct grpc_session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
 }

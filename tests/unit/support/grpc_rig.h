@@ -234,15 +234,15 @@ void etcd_call_close(struct etcd_call **call)
     fake.call_count--;
 }
 
-static bool rig_init(struct hub *hub)
+static bool rig_init(struct thread_state *hub)
 {
-    static struct totals totals;
-    totals = (struct totals){.thread_count = 1};
+    static struct node_quotas totals;
+    totals = (struct node_quotas){.thread_count = 1};
     return thread_state_init(hub, &rig_setup, &totals);
 }
 
 /* Runs turns until the session has no more work. With `out` NULL, the client does not read. */
-static void rig_settle(struct session *session, struct cs_buffer *out)
+static void rig_settle(struct grpc_session *session, struct cs_buffer *out)
 {
     do {
         thread_state_advance(session->hub);
@@ -255,9 +255,9 @@ static void rig_settle(struct session *session, struct cs_buffer *out)
 }
 
 /* Ends the session, which must leave nothing behind. */
-static void rig_fini(struct session *session)
+static void rig_fini(struct grpc_session *session)
 {
-    struct hub *hub = session->hub;
+    struct thread_state *hub = session->hub;
     session_fini(session);
     CHECK(hub->memory_bytes == 0 && hub->strangers_bytes == 0 &&
           hub->taken[QUOTA_RESERVED] == 0);

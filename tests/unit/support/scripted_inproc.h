@@ -105,7 +105,7 @@ void inproc_free(struct inproc_message **message)
 
 /* ---- the event loop ---------------------------------------------------------------- */
 
-static struct driver {
+static struct script_driver {
     struct http_client client;
     void *session;
     void *exchange;
@@ -115,7 +115,7 @@ static struct driver {
 
 static inline void driver_wake(struct http_client *client)
 {
-    ((struct driver *)client)->is_woken = true;
+    ((struct script_driver *)client)->is_woken = true;
 }
 
 static inline enum http_presence driver_check(struct http_client *client,
