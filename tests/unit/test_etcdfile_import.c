@@ -10,6 +10,7 @@
 #include "node/starting/state_file.h"
 #include "snapshot/file.h"
 #include "unit/support/bolt_file.h"
+#include "unit/support/protobuf.h"
 #include "unit/support/scratch.h"
 
 #include <fcntl.h>
@@ -379,9 +380,10 @@ static void accounts_are_carried_over_and_count_for_the_origin(void **state)
 /* Adds a row that has only its name. */
 static void add_name(struct cs_view name)
 {
-    uint8_t value[512] = {'\n', (uint8_t)(name.bytes | 0x80), (uint8_t)(name.bytes >> 7)};
-    memcpy(value + 3, name.data, name.bytes);
-    bolt_file_add(&file, name, view_of(value, 3 + name.bytes));
+    struct cs_buffer value = {0};
+    protobuf_put_bytes(&value, 1, name);
+    bolt_file_add(&file, name, view_of_buffer(&value));
+    buffer_fini(&value);
 }
 
 static void users_and_roles_beyond_the_limits_are_named(void **state)

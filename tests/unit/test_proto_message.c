@@ -1,5 +1,6 @@
 /* The limits of decoding, and the arena that holds the result. */
 #include "etcd/proto/message.h"
+#include "unit/support/protobuf.h"
 
 #include <pthread.h>
 #include <setjmp.h>
@@ -27,13 +28,7 @@ static void wrap(uint8_t field, size_t count)
 {
     struct cs_buffer outer = {0};
     for (size_t i = 0; i < count; i++) {
-        *buffer_extend(&outer, 1) = (uint8_t)(field << 3 | 2);
-        size_t length = bytes.bytes;
-        for (; length >= 0x80; length >>= 7) {
-            *buffer_extend(&outer, 1) = (uint8_t)(length | 0x80);
-        }
-        *buffer_extend(&outer, 1) = (uint8_t)length;
-        buffer_append(&outer, bytes.data, bytes.bytes);
+        protobuf_put_bytes(&outer, field, view_of_buffer(&bytes));
     }
     buffer_fini(&bytes);
     bytes = outer;

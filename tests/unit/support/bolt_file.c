@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "etcd/file/layout.h"
+#include "unit/support/protobuf.h"
 
 #include <openssl/evp.h>
 #include <unistd.h>
@@ -184,28 +185,18 @@ uint64_t bolt_file_append_hash(const struct bolt_file *file)
 
 /* ---- etcd's rows ---- */
 
-static void put_varint(struct cs_buffer *out, uint64_t number)
-{
-    for (; number >= 0x80; number >>= 7) {
-        *buffer_extend(out, 1) = (uint8_t)(number | 0x80);
-    }
-    *buffer_extend(out, 1) = (uint8_t)number;
-}
-
+// Like etcd, these two leave out a field that has its default value.
 static void put_number(struct cs_buffer *out, uint64_t field, uint64_t number)
 {
     if (number != 0) {
-        put_varint(out, field << 3);
-        put_varint(out, number);
+        protobuf_put_number(out, field, number);
     }
 }
 
 static void put_text(struct cs_buffer *out, uint64_t field, struct cs_view text)
 {
     if (text.bytes > 0) {
-        put_varint(out, field << 3 | 2);
-        put_varint(out, text.bytes);
-        buffer_append(out, text.data, text.bytes);
+        protobuf_put_bytes(out, field, text);
     }
 }
 

@@ -1,30 +1,10 @@
 #include "unit/support/raft_file.h"
 
 #include "base/check.h"
+#include "unit/support/protobuf.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
-
-static void put_varint(struct cs_buffer *out, uint64_t number)
-{
-    do {
-        *buffer_extend(out, 1) = (uint8_t)((number & 0x7f) | (number > 0x7f ? 0x80 : 0));
-        number >>= 7;
-    } while (number != 0);
-}
-
-static void put_number(struct cs_buffer *out, uint64_t field, uint64_t number)
-{
-    put_varint(out, field << 3);
-    put_varint(out, number);
-}
-
-static void put_bytes(struct cs_buffer *out, uint64_t field, struct cs_view bytes)
-{
-    put_varint(out, field << 3 | 2);
-    put_varint(out, bytes.bytes);
-    buffer_append(out, bytes.data, bytes.bytes);
-}
 
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the test's text
 static const char *encode(struct cs_buffer *out, const char *text)
@@ -35,14 +15,14 @@ static const char *encode(struct cs_buffer *out, const char *text)
         if (after[0] == '{') {
             struct cs_buffer inner = {0};
             text = encode(&inner, after + 1) + 1;
-            put_bytes(out, field, view_of_buffer(&inner));
+            protobuf_put_bytes(out, field, view_of_buffer(&inner));
             buffer_fini(&inner);
         } else if (after[1] == '\'') {
             size_t bytes = strcspn(after + 2, "'");
-            put_bytes(out, field, view_of(after + 2, bytes));
+            protobuf_put_bytes(out, field, view_of(after + 2, bytes));
             text = after + 3 + bytes;
         } else {
-            put_number(out, field, strtoull(after + 1, &after, 10));
+            protobuf_put_number(out, field, strtoull(after + 1, &after, 10));
             text = after;
         }
         text += strspn(text, " ");
@@ -59,10 +39,10 @@ void raft_file_add(struct raft_file *file, uint64_t type, struct cs_view data)
 {
     struct cs_buffer record = {0};
     file->crc = raft_log_crc(file->crc, data);
-    put_number(&record, 1, type);
-    put_number(&record, 2, file->crc);
+    protobuf_put_number(&record, 1, type);
+    protobuf_put_number(&record, 2, file->crc);
     if (data.bytes > 0) {
-        put_bytes(&record, 3, data);
+        protobuf_put_bytes(&record, 3, data);
     }
     uint64_t padding = (8 - record.bytes % 8) % 8;
     store_u64(buffer_extend(&file->bytes, 8),
