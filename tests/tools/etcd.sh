@@ -4,6 +4,9 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)/build/etcd${1:+-$1}
 
+mkdir -p "${root%/*}"
+exec 9>"$root.lock" # tests run side by side
+flock 9
 if [ ! -d "$root/unpacked" ]; then
     # shellcheck disable=SC2016 # a field of apt
     mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)

@@ -6,7 +6,10 @@
 #include "replica/inspect.h"
 #include "service/access/audit.h"
 
-enum { REQUEST_CREDIT = 1000 }; // so a rate per second is the credit per millisecond
+enum {
+    REQUEST_CREDIT = 1000,        // so a rate per second is the credit per millisecond
+    HEALTH_VALUE_BYTES_MAX = 256, // reading a larger value is no health check
+};
 
 static void log_brake(const struct brakes *brakes,
                       const char *event,
@@ -80,6 +83,25 @@ static bool is_renewal(const struct replica *replica, const struct command *comm
                 replica_log_time_ms(replica) + renewal.ttl_ms / 10 * 9);
 }
 
+/*
+ * etcdctl and kube-apiserver check health by reading a key that usually does not exist. A list of
+ * members, which `endpoint health --cluster` needs, and a change of them begin with an empty list
+ * of leases. A call's further requests pass too, so no read that may begin a txn belongs here.
+ */
+static bool is_etcd_probe(const struct replica *replica, const struct request *request)
+{
+    const struct operation *read = &request->command.op;
+    struct kv_item item;
+    if (read->number == OP_LEASES) {
+        return read->lease == UINT64_MAX;
+    }
+    return read->number == OP_GET && request->past.revision == 0 &&
+           (view_is_text(read->key, "health") ||
+            view_is_text(read->key, "/registry/health")) &&
+           (kv_get(replica_state(replica), read->key, &item) != CS_OK ||
+            item.value.bytes <= HEALTH_VALUE_BYTES_MAX);
+}
+
 /* Logins, sessions, health checks and administration pass: renewals and operators need them. */
 static bool is_exempt(const struct replica *replica, const struct request *request)
 {
@@ -89,6 +111,7 @@ static bool is_exempt(const struct replica *replica, const struct request *reque
                       right == NEEDS_BRANCHES || number == OP_LEASE_GRANT ||
                       number == OP_LEASE || number == OP_LEASES;
     return !is_on_data || request->caller.is_sequel ||
+           (request->is_etcd && is_etcd_probe(replica, request)) ||
            is_renewal(replica, &request->command) ||
            kv_only_releases(replica_state(replica), &request->command);
 }
