@@ -16,9 +16,8 @@ serves() { # WHAT, three hosts: a secure cluster in the root
     local i token
     inside init "$2:3000" "$3:4000" "$4:5000" >/dev/null
     for i in 0 1 2; do
-        CONSENS_ETCD=127.0.0.1:$((2379 + i)) "${traced[@]}" "$root" /consens server --config consens.cfg --node n$((i + 1)) \
-            2>"$work/node-$i.log" &
-        pids[i]=$!
+        CONSENS_ETCD=127.0.0.1:$((2379 + i)) spawn_with_new_log "$i" "${traced[@]}" "$root" /consens server \
+            --config consens.cfg --node n$((i + 1))
     done
     passes "$1: three nodes are ready" until_true 60 all_ready
     token=$(inside token root --config consens.cfg)

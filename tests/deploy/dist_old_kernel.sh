@@ -9,8 +9,7 @@ traced=(strace -DfqqZ -A -o "$work/failures" "$work/old_kernel")
 free_ports 1
 printf '%s\n' cluster '    node' '        n1' "            http = 127.0.0.1:${ports[0]}" \
     server '    limits' '        history = 1G' >"$work/consens.cfg"
-"${traced[@]}" "$consens" server --config "$work/consens.cfg" --data "$work/data" 2>"$work/node-0.log" &
-pids=($!)
+spawn_node 0 "${traced[@]}" "$consens" server --config "$work/consens.cfg" --data "$work/data"
 passes 'a node starts' until_true 60 all_ready
 head -c 30000 /dev/urandom >"$work/value"
 is 'it takes enough writes for huge pages in the history' 1000 \

@@ -18,9 +18,8 @@ start_clusters() { # plain|secure
         "$consens" token root --config consens.cfg >root.token
         [ "$1" = secure ] || sed -i '/secret =/d' consens.cfg
         for i in 0 1 2; do
-            CONSENS_ETCD=$(etcd_address $((side * 3 + i))) "${programs[side]}" server --config consens.cfg --node n$((i + 1)) \
-                2>"$work/node-$side-$i.log" &
-            pids[side * 3 + i]=$!
+            log_name=$side-$i CONSENS_ETCD=$(etcd_address $((side * 3 + i))) \
+                spawn_with_new_log $((side * 3 + i)) "${programs[side]}" server --config consens.cfg --node n$((i + 1))
         done
         passes "a $1 cluster starts, and n1 leads" until_true 30 first_leads "$1" "${own[0]}"
     done

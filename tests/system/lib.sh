@@ -12,6 +12,7 @@ failed=0
 declare -a ports=() etcd_ports=() pids=() helpers=()
 unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE CONSENS_TOKEN CONSENS_CA CONSENS_ETCD
 unset CONSENS_NODES CONSENS_HTTP CONSENS_SECRET CONSENS_INSECURE CONSENS_JOIN
+. "$here/lib_cluster.sh"
 
 # Most tests of etcd's API use several threads on any machine. An earlier release only warns of the variable.
 with_threads() { export CONSENS_THREADS=${CONSENS_THREADS:-$1}; }

@@ -7,9 +7,7 @@
 declare -a relays=() # [i]: between the two nodes other than i
 
 start() {
-    "$consens" server --config "$work/n$1.cfg" --data "$work/data" --node "n$1" \
-        >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "$consens" server --config "$work/n$1.cfg" --data "$work/data" --node "n$1"
 }
 
 # Sets $etcd_urls, and waits until all nodes are ready.
@@ -23,8 +21,7 @@ faulty_cluster() {
     for from in 0 1 2; do
         printf 'server\n    log\n        segment = 40M\ncluster\n    node\n' >"$work/n$from.cfg"
         for to in 0 1 2; do
-            printf '        n%d\n            http = "127.0.0.1:%d"\n' $to "${ports[to]}"
-            printf '            etcd = "%s"\n' "$(etcd_address $to)"
+            node_entry "n$to" "${ports[to]}" etcd "$(etcd_address $to)"
             [ $from = $to ] && continue
             printf '            peer-advertise = "tcp://127.0.0.1:%d"\n' "${links[3 * from + to]}"
             pairs[3 - from - to]+=" ${links[3 * from + to]}:$((ports[to] + 10000))"

@@ -27,11 +27,8 @@ PYTHON
 }
 
 start() { # node index [OPTION...]
-    local i=$1
-    shift
-    (cd "$work" && CONSENS_ETCD="$(etcd_address "$i")" CONSENS_LOG_SEGMENT=40M exec "$consens" server \
-        --config consens.cfg --node "n$((i + 1))" "$@") >>"$work/node-$i.log" 2>&1 &
-    pids[i]=$!
+    CONSENS_ETCD="$(etcd_address "$1")" CONSENS_LOG_SEGMENT=40M spawn_node "$1" env -C "$work" "$consens" server \
+        --config consens.cfg --node "n$(($1 + 1))" "${@:2}"
 }
 
 url() { echo "https://127.0.0.1:${ports[$1]}"; }

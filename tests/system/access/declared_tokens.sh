@@ -90,8 +90,7 @@ is 'no message quotes a token' 0 "$(cat printed node-0.log | grep -cFf <(cut -c5
 # Below level 6 the command removes and adds, but only if the add will succeed.
 kill_nine 0
 mkdir held && cp secret ca.pem consens.cfg a b c d held && cd held || exit 1
-CONSENS_MAX_LEVEL=5 "$consens" server --config consens.cfg --node n1 --data data >>"$work/node-0.log" 2>&1 &
-pids[0]=$!
+CONSENS_MAX_LEVEL=5 spawn_node 0 "$consens" server --config consens.cfg --node n1 --data data
 until_true 30 all_ready
 gives 0 created add app --from a --read x --replace
 gives 0 created add ops --from c --admin

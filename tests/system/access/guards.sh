@@ -10,10 +10,9 @@ root=(--user root:hidden-word)
 ctl() { etcdctl --endpoints "$(url 1)" --dial-timeout 20s --command-timeout 20s "$@" 2>&1; }
 succeeds() { "$@" >/dev/null 2>&1; }
 launch() { # FIRST-PORT DIRECTORY COMMAND...
-    CONSENS_HTTP=127.0.0.1:${ports[$1]} "${@:3}" --name "n$1" --data-dir "$2" --bcrypt-cost 4 \
+    CONSENS_HTTP=127.0.0.1:${ports[$1]} spawn_node "$1" "${@:3}" --name "n$1" --data-dir "$2" --bcrypt-cost 4 \
         --listen-client-urls "$(url $(($1 + 1)))" --advertise-client-urls "$(url $(($1 + 1)))" \
-        --listen-peer-urls "$(url $(($1 + 2)))" --initial-advertise-peer-urls "$(url $(($1 + 2)))" >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+        --listen-peer-urls "$(url $(($1 + 2)))" --initial-advertise-peer-urls "$(url $(($1 + 2)))"
 }
 enable_auth() { ctl user add root:hidden-word && ctl user grant-role root root && ctl auth enable; }
 check_rights() { # WHERE

@@ -11,9 +11,8 @@ at=http://127.0.0.1:${ports[1]} peer=http://127.0.0.1:$((ports[1] + 10000)) http
 client=tcp://127.0.0.1:$((ports[0] + 20000))
 export CONSENS_ENDPOINTS=$http
 launch() {
-    CONSENS_HTTP=${http#*//} CONSENS_CLIENT=$client "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" \
-        --advertise-client-urls "$at" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" >>node-0.log 2>&1 &
-    pids[0]=$!
+    CONSENS_HTTP=${http#*//} CONSENS_CLIENT=$client spawn_node 0 "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" \
+        --advertise-client-urls "$at" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer"
     until_true 30 curl -sf -o /dev/null "$http/-/ready"
 }
 launch

@@ -29,9 +29,7 @@ COMPARE_AGAIN=8 CREATE_NEW=9 ADD_NEW=10 WRITE_CA=11 USE_NEW=12 DROP_OLD=13
 declare -a programs=("$earlier" "$earlier" "$earlier") schemes=(http http http)
 url() { echo "${schemes[$1]}://127.0.0.1:${ports[$1]}"; }
 start() {
-    "${programs[$1]}" server --config "$work/m$1/etc/consens.cfg" --node "n$(($1 + 1))" --data "$work/data" \
-        >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "${programs[$1]}" server --config "$work/m$1/etc/consens.cfg" --node "n$(($1 + 1))" --data "$work/data"
 }
 stop() {
     kill "${pids[$1]}"

@@ -55,10 +55,9 @@ certify ca
 for name in node app root; do certify $name -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1; done
 free_ports 3
 at=https://127.0.0.1:${ports[0]} metrics=http://127.0.0.1:${ports[1]}
-"$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" --advertise-client-urls "$at" --listen-metrics-urls "$metrics" \
-    --listen-peer-urls "http://127.0.0.1:${ports[2]}" --cert-file node.pem --key-file node.key --client-cert-auth \
-    --trusted-ca-file ca.pem &>node-3.log &
-pids[3]=$!
+spawn_node 3 "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" --advertise-client-urls "$at" \
+    --listen-metrics-urls "$metrics" --listen-peer-urls "http://127.0.0.1:${ports[2]}" --cert-file node.pem \
+    --key-file node.key --client-cert-auth --trusted-ca-file ca.pem
 logs 3 'ready to serve'
 export ETCDCTL_ENDPOINTS=$at ETCDCTL_CACERT=ca.pem ETCDCTL_CERT=app.pem ETCDCTL_KEY=app.key ETCDCTL_DIAL_TIMEOUT=30s
 lease=$(etcdctl lease grant 600 | cut -d ' ' -f 2)

@@ -30,10 +30,9 @@ begin() { # NODE... [--FLAG...]
     for i in "${nodes[@]}"; do
         : >"node-$i.log"
         # shellcheck disable=SC2086 # several variables
-        env ETCD_NAME="n$i" ETCD_INITIAL_ADVERTISE_PEER_URLS="$(peer "$i")" ${variables[i]} "$consens" etcd \
+        spawn_node "$i" env ETCD_NAME="n$i" ETCD_INITIAL_ADVERTISE_PEER_URLS="$(peer "$i")" ${variables[i]} "$consens" etcd \
             --data-dir "$(directory "$i")" --{listen,advertise}-client-urls="$(url "$i")" \
-            --listen-peer-urls="$(peer "$i")" "$@" >>"node-$i.log" 2>&1 &
-        pids[i]=$!
+            --listen-peer-urls="$(peer "$i")" "$@"
     done
 }
 

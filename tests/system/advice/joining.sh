@@ -154,8 +154,8 @@ case_a_single_node_is_renamed_in_its_file() {
 
 begin_by_variables() { # NAME
     CONSENS_NODE=$1 CONSENS_NODES="$1=127.0.0.1:${ports[0]}" CONSENS_DATA=d CONSENS_LOG_SEGMENT=40M \
-        "$consens" server &>node-0.log &
-    pids[0]=$! log_starts[0]=0
+        spawn_with_new_log 0 "$consens" server
+    log_starts[0]=0
 }
 
 case_a_single_node_is_renamed_by_variables() {

@@ -33,7 +33,7 @@ list() { # NODE...: writes the file of the first one
     local i
     {
         printf 'cluster\n    node\n'
-        for i; do printf '        %s\n            http = "127.0.0.1:%d"\n' "${names[i]}" "${ports[i]}"; done
+        for i; do node_entry "${names[i]}" "${ports[i]}"; done
         printf 'server\n    http\n        threads = 8\n    log\n        segment = 40M\n'
     } >"${configs[$1]}"
 }
@@ -45,8 +45,7 @@ begin() { # NODE... [--OPTION...]
     for i in "${nodes[@]}"; do
         touch "node-$i.log"
         log_starts[i]=$(stat -c %s "node-$i.log")
-        "$consens" server --config "${configs[i]}" --data "${roots[i]}" --node "${names[i]}" "$@" >>"node-$i.log" 2>&1 &
-        pids[i]=$!
+        spawn_node "$i" "$consens" server --config "${configs[i]}" --data "${roots[i]}" --node "${names[i]}" "$@"
     done
 }
 end() { local i; for i; do [ -z "${pids[i]:-}" ] || kill_nine "$i"; done; } 2>/dev/null

@@ -101,10 +101,9 @@ certify ca
 for name in node app root; do certify $name -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1; done
 free_ports 3
 secure=https://127.0.0.1:${ports[0]} metrics=http://127.0.0.1:${ports[1]}
-"$consens" etcd --bcrypt-cost 4 --listen-client-urls "$secure" --advertise-client-urls "$secure" --listen-metrics-urls "$metrics" \
-    --listen-peer-urls "http://127.0.0.1:${ports[2]}" --cert-file node.pem --key-file node.key --client-cert-auth \
-    --trusted-ca-file ca.pem &>node-3.log &
-pids[3]=$!
+spawn_node 3 "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$secure" --advertise-client-urls "$secure" \
+    --listen-metrics-urls "$metrics" --listen-peer-urls "http://127.0.0.1:${ports[2]}" --cert-file node.pem \
+    --key-file node.key --client-cert-auth --trusted-ca-file ca.pem
 until_true 60 grep -q 'ready to serve' node-3.log
 export CONSENS_ENDPOINTS=$secure
 is 'a metrics URL has no backups' 404 "$(code "$metrics/-/snapshot")"

@@ -15,8 +15,7 @@ write_config() { # peer ports, less 10000
     local i peers=("$@")
     printf 'cluster\n    node\n'
     for i in 0 1 2; do
-        printf '        n%d\n            http = "127.0.0.1:%d"\n' $i "${ports[$i]}"
-        printf '            peer = "tcp://127.0.0.1:%d"\n' $((peers[i] + 10000))
+        node_entry "n$i" "${ports[$i]}" peer "tcp://127.0.0.1:$((peers[i] + 10000))"
     done
     printf 'server\n    http\n        threads = 8\n    log\n        segment = 40M\n'
 }
@@ -24,8 +23,7 @@ write_config "${ports[@]}" >c.cfg
 write_config "${apart[@]}" >apart.cfg # as behind a firewall: nobody listens at the other peer ports
 
 begin() { # PROGRAM, node index, FILE [OPTION...]
-    "$1" server --node "n$2" --data d --config "${@:3}" >>"node-$2.log" 2>&1 &
-    pids[$2]=$!
+    spawn_node "$2" "$1" server --node "n$2" --data d --config "${@:3}"
 }
 endpoint() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
 answers() { [ "$(field "$1" role)" != "?" ]; }

@@ -2,9 +2,7 @@
 # A watch and a wait of libconsens leave a node that hangs, and then the next one, with host names
 # as endpoints.
 . "$(dirname "$0")/../lib.sh"
-free_ports 3
-start_all
-until_true 30 all_ready
+start_cluster 3
 is 'three nodes are ready' 0 $?
 export CONSENS_ENDPOINTS=
 for port in "${ports[@]}"; do

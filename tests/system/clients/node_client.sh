@@ -2,9 +2,7 @@
 # The client port of three real nodes, spoken to on Node by zeromq and @msgpack/msgpack.
 # needs: tools
 . "$(dirname "$0")/../lib.sh"
-free_ports 3
-start_all
-until_true 20 all_ready
+start_cluster 3 20
 is 'three nodes are ready' 0 $?
 endpoints=()
 for port in "${ports[@]}"; do endpoints+=("tcp://127.0.0.1:$((port + 20000))"); done

@@ -2,9 +2,7 @@
 # The Python client of protocol.md, as it is printed, applies each write once while nodes die, freeze and restart.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
-free_ports 3
-start_all
-until_true 30 all_ready
+start_cluster 3
 
 coproc /usr/bin/python3 -u "$here/clients/python_client.py" "${PAGE:-$here/../../config/docs/protocol.md}" "${ports[@]}"
 helpers+=("$!")

@@ -14,9 +14,7 @@ rough_clients() { # KIND [TOKEN]
     kill_nine 0 2>/dev/null
 }
 
-free_ports 1
-start_all
-until_true 30 all_ready
+start_cluster 1
 is 'a plain node is ready' 0 $?
 rough_clients plain
 

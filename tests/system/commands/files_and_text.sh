@@ -3,9 +3,7 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 unset CONSENS_FENCE VISUAL
-free_ports 1
-start_all
-until_true 60 all_ready
+start_cluster 1 60
 is 'the node is ready' 0 $?
 export CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000)) TMPDIR=$work
 

@@ -3,9 +3,7 @@
 # shellcheck disable=SC2016 # the commands expand their own variables
 . "$(dirname "$0")/../lib.sh"
 unset CONSENS_FENCE CONSENS_FENCES
-free_ports 1
-start_all
-until_true 20 all_ready
+start_cluster 1 20
 is 'the node is ready' 0 $?
 export CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000)) consens
 cd "$work" || exit

@@ -15,10 +15,10 @@ addresses=("${ports[@]/#/127.0.0.1:}")
 peer_of() { echo "http://127.0.0.1:$((ports[$1] + 10000))"; }
 serve() { # index, the members, PROGRAM...
     local client=http://${addresses[$1]}
-    "${@:3}" --name "n$1" --data-dir "$work/$1" --listen-client-urls "$client" --advertise-client-urls "$client" \
-        --listen-peer-urls "$(peer_of "$1")" --initial-advertise-peer-urls "$(peer_of "$1")" --initial-cluster "$2" \
-        --bcrypt-cost 4 --heartbeat-interval 10 --election-timeout 100 >"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_with_new_log "$1" "${@:3}" --name "n$1" --data-dir "$work/$1" --listen-client-urls "$client" \
+        --advertise-client-urls "$client" --listen-peer-urls "$(peer_of "$1")" \
+        --initial-advertise-peer-urls "$(peer_of "$1")" --initial-cluster "$2" --bcrypt-cost 4 --heartbeat-interval 10 \
+        --election-timeout 100
 }
 serve 0 "n0=$(peer_of 0)" "${ETCD:+$ETCD/}etcd"
 for i in 1 2 3; do serve $i "n1=$(peer_of 1),n2=$(peer_of 2),n3=$(peer_of 3)" "$consens" etcd; done

@@ -11,10 +11,9 @@ ctl() { etcdctl --endpoints "https://127.0.0.1:${ports[$1]}" --insecure-skip-tls
 answers() { curl -sk -m 5 --cert 0.pem -o /dev/null "https://127.0.0.1:${ports[$1]}/version"; }
 run() { # node, command
     local url=https://127.0.0.1:${ports[$1]}
-    "${@:2}" --data-dir "data$1" --listen-client-urls "$url" --advertise-client-urls "$url" \
+    spawn_with_new_log "$1" "${@:2}" --data-dir "data$1" --listen-client-urls "$url" --advertise-client-urls "$url" \
         --listen-peer-urls "http://127.0.0.1:${ports[$1 + 3]}" --cert-file 0.pem --key-file 0.pem \
-        --trusted-ca-file ca.pem --client-cert-auth --client-crl-file crl.der &>"node-$1.log" &
-    pids[$1]=$!
+        --trusted-ca-file ca.pem --client-cert-auth --client-crl-file crl.der
     until_true 30 answers "$1" || exit 1
 }
 run 0 "$consens" etcd

@@ -6,9 +6,7 @@ with_threads 4
 cd "$work" || exit 1
 free_ports 5
 run() { # node, flags
-    : >"node-$1.log"
-    "$consens" etcd --name "m$1" --data-dir "m$1" "${@:2}" &>>"node-$1.log" &
-    pids[$1]=$!
+    spawn_with_new_log "$1" "$consens" etcd --name "m$1" --data-dir "m$1" "${@:2}"
 }
 stop() { kill "${pids[$1]}" && wait "${pids[$1]}"; }
 logs() { until_true 30 grep -qE "$2" "node-$1.log"; }

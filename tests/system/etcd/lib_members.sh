@@ -12,10 +12,9 @@ list_of() { # NODE...
 }
 
 run() { # NODE STATE LIST [FLAG...]
-    "$consens" etcd --name "m$1" --data-dir "$work/d$1" --initial-cluster-state "$2" --initial-cluster "$3" \
-        --{listen,advertise}-client-urls="$(url "$1")" --{listen,initial-advertise}-peer-urls="$(peer "$1")" \
-        "${@:4}" >"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_with_new_log "$1" "$consens" etcd --name "m$1" --data-dir "$work/d$1" --initial-cluster-state "$2" \
+        --initial-cluster "$3" --{listen,advertise}-client-urls="$(url "$1")" \
+        --{listen,initial-advertise}-peer-urls="$(peer "$1")" "${@:4}"
 }
 wipe() { rm -rf "$work/d$1"; }
 has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; }

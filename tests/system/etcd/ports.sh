@@ -39,8 +39,7 @@ sign -gencrl -out crl
 free_ports 9
 at() { echo "127.0.0.1:${ports[$1]}"; }
 as_etcd() { # NUMBER FLAG...
-    "$consens" etcd --name "m$1" --data-dir "data-$1" "${@:2}" >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "$consens" etcd --name "m$1" --data-dir "data-$1" "${@:2}"
 }
 stop() { kill "${pids[$1]}" && wait "${pids[$1]}"; }
 https() { code --cacert ca.crt ${1:+--cert "$1.crt" --key "$1.key"} "${@:2}"; } # CLIENT URL [OPTION...]

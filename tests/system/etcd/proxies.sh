@@ -14,8 +14,7 @@ secure=$(etcd_address 0)
 mapfile -t more < <(/usr/bin/python3 -S "$here/ports.py" $$ 8)
 plain=127.0.0.1:${more[7]}
 mkdir plain
-(cd plain && PORT=${more[6]} exec "$consens" server --etcd "$plain") >node-1.log 2>&1 &
-helpers+=($!)
+PORT=${more[6]} spawn_node 1 env -C plain "$consens" server --etcd "$plain"
 
 # Each proxy has one port for the secure node, and the next for the plain one.
 cat >nginx.conf <<END

@@ -10,8 +10,7 @@ cd "$work" || exit 1
 printf 'server\n    limits\n        history = "16M"\n' >node.cfg
 free_ports 1
 with_etcd
-PORT=${ports[0]} CONSENS_ETCD=$(etcd_address 0) "$consens" server --config node.cfg >node-0.log 2>&1 &
-pids[0]=$!
+PORT=${ports[0]} CONSENS_ETCD=$(etcd_address 0) spawn_node 0 "$consens" server --config node.cfg
 until_true 30 all_ready
 is 'the node is ready' 0 $?
 

@@ -14,8 +14,7 @@ ctl() { etcdctl --command-timeout 2s --endpoints "$(at http "$1")" "${@:2}"; }
 answers() { curl -sf -m 2 "$(at http "$1")/health" >/dev/null && ctl "$@" &>/dev/null; }
 pasted() { bash -c "$(sed -n 's/.*, run: //p; s/^  //p' "$1")" &>>pasted.log; }
 run() { # node, further flags
-    PORT=1 JOIN=true CLUSTER=x "$etcd" --config-file "m$1.yml" "${@:2}" &>"node-$1.log" &
-    pids[$1]=$!
+    PORT=1 JOIN=true CLUSTER=x spawn_with_new_log "$1" "$etcd" --config-file "m$1.yml" "${@:2}"
 }
 stop() { kill "${pids[$1]}" && wait "${pids[$1]}"; }
 fails() { "$etcd" "$@" &>refusal; echo "$? $(tail -n 1 refusal)"; }

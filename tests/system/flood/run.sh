@@ -13,9 +13,7 @@ like "the manual states a bound" '^[0-9]+$' "$bound_mib"
 
 # n1 has so few files that the flood could use them all.
 secure_init 3
-(cd "$work" && ulimit -n 4096 && exec "$consens" server --config consens.cfg --node n1) \
-    >"$work/node-0.log" 2>&1 &
-pids[0]=$!
+spawn_node 0 env -C "$work" prlimit --nofile=4096 "$consens" server --config consens.cfg --node n1
 start 1
 start 2
 until_true 30 all_ready

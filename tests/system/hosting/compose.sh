@@ -95,8 +95,7 @@ like 'and names one way' CONSENS_SECRET "$refusal"
 like 'and the other' CONSENS_INSECURE=1 "$refusal"
 ports=(3000)
 for host in 0a1b2c 3d4e5f; do
-    run $host CONSENS_INSECURE=1 2>>node-single.log &
-    pids=($!)
+    log_name=single spawn_node 0 run $host CONSENS_INSECURE=1
     until_true 30 is_ready 0
     visits=$(insist -XPOST "$(url 0)/visits?incr=1")
     kill "${pids[0]}" && wait "${pids[0]}"

@@ -42,14 +42,12 @@ printf 'server\n    data = "%s"\n    log\n        segment = 40M\n' "$work/data" 
 install -d -o nobody data
 server=("$work/program" server --config /etc/consens.cfg --node)
 mkdir threads # with a file for each, no call is split over two lines
-(cd / && NOTIFY_SOCKET=@nobody exec strace -u nobody -ffyqq -o "$work/threads/id" "${server[@]}" n1) >node-0.log 2>&1 &
-pids[0]=$!
+NOTIFY_SOCKET=@nobody spawn_node 0 env -C / strace -u nobody -ffyqq -o "$work/threads/id" "${server[@]}" n1
 until_true 60 grep -qrs 'htons(53)' threads
 is "the node asks a name server" 0 $?
 echo '127.0.0.1 kv3.test' >>/etc/hosts
 for i in 1 2; do
-    "${server[@]}" n$((i + 1)) >node-$i.log 2>&1 &
-    pids[i]=$!
+    spawn_node "$i" "${server[@]}" n$((i + 1))
 done
 until_true 60 all_ready
 is "it takes a write" created "$(put_until 0 k v)"

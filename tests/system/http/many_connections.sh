@@ -3,9 +3,7 @@
 # Neither they nor long polls need threads, and threads for requests come and go with the load.
 . "$(dirname "$0")/../lib.sh"
 
-free_ports 1
-start_all
-until_true 20 all_ready
+start_cluster 1 20
 while IFS='|' read -r what expected got; do
     is "$what" "$expected" "$got"
 done < <(timeout 120 /usr/bin/python3 "$here/http/many_connections.py" "${pids[0]}" "${ports[0]}" 2>&1 ||

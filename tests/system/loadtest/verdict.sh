@@ -13,8 +13,7 @@ with_etcd
 start 0 CLUSTER=
 start 1 CLUSTER=
 mkdir secure && (cd secure && "$consens" init "127.0.0.1:${ports[2]}" &>/dev/null) || exit 1
-(cd secure && CONSENS_ETCD=$(etcd_address 2) exec "$consens" server --config consens.cfg --node n1) &>node-2.log &
-pids[2]=$!
+CONSENS_ETCD=$(etcd_address 2) spawn_node 2 env -C secure "$consens" server --config consens.cfg --node n1
 until_true 30 is_ready 0 && until_true 30 is_ready 1 &&
     "$consens" ready --config secure/consens.cfg --wait 30s >/dev/null || exit 1
 

@@ -45,8 +45,7 @@ on_all() { # COMMAND...: waits until it succeeds with each member as its last ar
 }
 logs() { has_line "$work/node-$cluster-$2.log" "$1"; }
 run_node() { # NODE ARGUMENT...
-    CONSENS_SECRET=$PWD/secret-$1 "$program" "${@:2}" >>"$work/node-$cluster-$1.log" 2>&1 &
-    pids[$1]=$!
+    log_name=$cluster-$1 CONSENS_SECRET=$PWD/secret-$1 spawn_node "$1" "$program" "${@:2}"
 }
 stop_node() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; }
 has_exited() { ! kill -0 "${pids[$1]}" 2>/dev/null; }

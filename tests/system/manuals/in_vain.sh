@@ -4,9 +4,7 @@
 . "$(dirname "$0")/../lib.sh"
 recipes=$here/../../config/docs/recipes.md
 
-free_ports 1
-start 0
-until_true 20 all_ready
+start_cluster 1 20
 is "a node is ready" 0 $?
 
 # follow HEADING [LINES]: runs the recipe's commands, or those that sed selects, with short waits. Prints each status.

@@ -9,8 +9,7 @@ free_ports 8
 name() { echo "127.0.0.1:${ports[$1]}"; }
 endpoint() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
 run_node() { # node, flags
-    (cd "$work" && PORT="${ports[$1]}" exec "$consens" server "${@:2}") >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    PORT="${ports[$1]}" spawn_node "$1" env -C "$work" "$consens" server "${@:2}"
 }
 has_voters() { # node to ask, count
     [ "$(curl -sS -m 5 "$(url "$1")/-/members" 2>&1 | grep -o '"voter"' | wc -l)" = "$2" ]

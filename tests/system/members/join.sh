@@ -7,10 +7,7 @@ free_ports 6
 cd "$work" || exit 1
 
 serve() { # node index, flags
-    local i=$1
-    shift
-    "$consens" server "$@" >>"$work/node-$i.log" 2>&1 &
-    pids[i]=$!
+    spawn_node "$1" "$consens" server "${@:2}"
 }
 named() { serve "$1" --node "n$1" --http "127.0.0.1:${ports[$1]}" "${@:2}"; }
 try() {

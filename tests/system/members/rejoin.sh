@@ -13,7 +13,7 @@ list() { # writes the file with the first COUNT nodes
         printf 'server\n    data = data\n    heartbeat = 20ms\n    log\n        segment = 40M\n'
         printf 'cluster\n    node\n'
         for ((i = 0; i < $1; i++)); do
-            printf '        n%s\n            http = 127.0.0.1:%s\n' "$i" "${ports[i]}"
+            node_entry "n$i" "${ports[i]}"
         done
     } >"$1.cfg"
 }
@@ -21,8 +21,7 @@ start() { # the nodes of the file, nodes to start
     local i
     list "$1"
     for i in "${@:2}"; do
-        "$consens" server --config "$1.cfg" --node "n$i" >>"node-$i.log" 2>&1 &
-        pids[i]=$!
+        spawn_node "$i" "$consens" server --config "$1.cfg" --node "n$i"
     done
 }
 has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; }

@@ -13,9 +13,7 @@ mkdir /sys/fs/cgroup/memory
 set_limit() { echo $(($1 << 20)) | tee /sys/fs/cgroup/memory.high >/sys/fs/cgroup/memory/memory.limit_in_bytes; }
 has_budget() { [[ $(field 0 memory) == *"'budget_bytes': $(($1 << 20)),"* ]]; }
 set_limit 400
-free_ports 1
-start 0
-until_true 20 all_ready
+start_cluster 1 20
 is "the budget is the cgroup's limit" yes "$(has_budget 400 && echo yes)"
 set_limit 300
 is "it follows a lower limit" yes "$(until_true 20 has_budget 300 && echo yes)"

@@ -9,8 +9,7 @@ cd "$work" || exit 1
 free_ports 1
 with_etcd
 address=$(etcd_address 0)
-PORT=${ports[0]} CONSENS_ETCD=$address "$consens" server >node-0.log 2>&1 &
-pids[0]=$!
+PORT=${ports[0]} CONSENS_ETCD=$address spawn_node 0 "$consens" server
 until_true 30 all_ready
 is 'the node is ready' 0 $?
 

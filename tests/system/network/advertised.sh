@@ -33,9 +33,8 @@ for i in 1 2 3 4 5; do
         ip address add 10.79.0.$i/24 dev eth0"
 done
 run_node() { # N NAME=VALUE...
-    nsenter -t "${containers[$1]}" -m -n env CONSENS_DATA="$work/data$1" CONSENS_HTTP=0.0.0.0:3000 \
-        CONSENS_ETCD=0.0.0.0:2379 "${@:2}" "$consens" server >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" nsenter -t "${containers[$1]}" -m -n env CONSENS_DATA="$work/data$1" CONSENS_HTTP=0.0.0.0:3000 \
+        CONSENS_ETCD=0.0.0.0:2379 "${@:2}" "$consens" server
 }
 map() { # MAPPING...; replaces the earlier ones
     [ -z "${mapper:-}" ] || { kill "$mapper" && wait "$mapper"; } 2>/dev/null

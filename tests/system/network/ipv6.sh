@@ -32,8 +32,7 @@ describe() { # name of the cluster, then the settings of each node, separated by
     } >"$file"
 }
 run() { # node [program]
-    "${2:-$consens}" server --config "$file" --node "n$1" >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "${2:-$consens}" server --config "$file" --node "n$1"
 }
 kill_all() {
     local i

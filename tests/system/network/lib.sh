@@ -11,14 +11,11 @@ host() { echo "127.0.0.1$1"; } # of the node's peer port, and the source of its 
 {
     printf 'cluster\n    node\n'
     for i in 0 1 2; do
-        printf '        n%s\n            http = "127.0.0.1:%s"\n' "$i" "${ports[i]}"
-        printf '            peer = "tcp://%s:13000"\n' "$(host "$i")"
-        printf '            etcd = "%s"\n' "$(etcd_address "$i")"
+        node_entry "n$i" "${ports[i]}" peer "tcp://$(host "$i"):13000" etcd "$(etcd_address "$i")"
     done
 } >"$work/config"
 for i in 0 1 2; do
-    "$consens" server --config "$work/config" --node "n$i" --data "$work/data" >"$work/node-$i.log" 2>&1 &
-    pids[i]=$!
+    spawn_node "$i" "$consens" server --config "$work/config" --node "n$i" --data "$work/data"
 done
 until_true 30 all_ready
 is "the cluster forms" 0 $?

@@ -12,7 +12,7 @@ make_links() {
     {
         printf 'cluster\n    node\n'
         for i in 0 1 2; do
-            printf '        n%d\n            http = "127.0.0.1:%d"\n' "$i" "${ports[i]}"
+            node_entry "n$i" "${ports[i]}"
             if [[ " $* " == *" $i "* ]]; then
                 printf '            peer-advertise = "tcp://127.0.0.1:%d"\n' "${relay_ports[i]}"
                 pairs+=("${relay_ports[i]}:$((ports[i] + 10000))")
@@ -26,9 +26,7 @@ make_links() {
 }
 
 start_linked() {
-    "$consens" server --config "$work/links.cfg" --data "$work/data" --node "n$1" \
-        >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "$consens" server --config "$work/links.cfg" --data "$work/data" --node "n$1"
 }
 
 carried() { cat "$work/carried"; }

@@ -33,10 +33,9 @@ run() { # node, the host at which it serves, flags
     touch "$node.hosts"
     index[$node]=${index[$node]:-${#index[@]}}
     # shellcheck disable=SC2016
-    RESOLV_HOST_CONF=$work/host.conf unshare --mount sh -c 'mount --bind "$0" /etc/hosts && exec "$@"' \
-        "$node.hosts" "$consens" server --node "n${node#*-}" --data "${node%-*}.data" "$@" \
-        >>"node-$node.log" 2>&1 &
-    pids[${index[$node]}]=$!
+    log_name=$node RESOLV_HOST_CONF=$work/host.conf spawn_node "${index[$node]}" unshare --mount sh -c 'mount \
+        --bind "$0" /etc/hosts && exec "$@"' "$node.hosts" "$consens" server --node "n${node#*-}" \
+        --data "${node%-*}.data" "$@"
 }
 crash() { for node; do kill_nine "${index[$node]}"; done; }
 stop() {

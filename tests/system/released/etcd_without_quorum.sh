@@ -31,9 +31,6 @@ outage
 
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
-secure_init 3
-with_etcd
-start_all
-until_true 30 all_ready
+secure_etcd_cluster 3
 scheme=https login=(--cacert ca.pem --user "root:$root_token")
 outage

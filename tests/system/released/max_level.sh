@@ -20,9 +20,8 @@ start() { # node, program. Only n2 holds the level.
     local place=(--config consens.cfg) variables=()
     [ "$1" = 3 ] && place=(--http "127.0.0.1:${ports[3]}" --data "consens-data" --join="$(url 0)" "${secret[@]}")
     [ "$1" = 1 ] && variables=("CONSENS_MAX_LEVEL=$level_max")
-    env "${variables[@]}" "$2" server --node "$(name "$1")" "${place[@]}" \
-        --etcd "$(etcd_address "$1")" >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" env "${variables[@]}" "$2" server --node "$(name "$1")" "${place[@]}" \
+        --etcd "$(etcd_address "$1")"
 }
 stop() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; pids[$1]=; }
 restart() { stop "$1"; start "$1" "$2"; until_true 60 is_ready "$1"; }
@@ -114,8 +113,7 @@ like 'a restore that needs level 6 is refused' 'needs cluster level 6, but clust
 PORT=${ports[0]} "$consens" snapshot restore backup --data again >/dev/null 2>&1
 for directory in new again; do
     for program in "$consens" "$earlier"; do
-        PORT=${ports[0]} "$program" server --data $directory >>"$work/node-0.log" 2>&1 &
-        pids[0]=$!
+        PORT=${ports[0]} spawn_node 0 "$program" server --data $directory
         until_true 30 has_level 0 5 && put_until 0 k v >/dev/null
         is "$("$program" version) runs the cluster \"$directory\" at level 5" '5 v' \
             "$(field 0 cluster_level) $(get_until 0 k)"

@@ -16,9 +16,7 @@ names() {
         sort -u
 }
 
-free_ports 1
-start_all
-until_true 30 all_ready
+start_cluster 1
 get 0 -/openapi.json | names >"$work/names"
 is 'each pinned name keeps its meaning' '' "$(comm -23 "$pinned" "$work/names")"
 is 'each operation and schema is pinned' '' "$(comm -13 "$pinned" "$work/names" | grep -E '^(operation|schema) ')"

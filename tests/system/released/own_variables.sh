@@ -21,8 +21,7 @@ for i in 0 1; do
         sed -i '/^ *secret *=/d' consens.cfg
         scheme=http credential=()
     fi
-    "$consens" server --config consens.cfg --node n1 --etcd "$(etcd_address $i)" >"$work/node-$i.log" 2>&1 &
-    pids[i]=$!
+    spawn_node "$i" "$consens" server --config consens.cfg --node n1 --etcd "$(etcd_address $i)"
     "$consens" put k v --config consens.cfg --timeout 30s >/dev/null
     for variable in USER=backup PASSWORD=x HTTP=http://store.invalid:3000/ NODES='a b c' NODES=3 CLIENT=/usr/bin/consens \
         PEER=other INSECURE=maybe MAX_LEVEL=debug LOG_LEVEL=9; do
@@ -33,8 +32,7 @@ for i in 0 1; do
         "$(CONSENS_USER=backup "$consens" lock l --config consens.cfg -- printenv CONSENS_USER)"
     like "$scheme: an unusable secret is never ignored" 'exit 6' "$(run CONSENS_SECRET=missing get k)"
     if [ $i = 0 ]; then
-        CONSENS_USER=backup PORT=${ports[2]} "$consens" server --join="$(url 0)" --replica >"$work/node-2.log" 2>&1 &
-        pids[2]=$!
+        CONSENS_USER=backup PORT=${ports[2]} spawn_node 2 "$consens" server --join="$(url 0)" --replica
         until_true 30 is_ready 2
         is 'a node joins with CONSENS_USER' 0 $?
     else

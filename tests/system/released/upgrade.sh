@@ -57,9 +57,8 @@ downgrade() {
 }
 
 start_replica() { # program
-    "$1" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
-        --join="$(url 0)" --replica >>node-3.log 2>&1 &
-    pids[3]=$!
+    spawn_node 3 "$1" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
+        --join="$(url 0)" --replica
     until_true 60 quietly curl -fs -m 5 --oauth2-bearer "$(<app)" "https://127.0.0.1:$new_port/app/leased"
 }
 

@@ -6,13 +6,12 @@ cd "$work" || exit 1
 free_ports 3
 {
     printf 'cluster\n    node\n'
-    for i in 0 1 2; do printf '        n%d\n            http = "127.0.0.1:%d"\n' $i "${ports[$i]}"; done
+    for i in 0 1 2; do node_entry "n$i" "${ports[$i]}"; done
     printf 'server\n    http\n        threads = 8\n    log\n        segment = 40M\n'
 } >c.cfg
 
 begin() { # node index [OPTION...]
-    "$consens" server --config c.cfg --data d --node "n$1" "${@:2}" >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "$consens" server --config c.cfg --data d --node "n$1" "${@:2}"
 }
 restore() { # node index, FILE [OPTION...]: in place of the node's directory
     rm -rf "d/n$1"

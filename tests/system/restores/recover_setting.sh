@@ -118,8 +118,7 @@ if [ "${FAULTS:-}" = all ]; then
 
     ports[3]=$(/usr/bin/python3 -S "$here/ports.py" $$ 1)
     begin_later() { # OPTION...
-        "$consens" server --data d --node n3 --http "127.0.0.1:${ports[3]}" "$@" >>node-3.log 2>&1 &
-        pids[3]=$!
+        spawn_node 3 "$consens" server --data d --node n3 --http "127.0.0.1:${ports[3]}" "$@"
     }
     begin_later --join="$(url 1)"
     until_true 30 has_voters 1 4

@@ -8,8 +8,7 @@ alone() { echo --data d --node "n$1" --http "127.0.0.1:${ports[$1]}" --config al
 printf 'server\n    http\n        threads = 8\n    log\n        segment = 40M\n' >alone.cfg
 begin_alone() { # node index [OPTION...]: with settings that list no other node
     # shellcheck disable=SC2046
-    "$consens" server $(alone "$1") "${@:2}" >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" "$consens" server $(alone "$1") "${@:2}"
 }
 wait_for() { # node index, survivor, how
     case $3 in

@@ -87,8 +87,7 @@ is "its directory does not start as an empty one" 65 $?
 like "and says why" 'restore .* did not finish' "$out"
 alone snapshot restore file >out
 is "the restore can be repeated" 0 $?
-PORT=${ports[0]} "$consens" server --data alone >>node-0.log 2>&1 &
-pids[0]=$!
+PORT=${ports[0]} spawn_node 0 "$consens" server --data alone
 until_true 30 is_ready 0
 is "one node alone has the keys" saved "$(get_until 0 key)"
 

@@ -97,8 +97,7 @@ for file in own own.db; do
 done
 alone() { PORT=${ports[0]} "$consens" "$@" --data alone; }
 alone snapshot restore own --bump-revision 1000 >out
-PORT=${ports[0]} "$consens" server --data alone --etcd "$(etcd_address 1)" >>node-0.log 2>&1 &
-pids[0]=$!
+PORT=${ports[0]} spawn_node 0 "$consens" server --data alone --etcd "$(etcd_address 1)"
 until_true 30 answers
 is "or the chosen one" $((last + 1000)) "$(revision)"
 is "after which watchers list again" compacted "$(events quiet $((last + 1)))"

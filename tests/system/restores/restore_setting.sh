@@ -10,8 +10,7 @@ begin_with() { # FILE, node index...
     local i
     for i in "${@:2}"; do
         { cat plain.cfg && echo "    restore = \"$1\""; } >"n$i.cfg"
-        "$consens" server --config "n$i.cfg" --data d --node "n$i" --join >>"node-$i.log" 2>&1 &
-        pids[i]=$!
+        spawn_node "$i" "$consens" server --config "n$i.cfg" --data d --node "n$i" --join
     done
 }
 kill_all() { for i in "${!pids[@]}"; do [ -z "${pids[$i]}" ] || kill_nine "$i"; done; }
@@ -62,9 +61,7 @@ is 'no backup came back' "newer $restores" "$(get_until 0 key) $(count_restores)
 
 if [ "${FAULTS:-}" = all ]; then
     mapfile -t later < <(/usr/bin/python3 -S "$here/ports.py" $$ 1)
-    "$consens" server --data d --node n3 --http "127.0.0.1:${later[0]}" --join="$(url 1)" \
-        >>node-3.log 2>&1 &
-    pids[3]=$!
+    spawn_node 3 "$consens" server --data d --node n3 --http "127.0.0.1:${later[0]}" --join="$(url 1)"
     until_true 30 has_voters 1 4
     for i in 0 1 2; do kill_nine "$i"; done
     rm -r d/n[012]

@@ -91,9 +91,9 @@ unset CONSENS_ENDPOINTS
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=root -addext subjectAltName=IP:127.0.0.1 \
     -keyout key.pem -out cert.pem 2>out
 at=https://$(etcd_address 0) log=node-etcd.log
-consens etcd --bcrypt-cost 4 --listen-client-urls "$at" --advertise-client-urls "$at" --listen-peer-urls "$(url 0)" \
-    --cert-file cert.pem --key-file key.pem --trusted-ca-file cert.pem --client-cert-auth >$log 2>&1 &
-pids[0]=$!
+log_name=etcd spawn_with_new_log 0 consens etcd --bcrypt-cost 4 --listen-client-urls "$at" \
+    --advertise-client-urls "$at" --listen-peer-urls "$(url 0)" --cert-file cert.pem --key-file key.pem \
+    --trusted-ca-file cert.pem --client-cert-auth
 export ETCDCTL_ENDPOINTS=$at ETCDCTL_CACERT=cert.pem ETCDCTL_CERT=cert.pem ETCDCTL_KEY=key.pem
 until_true 30 grep -q 'ready to serve' $log
 { etcdctl user add root:secret && etcdctl auth enable; } >out 2>&1
@@ -113,8 +113,8 @@ undo 'as etcd, from a snapshot' 'export .*--from' 'import .*--endpoints'
 kill_nine 0
 unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 ETCDCTL_ENDPOINTS=$(url 1)
-etcd --data-dir real --listen-client-urls "$(url 1)" --advertise-client-urls "$(url 1)" --listen-peer-urls "$(url 2)" >etcd.log 2>&1 &
-pids[1]=$!
+spawn_with_new_log 1 etcd --data-dir real --listen-client-urls "$(url 1)" --advertise-client-urls "$(url 1)" \
+    --listen-peer-urls "$(url 2)"
 until_true 30 etcdctl put app/k v >out 2>&1
 etcdctl snapshot save keys.snapshot >out 2>&1
 follow 'export .*--from'

@@ -9,10 +9,9 @@ free_ports 10 # three each of HTTP, etcd's API and peers; and a new peer port
 peers=("$(url 6)" "$(url 7)" "$(url 8)")
 initial="m0=${peers[0]},m1=${peers[1]},m2=${peers[2]}"
 launch() { # node [DATA-DIR]
-    CONSENS_HTTP=127.0.0.1:${ports[$1]} "$consens" etcd --name "m$1" --data-dir "${2:-v$1/d}" --initial-cluster "$initial" \
-        --{listen,advertise}-client-urls="$(url $(($1 + 3)))" --{listen,initial-advertise}-peer-urls="${peers[$1]}" \
-        >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+    CONSENS_HTTP=127.0.0.1:${ports[$1]} spawn_node "$1" "$consens" etcd --name "m$1" --data-dir "${2:-v$1/d}" \
+        --initial-cluster "$initial" --{listen,advertise}-client-urls="$(url $(($1 + 3)))" \
+        --{listen,initial-advertise}-peer-urls="${peers[$1]}"
 }
 is_whole() { is_ready 0 && is_ready 1 && is_ready 2 && [ "$(field 0 failures_tolerated)" = 1 ]; }
 heals() { until_true 60 is_whole; is "$1" '0 value' "$? $(get_until 2 key)"; }

@@ -13,9 +13,7 @@ chown 61234 "$work"/lib/{etcd,other}
 mount --bind "$work/lib" /var/lib || exit 1
 
 warns() { # WHAT, COUNT, USER, DIRECTORY
-    : >"$work/node-0.log"
-    setpriv --reuid="$3" "$work/consens" etcd --data-dir "$4" 2>>"$work/node-0.log" &
-    pids=($!)
+    spawn_with_new_log 0 setpriv --reuid="$3" "$work/consens" etcd --data-dir "$4"
     until_true 30 grep -q "etcd's API on" "$work/node-0.log"
     is "$1" "0 $2" "$? $(grep -c 'warn .*event=etcd_package' "$work/node-0.log")"
     kill_nine 0

@@ -8,9 +8,7 @@ free_ports 3
 cd "$work" || exit 1
 
 serve() { # node index, flags
-    : >"$work/node-$1.log"
-    "$consens" server "${@:2}" >>"$work/node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_with_new_log "$1" "$consens" server "${@:2}"
 }
 named() { serve "$1" --node "$2" --http "127.0.0.1:${ports[$1]}" "${@:3}"; } # node index, name, flags
 ready() { until_true 30 is_ready "$1"; }

@@ -24,7 +24,7 @@ CONSENS_HTTP=127.0.0.1:${ports[3]} CONSENS_CLIENT=tcp://127.0.0.1:$((ports[3] + 
 has_status 'as etcd' "$(url 3)"
 
 # The port is new in this run, so the state cannot have its URL.
-free_ports 3 && start_all && until_true 30 all_ready
+start_cluster 3
 put_until 0 a 1 >out
 lose_power
 with_etcd

@@ -6,8 +6,7 @@ cd "$work" || exit 1
 free_ports 4
 said() { timeout 20 "$@" 2>&1; echo "($?)"; }
 serve() { # node index [NAME=VALUE...]
-    env "${@:2}" "$consens" server >>"node-$1.log" 2>&1 &
-    pids[$1]=$!
+    spawn_node "$1" env "${@:2}" "$consens" server
 }
 stop() { kill "${pids[$1]}" && wait "${pids[$1]}"; }
 

@@ -17,10 +17,9 @@ use_members() { # COUNT: those of --initial-cluster
 run_as() { # etcd or consens, member, further flags
     local program=(etcd)
     [ "$1" = etcd ] || program=("${wrapper[@]}" "$consens" etcd)
-    "${program[@]}" --name "m$2" --data-dir "d$2" --initial-cluster "$initial" \
+    spawn_with_new_log "$2" "${program[@]}" --name "m$2" --data-dir "d$2" --initial-cluster "$initial" \
         --{listen,advertise}-client-urls="$(url "$2")" --{listen,initial-advertise}-peer-urls="$(peer "$2")" \
-        --heartbeat-interval 20 --election-timeout 200 "${flags[@]}" "${@:3}" >"node-$2.log" 2>&1 &
-    pids[$2]=$!
+        --heartbeat-interval 20 --election-timeout 200 "${flags[@]}" "${@:3}"
 }
 serves() { ctl "$1" --dial-timeout 1s --command-timeout 1s get a &>/dev/null; }
 answers() { [ "$(code "$(url "$1")/v3/kv/range" -d '{"key": "YQ=="}')" = 200 ]; }

@@ -17,9 +17,8 @@ log_in() { call auth/authenticate "{\"name\": \"$1\", \"password\": \"$2\"}" | s
 root() { etcdctl --endpoints "$at" --user root:secret "$@" 2>&1; }
 is_up() { curl -s -m 1 "$at/v3/kv/range" -d '{"key": "eA=="}' | grep -qE 'revision|user name is empty'; }
 serve_etcd() {
-    etcd "${member[@]}" --listen-client-urls "$at" --advertise-client-urls "$at" --listen-peer-urls "$peer" \
-        --bcrypt-cost 4 --heartbeat-interval 10 --election-timeout 50 >>node-etcd.log 2>&1 &
-    pids[0]=$!
+    log_name=etcd spawn_node 0 etcd "${member[@]}" --listen-client-urls "$at" --advertise-client-urls "$at" \
+        --listen-peer-urls "$peer" --bcrypt-cost 4 --heartbeat-interval 10 --election-timeout 50
     until_true 30 is_up
 }
 describe() { # prints the users and roles, and the outcome of each login and of requests under it
@@ -65,8 +64,7 @@ like 'verify names the users and roles' 'authentication: enabled.users: [0-9]+ \
     "$("$consens" snapshot verify etcd.db | paste -s)"
 PORT=${ports[0]} "$consens" snapshot restore etcd.db --data ours >out 2>&1
 is 'a node without a secret restores them' 0 $?
-PORT=${ports[0]} "$consens" server --data ours --etcd "${at#*//}" >>node-0.log 2>&1 &
-pids[0]=$!
+PORT=${ports[0]} spawn_node 0 "$consens" server --data ours --etcd "${at#*//}"
 until_true 30 is_up
 is 'the same passwords log in, with the same rights' "$before" "$(describe)"
 is 'the native port refuses strangers' 401 "$(code "$(url 0)/app/x")"

@@ -5,9 +5,7 @@ released=$(realpath "$("$(dirname "$0")/../../released/build.sh" f92b13d)") || e
 # shellcheck source=tests/system/times/lib.sh
 . "$(dirname "$0")/lib.sh"
 pass_seconds() { until_true 10 has_come $(($(now_ms) / 1000 + $1)); }
-free_ports 3
-start_all
-until_true 30 all_ready
+start_cluster 3
 put_until 0 app/color blue >out
 blue=$(mark 0 1 2)
 

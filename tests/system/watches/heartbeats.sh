@@ -3,9 +3,7 @@
 # Server-Sent Events, and with `consens watch`.
 . "$(dirname "$0")/../lib.sh"
 
-free_ports 3
-start_all
-until_true 20 all_ready
+start_cluster 3 20
 is "three nodes are ready" 0 $?
 cd "$work" || exit
 hung=$((($(find_leader) + 1) % 3))

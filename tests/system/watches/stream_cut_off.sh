@@ -4,9 +4,7 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 
-free_ports 2
-start_all
-until_true 30 all_ready
+start_cluster 2
 is "two nodes are ready" 0 $?
 put_until 0 cfg/a 1 >/dev/null
 

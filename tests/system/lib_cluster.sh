@@ -1,0 +1,26 @@
+# lib_cluster.sh: starts nodes and clusters. lib.sh sources it. ../support/nodes.py does the same for Python.
+# shellcheck shell=bash disable=SC2154,SC2034 # lib.sh sets work, and uses pids
+
+# spawn_node NODE COMMAND...: runs consens or etcd in the background. At the script's end lib.sh kills
+# the process, and searches its log for reports of sanitizers. The log is $work/node-NODE.log, where
+# `log_name` may replace NODE.
+spawn_node() {
+    "${@:2}" >>"$work/node-${log_name:-$1}.log" 2>&1 &
+    pids[$1]=$!
+}
+
+# spawn_with_new_log NODE COMMAND...: the log is emptied before this returns, so that a wait for a
+# line cannot find that of an earlier process.
+spawn_with_new_log() {
+    : >"$work/node-${log_name:-$1}.log"
+    spawn_node "$@"
+}
+
+# start_cluster COUNT [SECONDS]: starts so many nodes on new ports, and waits until all are ready.
+start_cluster() { free_ports "$1" && start_all && until_true "${2:-30}" all_ready; }
+
+# node_entry NAME PORT [SETTING VALUE]...: prints a node for the section cluster/node of a file.
+node_entry() {
+    printf '        %s\n' "$1"
+    printf '            %s = "%s"\n' http "127.0.0.1:$2" "${@:3}"
+}
