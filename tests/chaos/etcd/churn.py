@@ -8,6 +8,7 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -17,6 +18,7 @@ import urllib.request
 
 sys.path.append(f"{sys.path[0]}/../../support")
 from grpc_client import Channel
+from nodes import Nodes, etcd_flags
 from messages import CALLS, M, prefix
 import grpc
 
@@ -25,15 +27,14 @@ PASSWORD = "secret"
 
 
 class Node:
-    def __init__(self, program, port, directory):
-        self.program, self.port, self.directory = program, port, pathlib.Path(directory)
+    def __init__(self, program, port, nodes):
+        self.program, self.port = program, port
         self.etcd, self.http, self.client, peer = (f"127.0.0.1:{port + i}" for i in range(4))
         self.token = ""
-        (self.directory / "consens.cfg").write_text("server\n    limits\n        history = 8M\n")
-        self.process = subprocess.Popen(
-            [program, "etcd", "--bcrypt-cost=4", "--log-level=warn", f"--listen-client-urls=http://{self.etcd}",
-             f"--advertise-client-urls=http://{self.etcd}", f"--listen-peer-urls=http://{peer}"], cwd=directory,
-            env=dict(os.environ, CONSENS_CONFIG="consens.cfg", CONSENS_HTTP=self.http, CONSENS_CLIENT=f"tcp://{self.client}"))
+        (nodes.directory / "consens.cfg").write_text("server\n    limits\n        history = 8M\n")
+        self.process = nodes.spawn(
+            0, [program, "etcd", "--bcrypt-cost=4", "--log-level=warn", *etcd_flags(f"http://{self.etcd}", f"http://{peer}")],
+            CONSENS_CONFIG="consens.cfg", CONSENS_HTTP=self.http, CONSENS_CLIENT=f"tcp://{self.client}")
 
     def command(self, *words):
         subprocess.run([self.program, *words, f"--endpoints=tcp://{self.client}", f"--user=root:{PASSWORD}"],
@@ -121,14 +122,14 @@ def main():
     parser.add_argument("--port", type=int, default=23790, help="the first of four ports")
     options = parser.parse_args()
     os.environ["no_proxy"] = "*"
-    with tempfile.TemporaryDirectory(prefix="consens-churn.") as directory:
-        node = Node(options.program, options.port, directory)
+    with tempfile.TemporaryDirectory(prefix="consens-churn.") as directory, Nodes(directory) as nodes:
+        node = Node(options.program, options.port, nodes)
         try:
             prepare(node)
             churn(node, options.minutes, options.speed)
         finally:
-            node.process.terminate()
-            node.process.wait()
+            nodes.end_all(signal.SIGTERM)
+            sys.stderr.write(nodes.logs())
 
 
 if __name__ == "__main__":

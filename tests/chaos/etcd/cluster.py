@@ -1,5 +1,4 @@
 """The nodes as processes on loopback, the links between them, and calls to them. A node is a number from 1."""
-import http.client
 import json
 import os
 import queue
@@ -13,6 +12,7 @@ import tempfile
 import time
 
 from grpc_client import Channel
+from nodes import Nodes, http_request, reserve_ports
 from messages import CALLS, M
 import grpc  # after messages, which configures it
 
@@ -25,19 +25,15 @@ PROBLEMS_MAX = 5
 now = time.monotonic
 
 
-def reserve_ports(count):
-    command = [sys.executable, f"{HERE}/../../system/ports.py", str(os.getpid()), str(count)]
-    return [int(port) for port in subprocess.check_output(command).split()]
-
-
-class Cluster:
+class Cluster(Nodes):
     def __init__(self, program, is_secure):
+        environment = {name: value for name, value in os.environ.items()
+                       if not re.match("CONSENS|PORT$|CLUSTER$|JOIN$", name)}
+        super().__init__(tempfile.mkdtemp(prefix="robust."), environment, STOP_SECONDS)
         self.program = os.path.abspath(program)
-        self.directory = tempfile.mkdtemp(prefix="robust.")
         ports = iter(reserve_ports(3 * len(NODES)))
         self.http_ports, self.etcd_ports, self.link_ports = ({node: next(ports) for node in NODES} for _ in range(3))
         self.members = [1, 2, 3]
-        self.processes = {}
         self.joiners = set()
         self.ended = {}  # when each node's process was last gone
         self.channels = {}
@@ -77,23 +73,14 @@ class Cluster:
                        f'    limits\n        history = {"32M" if node == 2 else "8M"}\n')
 
     def start(self, node):
-        with open(f"{self.directory}/n{node}.cfg", "w") as file:
-            file.write(self.configuration(node))
-        environment = {name: value for name, value in os.environ.items()
-                       if not re.match("CONSENS|PORT$|CLUSTER$|JOIN$", name)}
+        (self.directory / f"n{node}.cfg").write_text(self.configuration(node))
         command = [self.program, "server", "--config", f"n{node}.cfg", "--node", f"n{node}"]
-        with open(f"{self.directory}/n{node}.log", "a") as log:
-            self.processes[node] = subprocess.Popen(command + ["--join"] * (node in self.joiners), cwd=self.directory,
-                                                    stdout=log, stderr=log, env=environment)
+        self.spawn(node, command + ["--join"] * (node in self.joiners))
 
     def stop(self, node, number=signal.SIGKILL):
-        process = self.processes.pop(node)
-        process.send_signal(number)
         try:
-            code = process.wait(STOP_SECONDS)
+            code, = self.end([node], number)
         except subprocess.TimeoutExpired:
-            process.kill()
-            process.wait()
             code = f"nothing within {STOP_SECONDS} s"
         self.ended[node] = now()
         if code not in (0, EXIT_AGAIN, -number):
@@ -118,31 +105,12 @@ class Cluster:
     def await_end_of_stall(self):
         time.sleep(max(0, self.stalled_until + .3 - now()))
 
-    def logs(self):
-        text = ""
-        for name in sorted(os.listdir(self.directory)):
-            if name.endswith(".log"):
-                with open(f"{self.directory}/{name}", errors="replace") as log:
-                    text += log.read()
-        return text
-
     # ---- the native port ----
 
     def http(self, node, method, path, body=None, timeout=3):
-        """Returns the status, the fields and the body. Status 0: no response."""
-        port = self.http_ports[node]
-        connection = (http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=self.tls) if self.tls
-                      else http.client.HTTPConnection("127.0.0.1", port, timeout=timeout))
-        try:
-            connection.request(method, path, body, {"Authorization": f"Bearer {self.token}"} if self.tls else {})
-            response = connection.getresponse()
-            return response.status, response.headers, response.read()
-        except ConnectionRefusedError:
-            return 503, {}, b"refused"
-        except (OSError, http.client.HTTPException):
-            return 0, {}, b""
-        finally:
-            connection.close()
+        """A refused connection counts as 503, because the request was certainly not applied."""
+        headers = {"Authorization": f"Bearer {self.token}"} if self.tls else {}
+        return http_request(self.http_ports[node], method, path, body, headers, timeout, self.tls, status_if_refused=503)
 
     def await_ready(self, seconds=60):
         end = now() + seconds

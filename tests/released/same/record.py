@@ -22,6 +22,9 @@ import time
 import msgpack
 import zmq
 
+sys.path.append(f"{sys.path[0]}/../../support")
+from nodes import Nodes
+
 PATIENCE_SECONDS = 60
 RELEASED = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # Fields and headers whose values depend on time or chance. Only their presence is recorded.
@@ -84,7 +87,7 @@ class Session:
     def __init__(self, ports, server):
         self.server = server
         self.ports = ports
-        self.nodes = {}
+        self.nodes = Nodes()
         self.port = ports[0]
         self.socket = None
         self.ignored = []
@@ -94,14 +97,10 @@ class Session:
 
     def start(self, line):
         name, *options = shlex.split(os.path.expandvars(line))
-        with open(f"{name}.log", "ab") as log:
-            self.nodes[name] = subprocess.Popen([self.server, "server", "--node", name, *options],
-                                                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.nodes.spawn(name, [self.server, "server", "--node", name, *options])
 
     def stop(self, name):
-        node = self.nodes[name]
-        node.terminate()
-        return {"exit": node.wait(PATIENCE_SECONDS)}
+        return {"exit": self.nodes.end([name], signal.SIGTERM)[0]}
 
     def until(self, command):
         deadline = time.monotonic() + PATIENCE_SECONDS
@@ -221,9 +220,7 @@ def main(program, directory, port_list, script, server="consens"):
     try:
         json.dump(run(session, lines), sys.stdout, indent=1)
     finally:
-        for node in session.nodes.values():
-            node.kill()
-            node.wait()
+        session.nodes.end_all()
         shutil.rmtree(directory)
 
 

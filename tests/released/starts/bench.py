@@ -4,16 +4,17 @@ Each worker process has a network of its own, so the addresses in a copied direc
 """
 import base64
 import ctypes
-import http.client
 import json
-import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
+import sys
 import tempfile
 import time
+
+sys.path.append(f'{sys.path[0]}/../../support')
+from nodes import PATIENCE_S, Nodes, etcd_flags, http_request
 
 WORK = pathlib.Path.cwd()
 PORT, PEER_PORT = 7100, 7101
@@ -21,10 +22,8 @@ URL, PEER_URL, ETCD_PEER_URL = (f'http://127.0.0.1:{port}' for port in (PORT, PE
 NODE = ['--config', str(WORK / 'n0.cfg'), '--node', 'n0', '--data', 'd']
 PEER = ['--node', 'n1', '--http', f'127.0.0.1:{PEER_PORT}', '--data', 'peer']
 ETCD = ['--name', 'n0', '--data-dir', 'd', '--initial-cluster', f'n0={ETCD_PEER_URL}',
-        '--listen-client-urls', URL, '--advertise-client-urls', URL, '--listen-peer-urls', ETCD_PEER_URL,
-        '--initial-advertise-peer-urls', ETCD_PEER_URL, '--heartbeat-interval', '20', '--election-timeout', '200']
+        *etcd_flags(URL, ETCD_PEER_URL), '--heartbeat-interval', '20', '--election-timeout', '200']
 KEYS = ['a', 'b', 'c', 'd']  # each set of data has another number of them
-PATIENCE_S = 60
 SPARE = re.compile(r'(ready|prepare)-\d+$')  # a background thread makes these
 
 
@@ -36,15 +35,8 @@ def enter_network():
 
 
 def ask(path, method='GET', body=None, port=PORT):
-    connection = http.client.HTTPConnection('127.0.0.1', port, timeout=10)
-    try:
-        connection.request(method, path, body)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    except (OSError, http.client.HTTPException):
-        return 0, ''
-    finally:
-        connection.close()
+    status, _, text = http_request(port, method, path, body)
+    return status, text.decode()
 
 
 def ask_etcd(call, key):
@@ -81,41 +73,29 @@ def names(directory):
                   if not SPARE.match(path.name))
 
 
-class Bench:
+class Bench(Nodes):
     def __init__(self, program, source=None):
+        super().__init__(copy(source) if source else new_directory())
         self.program = program
-        self.directory = copy(source) if source else new_directory()
         self.log = self.directory.with_suffix('.log')
-        self.processes = []
-
-    def __enter__(self):
-        return self
 
     def __exit__(self, kind, error, trace):
-        self.kill()
+        self.end_all()
         shutil.rmtree(self.directory)
         if error:
             raise RuntimeError(f'{self.program}: {error!r}\n{self.log.read_text()[-1500:]}') from error
 
-    def spawn(self, command, variables):
-        with self.log.open('a') as log:
-            self.processes.append(subprocess.Popen(command, cwd=self.directory, env=os.environ | variables,
-                                                   stdout=log, stderr=log))
-        return self.processes[-1]
+    def log_of(self, name):
+        """All processes share one log, which lies outside the directory that is copied."""
+        return self.log
 
     def start(self, *arguments, **variables):
-        return self.spawn([self.program, *arguments], {
+        return self.spawn(len(self.processes), [self.program, *arguments], **{
             'LD_PRELOAD': f'{WORK}/copies.so {WORK}/failing_call.so', 'ORIGINALS': f'{WORK}/originals',
             'CONSENS_LOG_SEGMENT': '40M', 'CONSENS_HTTP_THREADS': '8', **variables})
 
     def run(self, *arguments):
         return self.start(*arguments).wait(PATIENCE_S)
-
-    def kill(self, number=signal.SIGKILL):
-        for process in self.processes:
-            process.send_signal(number)
-        while self.processes:
-            self.processes.pop().wait(PATIENCE_S)
 
     def read(self, options):
         """Runs `recover FILE`. Returns its exit code and the number of keys."""

@@ -65,7 +65,7 @@ def serve(bench, arguments, variables, is_alone=True):
     node = bench.start(*arguments, **variables)
     result = until(outcome)
     # A node that waits for a URL writes nothing, so it needs no clean stop.
-    bench.kill(signal.SIGKILL if 'event=join_waits' in bench.log.read_text() else signal.SIGTERM)
+    bench.end_all(signal.SIGKILL if 'event=join_waits' in bench.log.read_text() else signal.SIGTERM)
     return result
 
 

@@ -66,7 +66,7 @@ def recover_by_setting(bench):
 
 def set_aside(bench):
     cluster = form_pair(bench)
-    bench.kill()
+    bench.end_all()
     assert bench.run('recover', '--force', *PEER) == 0
     start_peer(bench)
     put(PEER_KEYS, PEER_PORT)
@@ -82,10 +82,10 @@ def rejoin(bench):
 
 
 def import_from_etcd(bench):
-    bench.spawn(['etcd', *ETCD], {})
+    bench.spawn('etcd', ['etcd', *ETCD])
     for key in KEYS[:ETCD_KEYS]:
         until(lambda: ask_etcd('put', key)[0] == 200)
-    bench.kill(signal.SIGTERM)
+    bench.end_all(signal.SIGTERM)
     for path in bench.directory.glob('d/member/wal/*.wal'):
         os.truncate(path, 64 * 1024)  # the rest is zeros
     return State(['etcd', *ETCD], ETCD_KEYS)
@@ -118,7 +118,7 @@ def interrupt(program, procedure, wanted=None):
     with Bench(program) as bench, concurrent.futures.ThreadPoolExecutor() as threads:
         state = PROCEDURES[procedure](bench)
         state.procedure = procedure
-        bench.kill()
+        bench.end_all()
         peer = start_peer(bench, **state.variables) if state.has_peer else None
         node = bench.start(*state.arguments, STOP_AT_EACH='1', **state.variables)
         end = threads.submit(until, lambda: node.returncode is not None or is_ready(state.arguments))
@@ -137,7 +137,7 @@ def interrupt(program, procedure, wanted=None):
                     os.waitpid(peer.pid, os.WUNTRACED)
                 found[key] = dataclasses.replace(state, directory=copy(bench.directory))
                 if wanted:
-                    bench.kill()
+                    bench.end_all()
                     return [found[key]]
                 if peer:
                     peer.send_signal(signal.SIGCONT)

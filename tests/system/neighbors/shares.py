@@ -21,6 +21,7 @@ import msgpack
 
 sys.path.append(f"{sys.path[0]}/../../support")
 from grpc_client import Connection
+from nodes import Nodes
 
 PROGRAM = sys.argv[1]
 PORT, ETCD_PORT = map(int, sys.argv[2:4])
@@ -166,7 +167,8 @@ def node(files=None, scheme="http"):
     command += ["--cert-file", "node.pem", "--key-file", "node.key"] if scheme == "https" else []
     settings = {"CONSENS_HTTP": f"{HERE}:{PORT}", "CONSENS_CLIENT": f"tcp://{HERE}:{CLIENT_PORT}",
                 "CONSENS_LIMITS_MEMORY": "300M"}
-    with open("node-0.log", "ab") as log, subprocess.Popen(command, env=os.environ | settings, stderr=log) as process:
+    with Nodes() as nodes:
+        process = nodes.spawn(0, command, **settings)
         try:
             until(lambda: subprocess.call(["curl", "-sf", "--noproxy", "*", "--cacert", "node.pem", "-o", "health",
                                            url + "/health"]) == 0)

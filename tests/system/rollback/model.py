@@ -15,6 +15,9 @@ import time
 import msgpack
 import zmq
 
+sys.path.append(f"{sys.path[0]}/../../support")
+from nodes import Nodes
+
 PROGRAM, PORT = sys.argv[1], int(sys.argv[2])
 NODE = f"tcp://127.0.0.1:{PORT + 20000}"
 context = zmq.Context()
@@ -32,17 +35,10 @@ def connect():
     return socket
 
 
-class Node:
+class Store(Nodes):
     def start(self):
-        with open("node-0.log", "a") as log:
-            self.process = subprocess.Popen(
-                [PROGRAM, "server"], stdout=log, stderr=log,
-                env=dict(os.environ, PORT=str(PORT), CONSENS_LOG_SEGMENT="40M"))
+        self.spawn(0, [PROGRAM, "server"], PORT=str(PORT), CONSENS_LOG_SEGMENT="40M")
         self.socket = connect()
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
 
     def call(self, *request):
         self.socket.send(msgpack.packb([1, *request]))
@@ -118,7 +114,7 @@ def inject(fault, frames, process):
         node.socket.send_multipart(frames)
         node.socket.recv_multipart()
     if fault == "node killed after":
-        node.kill()
+        node.end_all()
         node.start()
         direct("ls", "--count")
     else:
@@ -209,7 +205,7 @@ def check_late_owner(count, has_owners):
     return run([PROGRAM, "rollback", "p/", "--revision", str(past), "--yes"], intrude)
 
 
-node = Node()
+node = Store()
 node.start()
 try:
     direct("ls", "--count")
@@ -224,4 +220,4 @@ try:
     print(dict(seen))
     assert seen["resumed"] > 0 and seen["concurrent writes reported"] > 0
 finally:
-    node.kill()
+    node.end_all()

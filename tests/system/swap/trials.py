@@ -5,17 +5,18 @@ leases and denied requests. In every fourth seed they pause before all members a
 MEGABYTES adds that much data. Each trial prints its outage after the start of the last member. It needs six ports.
 """
 import base64
-import http.client
 import json
 import os
 import random
 import re
 import shutil
 import signal
-import subprocess
 import sys
 import threading
 import time
+
+sys.path.append(f"{sys.path[0]}/../../support")
+from nodes import Nodes, etcd_flags, http_request
 
 CONSENS, FIRST_SEED, TRIALS = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 PORTS = [int(port) for port in sys.argv[4:]]
@@ -34,15 +35,12 @@ def url(port):
 
 def call(member, path, body, token=None, timeout_s=10):
     """Returns the response, or None after any error."""
-    link = http.client.HTTPConnection("127.0.0.1", PORTS[member], timeout=timeout_s)
+    headers = {"Authorization": token} if token else {}
+    status, _, reply = http_request(PORTS[member], "POST", "/v3/" + path, json.dumps(body), headers, timeout_s)
     try:
-        link.request("POST", "/v3/" + path, json.dumps(body), {"Authorization": token} if token else {})
-        reply = link.getresponse()
-        return json.load(reply) if reply.status == 200 else None
-    except (OSError, ValueError, http.client.HTTPException):
+        return json.loads(reply) if status == 200 else None
+    except ValueError:
         return None
-    finally:
-        link.close()
 
 
 def until(what, get):
@@ -53,28 +51,20 @@ def until(what, get):
     return result
 
 
-class Cluster:
+class Cluster(Nodes):
     def __init__(self, chance):
-        self.processes = {}
+        super().__init__(patience_s=PATIENCE_S)
         self.has_users = False
         # A long interval leaves many entries that only the WAL has.
         self.intervals = [chance.choice(["100ms", "1h"]) for _ in MEMBERS]
 
     def start(self, member, *program):
         initial = ",".join(f"m{i}={url(3 + i)}" for i in MEMBERS)
-        with open(f"node-{member}.log", "w", encoding="utf-8") as log:
-            self.processes[member] = subprocess.Popen([
-                *program, f"--name=m{member}", f"--data-dir=d{member}", f"--initial-cluster={initial}",
-                f"--listen-client-urls={url(member)}", f"--advertise-client-urls={url(member)}",
-                f"--listen-peer-urls={url(3 + member)}", f"--initial-advertise-peer-urls={url(3 + member)}",
-                "--heartbeat-interval=50", "--election-timeout=500", "--bcrypt-cost=4",
-                f"--backend-batch-interval={self.intervals[member]}"], stdout=log, stderr=log)
-
-    def end(self, members, number):
-        for member in members:
-            self.processes[member].send_signal(number)
-        for member in members:
-            self.processes[member].wait(PATIENCE_S)
+        self.log_of(member).unlink(missing_ok=True)
+        self.spawn(member, [
+            *program, f"--name=m{member}", f"--data-dir=d{member}", f"--initial-cluster={initial}",
+            *etcd_flags(url(member), url(3 + member)), "--heartbeat-interval=50", "--election-timeout=500",
+            "--bcrypt-cost=4", f"--backend-batch-interval={self.intervals[member]}"])
 
     def log_in(self, member, name, timeout_s=10):
         login = {"name": name, "password": "secret"}
@@ -236,7 +226,7 @@ def run_trial(seed, cluster, chance):
             client.judge(*after[1:])
     revisions = [revision for client in clients for revision in client.revisions]
     assert len(revisions) == len(set(revisions)), "a revision was used twice"
-    logs = subprocess.check_output(["cat"] + [f"node-{member}.log" for member in MEMBERS], text=True)
+    logs = cluster.logs()
     tail = max(int(last) - int(first) for last, first in re.findall(r" index=(\d+) database_index=(\d+)", logs))
     print(f"seed={seed} writes={len(revisions)} tail={tail} fetched={logs.count('etcd_data_fetched')} outage={outage_s:.1f}")
 
@@ -250,7 +240,7 @@ def main():
         except AssertionError as error:
             sys.exit(f"seed={seed} failed: {error}")
         finally:
-            cluster.end(cluster.processes, signal.SIGKILL)
+            cluster.end_all()
 
 
 main()
