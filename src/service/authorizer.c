@@ -164,25 +164,16 @@ bool authorizer_judge(const struct authorizer *authorizer,
                       const struct postponed_request *copy,
                       enum cs_status *out_status)
 {
-    uint64_t now_ms = replica_now_ms(authorizer->replica);
-    if (is_for_accounts(copy)) {
-        *out_status = now_ms < copy->deadline_ms ? CS_OK : CS_TIMED_OUT;
-        return *out_status != CS_OK || !can_decide(authorizer->replica) ||
-               barrier_has_passed(authorizer->barrier, copy->barrier_id);
-    }
     struct identity identity;
-    bool is_known =
-        callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL;
-    if (is_known && now_ms - copy->arrival_ms < copy->request.timeout_ms) {
-        *out_status = CS_OK;
-        return true;
+    bool has_passed = barrier_has_passed(authorizer->barrier, copy->barrier_id);
+    *out_status = CS_OK;
+    if (!is_for_accounts(copy)) {
+        if (callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL) {
+            return true;
+        }
+        *out_status = has_passed ? CS_UNAUTHORIZED : CS_TIMED_OUT;
     }
-    if (!is_known && barrier_has_passed(authorizer->barrier, copy->barrier_id)) {
-        *out_status = CS_UNAUTHORIZED;
-        return true;
-    }
-    *out_status = CS_TIMED_OUT;
-    return now_ms >= copy->deadline_ms || !can_decide(authorizer->replica);
+    return has_passed || !can_decide(authorizer->replica);
 }
 
 void authorizer_refuse(struct authorizer *authorizer,

@@ -178,43 +178,7 @@ static void dispatch(struct service *service,
         admission_add(&service->admission, from, request);
         return;
     case OP_IS_END:
-        return; // see cancel()
-    }
-}
-
-static void refuse_postponed(struct service *service,
-                             struct postponed_request *copy,
-                             enum cs_status status)
-{
-    if (copy->reason == POSTPONED_FOR_ETCD) {
-        announcer_refuse(&service->announcer, copy->client, &copy->request, status);
-    } else if (copy->reason == POSTPONED_FOR_PASSWORD) {
-        password_callers_refuse(&service->passwords, copy, status);
-    } else {
-        authorizer_refuse(&service->authorizer, copy, status);
-    }
-    postponed_remove(&service->postponed, copy);
-}
-
-static void cancel(struct service *service, uint64_t client, uint64_t ticket)
-{
-    struct waiter *waiter = long_polls_find(&service->polls, client, ticket);
-    if (waiter != NULL) {
-        waiter->wait_until_ms = 0; // it is not held again
-        if (waiter->item != NULL) {
-            write_path_cancel(&service->writes, waiter);
-        } else if (waiter->state == WAITER_HELD) {
-            read_path_finish(&service->reads, waiter);
-        }
-    }
-    watches_cancel(&service->watches, client, ticket);
-    logins_cancel(&service->logins, client, ticket);
-    struct postponed_request *copy = postponed_first(&service->postponed);
-    while (copy != NULL && (copy->client != client || copy->request.ticket != ticket)) {
-        copy = postponed_next(&service->postponed, copy);
-    }
-    if (copy != NULL) {
-        refuse_postponed(service, copy, CS_TIMED_OUT);
+        return; // service_on_request() takes a cancel before any check
     }
 }
 
@@ -287,7 +251,11 @@ void service_on_request(struct service *service,
     if (request->caller.undo_step >= UNDO_KEEP) {
         undo_decide(&service->undo, client, request);
     } else if (request->command.op.number == OP_CANCEL) {
-        cancel(service, client, request->ticket);
+        const struct request_name name = {client, request->ticket};
+        struct wait_entry *entry = wait_index_find(&service->responder.index, name);
+        if (entry != NULL) {
+            endings_end(service, entry, ENDING_CANCEL);
+        }
     } else if (!request->is_etcd ||
                announcer_check(&service->announcer, client, request)) {
         check_and_serve(service, client, request, ATTEMPT_FIRST);
@@ -301,7 +269,8 @@ static bool judge(const struct service *service,
                   enum cs_status *out_status)
 {
     if (copy->reason == POSTPONED_FOR_PASSWORD) {
-        return password_callers_judge(&service->passwords, copy, out_status);
+        *out_status = copy->login.status;
+        return copy->login.is_over;
     }
     return copy->reason == POSTPONED_FOR_ETCD
                ? announcer_judge(&service->announcer, copy, out_status)
@@ -319,32 +288,28 @@ void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
             continue;
         }
         if (status != CS_OK) {
-            refuse_postponed(service, copy, status);
-            continue;
+            endings_refuse_postponed(service, copy, status);
+        } else if (now_ms - copy->arrival_ms >= copy->request.timeout_ms) {
+            endings_end(service, &copy->entry, ENDING_DEADLINE);
+        } else if (request_needs_client(&copy->request) &&
+                   responder_has_lost(&service->responder, copy->client,
+                                      copy->request.descriptor)) {
+            endings_end(service, &copy->entry, ENDING_CANCEL);
+        } else {
+            copy->request.timeout_ms -= now_ms - copy->arrival_ms;
+            check_and_serve(service, copy->client, &copy->request,
+                            authorizer_attempt_of(&service->authorizer, copy));
+            postponed_remove(&service->postponed, copy);
         }
-        copy->request.timeout_ms -= now_ms - copy->arrival_ms;
-        check_and_serve(service, copy->client, &copy->request,
-                        authorizer_attempt_of(&service->authorizer, copy));
-        postponed_remove(&service->postponed, copy);
     }
 }
 
-void dispatch_refuse_postponed(struct service *service)
+bool dispatch_has_work(const struct service *service)
 {
-    struct postponed_request *copy = NULL;
-    while ((copy = postponed_first(&service->postponed)) != NULL) {
-        refuse_postponed(service, copy, CS_STOPPING);
+    const struct postponed_request *copy = postponed_first(&service->postponed);
+    enum cs_status status = CS_OK;
+    while (copy != NULL && !judge(service, copy, &status)) {
+        copy = postponed_next(&service->postponed, copy);
     }
-}
-
-uint64_t dispatch_next_ms(const struct service *service, uint64_t now_ms)
-{
-    uint64_t next_ms = UINT64_MAX;
-    for (const struct postponed_request *copy = postponed_first(&service->postponed);
-         copy != NULL; copy = postponed_next(&service->postponed, copy)) {
-        enum cs_status status = CS_OK;
-        uint64_t at_ms = judge(service, copy, &status) ? now_ms : copy->deadline_ms;
-        next_ms = at_ms < next_ms ? at_ms : next_ms;
-    }
-    return next_ms;
+    return copy != NULL;
 }

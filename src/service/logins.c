@@ -11,7 +11,7 @@
 
 enum {
     TURN_STEPS = 64,     // each compares all logins of a stage
-    DEADLINES_MS = 20,   // between checks of the deadlines
+    CHECK_MS = 20,       // between checks of the quorum
     KEY_RETRY_MS = 1000, // between proposals of a login key
     PAUSE_MAX_MS = 1000,
 };
@@ -19,7 +19,7 @@ enum {
 struct login_room {
     struct login_queue queue;
     uint64_t last_number;
-    uint64_t deadlines_ms;
+    uint64_t check_ms;
     uint64_t key_retry_ms;
     struct login_job jobs[LIMIT_THREADS];
     uint32_t job_count;
@@ -57,6 +57,7 @@ static void forget(struct logins *logins, struct login *login)
 {
     struct login_room *room = logins->room;
     login_queue_leave(&room->queue, login);
+    wait_index_remove(&logins->responder->index, &login->entry);
     logins->count--;
     share_set(&login->share, 0);
     room->change = room->change == login ? NULL : room->change;
@@ -88,7 +89,10 @@ static struct login *add(struct logins *logins,
     login->guesser =
         password_sender_of(&logins->room->queue.guesses, &request->caller, given->user);
     login->number = ++logins->room->last_number;
-    login->deadline_ms = now_of(logins) + request->timeout_ms;
+    struct wait_index *index = &logins->responder->index;
+    wait_index_add(index, &login->entry, WAIT_LOGIN, login,
+                   (struct request_name){from->client, from->ticket});
+    wait_index_schedule(index, &login->entry, now_of(logins) + request->timeout_ms);
     login->action = given->action;
     login->user = request->command.user;
     login->generation = request->command.generation;
@@ -103,17 +107,6 @@ static struct login *add(struct logins *logins,
                                    share_user_of(given->user));
     share_set(&login->share, 1);
     return login;
-}
-
-void logins_fini(struct logins *logins)
-{
-    for (uint32_t stage = 0; logins->count > 0; stage++) {
-        while (logins->room->queue.counts[stage] > 0) {
-            free(logins->room->queue.stages[stage][0]->from.audit_entry);
-            forget(logins, logins->room->queue.stages[stage][0]);
-        }
-    }
-    free(logins->room);
 }
 
 /* ---- responses ---- */
@@ -141,7 +134,7 @@ static void refuse_stranger(struct logins *logins,
     }
 }
 
-static void refuse(struct logins *logins, struct login *login, enum cs_status status)
+void logins_refuse(struct logins *logins, struct login *login, enum cs_status status)
 {
     const char *text = status == CS_OVERLOADED ? TOO_MANY : "";
     if (login->stage == LOGIN_HASHING) {
@@ -266,7 +259,8 @@ void logins_add(struct logins *logins,
         given.user.bytes = 0; // no account has this name
     }
     if (logins->count - open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_MAX) {
-        refuse(logins, login_queue_choose_worst(&logins->room->queue), CS_OVERLOADED);
+        logins_refuse(logins, login_queue_choose_worst(&logins->room->queue),
+                      CS_OVERLOADED);
     }
     if (from->identity.is_node && request->consistency == REQUEST_LOCAL) {
         (void)add(logins, from, request, &given, LOGIN_READY);
@@ -346,14 +340,15 @@ void logins_add_change(struct logins *logins,
 static void
 finish_change(struct logins *logins, struct login *login, const struct password_job *job)
 {
-    if (!job->has_succeeded || now_of(logins) >= login->deadline_ms) {
-        refuse(logins, login, CS_TIMED_OUT);
+    if (!job->has_succeeded || now_of(logins) >= login->entry.deadline_ms) {
+        logins_refuse(logins, login, CS_TIMED_OUT);
         return;
     }
     const struct request request = {
         .ticket = login->from.ticket,
+        .is_etcd = login->from.identity.is_etcd, // so that a cancel still finds it
         .command = {.user = login->user, .generation = login->generation},
-        .timeout_ms = login->deadline_ms - now_of(logins)};
+        .timeout_ms = login->entry.deadline_ms - now_of(logins)};
     propose(logins, &login->from, request,
             (struct auth_change){login->action, .user = name_of(login),
                                  .secret = view_of_text(job->hash)});
@@ -426,7 +421,7 @@ static bool maybe_start_job(struct logins *logins)
     own->is_running = callbacks->start_password(callbacks->context, &job);
     OPENSSL_cleanse(job.password, sizeof job.password);
     if (!own->is_running) {
-        refuse(logins, login, CS_OVERLOADED);
+        logins_refuse(logins, login, CS_OVERLOADED);
         judge_all(logins, &own->guess);
         return false;
     }
@@ -463,60 +458,6 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
 
 /* ---- a turn ---- */
 
-/* Visits from the end, because an end or a move puts the last login in its place. */
-static void refuse_some(struct logins *logins,
-                        enum cs_status (*find_status)(const struct logins *,
-                                                      const struct login *,
-                                                      const void *),
-                        const void *context)
-{
-    for (uint32_t stage = 0; stage < LOGIN_STAGES && logins->count > 0; stage++) {
-        for (uint32_t i = logins->room->queue.counts[stage]; i-- > 0;) {
-            struct login *login = logins->room->queue.stages[stage][i];
-            enum cs_status status = find_status(logins, login, context);
-            if (status != CS_OK) {
-                refuse(logins, login, status);
-            }
-        }
-    }
-}
-
-static enum cs_status status_if_named(const struct logins *logins,
-                                      const struct login *login,
-                                      const void *context)
-{
-    (void)logins;
-    const struct request_name *name = context;
-    if (name == NULL) {
-        return CS_STOPPING;
-    }
-    return login->from.client == name->client && login->from.ticket == name->ticket
-               ? CS_TIMED_OUT
-               : CS_OK;
-}
-
-void logins_cancel(struct logins *logins, uint64_t client, uint64_t ticket)
-{
-    refuse_some(logins, status_if_named, &(struct request_name){client, ticket});
-}
-
-void logins_refuse_all(struct logins *logins)
-{
-    refuse_some(logins, status_if_named, NULL);
-}
-
-static enum cs_status status_if_late(const struct logins *logins,
-                                     const struct login *login,
-                                     const void *context)
-{
-    (void)context;
-    enum cs_status refusal = responder_refusal(logins->responder, &login->from.identity);
-    if (login->stage == LOGIN_BARRIER && refusal != CS_OK) {
-        return refusal;
-    }
-    return now_of(logins) >= login->deadline_ms ? CS_TIMED_OUT : CS_OK;
-}
-
 static bool lacks_key(const struct logins *logins)
 {
     const struct kv *kv = replica_state(logins->replica);
@@ -534,25 +475,34 @@ static bool needs_no_barrier(const struct logins *logins, const struct login *lo
            kv_account_count(replica_state(logins->replica)) == 0;
 }
 
-/* After a restore or an import, the first login makes a node propose a key. */
+/*
+ * Moves on the logins whose barrier has passed, and refuses those that lack a quorum for it. After
+ * a restore or an import they also wait for a key to sign tokens, which this proposes.
+ */
 static void pass_barriers(struct logins *logins)
 {
     struct login_room *room = logins->room;
-    if (lacks_key(logins)) {
-        if (now_of(logins) >= room->key_retry_ms) {
-            room->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
-            propose(logins, REQUESTER_NODE,
-                    (struct request){.timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS},
-                    (struct auth_change){.action = AUTH_SET_KEY});
-        }
-        return;
-    }
+    bool is_check = now_of(logins) >= room->check_ms;
+    bool has_key = !lacks_key(logins);
+    room->check_ms = is_check ? now_of(logins) + CHECK_MS : room->check_ms;
+    // From the end, because the last login takes the place of one that leaves.
     for (uint32_t i = room->queue.counts[LOGIN_BARRIER]; i-- > 0;) {
         struct login *login = room->queue.stages[LOGIN_BARRIER][i];
-        if (barrier_has_passed(logins->barrier, login->barrier_id) ||
-            needs_no_barrier(logins, login)) {
+        enum cs_status refusal =
+            is_check ? responder_refusal(logins->responder, &login->from.identity)
+                     : CS_OK;
+        if (refusal != CS_OK) {
+            logins_refuse(logins, login, refusal);
+        } else if (has_key && (barrier_has_passed(logins->barrier, login->barrier_id) ||
+                               needs_no_barrier(logins, login))) {
             login_queue_move(&room->queue, login, LOGIN_READY);
         }
+    }
+    if (!has_key && now_of(logins) >= room->key_retry_ms) {
+        room->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
+        propose(logins, REQUESTER_NODE,
+                (struct request){.timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS},
+                (struct auth_change){.action = AUTH_SET_KEY});
     }
 }
 
@@ -561,10 +511,6 @@ void logins_flush(struct logins *logins)
     struct login_room *room = logins->room;
     if (logins->count == 0) {
         return;
-    }
-    if (now_of(logins) >= room->deadlines_ms) {
-        room->deadlines_ms = now_of(logins) + DEADLINES_MS;
-        refuse_some(logins, status_if_late, NULL);
     }
     pass_barriers(logins);
     for (uint32_t i = 0; i < TURN_STEPS && room->queue.counts[LOGIN_READY] > 0 &&
@@ -587,7 +533,7 @@ uint64_t logins_next_ms(const struct logins *logins)
                            room->queue.stages[LOGIN_BARRIER][0]->barrier_id)) {
         return now_of(logins);
     }
-    uint64_t next_ms = room->deadlines_ms; // which also ends a pause
+    uint64_t next_ms = room->check_ms; // which also ends a pause
     uint64_t budget_ms = password_cache_next_ms(&room->queue.guesses);
     next_ms =
         room->queue.counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms : next_ms;

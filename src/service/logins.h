@@ -16,7 +16,8 @@
 
 #include "service/keys/write_path.h"
 
-struct login_room; // allocated by the first request
+struct login;
+struct login_room; // allocated by the first request, and freed with the service
 
 struct logins {
     struct replica *replica;
@@ -31,8 +32,6 @@ struct logins {
     uint32_t count; // of all stages
 };
 
-void logins_fini(struct logins *logins);
-
 /* These take a request that has passed the check of rights. */
 void logins_add(struct logins *logins,
                 const struct requester *from,
@@ -40,9 +39,8 @@ void logins_add(struct logins *logins,
 void logins_add_change(struct logins *logins,
                        const struct requester *from,
                        const struct request *request);
-void logins_cancel(struct logins *logins, uint64_t client, uint64_t ticket);
-/* Ends them all, because this node will apply nothing more. */
-void logins_refuse_all(struct logins *logins);
+/* Responds and frees it. Its job may run on, and then serves others with the same password. */
+void logins_refuse(struct logins *logins, struct login *login, enum cs_status status);
 
 /* The result of service_callbacks.start_password. */
 void logins_take_job(struct logins *logins, const struct password_job *job);

@@ -10,6 +10,10 @@
 #include <openssl/sha.h>
 #include <stdlib.h>
 
+// The client of the node's own logins. The ticket of each is the address of the postponed request,
+// which outlives its login.
+#define OWN_CLIENT UINT64_MAX
+
 struct known_password {
     uint8_t digest
         [SHA256_DIGEST_LENGTH]; // of the salt, the address, the name and the password
@@ -126,11 +130,7 @@ bool password_callers_replace(struct password_callers *passwords,
         refuse(passwords, client, request, CS_OVERLOADED);
         return false;
     }
-    copy->login.number = ++passwords->last_number;
-    const struct requester from = {UINT64_MAX,
-                                   copy->login.number,
-                                   {.is_node = true},
-                                   NULL};
+    const struct requester from = {OWN_CLIENT, (uintptr_t)copy, {.is_node = true}, NULL};
     struct request login = {.caller = request->caller, .timeout_ms = request->timeout_ms};
     login.command.op.key =
         password_unpack(request->caller.credential, &login.command.op.value);
@@ -146,17 +146,8 @@ bool password_callers_replace(struct password_callers *passwords,
 void password_callers_settle(void *context, const struct response *response)
 {
     struct password_callers *passwords = context;
-    struct postponed_request *copy = NULL;
-    TAILQ_FOREACH(copy, &passwords->postponed->lists[POSTPONED_FOR_PASSWORD].requests,
-                  links)
-    {
-        if (copy->login.number == response->id) {
-            break;
-        }
-    }
-    if (copy == NULL) {
-        return; // the request has ended
-    }
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): see OWN_CLIENT
+    struct postponed_request *copy = (void *)(uintptr_t)response->id;
     struct caller *caller = &copy->request.caller;
     copy->login.is_over = true;
     copy->login.status = response->result.status;
@@ -176,19 +167,15 @@ void password_callers_settle(void *context, const struct response *response)
     }
 }
 
-bool password_callers_judge(const struct password_callers *passwords,
-                            const struct postponed_request *copy,
-                            enum cs_status *out_status)
-{
-    bool is_late = replica_now_ms(passwords->logins->replica) >= copy->deadline_ms;
-    *out_status = is_late ? CS_TIMED_OUT : copy->login.status;
-    return is_late || copy->login.is_over;
-}
-
 void password_callers_refuse(const struct password_callers *passwords,
                              const struct postponed_request *copy,
                              enum cs_status status)
 {
+    const struct request_name name = {OWN_CLIENT, (uintptr_t)copy};
+    struct wait_entry *own = wait_index_find(passwords->postponed->index, name);
+    if (own != NULL) {
+        logins_refuse(passwords->logins, own->name.owner, CS_TIMED_OUT);
+    }
     usage_add_denial(&passwords->logins->responder->usage, &(struct identity){0},
                      &copy->request);
     refuse(passwords, copy->client, &copy->request, status);

@@ -23,7 +23,6 @@ struct password_callers {
     struct postponed *postponed;
     struct known_password *known; // NULL: no request has had a password
     uint64_t salt[2];
-    uint64_t last_number; // of a login
 };
 
 void password_callers_fini(struct password_callers *passwords);
@@ -39,10 +38,7 @@ bool password_callers_replace(struct password_callers *passwords,
 /* For logins.on_own. The context is the struct password_callers. */
 void password_callers_settle(void *context, const struct response *response);
 
-/* As authorizer_judge() and authorizer_refuse(), for POSTPONED_FOR_PASSWORD. */
-bool password_callers_judge(const struct password_callers *passwords,
-                            const struct postponed_request *copy,
-                            enum cs_status *out_status);
+/* Responds to a request that is POSTPONED_FOR_PASSWORD, and ends its login if that still waits. */
 void password_callers_refuse(const struct password_callers *passwords,
                              const struct postponed_request *copy,
                              enum cs_status status);

@@ -230,7 +230,8 @@ static void connect_parts(struct service *service)
     service->registrar = (struct registrar){.replica = replica,
                                             .settings = &service->settings,
                                             .writes = &service->writes};
-    postponed_init(&service->postponed);
+    subscriptions_init(&responder->index.names);
+    postponed_init(&service->postponed, &responder->index);
     service->revocation =
         (struct revocation){.responder = responder, .watches = &service->watches};
 }
@@ -280,21 +281,26 @@ struct service *service_new(struct replica *replica,
     return service;
 }
 
+static void drop_response(void *context, uint64_t client, struct response *response)
+{
+    (void)context;
+    (void)client;
+    (void)response;
+}
+
 void service_destroy(struct service **service_slot)
 {
     struct service *service = *service_slot;
     if (service == NULL) {
         return;
     }
-    struct waiters *waiters = &service->responder.waiters;
-    struct waiter *waiter = NULL;
-    while ((waiter = waiters_first_due(waiters, UINT64_MAX)) != NULL) {
-        responder_forget(&service->responder, waiter);
-    }
-    waiters_fini(waiters);
+    // The fronts are closed by now, so the requests end without a response or an audit line.
+    service->responder.callbacks.respond = drop_response;
+    service->responder.callbacks.audit = NULL;
+    endings_stop_all(service);
+    waiters_fini(&service->responder.waiters);
     charges_fini(&service->responder.charges);
-    postponed_fini(&service->postponed);
-    logins_fini(&service->logins);
+    free(service->logins.room);
     password_callers_fini(&service->passwords);
     login_tokens_fini(&service->callers.logins);
     undo_fini(&service->undo);
@@ -302,7 +308,7 @@ void service_destroy(struct service **service_slot)
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
-    top_and_brake_fini(&service->inquiries);
+    subscriptions_fini(&service->responder.index.names);
     usage_fini(&service->responder.usage);
     queue_positions_fini(&service->writes.places);
     buffer_fini(&service->writes.failure.found);
@@ -354,28 +360,10 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
 
 /* ---- a turn ---- */
 
-/* Ends the requests and holds whose deadline is `until_ms` or earlier. */
-static void expire(struct service *service, uint64_t until_ms)
-{
-    struct waiter *waiter = NULL;
-    while (replica_halt(service->replica) == PAXOS_HALT_NONE &&
-           (waiter = waiters_first_due(&service->responder.waiters, until_ms)) != NULL) {
-        if (waiter->state != WAITER_HELD) {
-            responder_finish_late(&service->responder, waiter);
-        } else if (waiter->item != NULL) {
-            write_path_expire(&service->writes, waiter);
-        } else { // a partitioned node cannot know that the key is unchanged
-            long_polls_resume(&service->polls, waiter, WAITER_BARRIER);
-            barrier_add(&service->barrier, waiter);
-        }
-    }
-}
-
 void service_on_tick(struct service *service, uint64_t now_ms)
 {
     replica_on_tick(service->replica, now_ms);
-    expire(service, now_ms);
-    top_and_brake_expire(&service->inquiries, now_ms);
+    endings_expire(service, now_ms);
 }
 
 static void refuse_held(struct responder *responder, enum cs_status status)
@@ -419,11 +407,7 @@ static void maybe_take_leave(struct service *service)
 {
     if (replica_halt(service->replica) == PAXOS_HALT_REMOVED) {
         member_changes_note_removed(&service->changes);
-        responder_finish_all(&service->responder);
-        dispatch_refuse_postponed(service);
-        top_and_brake_expire(&service->inquiries, UINT64_MAX);
-        logins_refuse_all(&service->logins);
-        watches_stop(&service->watches, UINT32_MAX);
+        endings_stop_all(service);
     }
 }
 
@@ -484,7 +468,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
     if (read_path_has_work(&service->reads) || barrier_is_due(&service->barrier) ||
-        revocation_has_work(&service->revocation)) {
+        revocation_has_work(&service->revocation) || dispatch_has_work(service)) {
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, is_busy(service));
@@ -493,7 +477,8 @@ uint64_t service_next_tick_ms(const struct service *service)
     }
     next_ms = smaller(next_ms, watches_next_ms(&service->watches));
     next_ms = smaller(next_ms, admission_next_ms(&service->admission));
-    next_ms = smaller(next_ms, dispatch_next_ms(service, now_ms));
+    const struct wait_entry *first = wait_index_next(&service->responder.index, NULL);
+    next_ms = smaller(next_ms, first != NULL ? first->deadline_ms : UINT64_MAX);
     next_ms = smaller(next_ms, logins_next_ms(&service->logins));
     next_ms = smaller(next_ms, announcer_next_ms(&service->announcer));
     next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));
@@ -535,13 +520,13 @@ struct timeline *service_timeline(struct service *service)
 void service_stop(struct service *service, uint64_t now_ms)
 {
     refuse_held(&service->responder, CS_STOPPING); // clients can retry on another node
-    top_and_brake_expire(&service->inquiries, UINT64_MAX);
+    endings_stop(service, WAIT_TOP_QUERY);
     admission_stop(&service->admission);
-    logins_refuse_all(&service->logins);
+    endings_stop(service, WAIT_LOGIN);
     replica_stop(service->replica, now_ms);
     if (replica_received(service->replica)->slot != 0) {
         // The node applies nothing more before it restarts.
-        expire(service, UINT64_MAX);
+        endings_expire(service, UINT64_MAX);
     }
 }
 

@@ -1,5 +1,5 @@
 /*
- * state.h - the parts of a service. Only service.c, dispatch.c and tests see it.
+ * state.h - the parts of a service. Only service.c, dispatch.c, endings.c and tests see it.
  *
  * Thread: engine only.
  */
@@ -60,9 +60,25 @@ struct service {
 void dispatch_report_to_peers(struct service *service);
 /* End of a turn: serves or refuses the postponed requests that need not wait any longer. */
 void dispatch_serve_postponed(struct service *service, uint64_t now_ms);
-/* Ends them all, because this node will apply nothing more. */
-void dispatch_refuse_postponed(struct service *service);
-/* The time of the next scheduled work; UINT64_MAX: none. */
-uint64_t dispatch_next_ms(const struct service *service, uint64_t now_ms);
+/* True if it would serve or refuse one now. */
+bool dispatch_has_work(const struct service *service);
+
+/* ---- endings.c ---- */
+
+// A lost connection counts as a cancel.
+enum ending { ENDING_CANCEL, ENDING_DEADLINE, ENDING_STOP };
+
+/* Responds and frees the request, unless a true response must await a write or a barrier. */
+void endings_end(struct service *service, struct wait_entry *entry, enum ending why);
+/* Ends the requests whose deadline has passed, and the waiters that are due by `until_ms`. */
+void endings_expire(struct service *service, uint64_t until_ms);
+/* Ends all logins, or all queries of `top`: a stopping node does not wait for those. */
+void endings_stop(struct service *service, enum wait_place place);
+/* Ends every request, because this node will apply nothing more. */
+void endings_stop_all(struct service *service);
+/* The part that postponed the request words the refusal, as it knows what the caller may learn. */
+void endings_refuse_postponed(struct service *service,
+                              struct postponed_request *copy,
+                              enum cs_status status);
 
 #endif

@@ -4,17 +4,7 @@
 #include "service/members/member_set.h"
 #include "service/reports/usage_report.h"
 
-#include <stdlib.h>
-
-void top_and_brake_fini(struct top_and_brake *inquiries)
-{
-    for (uint32_t i = 0; i < TOP_AND_BRAKE_MAX; i++) {
-        free(inquiries->items[i].from.audit_entry);
-        buffer_fini(&inquiries->items[i].reports);
-    }
-}
-
-static void finish(struct top_and_brake *inquiries, struct top_query *inquiry)
+void top_and_brake_finish(struct top_and_brake *inquiries, struct top_query *inquiry)
 {
     const struct replica *replica = inquiries->responder->replica;
     struct json json = json_over(&inquiry->reports);
@@ -32,8 +22,8 @@ static void finish(struct top_and_brake *inquiries, struct top_query *inquiry)
     responder_send(inquiries->responder, &inquiry->from, &response);
     buffer_fini(&sum);
     buffer_fini(&inquiry->reports);
+    wait_index_remove(&inquiries->responder->index, &inquiry->entry);
     *inquiry = (struct top_query){0};
-    inquiries->count--;
 }
 
 static enum cs_status
@@ -64,15 +54,17 @@ void top_and_brake_add(struct top_and_brake *inquiries,
     struct top_query *inquiry =
         &inquiries->items[++inquiries->last_id % TOP_AND_BRAKE_MAX];
     if (inquiry->id != 0) {
-        finish(inquiries, inquiry);
+        top_and_brake_finish(inquiries, inquiry);
     }
-    inquiries->count++;
     *inquiry =
         (struct top_query){.id = inquiries->last_id,
                            .from = *from,
-                           .deadline_ms = replica_now_ms(replica) +
-                                          smaller(request->timeout_ms / 2, TOP_QUERY_MS),
                            .reached = 1u << replica_settings_of(replica)->core.seat};
+    struct wait_index *index = &inquiries->responder->index;
+    uint64_t wait_ms = smaller(request->timeout_ms / 2, TOP_QUERY_MS);
+    wait_index_add(index, &inquiry->entry, WAIT_TOP_QUERY, inquiry,
+                   (struct request_name){from->client, from->ticket});
+    wait_index_schedule(index, &inquiry->entry, replica_now_ms(replica) + wait_ms);
     usage_report_write(inquiries->brakes, &inquiry->reports);
     MEMBER_SET_FOREACH(seat, replica_view(replica)->heard_mask & ~inquiry->reached)
     {
@@ -82,7 +74,7 @@ void top_and_brake_add(struct top_and_brake *inquiries,
         inquiry->awaited |= (uint32_t)replica_send_note(replica, &note) << seat;
     }
     if (inquiry->awaited == 0) {
-        finish(inquiries, inquiry);
+        top_and_brake_finish(inquiries, inquiry);
     }
 }
 
@@ -112,16 +104,7 @@ void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_no
         inquiry->awaited &= ~(1u << note->seat);
         inquiry->reached |= 1u << note->seat;
         if (inquiry->awaited == 0) {
-            finish(inquiries, inquiry);
-        }
-    }
-}
-
-void top_and_brake_expire(struct top_and_brake *inquiries, uint64_t until_ms)
-{
-    for (uint32_t i = 0; inquiries->count > 0 && i < TOP_AND_BRAKE_MAX; i++) {
-        if (inquiries->items[i].id != 0 && inquiries->items[i].deadline_ms <= until_ms) {
-            finish(inquiries, &inquiries->items[i]);
+            top_and_brake_finish(inquiries, inquiry);
         }
     }
 }

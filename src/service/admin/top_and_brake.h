@@ -21,7 +21,7 @@ enum {
 struct top_query {
     uint64_t id; // 0: unused
     struct requester from;
-    uint64_t deadline_ms;
+    struct wait_entry entry;
     uint32_t awaited; // seats
     uint32_t reached;
     struct cs_buffer reports;
@@ -32,17 +32,14 @@ struct top_and_brake {
     struct responder *responder;
     struct brakes *brakes;
     uint64_t last_id;
-    uint32_t count;
     struct top_query items[TOP_AND_BRAKE_MAX];
 };
-
-void top_and_brake_fini(struct top_and_brake *inquiries);
 
 void top_and_brake_add(struct top_and_brake *inquiries,
                        const struct requester *from,
                        const struct request *request);
 void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_note *note);
-/* Ends those whose deadline is `until_ms` or earlier. */
-void top_and_brake_expire(struct top_and_brake *inquiries, uint64_t until_ms);
+/* Responds with the reports so far, and never refuses: a brake may already be set. */
+void top_and_brake_finish(struct top_and_brake *inquiries, struct top_query *inquiry);
 
 #endif

@@ -44,14 +44,6 @@ void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command 
     }
 }
 
-/* No cancel reaches the parts of a batch, or a request that is read after its connection's end. */
-static bool has_left(const struct responder *responder, const struct waiter *waiter)
-{
-    const struct service_callbacks *callbacks = &responder->callbacks;
-    return callbacks->has_left != NULL &&
-           callbacks->has_left(callbacks->context, waiter->client);
-}
-
 void pacer_flush(struct pacer *pacer)
 {
     struct responder *responder = pacer->responder;
@@ -59,7 +51,7 @@ void pacer_flush(struct pacer *pacer)
     charges_review(&responder->charges, responder->replica);
     while (pacer->lanes.has_waiters && has_room(responder) &&
            (waiter = responder_take_next(responder, &pacer->lanes)) != NULL) {
-        if (has_left(responder, waiter)) {
+        if (responder_has_lost(responder, waiter->client, waiter->descriptor)) {
             responder_finish_text(responder, waiter, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
         } else if (!responder_maybe_end_revoked(responder, waiter)) {
             const struct command command = write_item_command(waiter->item);

@@ -379,11 +379,9 @@ static void refuse_disconnected(struct write_path *writes, struct waiter *waiter
     responder_finish_text(writes->responder, waiter, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
 }
 
-/* The client's cancel may still be in transit, especially after this process was paused. */
 void write_path_retry(struct write_path *writes, struct waiter *waiter)
 {
-    const struct service_callbacks *callbacks = &writes->responder->callbacks;
-    if (callbacks->has_hung_up != NULL && callbacks->has_hung_up(waiter->descriptor)) {
+    if (responder_has_lost(writes->responder, waiter->client, waiter->descriptor)) {
         refuse_disconnected(writes, waiter);
         return;
     }

@@ -30,7 +30,7 @@ struct login {
     struct password_sender guesser;
     struct share share;
     uint64_t number; // rises with each arrival
-    uint64_t deadline_ms;
+    struct wait_entry entry;
     uint64_t barrier_id;
     struct password_attempt guess; // QUEUED and CHECKING
     uint32_t action;               // HASHING; so are the next two

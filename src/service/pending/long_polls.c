@@ -13,7 +13,6 @@ void long_polls_init(struct long_polls *polls,
     *polls = (struct long_polls){.replica = replica, .waiters = waiters};
     queues_init(&polls->queues);
     subscriptions_init(&polls->reads);
-    subscriptions_init(&polls->names);
     subscriptions_init(&polls->idempotency_keys);
     TAILQ_INIT(&polls->due);
     TAILQ_INIT(&polls->yielding);
@@ -23,7 +22,6 @@ void long_polls_fini(struct long_polls *polls)
 {
     queues_fini(&polls->queues);
     subscriptions_fini(&polls->reads);
-    subscriptions_fini(&polls->names);
     subscriptions_fini(&polls->idempotency_keys);
 }
 
@@ -179,13 +177,6 @@ uint64_t long_polls_next_ms(const struct long_polls *polls)
     return first == NULL ? UINT64_MAX : first->yield_until_ms;
 }
 
-void long_polls_begin(struct long_polls *polls, struct waiter *waiter)
-{
-    const struct request_name name = {waiter->client, waiter->ticket};
-    waiter->name.owner = waiter;
-    subscriptions_add(&polls->names, &waiter->name, view_of(&name, sizeof name), false);
-}
-
 bool long_polls_take_share(const struct long_polls *polls,
                            struct waiter *waiter,
                            const struct caller *caller)
@@ -199,17 +190,9 @@ bool long_polls_take_share(const struct long_polls *polls,
                             all->capacity);
 }
 
-struct waiter *
-long_polls_find(const struct long_polls *polls, uint64_t client, uint64_t ticket)
-{
-    const struct request_name name = {client, ticket};
-    return subscriptions_oldest(&polls->names, view_of(&name, sizeof name), false);
-}
-
 void long_polls_end(struct long_polls *polls, struct waiter *waiter)
 {
     leave(polls, waiter);
-    subscriptions_remove(&polls->names, &waiter->name);
     share_set(&waiter->share, 0);
     pass_turn(polls, waiter);
 }

@@ -19,7 +19,6 @@ struct long_polls {
     struct waiters *waiters;
     struct queues queues;                  // of held writes
     struct subscriptions reads;            // held reads, by key or prefix
-    struct subscriptions names;            // cancellable requests, by client and ticket
     struct subscriptions idempotency_keys; // held writes
     struct waiter_list woken;              // reads, and retries whose response is stored
     struct queue_list due;                 // to be served at the end of the turn
@@ -32,16 +31,11 @@ void long_polls_init(struct long_polls *polls,
 /* All requests must have ended. */
 void long_polls_fini(struct long_polls *polls);
 
-/* Registers the request for long_polls_find(), so that it can be cancelled. */
-void long_polls_begin(struct long_polls *polls, struct waiter *waiter);
 /* Counts a request with a wait. False: its caller must leave the rest to others (B5). */
 bool long_polls_take_share(const struct long_polls *polls,
                            struct waiter *waiter,
                            const struct caller *caller);
-/* Returns NULL if the request has ended. */
-struct waiter *
-long_polls_find(const struct long_polls *polls, uint64_t client, uint64_t ticket);
-/* Call when a request that has begun here ends. */
+/* Call when a cancellable request ends. */
 void long_polls_end(struct long_polls *polls, struct waiter *waiter);
 
 void long_polls_hold_read(struct long_polls *polls,

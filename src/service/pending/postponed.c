@@ -23,18 +23,11 @@ static const struct limits {
                               UINT64_MAX},
 };
 
-void postponed_init(struct postponed *postponed)
+void postponed_init(struct postponed *postponed, struct wait_index *index)
 {
+    postponed->index = index;
     for (uint32_t reason = 0; reason < POSTPONED_REASONS; reason++) {
         TAILQ_INIT(&postponed->lists[reason].requests);
-    }
-}
-
-void postponed_fini(struct postponed *postponed)
-{
-    struct postponed_request *copy = NULL;
-    while ((copy = postponed_first(postponed)) != NULL) {
-        postponed_remove(postponed, copy);
     }
 }
 
@@ -102,7 +95,9 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     share_set(&copy->share, 1 + copy->bytes / place_bytes);
     copy->client = client;
     copy->arrival_ms = now_ms;
-    copy->deadline_ms = now_ms + wait_ms;
+    wait_index_add(postponed->index, &copy->entry, WAIT_POSTPONED, copy,
+                   (struct request_name){client, request->ticket});
+    wait_index_schedule(postponed->index, &copy->entry, now_ms + wait_ms);
     TAILQ_INSERT_TAIL(&list->requests, copy, links);
     list->count++;
     list->bytes += copy->bytes;
@@ -115,6 +110,7 @@ void postponed_remove(struct postponed *postponed, struct postponed_request *cop
 {
     struct postponed_list *list = &postponed->lists[copy->reason];
     TAILQ_REMOVE(&list->requests, copy, links);
+    wait_index_remove(postponed->index, &copy->entry);
     share_set(&copy->share, 0);
     list->count--;
     list->bytes -= copy->bytes;

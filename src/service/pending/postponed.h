@@ -9,6 +9,7 @@
 
 #include "api/login.h"
 #include "limits/shares.h"
+#include "service/pending/wait_index.h"
 #include "service/service.h"
 
 #include <bsd/sys/queue.h>
@@ -40,13 +41,12 @@ struct postponed_request {
     uint64_t client;
     uint64_t barrier_id; // of all but POSTPONED_FOR_ETCD
     struct {             // of POSTPONED_FOR_PASSWORD
-        uint64_t number;
         bool is_over;
         enum cs_status status;
         uint8_t token[LOGIN_BYTES];
     } login;
     uint64_t arrival_ms;
-    uint64_t deadline_ms;
+    struct wait_entry entry;
     struct request request; // its views point into `data`
     size_t bytes;
     uint8_t data[];
@@ -55,6 +55,7 @@ struct postponed_request {
 TAILQ_HEAD(postponed_queue, postponed_request);
 
 struct postponed {
+    struct wait_index *index;
     struct postponed_list {
         struct postponed_queue requests; // oldest first
         uint32_t count;
@@ -63,8 +64,7 @@ struct postponed {
     uint64_t counted_bytes; // in the memory budget
 };
 
-void postponed_init(struct postponed *postponed);
-void postponed_fini(struct postponed *postponed);
+void postponed_init(struct postponed *postponed, struct wait_index *index);
 
 /* Copies the request. NULL: the limits of that reason or the memory budget leave no room. */
 struct postponed_request *postponed_add(struct postponed *postponed,

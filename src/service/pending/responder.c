@@ -72,7 +72,8 @@ static void release_charge(struct responder *responder, struct waiter *waiter)
     }
 }
 
-void responder_forget(struct responder *responder, struct waiter *waiter)
+/* Returns all that the request held. */
+static void forget(struct responder *responder, struct waiter *waiter)
 {
     if (waiter->operation == OP_TXN && waiter->charge > 0) {
         release_charge(responder, waiter);
@@ -83,6 +84,7 @@ void responder_forget(struct responder *responder, struct waiter *waiter)
     waiter_list_remove(waiter);
     if (waiter->is_cancellable) {
         long_polls_end(responder->polls, waiter);
+        wait_index_remove(&responder->index, &waiter->entry);
     }
     responder->waiters.anonymous_count -= is_anonymous(waiter);
     usage_row_of(&responder->usage, &waiter->identity)->waiting--;
@@ -147,7 +149,7 @@ finish(struct responder *responder, struct waiter *waiter, struct response *resp
     }
     note_cost(responder, waiter, response);
     deliver(responder, waiter->client, &waiter->identity, response);
-    responder_forget(responder, waiter);
+    forget(responder, waiter);
 }
 
 static bool maybe_end_restricted(struct responder *responder, struct waiter *waiter)
@@ -271,7 +273,8 @@ struct waiter *responder_await(struct responder *responder,
     responder->waiters.anonymous_count += is_anonymous(waiter);
     usage_row_of(&responder->usage, &waiter->identity)->waiting++;
     if (waiter->is_cancellable) {
-        long_polls_begin(responder->polls, waiter);
+        wait_index_add(&responder->index, &waiter->entry, WAIT_WAITER, waiter,
+                       (struct request_name){from->client, request->ticket});
     }
     if (request->wait_ms > 1 &&
         !long_polls_take_share(responder->polls, waiter, &request->caller)) {
@@ -305,6 +308,13 @@ void responder_finish_error(struct responder *responder,
                                  status == CS_NO_LEADER || status == CS_NO_QUORUM);
     responder_finish_text(responder, waiter, for_client(responder->replica, status),
                           why.text);
+}
+
+bool responder_has_lost(const struct responder *responder, uint64_t client, int socket)
+{
+    const struct service_callbacks *front = &responder->callbacks;
+    return (front->has_left != NULL && front->has_left(front->context, client)) ||
+           (front->has_hung_up != NULL && front->has_hung_up(socket));
 }
 
 bool responder_awaits_leader(const struct responder *responder,

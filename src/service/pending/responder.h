@@ -51,6 +51,7 @@ struct responder {
     struct audit *audit;
     struct service_callbacks callbacks;
     struct waiters waiters;
+    struct wait_index index;
     struct charges charges;
     struct caller_usage usage;
     struct slow_log slow;
@@ -108,8 +109,11 @@ void responder_finish_late(struct responder *responder, struct waiter *waiter);
 void responder_finish_all(struct responder *responder);
 /* Returns true if it has ended the request with 401. A write must not be in flight. */
 bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter);
-/* Removes a request without a response. */
-void responder_forget(struct responder *responder, struct waiter *waiter);
+/*
+ * True if the client has disconnected. Ask before a request that has waited takes effect: its
+ * cancel may still be in transit, and none reaches the parts of a batch.
+ */
+bool responder_has_lost(const struct responder *responder, uint64_t client, int socket);
 /* True if a request of this caller outlasts the lack of a quorum, up to its deadline (N5). */
 bool responder_awaits_leader(const struct responder *responder,
                              const struct identity *identity);

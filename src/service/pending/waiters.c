@@ -168,7 +168,7 @@ struct waiter *waiters_find(const struct waiters *waiters, uint64_t id)
 static void clear_rest(struct waiters *waiters, struct waiter *waiter)
 {
     const size_t from = offsetof(struct waiter, key) + sizeof waiter->key;
-    size_t end = waiter->is_cancellable ? sizeof *waiter : offsetof(struct waiter, name);
+    size_t end = waiter->is_cancellable ? sizeof *waiter : offsetof(struct waiter, entry);
     heap_remove(&waiters->revisions, index_of(waiters, waiter));
     waiter->key.bytes = 0;
     if (waiter->key.capacity_bytes > KEPT_KEY_BYTES_MAX) {

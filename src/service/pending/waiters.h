@@ -19,7 +19,7 @@
 #include "base/prefetch.h"
 #include "service/access/callers.h"
 #include "service/pending/heap.h"
-#include "service/pending/subscriptions.h"
+#include "service/pending/wait_index.h"
 #include "service/results/reads.h"
 
 #include <bsd/sys/tree.h>
@@ -40,11 +40,6 @@ enum waiter_state {
     WAITER_BACKUP,
     WAITER_CHANGE_QUEUED,
     WAITER_CHANGING,
-};
-
-struct request_name { // identifies a request for cancellation
-    uint64_t client;
-    uint64_t ticket;
 };
 
 struct waiter_list { // first in, first out; a waiter is in at most one
@@ -110,7 +105,7 @@ struct waiter {
     struct cs_buffer page; // the scan's items
 
     // Cancellable requests
-    struct subscription name;            // by client and ticket
+    struct wait_entry entry;             // without a deadline
     struct subscription subscription;    // HELD reads: by key
     struct subscription idempotency_key; // HELD writes
     struct group *group;                 // HELD writes: see queues.h

@@ -56,6 +56,18 @@ static void end_unserved(struct watch_admission *admission, struct watcher *watc
     watches_end(admission->watches, watcher, status, why.text);
 }
 
+void admission_end_late(struct watch_admission *admission, struct watcher *watcher)
+{
+    if (watcher->queue == &admission->watches->asking) {
+        watches_end(admission->watches, watcher, CS_TIMED_OUT,
+                    "a watch of this client has not caught up in time. Read its events, "
+                    "and ask again");
+        return;
+    }
+    admission->responder->refused_count++;
+    end_unserved(admission, watcher);
+}
+
 static void end_unreached(struct watch_admission *admission, struct watcher *watcher)
 {
     struct error why = {0};
@@ -208,8 +220,7 @@ void admission_add(struct watch_admission *admission,
     } else if (!is_ahead(admission, watcher) && is_up_to_date(admission)) {
         watches_admit(admission->watches, watcher);
     } else if (admission->watches->pending.count > LIMIT_WATCHES_PENDING) {
-        admission->responder->refused_count++;
-        end_unserved(admission, watcher);
+        admission_end_late(admission, watcher);
     } else if (is_ahead(admission, watcher)) {
         watcher->barrier_id = barrier_want(admission->barrier);
     }
@@ -221,7 +232,7 @@ static bool is_refused(const struct watch_admission *admission,
 {
     enum cs_status refusal = responder_refusal(admission->responder, &watcher->identity);
     bool is_paced = refusal == CS_NO_LEADER && watcher->is_etcd &&
-                    replica_now_ms(admission->replica) < watcher->added_ms + RETRY_MS;
+                    replica_now_ms(admission->replica) < watcher->at_ms + RETRY_MS;
     return refusal != CS_OK && !is_paced;
 }
 
@@ -230,11 +241,9 @@ static bool check_pending(struct watch_admission *admission, struct watcher *wat
 {
     bool has_barrier = barrier_has_passed(admission->barrier, watcher->barrier_id);
     if (!is_up_to_date(admission) || (is_ahead(admission, watcher) && !has_barrier)) {
-        bool is_over = replica_now_ms(admission->replica) >= watcher->deadline_ms ||
-                       is_refused(admission, watcher);
+        bool is_over = is_refused(admission, watcher);
         if (is_over) {
-            admission->responder->refused_count++;
-            end_unserved(admission, watcher);
+            admission_end_late(admission, watcher);
         }
         return is_over;
     }

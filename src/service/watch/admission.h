@@ -21,6 +21,8 @@ enum {
     ADMISSION_DELETION_MS = 60 * 1000,
 };
 
+struct watcher;
+
 struct watch_admission {
     const struct replica *replica;
     struct responder *responder;
@@ -34,6 +36,8 @@ struct watch_admission {
 void admission_add(struct watch_admission *admission,
                    const struct requester *from,
                    const struct request *request);
+/* Ends a pending watch or a `progress` request that can wait no longer, and says why. */
+void admission_end_late(struct watch_admission *admission, struct watcher *watcher);
 /* The node stops. Ends some watches now, and the others in the next turns. */
 void admission_stop(struct watch_admission *admission);
 /* End of a turn. */

@@ -65,10 +65,6 @@ static void check(struct watches *watches, struct watcher *request)
         watches_end(watches, request, CS_FUTURE_REVISION,
                     "a watch of this client starts after the node's revision. Ask again "
                     "later");
-    } else if (replica_now_ms(watches->replica) >= request->deadline_ms) {
-        watches_end(watches, request, CS_TIMED_OUT,
-                    "a watch of this client has not caught up in time. Read its events, "
-                    "and ask again");
     } else {
         watches_move(watches, request, &watches->asking);
     }

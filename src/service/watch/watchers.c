@@ -27,7 +27,6 @@ void watches_init(struct watches *watches, struct responder *responder)
     TAILQ_INIT(&watches->asking.list);
     subscriptions_init(&watches->connections);
     subscriptions_init(&watches->subscriptions);
-    subscriptions_init(&watches->names);
 }
 
 static void leave_queue(struct watcher *watcher)
@@ -58,6 +57,9 @@ void watches_admit(struct watches *watches, struct watcher *watcher)
 {
     watches_move(watches, watcher,
                  watcher->is_progress ? &watches->asking : &watches->due);
+    if (!watcher->is_progress) {
+        wait_index_schedule(&watches->responder->index, &watcher->entry, 0);
+    }
     // Such a client sends its next request only after the response, so that is not batched.
     if (watcher->is_progress || watcher->is_etcd) {
         watches->serve_ms = 0;
@@ -126,7 +128,7 @@ static void forget(struct watches *watches, struct watcher *watcher)
     TAILQ_REMOVE(&watches->all, watcher, all_links);
     watcher_set_split(watcher, false);
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
-    subscriptions_remove(&watches->names, &watcher->name);
+    wait_index_remove(&watches->responder->index, &watcher->entry);
     watches->anonymous_count -= identity_is_anonymous(&watcher->identity);
     watches->heartbeat_count -= watcher->watching.heartbeat_ms > 0;
     subscriptions_remove(&watches->connections, &watcher->membership);
@@ -166,12 +168,7 @@ static struct watcher *find_any(const struct watches *watches)
 
 void watches_fini(struct watches *watches)
 {
-    struct watcher *watcher = NULL;
-    while ((watcher = find_any(watches)) != NULL) {
-        forget(watches, watcher);
-    }
     subscriptions_fini(&watches->subscriptions);
-    subscriptions_fini(&watches->names);
     subscriptions_fini(&watches->connections);
     chains_fini(&watches->chains);
     buffer_fini(&watches->item);
@@ -199,8 +196,6 @@ struct watcher *watches_add(struct watches *watches,
     watcher->is_progress = request->command.op.number == OP_PROGRESS;
     watcher->connection = request->connection;
     watcher->sent_revision = request->watching.since;
-    watcher->added_ms = replica_now_ms(watches->replica);
-    watcher->deadline_ms = watcher->added_ms + request->timeout_ms;
     watcher->barrier_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
     store_view(watcher->key, key);
@@ -212,11 +207,11 @@ struct watcher *watches_add(struct watches *watches,
                           view_of(&watcher->connection, sizeof watcher->connection),
                           false);
     }
-    watcher->name.owner = watcher;
     watcher->subscription.owner = watcher;
-    subscriptions_add(&watches->names, &watcher->name, view_of(&name, sizeof name),
-                      false);
     watches_move(watches, watcher, &watches->pending);
+    struct wait_index *index = &watches->responder->index;
+    wait_index_add(index, &watcher->entry, WAIT_WATCHER, watcher, name);
+    wait_index_schedule(index, &watcher->entry, watcher->at_ms + request->timeout_ms);
     TAILQ_INSERT_TAIL(&watches->all, watcher, all_links);
     watches->count++;
     chains_reserve(&watches->chains, watches->count);
@@ -322,16 +317,6 @@ bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher)
     callers->denials[DENIAL_REVOKED]++;
     finish(watches, watcher, &response);
     return true;
-}
-
-void watches_cancel(struct watches *watches, uint64_t client, uint64_t ticket)
-{
-    const struct request_name name = {client, ticket};
-    const struct subscription_list *list =
-        subscriptions_of(&watches->names, view_of(&name, sizeof name), false);
-    if (list != NULL) {
-        watches_end(watches, TAILQ_FIRST(list)->owner, CS_OK, "");
-    }
 }
 
 void watches_stop(struct watches *watches, uint32_t count)

@@ -49,7 +49,7 @@ struct watcher {
     bool is_refused;                  // its client could not take the last message
     bool is_lost;                     // it needs every change, and one is lost
     struct subscription subscription; // to its key, or to the common prefix of its range
-    struct subscription name;         // by client and ticket
+    struct wait_entry entry;          // an admitted watch has no deadline
     struct subscription membership;   // by connection
     uint64_t position;      // of the first unsent change in the history; 0: none
     uint64_t link;          // to that position; 0: it reads all changes
@@ -59,8 +59,6 @@ struct watcher {
     uint64_t synced; // revision of the last sync
     uint64_t synced_ms;
     // While it is pending (admission.c).
-    uint64_t added_ms;
-    uint64_t deadline_ms;
     uint64_t barrier_id; // if it is ahead of this node; UINT64_MAX: none
     // While it is resyncing (resync.c).
     bool is_resyncing;
@@ -103,7 +101,6 @@ struct watches {
     struct watcher_queue beating;   // likewise, and they need heartbeats
     struct watcher_queue asking;    // `progress` requests
     struct subscriptions subscriptions;
-    struct subscriptions names;
     struct subscriptions connections;
     struct chains chains;
     struct burst burst;
@@ -177,6 +174,7 @@ void recovery_end(struct watches *watches, struct watcher *watcher);
 /* ---- watchers.c: the table of watchers, and the messages sent to them ---- */
 
 void watches_init(struct watches *watches, struct responder *responder);
+/* All watches must have ended. */
 void watches_fini(struct watches *watches);
 /* A new watcher is pending until admission.c admits or ends it. */
 struct watcher *watches_add(struct watches *watches,
@@ -203,8 +201,6 @@ void watches_end(struct watches *watches,
 void watches_end_lost(struct watches *watches, struct watcher *watcher);
 /* Returns true if it has ended the watch, because its caller has been revoked. */
 bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher);
-/* Does nothing if that watch has already ended. */
-void watches_cancel(struct watches *watches, uint64_t client, uint64_t ticket);
 /* Ends up to `count` watches with CS_STOPPING. Their clients can resume on another node. */
 void watches_stop(struct watches *watches, uint32_t count);
 
