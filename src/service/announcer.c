@@ -18,19 +18,25 @@ static struct cs_view find_stored(const struct announcer *announcer)
     return kv_url_of(replica_state(replica), view_of_text(replica_own_name(replica)));
 }
 
-/* Requests wait only for the URL, and not for the inner addresses. */
+/* True if the state has this node's present URL. Requests do not wait for the inner addresses. */
 static bool has_url(const struct announcer *announcer)
 {
     return view_compare(announcement_unpack(find_stored(announcer)).etcd,
                         view_of_text(announcer->settings->etcd_url)) == 0;
 }
 
+/*
+ * True once etcd's clients would find this node in the member list, which they need for failover.
+ */
 static bool is_announced(const struct announcer *announcer)
 {
     return has_url(announcer) && !registrar_is_awaited(announcer->registrar);
 }
 
-/* After a crash, only a quorum can confirm the member's entry, or a URL in the last slots. */
+/*
+ * True if the node can report its status. After a crash, only a quorum can confirm a URL in the
+ * last slots, so a node with a log and no quorum reports without it.
+ */
 static bool has_status(const struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;

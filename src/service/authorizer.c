@@ -160,6 +160,7 @@ enum attempt authorizer_attempt_of(const struct authorizer *authorizer,
                : ATTEMPT_UNCONFIRMED;
 }
 
+/* A token is unknown only after the barrier. A verdict on accounts is then simply checked again. */
 bool authorizer_judge(const struct authorizer *authorizer,
                       const struct postponed_request *copy,
                       enum cs_status *out_status)
@@ -438,7 +439,10 @@ static bool is_public_in_etcd(const struct request *request, uint32_t security)
                                 (number == OP_CLUSTER && security == SERVICE_OPEN));
 }
 
-/* False if the verdict needs no state, or is repeated on the present one (U3, U9). */
+/*
+ * True if old accounts or tokens could wrongly allow the request. False if the verdict needs no
+ * state, or is repeated on the present one, as for a write or a linearizable read (U3, U9).
+ */
 static bool needs_present_rights(const struct authorizer *authorizer,
                                  const struct request *request)
 {
@@ -463,6 +467,10 @@ static bool needs_present_rights(const struct authorizer *authorizer,
            (row->kind != OP_IS_READ && row->kind != OP_IS_WRITE);
 }
 
+/*
+ * A node that has never caught up may be replaying the time before a revocation, so its state must
+ * grant nothing. False: the request waits for a read barrier, or has been refused.
+ */
 bool authorizer_can_check(struct authorizer *authorizer,
                           const struct requester *from,
                           const struct request *request,

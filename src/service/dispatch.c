@@ -7,6 +7,10 @@
 #include "service/reports/health.h"
 #include "service/state.h"
 
+/*
+ * Gathers the figures that the node keeps outside the service, and adds the service's own. Only
+ * etcd's clients depend on the history's length, so only a node with that API warns about it.
+ */
 static void describe(const struct service *service, struct security_stats *out)
 {
     const struct service_callbacks *callbacks = &service->responder.callbacks;
@@ -20,6 +24,7 @@ static void describe(const struct service *service, struct security_stats *out)
     out->usage = &service->responder.usage;
 }
 
+/* Appends this node's own warnings, which the log and the peers both get. Returns their number. */
 static uint32_t collect_warnings(const struct service *service, struct cs_buffer *out)
 {
     struct security_stats figures = {0};
@@ -27,6 +32,7 @@ static uint32_t collect_warnings(const struct service *service, struct cs_buffer
     return warnings_collect(service->replica, &service->settings, &figures, out);
 }
 
+/* For the log. A wrong clock shows only beside the peers' reports, so it is added separately. */
 uint32_t service_collect_warnings(const struct service *service, struct cs_buffer *out)
 {
     struct overview overview;
@@ -41,6 +47,10 @@ uint32_t service_collect_warnings(const struct service *service, struct cs_buffe
     return count + 1;
 }
 
+/*
+ * Sends this node's warnings to its peers, so that any node can show the whole cluster. Also notes
+ * whether its clock differs from theirs, because reads at a time depend on that clock.
+ */
 void dispatch_report_to_peers(struct service *service)
 {
     struct cs_buffer warnings = {0};
@@ -53,6 +63,10 @@ void dispatch_report_to_peers(struct service *service)
         mask_has(overview.out_of_sync, replica_settings_of(service->replica)->core.seat);
 }
 
+/*
+ * Names the likeliest cause in the log line of a warning, so that an operator knows whom to brake:
+ * the caller with the most watches if memory or files run out, the busiest if a table fills.
+ */
 void service_blame(const struct service *service,
                    const char *warning,
                    struct cs_buffer *out)
@@ -68,6 +82,10 @@ void service_blame(const struct service *service,
     }
 }
 
+/*
+ * Responds to status, metrics and the like from this node's own state, so they work without a
+ * quorum. Only the reports for monitors pay for collecting the warnings.
+ */
 static void serve_local(struct service *service,
                         const struct requester *from,
                         const struct request *request)
@@ -182,6 +200,10 @@ static void dispatch(struct service *service,
     }
 }
 
+/*
+ * Refuses the request with 429 if an operator has limited its caller's rate. Its key is still
+ * sampled, so that `top` shows what a braked caller keeps asking for.
+ */
 static bool passes_brakes(struct service *service,
                           const struct requester *from,
                           const struct request *request)
@@ -264,6 +286,7 @@ void service_on_request(struct service *service,
 
 /* ---- postponed requests ---- */
 
+/* Asks the part that postponed the request. False: it waits on. Otherwise CS_OK lets it go on. */
 static bool judge(const struct service *service,
                   const struct postponed_request *copy,
                   enum cs_status *out_status)

@@ -65,6 +65,7 @@ static void forget(struct logins *logins, struct login *login)
     free(login);
 }
 
+/* Allocates the queues on first use, because they are large and most nodes never see a password. */
 static struct login_room *open_room(struct logins *logins)
 {
     if (logins->room == NULL) {
@@ -187,6 +188,7 @@ admit(struct logins *logins, struct login *login, const struct account *account)
 
 /* ---- logins ---- */
 
+/* The bcrypt cost for new hashes and for decoy checks; the default if the setting is unusable. */
 static uint32_t own_cost(const struct logins *logins)
 {
     uint32_t cost = logins->settings->password_cost;
@@ -194,6 +196,7 @@ static uint32_t own_cost(const struct logins *logins)
     return is_valid ? cost : PASSWORD_COST_DEFAULT;
 }
 
+/* A client may supply a hash, and each step of its cost doubles the time that a check takes. */
 static bool is_too_costly(const struct logins *logins, struct cs_view hash)
 {
     uint32_t cost = password_cost_of(hash);
@@ -357,7 +360,10 @@ finish_change(struct logins *logins, struct login *login, const struct password_
 
 /* ---- jobs ---- */
 
-/* False: a running job checks the same guess, and its result also serves this login. */
+/*
+ * Gives the job the account's present hash, and gathers the queued logins with the same guess, so
+ * that one job serves them all. False: a running job already checks that guess.
+ */
 static bool
 prepare_check(struct logins *logins, struct login *login, struct password_job *job)
 {
@@ -389,7 +395,10 @@ static void judge_all(struct logins *logins, const struct password_attempt *gues
     }
 }
 
-/* Changes and logins take turns. Returns whether another job may start. */
+/*
+ * Starts one job of bcrypt. Changes and logins take turns, so that a flood of logins cannot keep an
+ * administrator from changing a password. Returns whether another job may start.
+ */
 static bool maybe_start_job(struct logins *logins)
 {
     struct login_room *room = logins->room;
@@ -431,6 +440,10 @@ static bool maybe_start_job(struct logins *logins)
     return true;
 }
 
+/*
+ * Continues the requests that waited for this job. A wrong password pauses the checks and then
+ * serializes them for a while, so that more threads allow no more guesses.
+ */
 void logins_take_job(struct logins *logins, const struct password_job *job)
 {
     struct login_room *room = logins->room;

@@ -143,6 +143,10 @@ bool password_callers_replace(struct password_callers *passwords,
     return false;
 }
 
+/*
+ * Stores the outcome of the node's own login in the postponed request, which the end of the turn
+ * continues. The token is remembered, so that the caller's next request needs no login.
+ */
 void password_callers_settle(void *context, const struct response *response)
 {
     struct password_callers *passwords = context;

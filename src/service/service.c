@@ -28,7 +28,11 @@ static void key_changed(void *context, const struct kv_change *change)
     }
 }
 
-/* Every node logs it, because the request may have timed out, or its node may have failed. */
+/*
+ * Logs a large deletion with its caller, so that an operator can trace and undo it. Every node logs
+ * it, because the request may have timed out, or its node may have failed; only that node knows the
+ * address. A node that replays its log stays silent, as those deletions are old.
+ */
 static void log_deletion(struct service *service,
                          const struct command *command,
                          const struct response *response,
@@ -138,6 +142,7 @@ static void change_judged(void *context, const struct paxos_change *change)
     member_changes_take_verdict(&((struct service *)context)->changes, change);
 }
 
+/* Peers' health reports and the queries of `top` share one message; the id tells them apart. */
 static void note_received(void *context, const struct peer_note *note)
 {
     struct service *service = context;
@@ -150,6 +155,9 @@ static void note_received(void *context, const struct peer_note *note)
 
 /* ---- start and end ---- */
 
+/*
+ * Links the parts that check callers. Each gets pointers, because none may see the whole service.
+ */
 static void connect_access(struct service *service)
 {
     struct replica *replica = service->replica;
@@ -376,6 +384,10 @@ static void refuse_held(struct responder *responder, enum cs_status status)
     }
 }
 
+/*
+ * Continues the long polls whose keys have changed in this turn. A node that has long lacked a
+ * quorum would see no change, so it refuses them all and their clients move on.
+ */
 static void serve_woken(struct service *service)
 {
     const struct long_polls *polls = &service->polls;
@@ -499,6 +511,7 @@ bool service_is_catching_up(const struct service *service)
     return announcer_is_catching_up(&service->announcer);
 }
 
+/* A ready node may still postpone etcd's requests, so the log line for that API waits for more. */
 bool service_serves_etcd(const struct service *service)
 {
     return health_is_ready(service->replica) && announcer_serves(&service->announcer) &&
@@ -512,6 +525,7 @@ cs_slot service_shown_slot(const struct service *service)
                : service->settings.shown_slot;
 }
 
+/* The service has no disk, so the node loads and saves this table of times and revisions. */
 struct timeline *service_timeline(struct service *service)
 {
     return &service->reads.times.timeline;

@@ -6,6 +6,10 @@
 
 enum { DEBT_TURNS = 3, HALVINGS_MAX = 16 };
 
+/*
+ * True if another heavy transaction may be submitted. The bound grows with the time of a commit,
+ * because a slow disk or a distant quorum needs more work in flight to keep the engine busy.
+ */
 static bool has_room(const struct responder *responder)
 {
     const struct replica *replica = responder->replica;
@@ -13,6 +17,7 @@ static bool has_room(const struct responder *responder)
                                          replica_commit_ms(replica) * WORK_OF_MS;
 }
 
+/* Charges the estimate until the write is applied; less if its connection's have been too high. */
 static void submit(struct pacer *pacer, struct waiter *waiter, uint64_t work)
 {
     struct responder *responder = pacer->responder;
@@ -22,6 +27,12 @@ static void submit(struct pacer *pacer, struct waiter *waiter, uint64_t work)
     replica_submit(responder->replica, waiter->item);
 }
 
+/*
+ * Every node applies the log in order, so many heavy transactions in it would delay all other
+ * writes. A cheap write is therefore submitted at once. A heavy one waits in its connection's lane
+ * unless there is room and no other waits. An empty lane loses its discount, because its next
+ * transaction may be of another kind.
+ */
 void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command *command)
 {
     struct responder *responder = pacer->responder;
@@ -44,6 +55,10 @@ void pacer_add(struct pacer *pacer, struct waiter *waiter, const struct command 
     }
 }
 
+/*
+ * Submits waiting transactions while there is room. The client may have left or lost its rights
+ * meanwhile, and the keys may have changed, so each is checked and estimated again.
+ */
 void pacer_flush(struct pacer *pacer)
 {
     struct responder *responder = pacer->responder;
@@ -61,6 +76,10 @@ void pacer_flush(struct pacer *pacer)
     }
 }
 
+/*
+ * Returns the charge, and corrects the lane's estimates by the real work: a compare of many keys
+ * may fail at the first, and such transactions should not be slowed down.
+ */
 void pacer_note_applied(struct pacer *pacer,
                         struct waiter *waiter,
                         const struct response *response)

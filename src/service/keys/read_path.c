@@ -52,6 +52,11 @@ static bool is_readable(const struct read_path *reads)
     return kv_is_readable(replica_state(reads->replica));
 }
 
+/*
+ * Runs the read, after turning its time into a revision, and charges it to the turn's budget. A
+ * revision that it could not get is noted for the warning about a short history. False: the read
+ * needs a scan, which may take several turns.
+ */
 static bool
 try_read(struct read_path *reads, struct state_read *read, struct response *out_response)
 {
@@ -248,6 +253,9 @@ void read_path_finish(struct read_path *reads, struct waiter *waiter)
     begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
 }
 
+/*
+ * A read waits if the turn's budget is spent, or its response would pile up in a congested front.
+ */
 static bool
 may_begin(const struct read_path *reads, uint64_t client, const struct operation *op)
 {

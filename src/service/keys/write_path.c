@@ -504,7 +504,10 @@ void write_path_conclude(struct write_path *writes, struct waiter *waiter)
     }
 }
 
-/* No later write passes it, so it is still applied for a client that does not await responses. */
+/*
+ * True if no later write can pass this one: it is not in the pacer's lanes, and there is a leader.
+ * A cancel then leaves it alone, because some clients send writes and close without waiting.
+ */
 static bool keeps_order(const struct write_path *writes, const struct waiter *waiter)
 {
     bool is_in_lane = waiter->list != NULL;

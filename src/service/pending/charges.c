@@ -1,6 +1,6 @@
 #include "service/pending/charges.h"
 
-struct orphan {
+struct orphan { // the charge of a write whose request has ended in flight
     uint64_t request_id;
     uint64_t last_id; // writes with larger ids were submitted after this one
     uint64_t until_ms;
@@ -12,6 +12,7 @@ void charges_fini(struct charges *charges)
     buffer_fini(&charges->orphans);
 }
 
+/* Counts a submitted transaction's work in the debt, by which the pacer holds back further ones. */
 void charges_add(struct charges *charges,
                  struct waiter *waiter,
                  uint64_t work,
@@ -22,12 +23,17 @@ void charges_add(struct charges *charges,
     charges->debt += work;
 }
 
+/* The write is applied or withdrawn, so its work no longer holds back other transactions. */
 void charges_end(struct charges *charges, struct waiter *waiter)
 {
     charges->debt -= waiter->charge;
     waiter->charge = 0;
 }
 
+/*
+ * Keeps the charge of a write that has timed out in flight. It still has to be applied, so a client
+ * with short timeouts could otherwise fill the log with heavy transactions.
+ */
 void charges_keep(struct charges *charges, struct waiter *waiter, uint64_t last_id)
 {
     const struct orphan orphan = {waiter->id, last_id,
@@ -37,7 +43,10 @@ void charges_keep(struct charges *charges, struct waiter *waiter, uint64_t last_
     waiter->charge = 0;
 }
 
-/* Ends those that this applied write or this time settles. Either may be 0. */
+/*
+ * Ends the kept charges whose write is applied, or counts as lost: a later write has been applied,
+ * or its time is over. They would otherwise block the pacer forever. Either argument may be 0.
+ */
 static void end_orphans(struct charges *charges, uint64_t applied_id, uint64_t now_ms)
 {
     struct cs_buffer *orphans = &charges->orphans;
@@ -56,11 +65,16 @@ static void end_orphans(struct charges *charges, uint64_t applied_id, uint64_t n
     orphans->bytes = kept_bytes;
 }
 
+/* A write without a waiter returns its charge here. Earlier ones that it has passed are lost. */
 void charges_note_applied(struct charges *charges, uint64_t request_id)
 {
     end_orphans(charges, request_id, 0);
 }
 
+/*
+ * A change of leader may lose the writes in flight, so it ends all kept charges; else only old
+ * ones.
+ */
 void charges_review(struct charges *charges, const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);

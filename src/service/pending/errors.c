@@ -302,7 +302,10 @@ static void add_memory_full(const struct replica *replica, struct error *out)
     error_add(out, ". Reads, deletes and writes that add no data still work");
 }
 
-/* A follower that knows its leader has this status only if their link fails. */
+/*
+ * Explains CS_NO_LEADER. A follower that knows its leader has this status only if their link fails;
+ * a retry would not help then, so the advice differs from that during an election.
+ */
 static void add_no_leader(const struct replica *replica, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);

@@ -37,6 +37,7 @@ void login_queue_move(struct login_queue *queue,
     login_queue_enter(queue, login, stage);
 }
 
+/* One job of bcrypt answers all queued logins with the same name and password, so they join it. */
 void login_queue_gather(struct login_queue *queue, const struct password_attempt *guess)
 {
     for (uint32_t i = queue->counts[LOGIN_QUEUED]; i-- > 0;) {
@@ -66,6 +67,7 @@ struct login *login_queue_choose(struct login_queue *queue, enum login_stage sta
     return best;
 }
 
+/* A full queue drops a heavy login, so callers that guess or queue much displace themselves. */
 static uint64_t weigh(const struct login_queue *queue, const struct login *login)
 {
     return password_cache_count(&queue->guesses, login->guesser) +

@@ -177,6 +177,10 @@ uint64_t long_polls_next_ms(const struct long_polls *polls)
     return first == NULL ? UINT64_MAX : first->yield_until_ms;
 }
 
+/*
+ * Long polls stay for long, so one caller's could fill the table of waiters. A large one counts as
+ * several places, because the table also limits bytes. False: the caller has too many.
+ */
 bool long_polls_take_share(const struct long_polls *polls,
                            struct waiter *waiter,
                            const struct caller *caller)

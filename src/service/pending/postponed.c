@@ -31,6 +31,7 @@ void postponed_init(struct postponed *postponed, struct wait_index *index)
     }
 }
 
+/* A request's views are valid only during its call, so the copy gets their bytes, in one block. */
 static struct postponed_request *copy_request(const struct request *request)
 {
     struct request copy = *request;
@@ -61,6 +62,10 @@ static struct postponed_request *copy_request(const struct request *request)
     return added;
 }
 
+/*
+ * Keeps a copy within the limits of its reason and its caller's share of them, so that one caller
+ * cannot shut out the others. A large request counts as several places. NULL: there is no room.
+ */
 struct postponed_request *postponed_add(struct postponed *postponed,
                                         enum postponed_reason reason,
                                         uint64_t client,
@@ -106,6 +111,7 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     return copy;
 }
 
+/* The only way out, so the copy's share and memory are returned however its request ends. */
 void postponed_remove(struct postponed *postponed, struct postponed_request *copy)
 {
     struct postponed_list *list = &postponed->lists[copy->reason];
@@ -119,6 +125,7 @@ void postponed_remove(struct postponed *postponed, struct postponed_request *cop
     free(copy);
 }
 
+/* The oldest request of this or a later reason, so that one walk covers all the lists. */
 static struct postponed_request *first_from(const struct postponed *postponed,
                                             uint32_t reason)
 {

@@ -63,6 +63,7 @@ static bool is_anonymous(const struct waiter *waiter)
            op_row_of(waiter->operation)->right != NEEDS_NOTHING;
 }
 
+/* A write in flight still has to be applied, so its charge with the pacer outlasts its waiter. */
 static void release_charge(struct responder *responder, struct waiter *waiter)
 {
     if (write_item_is_in_flight(waiter->item)) {
@@ -91,6 +92,7 @@ static void forget(struct responder *responder, struct waiter *waiter)
     waiters_remove(&responder->waiters, waiter);
 }
 
+/* Rebuilds the command for a new check of rights or a sample, as a waiter keeps no request. */
 static struct command command_of(const struct waiter *waiter)
 {
     if (waiter->item != NULL) {
@@ -102,14 +104,17 @@ static struct command command_of(const struct waiter *waiter)
     return (struct command){.op.number = waiter->operation};
 }
 
-/* Backups and orders take their time. */
+/* True if the slow log covers the request. Backups and orders are expected to take long. */
 static bool is_timed(const struct waiter *waiter)
 {
     enum op_kind kind = op_row_of(waiter->operation)->kind;
     return !waiter->identity.is_node && (kind == OP_IS_READ || kind == OP_IS_WRITE);
 }
 
-/* Of a request that is the costliest, or slow. Inlining it would slow down all others. */
+/*
+ * Samples the key of a request that is its caller's costliest, for `top`, or slow, for the slow
+ * log. Inlining it would slow down all other requests.
+ */
 __attribute__((noinline)) static void note_unusual(struct responder *responder,
                                                    const struct waiter *waiter,
                                                    const struct response *response)
@@ -126,6 +131,7 @@ __attribute__((noinline)) static void note_unusual(struct responder *responder,
     }
 }
 
+/* Every response passes here, so two comparisons decide whether it is worth a sample. */
 static void note_cost(struct responder *responder,
                       const struct waiter *waiter,
                       const struct response *response)
@@ -323,6 +329,10 @@ bool responder_awaits_leader(const struct responder *responder,
     return identity->awaits_leader && !replica_is_stopping(responder->replica);
 }
 
+/*
+ * The status for a request that needs the leader; CS_OK if it may wait. etcd's clients expect a
+ * call to wait for a quorum until its deadline, so the lack of one does not refuse them.
+ */
 enum cs_status responder_refusal(const struct responder *responder,
                                  const struct identity *identity)
 {
@@ -372,6 +382,7 @@ void responder_finish_all(struct responder *responder)
     }
 }
 
+/* A small value adds little to a front's backlog, so only the get of a large one waits for it. */
 static bool has_large_value(const struct replica *replica, struct cs_view key)
 {
     struct kv_item item;
@@ -379,6 +390,10 @@ static bool has_large_value(const struct replica *replica, struct cs_view key)
            item.value.bytes >= LARGE_VALUE_BYTES;
 }
 
+/*
+ * True if the response may be large while the client's front has yet to take earlier ones. Waiting
+ * costs less memory than a queue of such responses.
+ */
 bool responder_must_wait(const struct responder *responder,
                          uint64_t client,
                          uint32_t operation,
@@ -391,6 +406,10 @@ bool responder_must_wait(const struct responder *responder,
            (operation != OP_GET || has_large_value(responder->replica, key));
 }
 
+/*
+ * Doubles the default timeout of a call of etcd's API that must yield to others, once: it should
+ * not fail because this healthy node made it wait. A client's own timeout stays.
+ */
 void responder_extend(struct responder *responder, struct waiter *waiter)
 {
     if (waiter->identity.is_etcd && waiter->timeout_ms == ETCD_TIMEOUT_MS &&
@@ -401,6 +420,10 @@ void responder_extend(struct responder *responder, struct waiter *waiter)
     }
 }
 
+/*
+ * Takes a waiter from the lanes in turn, so that one connection's backlog cannot starve others.
+ * Skips a lane whose front is congested. NULL: none can go on now.
+ */
 struct waiter *responder_take_next(const struct responder *responder,
                                    struct waiter_lanes *lanes)
 {
