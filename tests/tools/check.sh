@@ -141,6 +141,7 @@ tier_check_release() {
     step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     step shares counts env SHARES= "${make[@]}" ONLY=neighbors/shares system-full
+    step refusals counts env ROWS='*' bash tests/system/neighbors/refusals.sh
 
     step dist-archives counts "${with_dist[@]}" tests/deploy/dist_archives.sh
     step dist-again-amd64 counts "${with_dist[@]}" tests/deploy/dist_again.sh amd64
