@@ -2,109 +2,79 @@
 #include "etcd/proto/chunked_pack.h"
 
 #include "etcd/proto/json.h"
+#include "unit/support/draw.h"
+#include "unit/support/draw_message.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdlib.h>
 
 #include <cmocka.h>
 
-enum { GAPS_MAX = 128, STEPS_MAX = 4, DEPTH_MAX = 3, PAIRS_MAX = 4 };
+enum { GAPS_MAX = 128 };
 
-static unsigned seed;
+static uint64_t seed;
 static struct arena arena;
-static Pb__RangeResponse *ranges[GAPS_MAX];
-static size_t range_count;
+static struct chunked_pack_gap gaps[GAPS_MAX];
+static size_t gap_count;
 
-static unsigned pick(unsigned count)
+static size_t *count_of(const struct chunked_pack_gap *gap)
 {
-    return (unsigned)rand_r(&seed) % count;
+    return gap->deletion != NULL ? &gap->deletion->n_prev_kvs : &gap->range->n_kvs;
 }
 
-static int64_t pick_number(void)
+static Pb__KeyValue **pairs_of(const struct chunked_pack_gap *gap)
 {
-    static const int64_t NUMBERS[] = {0, 1, 9, 10, 127, 128, -1, INT64_MAX, INT64_MIN};
-    return NUMBERS[pick(sizeof NUMBERS / sizeof *NUMBERS)];
+    return gap->deletion != NULL ? gap->deletion->prev_kvs : gap->range->kvs;
 }
 
-static ProtobufCBinaryData pick_bytes(size_t bytes_min)
+/* Also gives each pair a key, as every stored one has. */
+static void maybe_add_gap(struct chunked_pack_gap gap)
 {
-    static const size_t NEAR[] = {0, 100, 16350}; // where a length needs another byte
-    size_t bytes = bytes_min + NEAR[pick(3)] + (uint64_t)pick(2) * pick(40);
-    return (ProtobufCBinaryData){bytes, memset(arena_reserve(&arena, bytes), '[', bytes)};
-}
-
-static Pb__Header *new_header(void)
-{
-    Pb__Header *header = message_new(&pb__header__descriptor, &arena);
-    header->revision = pick_number();
-    return header;
-}
-
-static Pb__RangeResponse *new_range(void)
-{
-    Pb__RangeResponse *range = message_new(&pb__range_response__descriptor, &arena);
-    range->header = new_header();
-    range->more = (int)pick(2);
-    range->count = pick_number();
-    range->n_kvs = pick(PAIRS_MAX);
-    range->kvs = arena_reserve(&arena, PAIRS_MAX * sizeof(Pb__KeyValue *));
-    for (size_t i = 0; i < range->n_kvs; i++) {
-        Pb__KeyValue *pair = message_new(&pb__key_value__descriptor, &arena);
-        pair->key = pick_bytes(1);
-        pair->value = pick_bytes(0);
-        pair->create_revision = pick_number();
-        pair->mod_revision = pick_number();
-        pair->version = pick_number();
-        pair->lease = pick_number();
-        range->kvs[i] = pair;
+    for (size_t i = 0; i < *count_of(&gap); i++) {
+        ProtobufCBinaryData *key = &pairs_of(&gap)[i]->key;
+        *key = key->len > 0 ? *key : message_bytes(view_of_text("k"));
     }
-    if (range->n_kvs > 0 && pick(4) > 0) {
-        ranges[range_count++] = range;
+    if (*count_of(&gap) > 0 && draw_below(&seed, 4) > 0) {
+        assert_true(gap_count < GAPS_MAX);
+        gaps[gap_count++] = gap;
     }
-    return range;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): bounded by DEPTH_MAX
-static Pb__TxnResponse *new_txn(unsigned depth)
+// NOLINTNEXTLINE(misc-no-recursion): draw_message() bounds the depth
+static void choose_gaps(ProtobufCMessage *message)
 {
-    Pb__TxnResponse *txn = message_new(&pb__txn_response__descriptor, &arena);
-    txn->header = new_header();
-    txn->succeeded = (int)pick(2);
-    txn->n_responses = pick(STEPS_MAX);
-    txn->responses = arena_reserve(&arena, STEPS_MAX * sizeof(Pb__StepResult *));
-    for (size_t i = 0; i < txn->n_responses; i++) {
-        Pb__StepResult *step = message_new(&pb__step_result__descriptor, &arena);
-        if (depth < DEPTH_MAX && pick(3) == 0) {
-            step->kind_case = PB__STEP_RESULT__KIND_RESPONSE_TXN;
-            step->response_txn = new_txn(depth + 1);
-        } else {
-            step->kind_case = PB__STEP_RESULT__KIND_RESPONSE_RANGE;
-            step->response_range = new_range();
+    if (message->descriptor == &pb__range_response__descriptor) {
+        maybe_add_gap((struct chunked_pack_gap){.range = (Pb__RangeResponse *)message});
+    } else if (message->descriptor == &pb__delete_response__descriptor) {
+        maybe_add_gap(
+            (struct chunked_pack_gap){.deletion = (Pb__DeleteResponse *)message});
+    } else if (message->descriptor == &pb__txn_response__descriptor) {
+        const Pb__TxnResponse *txn = (Pb__TxnResponse *)message;
+        for (size_t i = 0; i < txn->n_responses; i++) {
+            choose_gaps(
+                (void *)txn->responses[i]->response_txn); // any member of the union
         }
-        txn->responses[i] = step;
     }
-    return txn;
 }
 
 static void put_in_parts(struct cs_buffer *out,
                          enum chunked_pack_format format,
                          const ProtobufCMessage *message)
 {
-    struct chunked_pack_gap gaps[GAPS_MAX];
     Pb__RangeResponse whole[GAPS_MAX] = {0};
     struct cs_buffer frame = {0};
     size_t offset = 0;
-    for (size_t i = 0; i < range_count; i++) {
-        whole[i] = *ranges[i];
-        gaps[i] = (struct chunked_pack_gap){.range = ranges[i]};
-        ranges[i]->n_kvs = 0;
+    for (size_t i = 0; i < gap_count; i++) {
+        whole[i].kvs = pairs_of(&gaps[i]);
+        whole[i].n_kvs = *count_of(&gaps[i]);
+        *count_of(&gaps[i]) = 0;
         for (size_t k = 0; k < whole[i].n_kvs; k++) {
             gaps[i].bytes += chunked_pack_pair_bytes(format, whole[i].kvs[k]);
         }
     }
-    chunked_pack_put_frame(&frame, format, message, gaps, range_count);
-    for (size_t i = 0; i < range_count; i++) {
+    chunked_pack_put_frame(&frame, format, message, gaps, gap_count);
+    (void)buffer_reserve(&frame, 1); // so that an empty frame has an address
+    for (size_t i = 0; i < gap_count; i++) {
         buffer_append(out, frame.data + offset, gaps[i].offset - offset);
         offset = gaps[i].offset;
         size_t start = out->bytes;
@@ -112,7 +82,9 @@ static void put_in_parts(struct cs_buffer *out,
             Pb__RangeResponse pairs = PB__RANGE_RESPONSE__INIT;
             pairs.n_kvs = 1;
             pairs.kvs = &whole[i].kvs[k];
-            chunked_pack_put_pairs(out, format, &pairs, k == 0);
+            (gaps[i].deletion != NULL
+                 ? chunked_pack_put_previous
+                 : chunked_pack_put_pairs)(out, format, &pairs, k == 0);
         }
         assert_int_equal(out->bytes - start, gaps[i].bytes);
     }
@@ -120,19 +92,25 @@ static void put_in_parts(struct cs_buffer *out,
     buffer_fini(&frame);
 }
 
+/* If it fails after a change of etcd.proto, chunked_pack.c omits the new field or misplaces it. */
 static void the_parts_equal_the_whole_message(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 1000; i++) {
+    for (unsigned i = 0; i < 2000; i++) {
         enum chunked_pack_format format =
             i % 2 == 0 ? CHUNKED_PACK_PROTOBUF : CHUNKED_PACK_JSON;
         struct cs_buffer whole = {0};
         struct cs_buffer parts = {0};
         struct json json = json_over(&whole);
         seed = i;
-        range_count = 0;
-        const ProtobufCMessage *message =
-            i % 5 == 0 ? &new_range()->base : &new_txn(1)->base;
+        gap_count = 0;
+        ProtobufCMessage *message =
+            draw_message(&seed,
+                         i % 5 == 0   ? &pb__range_response__descriptor
+                         : i % 5 == 1 ? &pb__delete_response__descriptor
+                                      : &pb__txn_response__descriptor,
+                         &arena);
+        choose_gaps(message);
         if (format == CHUNKED_PACK_JSON) {
             json_put_message(&json, NULL, message);
         } else {

@@ -2,6 +2,8 @@
 #include "etcd/proto/message.h"
 #include "unit/support/protobuf.h"
 
+#include "unit/support/draw_message.h"
+
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdalign.h>
@@ -119,29 +121,6 @@ static void pieces_of_an_arena_are_aligned_zeroed_and_apart(void **state)
     assert_string_equal((const char *)arena_copy(&arena, view_of("abc", 2)), "ab");
 }
 
-/* Of any number of bits, and often 0. */
-static int64_t draw(void)
-{
-    static uint64_t seed = 1;
-    seed = seed * 6364136223846793005u + 1442695040888963407u;
-    return seed >> 62 == 0 ? 0 : (int64_t)(seed >> (seed >> 32) % 64);
-}
-
-static Pb__KeyValue *draw_pair(void)
-{
-    static uint8_t text[20000] = "text";
-    Pb__KeyValue *pair = message_new(&pb__key_value__descriptor, &arena);
-    if (draw() != 0) {
-        pair->key = (ProtobufCBinaryData){(size_t)draw() % 200, text};
-        pair->value = (ProtobufCBinaryData){(size_t)draw() % sizeof text, text};
-        pair->create_revision = draw();
-        pair->mod_revision = draw();
-        pair->version = draw();
-        pair->lease = draw();
-    }
-    return pair;
-}
-
 static void assert_packs_like_the_library(const ProtobufCMessage *message)
 {
     uint8_t *expected =
@@ -152,30 +131,22 @@ static void assert_packs_like_the_library(const ProtobufCMessage *message)
     assert_memory_equal(bytes.data, expected, bytes.bytes);
 }
 
+/* If it fails after a change of etcd.proto, fast_pack.c lacks the new field. */
 static void frequent_responses_have_the_bytes_of_protobuf_c(void **state)
 {
+    uint64_t seed = 1;
     for (int i = 0; i < 3000; i++) {
-        Pb__Header header = PB__HEADER__INIT;
-        Pb__RangeResponse range = PB__RANGE_RESPONSE__INIT;
-        Pb__PutResponse put = PB__PUT_RESPONSE__INIT;
-        Pb__WatchResponse *watch = message_new(&pb__watch_response__descriptor, &arena);
-        Pb__Event event = PB__EVENT__INIT;
-        header.cluster_id = (uint64_t)draw();
-        header.member_id = (uint64_t)draw();
-        header.revision = draw();
-        header.raft_term = (uint64_t)draw();
-        range.header = put.header = watch->header = draw() != 0 ? &header : NULL;
-        event.type = draw() != 0 ? PB__EVENT__TYPE__PUT : PB__EVENT__TYPE__DELETE;
-        event.kv = draw_pair();
-        event.prev_kv = put.prev_kv = draw() != 0 ? draw_pair() : NULL;
-        range.kvs = (Pb__KeyValue *[]){event.kv, draw_pair()};
-        watch->events = (Pb__Event *[]){&event, &event};
-        range.n_kvs = watch->n_events = (size_t)i % 3;
-        range.more = watch->fragment = draw() != 0;
-        range.count = watch->watch_id = draw();
-        watch->created = draw() == 0;
-        assert_packs_like_the_library(&range.base);
-        assert_packs_like_the_library(&put.base);
+        assert_packs_like_the_library(
+            draw_message(&seed, &pb__range_response__descriptor, &arena));
+        assert_packs_like_the_library(
+            draw_message(&seed, &pb__put_response__descriptor, &arena));
+        Pb__WatchResponse *watch =
+            draw_message(&seed, &pb__watch_response__descriptor, &arena);
+        assert_packs_like_the_library(&watch->base);
+        // Few random ones take the fast path, which is only for events.
+        watch->created = watch->canceled = false;
+        watch->compact_revision = 0;
+        watch->cancel_reason = NULL;
         assert_packs_like_the_library(&watch->base);
         (void)release(state);
     }
@@ -200,7 +171,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_whole_plain_put_is_borrowed),
-        cmocka_unit_test(frequent_responses_have_the_bytes_of_protobuf_c),
+        cmocka_unit_test_teardown(frequent_responses_have_the_bytes_of_protobuf_c,
+                                  release),
         cmocka_unit_test_teardown(the_deepest_message_fits_a_small_stack, release),
         cmocka_unit_test_teardown(many_small_fields_take_bounded_memory, release),
         cmocka_unit_test_teardown(
