@@ -9,9 +9,8 @@ cd "$work" || exit 1
 
 free_ports 3
 at=http://127.0.0.1:${ports[1]}
-CONSENS_HTTP=127.0.0.1:${ports[0]} "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" --advertise-client-urls "$at" \
-    --listen-peer-urls "http://127.0.0.1:${ports[2]}" &>node-0.log &
-pids[0]=$!
+CONSENS_HTTP=127.0.0.1:${ports[0]} spawn_node 0 "$consens" etcd --bcrypt-cost 4 --listen-client-urls "$at" \
+    --advertise-client-urls "$at" --listen-peer-urls "http://127.0.0.1:${ports[2]}"
 until_true 60 grep -q 'ready to serve' node-0.log
 export ETCDCTL_ENDPOINTS=$at ETCDCTL_DIAL_TIMEOUT=30s ETCDCTL_COMMAND_TIMEOUT=30s
 passes() { is "passes: ${*#/*/bin/}" '' "$("$@" &>out || { echo "exit $?" && cat out; })"; }

@@ -8,14 +8,12 @@ import json
 import select
 import socket
 import struct
-import sys
 import time
 
 import msgpack
 import zmq
 import zmq.utils.z85
 
-sys.path.append(f"{sys.path[0]}/../../support")
 from grpc_client import DATA, HEADERS, RST_STREAM, Connection, Message, frame
 
 HERE = "127.0.0.1"

@@ -19,7 +19,9 @@ import subprocess
 import sys
 import time
 
+sys.path.append(f"{sys.path[0]}/../../support")
 from fronts import HERE, PATIENCE_S, Grpc, Http, Json, Refused, ZeroMq
+from nodes import Nodes, etcd_flags
 
 PROGRAM = sys.argv[1]
 RECORD = pathlib.Path(__file__).with_suffix(".txt")
@@ -67,12 +69,13 @@ def tls_of(user):
     return context
 
 
-class Node(contextlib.AbstractContextManager):
+class Node(Nodes):
     """A running node that takes this kind of credential. The test itself uses it as root, from another address."""
     http_port, etcd_port = map(int, sys.argv[2:4])
     client_port = http_port + 20000
 
     def __init__(self, credential, files=None):
+        super().__init__()
         self.credential, self.sockets, self.busy_links = credential, [], []
         self.tls = {user: tls_of(user) for user in USERS} if credential in ("certificate", "name") else None
         self.has_accounts = credential in ("token", "logins", "password", "certificate")
@@ -82,10 +85,11 @@ class Node(contextlib.AbstractContextManager):
         self.data = "accounts" if self.has_accounts and not self.tls else credential
         if credential == "certificate" and not os.path.exists(self.data):
             shutil.copytree("accounts", self.data)
-        with open("node-0.log", "wb") as log:
-            command, settings = self.command()
-            self.process = subprocess.Popen((["prlimit", f"--nofile={files}"] if files else []) + command, stdout=log, stderr=log,
-                                            env=os.environ | {"CONSENS_" + name: value for name, value in settings.items()})
+        self.log_of(0).touch()
+        self.log_start = self.log_of(0).stat().st_size
+        command, settings = self.command()
+        self.process = self.spawn(0, (["prlimit", f"--nofile={files}"] if files else []) + command,
+                                  **{"CONSENS_" + name: value for name, value in settings.items()})
 
     def command(self):
         settings = {"HTTP": f"{HERE}:{self.http_port}", "CLIENT": f"tcp://{HERE}:{self.client_port}", "THREADS": "2",
@@ -96,14 +100,14 @@ class Node(contextlib.AbstractContextManager):
             return [PROGRAM, "server"], settings | {"DATA": self.data, "ETCD": etcd, "PEER": "tcp://" + peer}
         url = ("https://" if self.tls else "http://") + etcd
         tls = ["--cert-file", "node.pem", "--key-file", "node.key", "--trusted-ca-file", "ca.pem", "--client-cert-auth"]
-        return [PROGRAM, "etcd", "--data-dir", self.data, "--bcrypt-cost", "4", "--listen-client-urls", url,
-                "--advertise-client-urls", url, "--listen-peer-urls", "http://" + peer] + (tls if self.tls else []), settings
+        return [PROGRAM, "etcd", "--data-dir", self.data, "--bcrypt-cost", "4", *etcd_flags(url, "http://" + peer),
+                *(tls if self.tls else [])], settings
 
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
             mark = "event=leading" if self.credential == "curve" else "ready to serve"
-            until(lambda: mark in pathlib.Path("node-0.log").read_text())
+            until(lambda: mark.encode() in self.log_of(0).read_bytes()[self.log_start:])
             self.root = self.connect_root()
             if self.credential == "curve":
                 self.tokens = curve_tokens()
@@ -111,8 +115,7 @@ class Node(contextlib.AbstractContextManager):
         return self
 
     def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+        self.end_all()
         for one in self.sockets:
             one.close()
 
