@@ -39,6 +39,7 @@ enum scan_flags {
     SCAN_OMITS_VALUES = 1, // a list has only the sizes of its larger values
     SCAN_HAS_BEGUN = 2,    // a compaction since the range's first page does not end it
     SCAN_WANTS_LAST = 4,   // a list that counts may skip all but its last `limit` keys
+    SCAN_RETRIES = 8,      // the front repeats a refused page, so that is no refusal yet
 };
 
 // Of a large range of etcd's API, which takes many requests (service/keys/revision_pins.h).
@@ -56,7 +57,9 @@ struct caller {
     struct cs_view address; // the remote IP address as text, for the audit log
     uint32_t undo_step;     // enum undo_step
     uint32_t source;        // the descriptor of the client's connection; 0: unknown
-    bool is_sequel;   // a further step of a call of etcd's API, which may have written
+    bool is_sequel; // a further step of a call of etcd's API, which may have written
+    bool
+        asks_name; // the value of a local operation is then the name of the verified user
     uint64_t undo_id; // names the call of etcd's API that the step belongs to
     struct scan_step scan;
 };

@@ -288,7 +288,7 @@ static const struct cli_command COMMANDS[] = {
       "  KB/S       keys and values in both directions, with watch events\n"
       "  WATCHES    open watches\n"
       "  WAITS      requests in progress, with long polls\n"
-      "  CONNS, MB  the connections of that address, and their memory with streams\n"
+      "  CONNS, MB  connections, and their memory with streams and watches\n"
       "  COSTLIEST  the operation and the key of the costliest request\n",
      .operation = OP_CALLERS,
      .options = cli_top_options,

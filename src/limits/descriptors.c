@@ -33,15 +33,6 @@ void descriptors_count(enum descriptor_use use, int32_t change)
     (void)atomic_fetch_add(&used_counts[use], (uint32_t)change);
 }
 
-bool descriptors_take(enum descriptor_use use)
-{
-    if (atomic_fetch_add(&used_counts[use], 1) < descriptors_max(use)) {
-        return true;
-    }
-    descriptors_count(use, -1);
-    return false;
-}
-
 uint32_t descriptors_used(enum descriptor_use use)
 {
     return atomic_load(&used_counts[use]);

@@ -30,8 +30,6 @@ uint32_t descriptors_pool(void);
 
 /* Counts files that are open already, or with a negative `change`, closed. */
 void descriptors_count(enum descriptor_use use, int32_t change);
-/* Counts one more, unless the use has reached descriptors_max(). */
-bool descriptors_take(enum descriptor_use use);
 uint32_t descriptors_used(enum descriptor_use use);
 uint32_t descriptors_used_by_all(void);
 /* The files that this use may have now, including those that it has. */

@@ -1,125 +1,153 @@
 #include "limits/shares.h"
 
+#include "base/alloc.h"
+#include "base/check.h"
 #include "base/digest.h"
-#include "base/extremes.h"
-#include "limits/descriptors.h"
-#include "limits/memory.h"
+#include "base/limits.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
+#include <stdlib.h>
 
-enum {
-    COUNTERS = 2048, // for each level, and again for the connections that count as one
-    TIMES_FREE = 2,
+enum { DEPTH = 1 + SHARE_LEVELS, CHAINS = 1 << 16 };
+
+/* A node of a tree: a kind's total, its addresses, their users, and their connections. */
+struct share_counter {
+    uint64_t id;
+    uint64_t held;
+    struct share_counter *parent;
+    struct share_counter *next; // in its chain
 };
 
-static _Atomic uint64_t held[SHARE_KINDS][(SHARE_LEVELS + 1) * COUNTERS];
-static _Atomic uint64_t totals[SHARE_KINDS];
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct share_counter *chains[CHAINS];
+static _Atomic uint64_t
+    assigned_users[LIMIT_OPEN_FILES]; // by descriptor; it only saves work
 
-uint64_t share_user_of(struct cs_view text)
+uint64_t caller_user_of(struct cs_view name)
 {
-    return text.bytes > 0 ? digest_64(text.data, text.bytes, 0) : 0;
+    return name.bytes > 0 ? digest_64(name.data, name.bytes, 0) : 0;
 }
 
-struct share
-share_of(enum share_kind kind, struct cs_view address, uint64_t user, uint32_t connection)
+/* The counter of a connection must be found again under another user, so its id omits that. */
+static void find_ids(uint32_t kind, const struct caller_key *caller, uint64_t ids[DEPTH])
 {
-    uint64_t host = share_user_of(address);
-    uint32_t caller = (uint32_t)(digest_64(&user, sizeof user, host) % COUNTERS);
-    uint32_t own = connection != 0 ? connection % COUNTERS : COUNTERS + caller;
-    return (struct share){.kind = (uint16_t)kind,
-                          .counters = {(uint16_t)(host % COUNTERS),
-                                       (uint16_t)(COUNTERS + caller),
-                                       (uint16_t)(2 * COUNTERS + own)}};
+    ids[0] = digest_64(&kind, sizeof kind, 0);
+    ids[1] = digest_64(caller->address.data, caller->address.bytes, ids[0]);
+    ids[2] = digest_64(&caller->user, sizeof caller->user, ids[1]);
+    ids[3] = digest_64(&caller->connection, sizeof caller->connection,
+                       kind == SHARE_CONNECTIONS ? ids[1] : ids[2]);
 }
 
-static uint64_t held_at(const struct share *share, uint32_t level)
+/* The link to that counter, or the end of its chain. */
+static struct share_counter **find_link(uint64_t id)
 {
-    return atomic_load(&held[share->kind][share->counters[level]]);
-}
-
-bool share_fits(const struct share *share, uint64_t room, uint64_t reserve)
-{
-    uint64_t kept = 0;
-    for (uint32_t level = 0; level < SHARE_LEVELS; level++) {
-        kept += smaller(TIMES_FREE * held_at(share, level), reserve / SHARE_LEVELS);
+    struct share_counter **link = &chains[id % CHAINS];
+    while (*link != NULL && (*link)->id != id) {
+        link = &(*link)->next;
     }
-    return room > kept;
+    return link;
 }
 
-bool share_fits_limit(const struct share *share, uint64_t used, uint64_t limit)
+/* Changes a counter and its ancestors, and frees those that reach 0. A negated amount subtracts. */
+static void add(struct share_counter *counter, uint64_t change)
 {
-    return share_fits(share, minus(limit, used), limit / SHARE_RESERVE_PART);
-}
-
-uint64_t share_memory_reserve(void)
-{
-    return (memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS) +
-            memory_room_for_watches()) /
-           SHARE_RESERVE_PART;
-}
-
-// A new connection has no user yet. Its address stops between the limits for its largest user and
-// for its other users, so these can still connect, and watch.
-static uint64_t reserve_for(const struct share *share, uint64_t reserve)
-{
-    return share->kind == SHARE_CONNECTIONS ? reserve / 2 : reserve;
-}
-
-bool share_fits_memory(const struct share *share, uint64_t unit_bytes)
-{
-    uint64_t reserve = reserve_for(share, share_memory_reserve());
-    if (share->kind == SHARE_WATCHES) {
-        return share_fits(share, memory_room_for_watches(), reserve);
-    }
-    return share_fits(share, memory_room(MEMORY_CONNECTIONS) / unit_bytes,
-                      (reserve + MEMORY_NEW_CONNECTIONS_BYTES) / unit_bytes);
-}
-
-bool share_fits_files(const struct share *share, uint64_t room)
-{
-    return share_fits(share, room,
-                      reserve_for(share, descriptors_pool() / SHARE_RESERVE_PART));
-}
-
-void share_set(struct share *share, uint64_t amount)
-{
-    uint64_t change = amount - share->amount; // wraps around, and so subtracts
-    if (change != 0) {
-        for (uint32_t level = 0; level < SHARE_LEVELS; level++) {
-            (void)atomic_fetch_add(&held[share->kind][share->counters[level]], change);
+    while (counter != NULL && change != 0) {
+        struct share_counter *parent = counter->parent;
+        counter->held += change;
+        if (counter->held == 0) {
+            *find_link(counter->id) = counter->next;
+            free(counter);
         }
-        (void)atomic_fetch_add(&totals[share->kind], change);
-        share->amount = (uint32_t)amount;
+        counter = parent;
     }
 }
 
+/* Creates the missing counters, and returns the last. One with another parent moves here. */
+static struct share_counter *open_path(const uint64_t ids[DEPTH])
+{
+    struct share_counter *parent = NULL;
+    for (int i = 0; i < DEPTH; i++) {
+        struct share_counter **link = find_link(ids[i]);
+        struct share_counter *counter =
+            *link != NULL ? *link : alloc_zeroed(1, sizeof **link);
+        *link = counter;
+        counter->id = ids[i];
+        add(parent, counter->held);
+        add(counter->parent, -counter->held);
+        counter->parent = parent;
+        parent = counter;
+    }
+    return parent;
+}
+
+struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount)
+{
+    uint64_t ids[DEPTH];
+    find_ids(kind, caller, ids);
+    CHECK(amount > 0 && pthread_mutex_lock(&lock) == 0);
+    const struct share share = {open_path(ids), amount, kind};
+    add(share.counter, amount);
+    if (kind == SHARE_CONNECTIONS) {
+        assigned_users[caller->connection % LIMIT_OPEN_FILES] = caller->user;
+    }
+    CHECK(pthread_mutex_unlock(&lock) == 0);
+    return share;
+}
+
+void share_close(struct share *share)
+{
+    CHECK(pthread_mutex_lock(&lock) == 0);
+    add(share->counter, -(uint64_t)share->amount);
+    CHECK(pthread_mutex_unlock(&lock) == 0);
+    *share = (struct share){0};
+}
+
+void share_assign_connection(const struct caller_key *caller)
+{
+    _Atomic uint64_t *assigned = &assigned_users[caller->connection % LIMIT_OPEN_FILES];
+    if (*assigned != caller->user) {
+        uint64_t ids[DEPTH];
+        find_ids(SHARE_CONNECTIONS, caller, ids);
+        CHECK(pthread_mutex_lock(&lock) == 0);
+        if (*find_link(ids[DEPTH - 1]) != NULL) { // it may have closed since its request
+            (void)open_path(ids);
+            *assigned = caller->user;
+        }
+        CHECK(pthread_mutex_unlock(&lock) == 0);
+    }
+}
+
+struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
+{
+    uint64_t ids[DEPTH];
+    uint64_t held[DEPTH];
+    find_ids(kind, caller, ids);
+    CHECK(pthread_mutex_lock(&lock) == 0);
+    for (int i = 0; i < DEPTH; i++) {
+        const struct share_counter *counter = *find_link(ids[i]);
+        held[i] = counter != NULL ? counter->held : 0;
+    }
+    CHECK(pthread_mutex_unlock(&lock) == 0);
+    return (struct holdings){held[0], held[1], held[2], held[3]};
+}
+
+struct holdings share_holdings(const struct share *share)
+{
+    uint64_t held[DEPTH] = {0};
+    int level = DEPTH;
+    CHECK(pthread_mutex_lock(&lock) == 0);
+    for (const struct share_counter *at = share->counter; at != NULL; at = at->parent) {
+        held[--level] = at->held;
+    }
+    CHECK(pthread_mutex_unlock(&lock) == 0);
+    return (struct holdings){held[0], held[1], held[2], held[3]};
+}
+
+/* Connections compete with new ones, which have no user yet, so only their address counts. */
 uint64_t share_weight(const struct share *share)
 {
-    return held_at(share, 0) + held_at(share, 1) + held_at(share, 2);
-}
-
-uint64_t share_held_by(enum share_kind kind, struct cs_view address)
-{
-    return atomic_load(&held[kind][share_user_of(address) % COUNTERS]);
-}
-
-uint64_t share_total(enum share_kind kind)
-{
-    return atomic_load(&totals[kind]);
-}
-
-static unsigned percent_at(const struct share *share, uint32_t level)
-{
-    return (unsigned)(100 * held_at(share, level) / larger(share_total(share->kind), 1));
-}
-
-struct share_text share_explain(const struct share *share)
-{
-    struct share_text out;
-    (void)snprintf(out.text, sizeof out.text,
-                   "This address holds %u%% of them, and this user there %u%%; "
-                   "`consens top` lists the callers",
-                   percent_at(share, 0), percent_at(share, 1));
-    return out;
+    const struct holdings held = share_holdings(share);
+    return share->kind == SHARE_CONNECTIONS ? SHARE_LEVELS * held.address
+                                            : held.address + held.user + held.connection;
 }

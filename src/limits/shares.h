@@ -1,15 +1,11 @@
 /*
- * shares.h - decides who is refused first when a resource runs out (B5).
+ * shares.h - counts exactly how much of each resource an address, a user at that address, and a
+ * connection of that user hold. resources.h decides by these counts, and `consens top` shows them.
  *
- * The last part of each resource is a reserve. A holder's address, its user at that address, and
- * its connection must each leave free twice as much as they hold, up to a third of the reserve.
- * So a connection that is alone gets everything but the reserve. Another connection of its user
- * then finds a third of the reserve, another user two thirds, and another address all of it.
+ * A counter exists only while something is held, so the resources' own limits bound their number.
+ * One lock covers them: a share is taken for something that lasts, never for a plain request.
  *
- * The counters are found by a hash, so they need no lock and no memory for each holder. A holder
- * that collides with a large one loses a part of the reserve.
- *
- * Thread: any; the counters are those of the process. A struct share has one owner.
+ * Thread: any; the counters are the process's. A struct share has one owner, who may move it.
  */
 #ifndef CONSENS_LIMITS_SHARES_H
 #define CONSENS_LIMITS_SHARES_H
@@ -17,63 +13,46 @@
 #include "base/bytes.h"
 
 enum {
-    SHARE_LEVELS = 3,        // address, user, connection
-    SHARE_RESERVE_PART = 16, // of a limit
-    SHARE_CANDIDATES = 256,  // that an owner compares, to end one of the largest holder
+    SHARE_LEVELS = 3,       // address, user, connection
+    SHARE_CANDIDATES = 256, // that an owner compares, to end one of the largest holder
+    SHARE_CONNECTIONS = 0,  // the kind whose shares can pass to another user
 };
 
-enum share_kind {
-    SHARE_WATCHES,  // bytes of watches, waiting locks and their streams
-    SHARE_RENEWALS, // bytes of gRPC's keep-alive streams
-    SHARE_HEARTBEATS,
-    SHARE_CONNECTIONS,
-    SHARE_HTTP_STREAMS,
-    SHARE_PINNED, // gRPC connections that cannot be replaced, because a stream stays open
-    SHARE_HTTP_POLLS,
-    SHARE_ENGINE_POLLS,
-    SHARE_HTTP_LOGINS,
-    SHARE_ENGINE_LOGINS,
-    SHARE_POSTPONED,
-    SHARE_KINDS,
+/* A caller, as callers_identify() names it. A front gets the user by asking the engine. */
+struct caller_key {
+    struct cs_view address;
+    uint64_t user; // caller_user_of(); 0: anonymous, or not verified
+    // Its descriptor. With 0, all such connections of the user count as one.
+    uint32_t connection;
+    struct cs_view name; // of the user; only the engine sets it
 };
 
-struct share { // one thing that a holder has; all zero: nothing
-    uint16_t kind;
-    uint16_t counters[SHARE_LEVELS];
+struct share { // one thing that a caller holds; all zero: nothing
+    struct share_counter *counter;
     uint32_t amount;
+    uint32_t kind; // enum resource
 };
 
-/* A number for a user's name or credential, where the user's id is not known. */
-uint64_t share_user_of(struct cs_view text);
-/* An empty share. With `connection` 0, all such connections of the user count as one. */
-struct share share_of(enum share_kind kind,
-                      struct cs_view address,
-                      uint64_t user,
-                      uint32_t connection);
+struct holdings { // each includes the next
+    uint64_t total;
+    uint64_t address;
+    uint64_t user;
+    uint64_t connection;
+};
 
-/* Whether the holder may take more, while `room` is left, including the reserve. */
-bool share_fits(const struct share *share, uint64_t room, uint64_t reserve);
-/* The same for `used` of `limit`, with the usual reserve. */
-bool share_fits_limit(const struct share *share, uint64_t used, uint64_t limit);
-/* The same in the memory budget. A connection is assumed to take `unit_bytes`; otherwise pass 1. */
-bool share_fits_memory(const struct share *share, uint64_t unit_bytes);
-/* The same while `room` open files are left. */
-bool share_fits_files(const struct share *share, uint64_t room);
-/* The reserve of memory_room_for_watches(). */
-uint64_t share_memory_reserve(void);
+/* A user is its name, so that all its logins, tokens and certificates count together. */
+uint64_t caller_user_of(struct cs_view name);
 
-/* Set it to 0 before its owner is freed. */
-void share_set(struct share *share, uint64_t amount);
-/* The sum of the holdings of the address, the user and the connection. It orders holders. */
+/* For resources.c; others use limit_take() and limit_return(). */
+struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount);
+void share_close(struct share *share);
+/* Counts the caller's connection for its user from now on. Takes the lock only if that is news. */
+void share_assign_connection(const struct caller_key *caller);
+
+struct holdings share_held_by(uint32_t kind, const struct caller_key *caller);
+/* The holdings of the share's holder. */
+struct holdings share_holdings(const struct share *share);
+/* Their sum, which orders the holders when a victim is needed. */
 uint64_t share_weight(const struct share *share);
-uint64_t share_held_by(enum share_kind kind, struct cs_view address);
-uint64_t share_total(enum share_kind kind);
-
-struct share_text {
-    char text[160];
-};
-
-/* A sentence for a refusal: what the holder has, and where to see the others. */
-struct share_text share_explain(const struct share *share);
 
 #endif

@@ -53,12 +53,13 @@ bool admission_enter(struct admission_queue *line, struct place *place, uint64_t
 
 bool admission_enter_reserve(struct admission_queue *line,
                              struct place *place,
-                             const struct share *share)
+                             struct limit_claim *claim)
 {
     struct admission *admission = line->admission;
-    uint32_t reserve = admission->size - admission->size % SHARE_LEVELS;
-    if (!share_fits(share, minus(reserve, atomic_load(&admission->reserve_count)),
-                    reserve)) {
+    claim->capacity = admission->size;
+    // The remainder would let the largest holder into the reserve.
+    claim->used = atomic_load(&admission->reserve_count) + admission->size % SHARE_LEVELS;
+    if (!limit_allows(claim)) {
         return false;
     }
     (void)atomic_fetch_add(&admission->reserve_count, 1);
@@ -121,21 +122,24 @@ void admission_leave(struct place *place)
 
 bool http_begin_login(const struct http_request *request, struct cs_view user)
 {
-    struct share *share = &request->client->login;
     size_t bytes = request->path.bytes + request->query.bytes + request->body.bytes;
     for (size_t i = 0; i < request->field_count; i++) {
         bytes += request->fields[i].name.bytes + request->fields[i].value.bytes;
     }
-    *share = share_of(SHARE_HTTP_LOGINS, view_of_text(request->address),
-                      share_user_of(user), (uint32_t)request->descriptor);
-    uint64_t further = bytes / PLACE_TEXT_BYTES;
-    bool fits = share_fits_limit(share, share_total(SHARE_HTTP_LOGINS) + further,
-                                 smaller(LIMIT_HTTP_LOGINS, descriptors_pool() / 3));
-    share_set(share, fits ? 1 + further : 0);
+    const struct limit_claim claim = {
+        RESOURCE_HTTP_LOGINS,
+        {view_of_text(request->address), caller_user_of(user),
+         .connection = (uint32_t)request->descriptor},
+        .amount = 1 + bytes / PLACE_TEXT_BYTES,
+        .capacity = smaller(LIMIT_HTTP_LOGINS, descriptors_pool() / 3)};
+    bool fits = limit_take(&claim, &request->client->login);
+    if (!fits) {
+        (void)limit_count_refusal(RESOURCE_HTTP_LOGINS);
+    }
     return fits;
 }
 
 void http_end_login(const struct http_request *request)
 {
-    share_set(&request->client->login, 0);
+    limit_return(&request->client->login);
 }

@@ -8,7 +8,7 @@
 #ifndef CONSENS_NET_ADMISSION_H
 #define CONSENS_NET_ADMISSION_H
 
-#include "limits/shares.h"
+#include "limits/resources.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -52,10 +52,10 @@ void admission_init_line(struct admission_queue *line,
                          uint32_t index);
 /* False: there is no room, or others are first. */
 bool admission_enter(struct admission_queue *line, struct place *place, uint64_t now_ms);
-/* About `size` further places are a reserve for callers that hold few (B5). */
+/* About `size` further places are a reserve for callers that hold few (B5). Completes the claim. */
 bool admission_enter_reserve(struct admission_queue *line,
                              struct place *place,
-                             const struct share *share);
+                             struct limit_claim *claim);
 void admission_await(struct admission_queue *line, struct place *place, uint64_t now_ms);
 /*
  * Whether to admit waiting requests now: half of the places are free, or the last time is long ago.

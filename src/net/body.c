@@ -95,10 +95,8 @@ static bool check_data(struct body *body, struct refusal *refusal)
     }
     if (body->data.bytes > UNRESERVED_BYTES && body->reserved_bytes == 0 &&
         !reserve(body)) {
-        return refuse_and_close(
-            refusal, CS_OVERLOADED,
-            "this node has no memory for another large request: retry "
-            "later, or raise its memory and server/limits/memory");
+        return refuse_and_close(refusal, CS_OVERLOADED, "%s",
+                                limit_count_refusal(RESOURCE_TRANSFERS));
     }
     return body->chunks.state != CHUNKS_MALFORMED || refuse_incomplete(body, refusal);
 }

@@ -27,7 +27,7 @@ void connection_destroy(struct connection *connection)
         socket_memory_close(connection->descriptor);
     }
     buffer_fini(&connection->input);
-    share_set(&connection->share, 0);
+    limit_return(&connection->share);
     free(connection);
 }
 

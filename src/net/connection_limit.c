@@ -16,7 +16,7 @@ enum {
 static uint64_t count_max(void)
 {
     uint32_t max = descriptors_max(DESCRIPTORS_HTTP);
-    return max - smaller(max / 2, SPARE_FILES + descriptors_pool() / SHARE_RESERVE_PART);
+    return max - smaller(max / 2, SPARE_FILES + descriptors_pool() / LIMIT_RESERVE_PART);
 }
 
 bool connection_limit_must_close(const struct share *share)
@@ -37,8 +37,7 @@ bool connection_limit_update(uint32_t count,
     return count > count_max() ||
            stranger_count > memory_scale(LIMIT_HTTP_ALL_STRANGERS) ||
            stranger_count > descriptors_pool() / 4 * 3 ||
-           (known_count > CONNECTIONS_MIN &&
-            memory_room_for_watches() <= share_memory_reserve());
+           (known_count > CONNECTIONS_MIN && limit_is_memory_short());
 }
 
 struct connection *connection_limit_find_idle(struct connection *oldest,

@@ -36,7 +36,7 @@ struct h2_connection *h2_connection_new(struct connection *connection)
     }
     connection->descriptor = -1;
     connection->tls = NULL;
-    connection->share.amount = 0;
+    connection->share = (struct share){0};
     connection->input = (struct cs_buffer){0};
     connection_keep_alive(channel->descriptor, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
@@ -50,7 +50,7 @@ void h2_connection_destroy(struct h2_connection **channel)
     tls_destroy(ending->tls);
     socket_memory_close(ending->descriptor);
     buffer_fini(&ending->input);
-    share_set(&ending->share, 0);
+    limit_return(&ending->share);
     free(ending);
 }
 

@@ -7,7 +7,7 @@
 #ifndef CONSENS_NET_H2_CONNECTION_H
 #define CONSENS_NET_H2_CONNECTION_H
 
-#include "limits/shares.h"
+#include "limits/resources.h"
 #include "net/tls.h"
 
 #include <netinet/in.h>

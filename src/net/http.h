@@ -21,7 +21,7 @@
 #include "base/limits.h"
 #include "base/stream_mux.h"
 #include "config/settings.h"
-#include "limits/shares.h"
+#include "limits/resources.h"
 
 #include <stdatomic.h>
 
@@ -104,7 +104,7 @@ struct http_plan {
     // the request begins again once it has arrived.
     bool is_stranger;
     bool is_write; // see http_request.no_wait
-    uint64_t user; // of a long poll or a stream, for its share (limits/shares.h)
+    uint64_t user; // of a long poll, as in struct caller_key
 };
 
 struct http_reply {
@@ -149,7 +149,7 @@ struct http_stream {
     struct mux_stream
         lane; // to the engine; the server opens it before begin(); destroy() closes it
     size_t bytes;  // the memory that the front holds for it
-    uint64_t user; // the server copies it from the plan
+    uint64_t user; // as in struct caller_key
     // Each stream of HTTP/1.1 has a connection of its own. For their shares, those of a user count
     // as connection 0, and large ones as connection 1.
     bool is_large;

@@ -5,7 +5,6 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
-#include "base/plural.h"
 #include "base/socket.h"
 #include "limits/memory.h"
 #include "net/connection_limit.h"
@@ -22,8 +21,6 @@ enum {
     TURN_BYTES = 256 * 1024,      // sent before the other jobs get their turn
     RESET_MS = 100,               // a round trip to the client
 };
-
-#define BUSY_ADVICE ": try again, use another node, or raise server/http/threads"
 
 typedef enum job_outcome job_step(struct job *job);
 
@@ -203,7 +200,6 @@ static enum job_outcome begin_stream(struct job *job)
 {
     struct http_stream *stream = job->reply->stream;
     job->body.framing.is_keep_alive = false;
-    stream->user = job->plan.user;
     if (streams_add(job->host->http->streams, job->connection, stream,
                     !job->body.framing.is_http_1_0, &job->refusal)) {
         return JOB_STREAMS;
@@ -301,20 +297,18 @@ static enum job_outcome await_admission(struct job *job)
 static bool enter_long_poll(struct job *job, uint64_t now_ms)
 {
     struct admission_queue *line = &job->host->lines[SERVER_LONG_POLLS];
-    job->share =
-        share_of(SHARE_HTTP_POLLS, view_of_text(job->request.address), job->plan.user, 0);
+    struct limit_claim claim = {
+        RESOURCE_HTTP_POLLS,
+        .caller = {view_of_text(job->request.address), .user = job->plan.user}};
     if (job->place.line != NULL || admission_enter(line, &job->place, now_ms) ||
-        admission_enter_reserve(line, &job->place, &job->share)) {
-        share_set(&job->share, 1);
+        admission_enter_reserve(line, &job->place, &claim)) {
+        job->share = limit_hold(&claim);
         return true;
     }
     if (!job->is_overdue) {
         return false;
     }
-    (void)refuse(&job->refusal, CS_OVERLOADED,
-                 "this node is already serving %s" BUSY_ADVICE ". %s",
-                 plural_of(line->admission->size, "long poll").text,
-                 share_explain(&job->share).text);
+    (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
     job->request.no_wait = &job->refusal;
     line = &job->host->lines[SERVER_REGULAR];
     return job->plan.is_write &&
@@ -347,9 +341,9 @@ static enum job_outcome admit(struct job *job)
         return respond_with_refusal(job);
     }
     if (!is_long_poll) {
-        (void)refuse(&job->refusal, CS_OVERLOADED,
-                     "this node is already serving %s" BUSY_ADVICE,
-                     plural_of(line->admission->size, "request").text);
+        const struct limit_claim claim = {RESOURCE_HTTP_REQUESTS,
+                                          .capacity = line->admission->size};
+        (void)refuse(&job->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
     }
     job->refusal.must_close = !job->request.has_whole_body;
     return respond_with_refusal(job);
@@ -553,7 +547,7 @@ void job_destroy(struct job *job)
         job->handler->finish(job->exchange);
     }
     admission_leave(&job->place);
-    share_set(&job->share, 0);
+    limit_return(&job->share);
     job->host->login_count -= job->is_login;
     body_fini(&job->body);
     buffer_fini(&job->out);

@@ -372,6 +372,7 @@ static bool make_room(struct listener *listener)
         if (victim == NULL) {
             return false;
         }
+        limit_count_closed_connection();
         evict(listener, victim);
     }
     return true;
@@ -390,9 +391,9 @@ static void adopt(struct listener *listener,
     connection->is_stranger = true;
     connection->is_new = port->role.allows_tls;
     socket_format_host(address, connection->address);
-    connection->share =
-        share_of(SHARE_CONNECTIONS, view_of_text(connection->address), 0, 0);
-    share_set(&connection->share, 1);
+    connection->share = limit_hold(&(struct limit_claim){
+        RESOURCE_CONNECTIONS, .caller = {view_of_text(connection->address),
+                                         .connection = (uint32_t)descriptor}});
     (void)atomic_fetch_add(&listener->count, 1);
     descriptors_count(DESCRIPTORS_HTTP, 1);
     socket_memory_add(descriptor);

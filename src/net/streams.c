@@ -351,12 +351,10 @@ static void tick(struct streams *all, uint64_t now_ms)
     }
 }
 
-static bool refuse_for_memory(const struct share *share, struct refusal *refusal)
+static bool refuse_claim(struct limit_claim claim, struct refusal *refusal)
 {
-    return refuse(refusal, CS_OVERLOADED,
-                  "this node has no memory for more streams (%u are open): use another "
-                  "node, or give this one more memory. %s",
-                  descriptors_used(DESCRIPTORS_STREAMS), share_explain(share).text);
+    claim.used = descriptors_used(DESCRIPTORS_STREAMS);
+    return refuse(refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
 }
 
 // The newest streams of the largest holder go first. Their clients may resume on another node.
@@ -375,7 +373,9 @@ static void maybe_shed(struct streams *all)
                          : victim;
             other = LIST_NEXT(other, links);
         }
-        (void)refuse_for_memory(&victim->memory, &refusal);
+        (void)refuse_claim(
+            (struct limit_claim){RESOURCE_HTTP_STREAM_MEMORY, .held = &victim->memory},
+            &refusal);
         end_with(victim, &refusal);
     }
 }
@@ -389,8 +389,8 @@ static void destroy_ended(struct streams *all)
                      all->unsent_bytes - stream->counted_bytes);
         all->held_bytes -= stream->held_bytes;
         memory_count(MEMORY_CONNECTIONS, &stream->held_bytes, 0);
-        share_set(&stream->memory, 0);
-        share_set(&stream->file, 0);
+        limit_return(&stream->memory);
+        limit_return(&stream->file);
         // close() is not enough: the worker may still have the connection's first descriptor.
         (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
         stream->source->destroy(stream->source);
@@ -502,19 +502,6 @@ void streams_stop(struct streams **streams)
     free(all);
 }
 
-// -1: open files are used up.
-static int duplicate(int descriptor, const struct share *share)
-{
-    uint64_t room = minus(descriptors_max(DESCRIPTORS_STREAMS),
-                          descriptors_used(DESCRIPTORS_STREAMS));
-    if (!share_fits_files(share, room) || !descriptors_take(DESCRIPTORS_STREAMS)) {
-        return -1;
-    }
-    int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
-    descriptors_count(DESCRIPTORS_STREAMS, copy < 0 ? -1 : 0);
-    return copy;
-}
-
 bool streams_add(struct streams *streams,
                  struct connection *connection,
                  struct http_stream *source,
@@ -522,35 +509,36 @@ bool streams_add(struct streams *streams,
                  struct refusal *refusal)
 {
     const struct cs_view address = view_of_text(connection->address);
-    const struct share memory =
-        share_of(SHARE_WATCHES, address, source->user, source->is_large);
-    const struct share file = share_of(SHARE_HTTP_STREAMS, address, source->user, 0);
-    if (!share_fits_memory(&memory, 1)) {
-        return refuse_for_memory(&memory, refusal);
+    const struct limit_claim memory = {
+        RESOURCE_HTTP_STREAM_MEMORY,
+        {address, source->user, .connection = source->is_large},
+        .amount = STREAM_BYTES + SOCKET_MEMORY_IDLE_BYTES + source->bytes +
+                  (connection->tls != NULL ? TLS_STATE_BYTES : 0)};
+    const struct limit_claim file = {RESOURCE_HTTP_STREAMS,
+                                     {address, .user = source->user},
+                                     .used = descriptors_used(DESCRIPTORS_STREAMS),
+                                     .capacity = descriptors_max(DESCRIPTORS_STREAMS)};
+    if (!limit_allows(&memory)) {
+        return refuse_claim(memory, refusal);
     }
-    int descriptor = duplicate(connection->descriptor, &file);
+    int descriptor =
+        limit_allows(&file) ? fcntl(connection->descriptor, F_DUPFD_CLOEXEC, 0) : -1;
     if (descriptor < 0) {
-        return refuse(refusal, CS_OVERLOADED,
-                      "this node cannot open another stream (%u are open): use another "
-                      "node, or raise its limit of open files. %s",
-                      descriptors_used(DESCRIPTORS_STREAMS), share_explain(&file).text);
+        return refuse_claim(file, refusal);
     }
+    descriptors_count(DESCRIPTORS_STREAMS, 1);
     socket_memory_remove(connection->descriptor);
     socket_memory_add(descriptor);
     struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.all = streams,
                               .source = source,
-                              .memory = memory,
-                              .file = file,
+                              .memory = limit_hold(&memory),
+                              .file = limit_hold(&file),
                               .connection = descriptor,
                               .tls = connection->tls,
                               .is_chunked = is_chunked};
     connection->tls = NULL;
-    memory_count(MEMORY_CONNECTIONS, &stream->held_bytes,
-                 STREAM_BYTES + SOCKET_MEMORY_IDLE_BYTES + source->bytes +
-                     (stream->tls != NULL ? TLS_STATE_BYTES : 0));
-    share_set(&stream->memory, stream->held_bytes);
-    share_set(&stream->file, 1);
+    memory_count(MEMORY_CONNECTIONS, &stream->held_bytes, memory.amount);
     if (stream->tls != NULL) {
         tls_move(stream->tls, descriptor);
     }

@@ -40,9 +40,6 @@ static const char UNDECIDED[] =
 static const char REPLAYING[] =
     "this node has not yet caught up with its cluster, so it does not know the present "
     "keys and rights. Nothing was applied; retry, or use another node";
-static const char LOG_BEHIND[] =
-    "writes arrive faster than this node can write its audit log. Nothing was applied; "
-    "retry later";
 
 /* ---- strangers ---- */
 
@@ -230,7 +227,8 @@ static bool begin_audit(struct authorizer *authorizer,
     uint64_t now_ms = replica_now_ms(authorizer->replica);
     if (audit_is_behind(authorizer->audit, subject->request)) {
         audit_refusal(authorizer->audit, subject, CS_OVERLOADED, now_ms);
-        responder_refuse_text(authorizer->responder, from, CS_OVERLOADED, LOG_BEHIND);
+        responder_refuse_text(authorizer->responder, from, CS_OVERLOADED,
+                              limit_count_refusal(RESOURCE_AUDIT_LOG));
         return false;
     }
     from->audit_entry = audit_begin(authorizer->audit, subject, now_ms);

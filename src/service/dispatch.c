@@ -129,7 +129,10 @@ static void serve_local(struct service *service,
     }
     struct cs_buffer text = {0};
     enum cs_status status = CS_OK;
-    if (request->command.op.number == OP_METRICS && request->is_etcd) {
+    if (request->caller.asks_name) {
+        const struct cs_view name = callers_identify(user, &request->caller).name;
+        buffer_append(&text, name.data, name.bytes);
+    } else if (request->command.op.number == OP_METRICS && request->is_etcd) {
         etcd_metrics_write(&facts, &text);
     } else {
         status = status_write(&facts, request->command.op.number, &text);

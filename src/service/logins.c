@@ -30,8 +30,6 @@ struct login_room {
     uint64_t single_until_ms; // a check starts only if no other job runs
 };
 
-static const char TOO_MANY[] =
-    "this node has too many passwords to check. Nothing was applied; retry later";
 static const char STAYS_ON[] =
     "a cluster with a secret always authenticates. To shut out its users of etcd's API, "
     "delete them";
@@ -59,7 +57,8 @@ static void forget(struct logins *logins, struct login *login)
     login_queue_leave(&room->queue, login);
     wait_index_remove(&logins->responder->index, &login->entry);
     logins->count--;
-    share_set(&login->share, 0);
+    limit_return(&login->share);
+    usage_row_of(&logins->responder->usage, &login->from.identity)->waiting--;
     room->change = room->change == login ? NULL : room->change;
     OPENSSL_cleanse(login->password, sizeof login->password);
     free(login);
@@ -104,9 +103,13 @@ static struct login *add(struct logins *logins,
     store_view(login->address, view_of(address.data, login->address_bytes));
     login_queue_enter(&logins->room->queue, login, stage);
     logins->count++;
-    login->share = caller_share_of(SHARE_ENGINE_LOGINS, &request->caller,
-                                   share_user_of(given->user));
-    share_set(&login->share, 1);
+    struct limit_claim claim = {RESOURCE_LOGINS,
+                                .caller = callers_identify(NULL, &request->caller)};
+    claim.caller.user =
+        caller_user_of(given->user); // guesses at one password must not block the others
+    login->share = limit_hold(&claim);
+    // A row that is not held could pass to another caller before the response.
+    usage_row_of(&logins->responder->usage, &from->identity)->waiting++;
     return login;
 }
 
@@ -137,7 +140,8 @@ static void refuse_stranger(struct logins *logins,
 
 void logins_refuse(struct logins *logins, struct login *login, enum cs_status status)
 {
-    const char *text = status == CS_OVERLOADED ? TOO_MANY : "";
+    const char *text =
+        status == CS_OVERLOADED ? limit_count_refusal(RESOURCE_LOGINS) : "";
     if (login->stage == LOGIN_HASHING) {
         responder_refuse_text(logins->responder, &login->from, status, text);
     } else {
@@ -333,7 +337,8 @@ void logins_add_change(struct logins *logins,
     } else if (responder_is_closed(responder, from)) {
         responder_refuse(responder, from, CS_STOPPING);
     } else if (open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_HASHING_MAX) {
-        responder_refuse_text(responder, from, CS_OVERLOADED, TOO_MANY);
+        responder_refuse_text(responder, from, CS_OVERLOADED,
+                              limit_count_refusal(RESOURCE_LOGINS));
     } else {
         (void)add(logins, from, request, &change, LOGIN_HASHING);
     }

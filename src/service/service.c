@@ -92,6 +92,9 @@ static void write_refused(void *context, uint64_t request_id, enum cs_status sta
 {
     struct responder *responder = &((struct service *)context)->responder;
     struct waiter *waiter = waiters_find(&responder->waiters, request_id);
+    if (status == CS_OVERLOADED) { // at the leader
+        (void)limit_count_refusal(RESOURCE_REQUESTS);
+    }
     if (status == CS_NO_QUORUM && responder_awaits_leader(responder, &waiter->identity)) {
         replica_submit(responder->replica, waiter->item);
     } else {
@@ -240,6 +243,7 @@ static void connect_parts(struct service *service)
                                             .writes = &service->writes};
     subscriptions_init(&responder->index.names);
     postponed_init(&service->postponed, &responder->index);
+    service->postponed.callers = &service->callers;
     service->revocation =
         (struct revocation){.responder = responder, .watches = &service->watches};
 }

@@ -2,7 +2,9 @@
 
 enum { MARK = 0xc1, HEAD_BYTES = 2, UNDO_BYTES = 9 };
 enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, HAS_SOURCE = 0x20, IS_SEQUEL = 0x10 };
-enum { KIND_MASK = 0x0f };
+enum { ASKS_NAME = 0x08, KIND_MASK = 0x07 };
+
+_Static_assert(CREDENTIAL_KINDS <= KIND_MASK + 1, "every kind fits");
 
 _Static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
 
@@ -23,12 +25,13 @@ void caller_pack(struct cs_buffer *out, const struct caller *caller)
     bool has_undo = caller->undo_step != UNDO_NONE;
     bool has_scan = is_scan(&caller->scan);
     if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo &&
-        !has_scan && caller->source == 0 && !caller->is_sequel) {
+        !has_scan && caller->source == 0 && !caller->is_sequel && !caller->asks_name) {
         return;
     }
     const uint8_t head[HEAD_BYTES] = {
         MARK, (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0) |
                         (has_scan ? HAS_SCAN : 0) | (caller->is_sequel ? IS_SEQUEL : 0) |
+                        (caller->asks_name ? ASKS_NAME : 0) |
                         (caller->source != 0 ? HAS_SOURCE : 0))};
     buffer_append(out, head, sizeof head);
     pack_field(out, caller->credential);
@@ -95,6 +98,7 @@ struct caller caller_take(struct cs_view *message)
         return (struct caller){0};
     }
     struct caller caller = {.kind = (uint32_t)(message->data[1] & KIND_MASK),
+                            .asks_name = (message->data[1] & ASKS_NAME) != 0,
                             .is_sequel = (message->data[1] & IS_SEQUEL) != 0};
     struct cs_view rest =
         view_of(message->data + HEAD_BYTES, message->bytes - HEAD_BYTES);

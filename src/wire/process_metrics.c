@@ -1,5 +1,6 @@
 #include "wire/process_metrics.h"
 
+#include "limits/resources.h"
 #include "wire/exposition.h"
 
 #include <dirent.h>
@@ -71,8 +72,19 @@ static void write_times(struct cs_buffer *out, int64_t started_s)
                        (uint64_t)started_s);
 }
 
+static void write_refusals(struct cs_buffer *out)
+{
+    struct metric refusals = metric_of(out, "counter", "consens_limit_refusals_total",
+                                       "Refusals and evictions at a limit, by resource.");
+    for (uint32_t i = 0; i < RESOURCES; i++) {
+        const struct metric_label resource[] = {{"resource", limit_name_of(i)}, {0}};
+        metric_add(&refusals, resource, limit_refusals_of(i));
+    }
+}
+
 void process_metrics_write(struct cs_buffer *out, int64_t started_s)
 {
+    write_refusals(out);
     write_memory(out);
     write_files(out);
     write_times(out, started_s);

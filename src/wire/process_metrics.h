@@ -1,5 +1,6 @@
 /*
- * process_metrics.h - the process_* metrics, as Prometheus's client libraries name them.
+ * process_metrics.h - the process_* metrics, as Prometheus's client libraries name them, and
+ * the refusals at the limits of the process. Both pages of metrics have them.
  *
  * Thread: any.
  */

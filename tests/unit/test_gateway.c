@@ -178,6 +178,13 @@ bool etcd_call_is_trusted(const struct etcd_call *call)
     return call->is_trusted;
 }
 
+bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user)
+{
+    (void)call;
+    *out_user = 0;
+    return true;
+}
+
 void etcd_call_authenticate(struct etcd_call *call)
 {
     call->is_trusted = view_is_text(call->caller.token, "good");

@@ -12,7 +12,8 @@ enum { POOL = 20000 };
 static uint32_t take_all(enum descriptor_use use)
 {
     uint32_t count = 0;
-    while (descriptors_take(use)) {
+    while (descriptors_used(use) < descriptors_max(use)) {
+        descriptors_count(use, 1);
         count++;
     }
     return count;

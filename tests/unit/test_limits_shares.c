@@ -1,23 +1,34 @@
-#include "limits/shares.h"
+#include "limits/resources.h"
+
+#include "base/limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
-enum { LIMIT = 48000, RESERVE = LIMIT / SHARE_RESERVE_PART };
+enum { LIMIT = 48000, RESERVE = LIMIT / LIMIT_RESERVE_PART };
 
-static bool fits(const struct share *share)
+static struct limit_claim
+claim_of(enum resource resource, const char *address, uint64_t user, uint32_t connection)
 {
-    return share_fits_limit(share, share_total(SHARE_WATCHES), LIMIT);
+    return (struct limit_claim){resource,
+                                {view_of_text(address), user, .connection = connection},
+                                .capacity = LIMIT};
 }
 
 static struct share take_all(const char *address, uint64_t user, uint32_t connection)
 {
-    struct share share = share_of(SHARE_WATCHES, view_of_text(address), user, connection);
-    while (fits(&share)) {
-        share_set(&share, share.amount + 1);
+    const struct limit_claim one =
+        claim_of(RESOURCE_HEARTBEATS, address, user, connection);
+    struct limit_claim all = one;
+    struct share share = {0};
+    while (limit_allows(&one)) {
+        limit_return(&share);
+        all.amount++;
+        share = limit_hold(&all);
     }
     return share;
 }
@@ -25,11 +36,12 @@ static struct share take_all(const char *address, uint64_t user, uint32_t connec
 static void a_caller_alone_gets_all_but_the_reserve(void **state)
 {
     (void)state;
+    const struct limit_claim claim = claim_of(RESOURCE_HEARTBEATS, "a", 1, 1);
     struct share share = take_all("a", 1, 1);
     assert_int_equal(share.amount, LIMIT - RESERVE);
-    assert_non_null(strstr(share_explain(&share).text, "holds 100%"));
-    share_set(&share, 0);
-    assert_int_equal(share_weight(&share), 0);
+    assert_non_null(strstr(limit_refuse(&claim).text, "holds 100%"));
+    limit_return(&share);
+    assert_int_equal(share_held_by(RESOURCE_HEARTBEATS, &claim.caller).total, 0);
 }
 
 static void leaks_leave_room_for_other_connections_users_and_addresses(void **state)
@@ -48,7 +60,62 @@ static void leaks_leave_room_for_other_connections_users_and_addresses(void **st
     assert_true(share_weight(&shares[1]) > share_weight(&shares[MANY]));
     assert_true(share_weight(&shares[MANY]) > share_weight(&shares[LAST]));
     for (uint32_t i = 0; i <= LAST; i++) {
-        share_set(&shares[i], 0);
+        limit_return(&shares[i]);
+    }
+}
+
+static void no_address_is_charged_for_another(void **state)
+{
+    (void)state;
+    enum { MANY = 20000 };
+    static struct share shares[MANY];
+    for (uint32_t i = 0; i < MANY; i++) {
+        char address[16];
+        (void)snprintf(address, sizeof address, "1::%x", i);
+        struct limit_claim claim = claim_of(RESOURCE_WATCHES, address, 7, 1);
+        claim.amount = 1 + i;
+        shares[i] = limit_hold(&claim);
+    }
+    for (uint64_t i = 0; i < MANY; i++) {
+        assert_int_equal(share_weight(&shares[i]), SHARE_LEVELS * (1 + i));
+        limit_return(&shares[i]);
+    }
+}
+
+static void a_connection_passes_to_its_last_user_until_it_closes(void **state)
+{
+    (void)state;
+    const struct limit_claim claim = claim_of(RESOURCE_CONNECTIONS, "a", 0, 9);
+    const struct caller_key ann = {view_of_text("a"), 1, .connection = 9};
+    const struct caller_key bob = {view_of_text("a"), 2, .connection = 9};
+    for (int reuse = 0; reuse < 2; reuse++) {
+        struct share share = limit_hold(&claim);
+        share_assign_connection(&ann);
+        assert_int_equal(share_held_by(RESOURCE_CONNECTIONS, &ann).user, 1);
+        share_assign_connection(&bob);
+        assert_int_equal(share_held_by(RESOURCE_CONNECTIONS, &ann).user, 0);
+        assert_int_equal(share_weight(&share), SHARE_LEVELS);
+        share_assign_connection(&ann);
+        limit_return(&share);
+        share_assign_connection(&bob);
+        assert_int_equal(share_held_by(RESOURCE_CONNECTIONS, &bob).total, 0);
+    }
+}
+
+static void a_refusal_holds_nothing_and_counts_once(void **state)
+{
+    (void)state;
+    const struct limit_claim claim = {RESOURCE_BACKUPS, .node = "n1"};
+    struct share places[LIMIT_BACKUPS + 1];
+    for (int i = 0; i <= LIMIT_BACKUPS; i++) {
+        assert_int_equal(limit_take(&claim, &places[i]), i < LIMIT_BACKUPS);
+    }
+    assert_non_null(
+        strstr(limit_refuse(&claim).text, "n1 is already sending 3 backups: "));
+    assert_int_equal(limit_refusals_of(RESOURCE_BACKUPS), 1);
+    assert_int_equal(share_holdings(&places[0]).total, LIMIT_BACKUPS);
+    for (int i = 0; i <= LIMIT_BACKUPS; i++) {
+        limit_return(&places[i]);
     }
 }
 
@@ -57,6 +124,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_caller_alone_gets_all_but_the_reserve),
         cmocka_unit_test(leaks_leave_room_for_other_connections_users_and_addresses),
+        cmocka_unit_test(no_address_is_charged_for_another),
+        cmocka_unit_test(a_connection_passes_to_its_last_user_until_it_closes),
+        cmocka_unit_test(a_refusal_holds_nothing_and_counts_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -170,7 +170,7 @@ static void the_number_of_watches_with_heartbeats_is_limited(void **state)
                                    .command = {.op.number = OP_CANCEL}};
     enum {
         RESERVE =
-            LIMIT_HEARTBEAT_WATCHES / SHARE_RESERVE_PART / SHARE_LEVELS * SHARE_LEVELS
+            LIMIT_HEARTBEAT_WATCHES / LIMIT_RESERVE_PART / SHARE_LEVELS * SHARE_LEVELS
     };
     for (int i = 1; i < LIMIT_HEARTBEAT_WATCHES - RESERVE; i++) {
         (void)watch(leader, 500);

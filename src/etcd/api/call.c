@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "front/inproc/inproc.h"
 #include "limits/memory.h"
+#include "limits/resources.h"
 
 #include <stdalign.h>
 #include <stdarg.h>
@@ -262,8 +263,11 @@ bool call_try_hold(struct etcd_call *call, uint64_t bytes)
 
 bool call_hold(struct etcd_call *call, uint64_t bytes)
 {
-    return call_pass(call,
-                     call_try_hold(call, bytes) ? FAILURE_NONE : FAILURE_OVERLOADED);
+    if (!call_try_hold(call, bytes)) {
+        (void)limit_count_refusal(RESOURCE_TRANSFERS);
+        call_end(call, FAILURE_OVERLOADED);
+    }
+    return !call->has_ended;
 }
 
 /* Follows every entry into a handler, whose state must outlast its own functions. */
@@ -290,6 +294,7 @@ static void set_caller(const struct etcd_call *call, struct request *request)
     struct caller caller = credential_caller(&call->credential);
     caller.undo_step = request->caller.undo_step;
     caller.is_sequel = call->has_begun || request->caller.is_sequel;
+    caller.asks_name = request->caller.asks_name;
     caller.undo_id = request->caller.undo_id;
     caller.scan = request->caller.scan;
     request->caller = caller;
@@ -544,6 +549,28 @@ void etcd_call_authenticate(struct etcd_call *call)
     struct request request = {.command.op.number = OP_WHOAMI};
     (void)call_ask(call, &request, check_caller, NULL);
     maybe_release(call);
+}
+
+static void
+take_name(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    call->user = caller_user_of(response->result.value);
+    call->awaits_name = false;
+}
+
+/* `ready` needs no right and never waits, so asking causes no refusal and no line in the log. */
+bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user)
+{
+    if (!call->has_asked_name && call->credential.bytes > 0) {
+        struct request request = {.command.op.number = OP_READY,
+                                  .caller = {.asks_name = true, .is_sequel = true}};
+        call->has_asked_name = call->awaits_name = true;
+        (void)call_ask_now(call, &request, take_name, NULL);
+        maybe_release(call);
+    }
+    *out_user = call->user;
+    return !call->awaits_name || call->has_ended;
 }
 
 void etcd_call_close(struct etcd_call **call)

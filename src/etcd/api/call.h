@@ -73,12 +73,15 @@ struct etcd_call {
     uint64_t held_bytes;                                   // counted in MEMORY_TRANSFERS
     void (*resume)(struct etcd_call *call, void *context); // of call_pause(); or NULL
     void *resume_context;
+    uint64_t user;         // see etcd_call_identify()
     uint32_t first_ticket; // of its pending requests; 0: none
     bool has_request;
     bool has_begun; // its further requests are sequels (struct caller)
     bool is_trusted;
     bool was_admitted; // the engine has accepted its credential, or has needed none
     bool is_released;
+    bool has_asked_name;
+    bool awaits_name;
 };
 
 /* Gets each event of a watch, and then the final response. Its views last until this returns. */

@@ -188,6 +188,11 @@ void etcd_call_end_input(struct etcd_call *call);
 bool etcd_call_is_trusted(const struct etcd_call *call);
 /* Asks the engine about the credential before a request has arrived. A bad one ends the call. */
 void etcd_call_authenticate(struct etcd_call *call);
+/*
+ * Finds the user for the share of a stream (struct caller_key). False: the engine is being asked,
+ * so call it again after a response. A bad credential yields 0; it fails only the call's requests.
+ */
+bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user);
 /* Cancels it if it has not ended. The sink is not called again. */
 void etcd_call_close(struct etcd_call **call);
 

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "limits/memory.h"
+#include "limits/resources.h"
 
 #include <inttypes.h>
 
@@ -119,6 +120,7 @@ static bool check(struct etcd_call *call,
         delivery->refused_ms = delivery->refused_ms != 0 ? delivery->refused_ms : now_ms;
         delivery->retry_ms = now_ms + RETRY_MS;
         if (now_ms - delivery->refused_ms >= SCAN_WAIT_MS) {
+            (void)limit_count_refusal(RESOURCE_TRANSFERS);
             call_end(call, FAILURE_OVERLOADED);
         }
         return false;
@@ -266,6 +268,7 @@ static bool maybe_pause(struct etcd_call *call, struct range_sender *delivery)
     if (!delivery->has_asked) {
         struct request request = {.command.op.number = OP_READY,
                                   .caller.scan = delivery->scan->step};
+        request.caller.scan.flags |= SCAN_RETRIES;
         delivery->has_asked = true;
         (void)call_ask(call, &request, take_warning, delivery);
     }

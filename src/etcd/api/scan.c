@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "limits/memory.h"
+#include "limits/resources.h"
 
 #include <inttypes.h>
 
@@ -50,6 +51,7 @@ static void await_memory(struct etcd_call *call, void *context)
     if (call_try_hold(call, scan->reserved_bytes)) {
         scan->restart(call);
     } else if (clock_now_ms() >= scan->wait_until_ms) {
+        (void)limit_count_refusal(RESOURCE_TRANSFERS);
         call_end(call, FAILURE_OVERLOADED);
     } else {
         call_pause(call, await_memory, scan);

@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "etcd/api/handlers.h"
 #include "etcd/file/export_thread.h"
-#include "limits/backup_limit.h"
+#include "limits/resources.h"
 
 enum {
     CREATE_MS_MAX = 600 * 1000, // for the node to create the snapshot
@@ -118,12 +118,11 @@ static void advance(struct etcd_call *call, void *context)
 
 /* ---- the native backup ---- */
 
+static const struct limit_claim BACKUP = {.resource = RESOURCE_BACKUPS};
+
 static void refuse_busy(struct etcd_call *call)
 {
-    call_fail(call, ETCD_RESOURCE_EXHAUSTED,
-              "consens: this node is already sending %d backups: try again later, or "
-              "use another node",
-              (int)LIMIT_BACKUPS);
+    call_fail(call, ETCD_RESOURCE_EXHAUSTED, "consens: %s", limit_refuse(&BACKUP).text);
 }
 
 /* Go's client repeats this call without end after UNAVAILABLE, so a backup job would hang. */
@@ -208,7 +207,7 @@ struct download {
     struct request next;
     uint64_t give_up_ms;
     uint32_t failure_count; // of the next part
-    bool is_counted;        // in the limit of backups
+    struct share place;
 };
 
 static call_callback take_part;
@@ -272,8 +271,7 @@ static void begin_download(struct etcd_call *call, const ProtobufCMessage *reque
         download->next.consistency = REQUEST_LOCAL;
     }
     download->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
-    download->is_counted = backup_limit_enter();
-    if (download->is_counted) {
+    if (limit_take(&BACKUP, &download->place)) {
         ask_part(call, download);
     } else {
         refuse_busy(call);
@@ -282,10 +280,8 @@ static void begin_download(struct etcd_call *call, const ProtobufCMessage *reque
 
 static void close_download(struct etcd_call *call)
 {
-    const struct download *download = call->state;
-    if (download->is_counted) {
-        backup_limit_leave();
-    }
+    struct download *download = call->state;
+    limit_return(&download->place);
 }
 
 static const struct etcd_handler PAGE_HANDLER = {.state_bytes = sizeof(struct download),

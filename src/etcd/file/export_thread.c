@@ -3,9 +3,10 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/limits.h"
 #include "etcd/file/writer.h"
 #include "kv/records/record.h"
-#include "limits/backup_limit.h"
+#include "limits/resources.h"
 #include "snapshot/file.h"
 #include "wal/snapshot_files.h"
 
@@ -26,6 +27,7 @@ struct export_thread {
     uint64_t slot;
     int signal; // the eventfd; -1: the thread has not started
     atomic_bool is_cancelled;
+    struct share place;     // the thread returns it, if that has started
     struct cs_buffer taken; // the owner's
 
     // The thread's, until it has set a final state:
@@ -177,7 +179,8 @@ static void *run(void *context)
         (void)error_set(&feed->error, "%s", reader.error);
     }
     snapshot_reader_close(&reader);
-    backup_limit_leave(); // before the client sees the end, and begins its next backup
+    limit_return(
+        &feed->place); // before the client sees the end, and begins its next backup
     set_state(feed, state);
     leave(feed);
     OPENSSL_thread_stop(); // the process may exit before this thread does
@@ -189,7 +192,8 @@ static void *run(void *context)
 
 struct export_thread *export_thread_new(void)
 {
-    if (!backup_limit_enter()) {
+    struct share place;
+    if (!limit_take(&(struct limit_claim){.resource = RESOURCE_BACKUPS}, &place)) {
         return NULL;
     }
     struct export_thread *feed = alloc_zeroed(1, sizeof *feed);
@@ -203,6 +207,7 @@ struct export_thread *export_thread_new(void)
     feed->output.is_cancelled = &feed->is_cancelled;
     feed->signal = -1;
     feed->user_count = 1;
+    feed->place = place;
     return feed;
 }
 
@@ -214,7 +219,7 @@ void export_thread_destroy(struct export_thread **feed_slot)
         return;
     }
     if (feed->signal < 0) {
-        backup_limit_leave();
+        limit_return(&feed->place);
     }
     atomic_store(&feed->is_cancelled, true);
     leave(feed);

@@ -28,7 +28,7 @@ struct export_thread_part {
 
 struct export_thread;
 
-/* Takes one of the node's places for a backup (limits/backup_limit.h). NULL: none is free. */
+/* Takes one of the node's places for a backup (RESOURCE_BACKUPS). NULL: none is free. */
 struct export_thread *export_thread_new(void);
 /* Ends the thread soon. Accepts NULL. */
 void export_thread_destroy(struct export_thread **feed);

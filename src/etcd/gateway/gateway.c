@@ -61,6 +61,7 @@ struct exchange { // one request
     bool is_running;      // the relay belongs to the current step
     bool is_unpooled;     // it counts in gateway.unpooled_count
     bool is_trusted;      // the node demands no credential, or has accepted this one
+    bool is_identifying;  // its call only asks for the user of the coming stream
     bool is_refused;
     struct refusal refusal;
     struct cs_buffer body;
@@ -148,7 +149,8 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
     }
     close_call(exchange);
     json_call_open(&exchange->relay, session->gateway->etcd, line->link,
-                   exchange->target.method, &caller);
+                   exchange->is_identifying ? &etcd_local_probe : exchange->target.method,
+                   &caller);
     exchange->relay.client = exchange->request->client;
     exchange->line = line;
     exchange->is_running = true;
@@ -235,29 +237,6 @@ static bool run_until(struct exchange *exchange,
 
 /* ---- the head ---------------------------------------------------------------------- */
 
-// etcd's gateway passes on Authorization, and any field behind the prefix Grpc-Metadata-.
-static struct etcd_caller caller_of(const struct http_request *request)
-{
-    struct etcd_caller caller = {.client_name = request->client_name,
-                                 .address = request->address,
-                                 .authority = host_of(request),
-                                 .default_port = host_default_port(request),
-                                 .descriptor = request->descriptor,
-                                 .is_tls = request->is_tls};
-    for (size_t i = 0; i < request->field_count; i++) {
-        struct cs_view name = request->fields[i].name;
-        struct cs_view value = request->fields[i].value;
-        if (text_equals_any_case(name, "Authorization") ||
-            text_equals_any_case(name, "Grpc-Metadata-Authorization") ||
-            text_equals_any_case(name, "Grpc-Metadata-Token")) {
-            caller.token = value;
-        } else if (text_equals_any_case(name, "Grpc-Metadata-Hasleader")) {
-            caller.needs_leader = view_is_text(value, "true");
-        }
-    }
-    return caller;
-}
-
 static bool check_head(struct exchange *exchange)
 {
     const struct settings *settings = exchange->session->gateway->settings;
@@ -317,7 +296,7 @@ static void *begin(void *state, const struct http_request *request)
     *exchange = (struct exchange){
         .session = session,
         .request = request,
-        .caller = caller_of(request),
+        .caller = json_call_caller_of(request),
         .is_trusted = settings_security(session->gateway->settings) != SETTINGS_SECURE};
     exchange->is_refused = !check_head(exchange);
     if (exchange->target.page == PAGE_METRICS) {
@@ -346,9 +325,6 @@ static enum http_step plan(void *state, struct http_plan *out)
         return HTTP_STEP_DONE;
     }
     out->pool = HTTP_POOL_REGULAR;
-    out->user =
-        share_user_of(exchange->caller.token.bytes > 0 ? exchange->caller.token
-                                                       : exchange->caller.client_name);
     out->body_bytes_max = method->takes_stream ? STREAM_BODY_BYTES_MAX : BODY_BYTES_MAX;
     return exchange->is_trusted || is_ordinary(exchange) ? HTTP_STEP_DONE
                                                          : verify(exchange);
@@ -476,17 +452,44 @@ static bool needs_stream(const struct etcd_method *method, struct cs_view body)
     return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
 }
 
+static bool is_identified(const struct json_call *relay)
+{
+    uint64_t user = 0;
+    return relay->has_ended || etcd_call_identify(relay->call, &user);
+}
+
+// The server admits a stream before it has a lane, so a call of the session asks for its user.
+// If that fails, the stream is anonymous, and meets the error itself. False: later.
+static bool identify(struct exchange *exchange, uint64_t *out_user)
+{
+    if (!exchange->is_identifying &&
+        exchange->caller.token.bytes + exchange->caller.client_name.bytes > 0) {
+        exchange->is_identifying = true;
+        (void)open_call(exchange, &exchange->session->pooled, 0);
+    }
+    if (exchange->is_running && run_until(exchange, is_identified)) {
+        (void)etcd_call_identify(exchange->relay.call, out_user);
+    }
+    return !exchange->is_running;
+}
+
 static enum http_step serve(struct exchange *exchange)
 {
     const struct etcd_method *method = exchange->target.method;
     if (exchange->target.page != PAGE_NONE) {
         return serve_page(exchange);
     }
-    if (exchange->is_running || !needs_stream(method, exchange->request->body)) {
+    if ((exchange->is_running && !exchange->is_identifying) ||
+        !needs_stream(method, exchange->request->body)) {
         return serve_call(exchange);
+    }
+    uint64_t user = 0;
+    if (!identify(exchange, &user)) {
+        return HTTP_STEP_LATER;
     }
     exchange->reply.stream = stream_open(exchange->session->gateway->etcd, method,
                                          &exchange->caller, exchange->request);
+    exchange->reply.stream->user = user;
     cors_put_fields(exchange->session->gateway->settings, exchange->request,
                     stream_fields(exchange->reply.stream));
     return HTTP_STEP_DONE;

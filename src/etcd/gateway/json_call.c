@@ -1,10 +1,12 @@
 #include "etcd/gateway/json_call.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/proto/json.h"
 #include "limits/memory.h"
+#include "net/host.h"
 
 enum { FULL_BYTES = 64 * 1024 }; // of output, beyond which the next part waits
 
@@ -51,6 +53,7 @@ static bool reserve(struct json_call *relay, uint64_t bytes)
         return true;
     }
     if (!memory_allows(atomic_load(&all_counted_bytes), bytes - relay->counted_bytes)) {
+        (void)limit_count_refusal(RESOURCE_TRANSFERS);
         json_call_fail(relay, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
         return false;
     }
@@ -164,6 +167,29 @@ static void notice(struct etcd_sink *sink)
     if (relay->client != NULL) {
         relay->client->wake(relay->client);
     }
+}
+
+// etcd's gateway passes on Authorization, and any field behind the prefix Grpc-Metadata-.
+struct etcd_caller json_call_caller_of(const struct http_request *request)
+{
+    struct etcd_caller caller = {.client_name = request->client_name,
+                                 .address = request->address,
+                                 .authority = host_of(request),
+                                 .default_port = host_default_port(request),
+                                 .descriptor = request->descriptor,
+                                 .is_tls = request->is_tls};
+    for (size_t i = 0; i < request->field_count; i++) {
+        struct cs_view name = request->fields[i].name;
+        struct cs_view value = request->fields[i].value;
+        if (text_equals_any_case(name, "Authorization") ||
+            text_equals_any_case(name, "Grpc-Metadata-Authorization") ||
+            text_equals_any_case(name, "Grpc-Metadata-Token")) {
+            caller.token = value;
+        } else if (text_equals_any_case(name, "Grpc-Metadata-Hasleader")) {
+            caller.needs_leader = view_is_text(value, "true");
+        }
+    }
+    return caller;
 }
 
 void json_call_open(struct json_call *relay,

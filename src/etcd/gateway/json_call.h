@@ -36,6 +36,9 @@ struct json_call {         // must not move while it is open
     enum etcd_code code; // once it has ended
 };
 
+/* The result points into the request. */
+struct etcd_caller json_call_caller_of(const struct http_request *request);
+
 /* The call may end at once. */
 void json_call_open(struct json_call *relay,
                     struct etcd *etcd,

@@ -48,6 +48,7 @@ static void close_largest(struct grpc *grpc, victim_weight *weigh, const char *m
 {
     struct grpc_client *largest = eviction_find_largest(&grpc->clients, weigh);
     log_closing(grpc, largest->channel->address, meaning);
+    (void)limit_count_refusal(RESOURCE_TRANSFERS);
     loop_close(largest);
 }
 
@@ -80,6 +81,7 @@ static void limit_memory(struct grpc *grpc)
                       "connections without a credential use too much memory");
     }
     for (int i = 0; i < TURN_CLOSES && must_shed(grpc); i++) {
+        (void)limit_count_refusal(RESOURCE_CONNECTION_MEMORY);
         dismiss(grpc, eviction_find_largest(&grpc->clients, victims_weigh_standing),
                 "the data needs the memory of connections, and this client holds most");
     }
@@ -96,28 +98,30 @@ static void limit_memory(struct grpc *grpc)
     }
 }
 
-// Why a new connection must replace another; NULL: it need not.
-static const char *find_shortage(const struct grpc *grpc,
-                                 const struct h2_connection *channel)
+// The resource for which a new connection must replace another; RESOURCES: none.
+static enum resource find_shortage(const struct grpc *grpc,
+                                   const struct h2_connection *channel)
 {
     uint64_t strangers_bytes = grpc->totals.sums[SUM_STRANGERS];
-    if (!share_fits_files(&channel->share,
-                          minus(descriptors_max(DESCRIPTORS_GRPC),
-                                grpc->setup.progress->grpc_connections)) ||
+    const struct limit_claim file = {RESOURCE_CONNECTIONS, .held = &channel->share,
+                                     .used = grpc->setup.progress->grpc_connections,
+                                     .capacity = descriptors_max(DESCRIPTORS_GRPC)};
+    if (!limit_allows(&file) ||
         strangers_bytes / SESSION_BYTES >=
             STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
-        return "gRPC connections are at their limit, which depends on open files";
+        return RESOURCE_CONNECTIONS;
     }
     size_t bytes = state_session_bytes(channel->tls != NULL);
     if (memory_room(MEMORY_CONNECTIONS) < strangers_bytes + bytes ||
-        !share_fits_memory(&channel->share, bytes)) {
-        return "the node has no memory for more connections";
+        !limit_allows(&(struct limit_claim){RESOURCE_CONNECTION_MEMORY, .held = file.held,
+                                            .amount = bytes})) {
+        return RESOURCE_CONNECTION_MEMORY;
     }
-    return NULL;
+    return RESOURCES;
 }
 
 static bool
-make_room(struct grpc *grpc, const struct h2_connection *channel, const char *shortage)
+make_room(struct grpc *grpc, const struct h2_connection *channel, enum resource shortage)
 {
     uint64_t now_ms = clock_now_ms();
     struct grpc_client *victim = eviction_find_replaceable(&grpc->clients, now_ms);
@@ -125,7 +129,7 @@ make_room(struct grpc *grpc, const struct h2_connection *channel, const char *sh
     if (victim != NULL &&
         (!victim->session.is_trusted ||
          2 * share_weight(&victim->channel->share) >= share_weight(&channel->share))) {
-        dismiss(grpc, victim, shortage);
+        dismiss(grpc, victim, limit_count_refusal(shortage));
         return true;
     }
     grpc->search_ms = now_ms + SESSION_TICK_MS;
@@ -139,21 +143,22 @@ static void adopt_taken(struct loop *loop, bool is_paused)
     while (!STAILQ_EMPTY(&loop->taken)) {
         struct h2_connection *channel = STAILQ_FIRST(&loop->taken);
         node_quotas_publish(&loop->hub);
-        const char *shortage =
-            loop->phase == SERVING ? find_shortage(grpc, channel) : NULL;
+        enum resource shortage =
+            loop->phase == SERVING ? find_shortage(grpc, channel) : RESOURCES;
         // A search visits all connections, and refused clients come again and again.
         bool may_find =
             grpc->totals.sums[SUM_STRANGERS] > 0 || loop->hub.now_ms >= grpc->search_ms;
-        if (shortage != NULL && may_find && !is_paused) {
+        if (shortage != RESOURCES && may_find && !is_paused) {
             return;
         }
         STAILQ_REMOVE_HEAD(&loop->taken, links);
         if (loop->phase != SERVING) {
             loop_drop(loop, channel);
-        } else if (shortage == NULL || (may_find && make_room(grpc, channel, shortage))) {
+        } else if (shortage == RESOURCES ||
+                   (may_find && make_room(grpc, channel, shortage))) {
             loop_adopt(loop, channel);
         } else {
-            log_closing(grpc, channel->address, shortage);
+            log_closing(grpc, channel->address, limit_count_refusal(shortage));
             loop_drop(loop, channel);
         }
     }

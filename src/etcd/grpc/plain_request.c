@@ -295,6 +295,7 @@ static bool admit(struct plain_request *exchange)
     if (count_waited_ms(exchange) < LIMIT_HTTP_QUEUE_MS) {
         return stream_limits_wait(stream);
     }
+    (void)limit_count_refusal(RESOURCE_HTTP_REQUESTS);
     return refuse(&exchange->refusal, CS_OVERLOADED,
                   "this node is already serving as many requests as server/http/threads "
                   "allows: try again, use another node, or raise that setting");
@@ -361,7 +362,8 @@ static bool open_source(struct plain_request *exchange, struct http_stream *sour
 {
     struct stream *stream = exchange->stream;
     stream->is_lasting = true;
-    if (!stream_limits_open_end(stream, sizeof *exchange + sizeof *stream + source->bytes,
+    if (!stream_limits_open_end(stream, source->user,
+                                sizeof *exchange + sizeof *stream + source->bytes,
                                 &exchange->refusal)) {
         source->destroy(source);
         exchange->request.refusal = &exchange->refusal;

@@ -102,6 +102,7 @@ static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message
 {
     struct stream *stream = (struct stream *)sink;
     if (must_refuse(stream, message)) {
+        (void)limit_count_refusal(RESOURCE_TRANSFERS);
         sink->end(sink, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
     }
     if (stream->has_ended) {
@@ -224,6 +225,7 @@ bool response_shed_reads(struct grpc_session *session, uint64_t bytes)
     for (; stream != NULL && before_bytes - session->memory_bytes < bytes;
          stream = TAILQ_PREV(stream, stream_queue, siblings)) {
         if (stream->sink.is_read && count_unsent(stream) > 0) {
+            (void)limit_count_refusal(RESOURCE_TRANSFERS);
             response_replace(stream, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
         }
     }

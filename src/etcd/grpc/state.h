@@ -197,8 +197,7 @@ struct stream {
     struct etcd_link *link; // of a lasting call
     struct mux_stream lane; // likewise
     bool is_lasting;        // it has a lane
-    size_t standing_bytes;  // if it is open-ended
-    struct share share;     // likewise
+    struct share share;     // its memory, if it is open-ended
     bool awaits_output;     // its link is read again once its output has been sent
     uint32_t unread_ticks;  // for which its client has taken none of that output
     // The response:
@@ -273,7 +272,7 @@ static inline void state_mark_clean(struct grpc_session *session)
 /* Such a stream does not count against LIMIT_GRPC_CALLS. */
 static inline bool state_is_open_ended(const struct stream *stream)
 {
-    return stream->standing_bytes > 0;
+    return stream->share.amount > 0;
 }
 
 static inline void state_earn(struct grpc_session *session, int32_t credit)

@@ -88,6 +88,19 @@ static void open_link(struct stream *stream)
     stream->link = etcd_link_open_lane(hub->etcd, &stream->lane);
 }
 
+// Only the engine can verify a token, so the call waits for its user. False: later, or never.
+static bool take_share(struct stream *stream)
+{
+    struct refusal refusal;
+    uint64_t user = 0;
+    if (!etcd_call_identify(stream->call, &user) || stream->has_ended) {
+        return stream->link == NULL &&
+               stream_limits_wait(stream); // a lane wakes its stream
+    }
+    return stream_limits_open_end(stream, user, LIMIT_GRPC_STREAM_BYTES, &refusal) ||
+           response_fail(stream, ETCD_RESOURCE_EXHAUSTED, "consens: %s", refusal.detail);
+}
+
 // False: the call cannot take requests yet, or has ended.
 static bool start_call(struct stream *stream)
 {
@@ -103,20 +116,15 @@ static bool start_call(struct stream *stream)
         stream->is_probe = false;
         etcd_call_close(&stream->call);
     }
-    struct refusal refusal;
-    if ((method->is_lasting || method->takes_stream) && !state_is_open_ended(stream) &&
-        is_trusted(stream) &&
-        !stream_limits_open_end(stream, LIMIT_GRPC_STREAM_BYTES, &refusal)) {
-        return response_fail(stream, ETCD_RESOURCE_EXHAUSTED, "consens: %s",
-                             refusal.detail);
-    }
     if (stream->call == NULL && method->is_lasting) {
         open_link(stream);
     }
     if (stream->call == NULL) {
         open_call(stream, method);
     }
-    return !stream->has_ended;
+    bool needs_share = (method->is_lasting || method->takes_stream) &&
+                       !state_is_open_ended(stream) && is_trusted(stream);
+    return !stream->has_ended && (!needs_share || take_share(stream));
 }
 
 // A call without a status was cancelled by its client, or has lost its connection.
@@ -359,8 +367,9 @@ static void read_link(struct stream *stream)
         }
         count = clock_now_ms() < hub->slice_end_ms ? count + 1 : RESPONSES_MAX;
     }
-    // More may follow, or a response may have ended a pause of the input.
-    if (count == RESPONSES_MAX || (count > 0 && stream->input.bytes > 0)) {
+    // More may follow, or a response may have ended a pause of the input, or named the user.
+    if (count == RESPONSES_MAX ||
+        (count > 0 && (stream->input.bytes > 0 || !state_is_open_ended(stream)))) {
         state_wake(stream);
     }
 }

@@ -37,6 +37,7 @@ enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
         held_bytes + running_bytes <= MEMORY_OWN_BYTES ||
         REQUEST_COPIES * (running_bytes + bytes) <= memory_room(MEMORY_TRANSFERS);
     if (!has_room && running_bytes == 0) {
+        (void)limit_count_refusal(RESOURCE_TRANSFERS);
         return GRANT_REFUSED;
     }
     bool fits = has_room && running_bytes + bytes <= state_share_bytes();
@@ -85,35 +86,24 @@ void stream_limits_announce(struct grpc_session *session)
 }
 
 bool stream_limits_open_end(struct stream *stream,
+                            uint64_t user,
                             size_t bytes,
                             struct refusal *out_refusal)
 {
     struct grpc_session *session = stream->session;
     const struct cs_view address = view_of_text(session->address);
-    const struct cs_view token = view_of_buffer(&stream->fields.token);
-    uint64_t user = share_user_of(token.bytes > 0 ? token : session->client_name);
-    // Refused renewals would cost a client its leases, so they may use the room of connections.
-    stream->share = share_of(stream->is_lasting ? SHARE_WATCHES : SHARE_RENEWALS, address,
-                             user, (uint32_t)session->descriptor);
-    if (!share_fits_memory(&stream->share, 1)) {
-        return refuse(out_refusal, CS_OVERLOADED,
-                      "this node has no memory for more streams or waiting locks. "
-                      "%s. Use another node, or give this one more memory",
-                      share_explain(&stream->share).text);
+    const struct limit_claim memory = {
+        stream->is_lasting ? RESOURCE_GRPC_STREAMS : RESOURCE_RENEWALS,
+        {address, user, .connection = (uint32_t)session->descriptor},
+        .amount = bytes};
+    const struct limit_claim pin = {RESOURCE_PINNED, .caller = {address, .user = user}};
+    if (!limit_take(&memory, &stream->share)) {
+        return refuse(out_refusal, CS_OVERLOADED, "%s", limit_refuse(&memory).text);
     }
-    if (session->open_ended_count == 0) {
-        session->pin = share_of(SHARE_PINNED, address, user, 0);
-        if (!share_fits_files(&session->pin, minus(descriptors_max(DESCRIPTORS_GRPC),
-                                                   share_total(SHARE_PINNED)))) {
-            return refuse(out_refusal, CS_OVERLOADED,
-                          "this node has no open files for more connections with "
-                          "streams. %s. Use another node",
-                          share_explain(&session->pin).text);
-        }
+    if (session->open_ended_count == 0 && !limit_take(&pin, &session->pin)) {
+        limit_return(&stream->share);
+        return refuse(out_refusal, CS_OVERLOADED, "%s", limit_refuse(&pin).text);
     }
-    share_set(&session->pin, 1);
-    share_set(&stream->share, bytes);
-    stream->standing_bytes = bytes;
     session->open_ended_bytes += bytes;
     session->open_ended_count++;
     state_count_standing(session);
@@ -129,11 +119,11 @@ void stream_limits_close_end(struct stream *stream)
 {
     struct grpc_session *session = stream->session;
     if (state_is_open_ended(stream)) {
-        session->open_ended_bytes -= stream->standing_bytes;
-        session->open_ended_count--;
-        share_set(&session->pin, session->open_ended_count > 0);
-        share_set(&stream->share, 0);
-        stream->standing_bytes = 0;
+        session->open_ended_bytes -= stream->share.amount;
+        if (--session->open_ended_count == 0) {
+            limit_return(&session->pin);
+        }
+        limit_return(&stream->share);
         state_count_standing(session);
     }
 }

@@ -27,6 +27,7 @@ void stream_limits_announce(struct grpc_session *session);
 
 /* Admits a stream that may stay open for hours, and holds `bytes`. False: it is refused (B5). */
 bool stream_limits_open_end(struct stream *stream,
+                            uint64_t user,
                             size_t bytes,
                             struct refusal *out_refusal);
 /* Accepts any stream. */

@@ -1,6 +1,7 @@
 #include "front/rest/auth.h"
 
 #include "base/clock.h"
+#include "base/digest.h"
 #include "base/log.h"
 #include "wire/client_request.h"
 #include "wire/password.h"
@@ -29,9 +30,10 @@ static bool needs_credential(const struct exchange *exchange)
     return security_of(exchange) == SETTINGS_SECURE || has_accounts(exchange);
 }
 
-uint64_t auth_user_of(const struct exchange *exchange)
+// It covers the password, so another password of an accepted user is checked again.
+static uint64_t digest_credential(const struct exchange *exchange)
 {
-    return share_user_of(view_of(exchange->credential.data, exchange->credential.bytes));
+    return digest_64(exchange->credential.data, exchange->credential.bytes, 0);
 }
 
 static bool may_wait(struct exchange *exchange)
@@ -98,9 +100,10 @@ static bool verify(struct exchange *exchange)
     }
     exchange->trust = TRUST_KNOWN;
     exchange->refusal = earlier;
+    exchange->user = caller_user_of(response.result.value);
     exchange->has_response = had_response;
     if (exchange->request->client->memo != NULL) {
-        *exchange->request->client->memo = auth_user_of(exchange);
+        *exchange->request->client->memo = digest_credential(exchange);
     }
     return true;
 }
@@ -111,7 +114,7 @@ static bool is_ordinary(const struct exchange *exchange)
     const struct http_request *request = exchange->request;
     const uint64_t *accepted = request->client->memo;
     if (exchange->credential.kind == CREDENTIAL_PASSWORD &&
-        (accepted == NULL || *accepted != auth_user_of(exchange))) {
+        (accepted == NULL || *accepted != digest_credential(exchange))) {
         return false;
     }
     return !request->is_stranger && request->has_whole_body && !exchange->is_refused &&

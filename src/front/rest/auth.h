@@ -15,13 +15,10 @@
 #include "front/rest/serve.h"
 
 /*
- * Sets exchange->credential and trust, once the head has been examined. False: the caller is
+ * Sets exchange->credential, trust and user, once the head has been examined. False: the caller is
  * refused, which replaces any earlier refusal.
  */
 bool auth_check_head(struct exchange *exchange);
-
-/* A digest of the credential; 0: there is none. */
-uint64_t auth_user_of(const struct exchange *exchange);
 
 /* Whether the server must neither wait for the caller nor keep the connection. */
 bool auth_is_stranger(const struct exchange *exchange);

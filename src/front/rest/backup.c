@@ -4,7 +4,7 @@
  */
 #include "base/clock.h"
 #include "front/rest/endpoints.h"
-#include "limits/backup_limit.h"
+#include "limits/resources.h"
 
 #include <stdio.h>
 
@@ -39,12 +39,9 @@ bool backup_serve(struct exchange *exchange)
     struct labels *labels = &exchange->labels;
     struct backup_download *backup = &exchange->backup;
     struct response response;
-    backup->is_counted = backup->is_counted || backup_limit_enter();
-    if (!backup->is_counted) {
-        return refuse(&exchange->refusal, CS_OVERLOADED,
-                      "%s is already sending %d backups: try again later, or use another "
-                      "node",
-                      labels->node, (int)LIMIT_BACKUPS);
+    const struct limit_claim claim = {RESOURCE_BACKUPS, .node = labels->node};
+    if (backup->place.amount == 0 && !limit_take(&claim, &backup->place)) {
+        return refuse(&exchange->refusal, CS_OVERLOADED, "%s", limit_refuse(&claim).text);
     }
     if (!await_snapshot(exchange, &response)) {
         return false;
@@ -88,7 +85,5 @@ enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_p
 
 void backup_finish(struct exchange *exchange)
 {
-    if (exchange->backup.is_counted) {
-        backup_limit_leave();
-    }
+    limit_return(&exchange->backup.place);
 }

@@ -78,7 +78,7 @@ static enum http_step plan(void *state, struct http_plan *out)
     }
     out->is_stranger = auth_is_stranger(exchange);
     out->is_write = op_is_write(route->operation);
-    out->user = auth_user_of(exchange);
+    out->user = exchange->user;
     // The other requests never wait for the cluster.
     if (op_row_of(route->operation)->kind != OP_IS_LOCAL) {
         out->pool = exchange->options.request.wait_ms > 0 ? HTTP_POOL_LONG_POLL

@@ -119,6 +119,7 @@ bool rest_session_send(struct exchange *exchange, struct request *request)
             inproc_open(session->shared->zmq_context, session->poll, session->event_data);
     }
     if (session->inproc == NULL) {
+        (void)limit_count_refusal(RESOURCE_REQUESTS);
         return refuse(&exchange->refusal, CS_OVERLOADED,
                       "this node has run out of sockets: try again, or use another node");
     }

@@ -141,6 +141,7 @@ static void begin_call(struct exchange *exchange, struct request *request)
         request->wait_ms = 1; // it still may not pass those that wait for its key
     }
     request->caller = credential_caller(&exchange->credential);
+    request->caller.asks_name = exchange->is_in_whoami;
     if (check_client(exchange, request)) {
         exchange->is_waiting = rest_session_send(exchange, request);
     }

@@ -61,6 +61,7 @@ struct exchange { // one request and its reply
     struct head head;
     struct credential credential;
     enum trust trust;
+    uint64_t user; // as in struct caller_key; known before a long poll or a watch
     struct refusal refusal;
     struct cs_view failed; // the failed conditions of a txn, as JSON
     bool is_refused;       // by its endpoint, or before it
@@ -78,7 +79,7 @@ struct exchange { // one request and its reply
     struct labels labels;
     struct http_reply reply;
     struct backup_download {
-        bool is_counted; // by backup_limit_enter()
+        struct share place;
         uint64_t slot;   // of the snapshot
         uint64_t offset; // of the next part
         uint32_t tries;  // of that part

@@ -224,6 +224,7 @@ bool watch_serve(struct exchange *exchange)
     // The key, the end and the caller are the only views in the request of a watch.
     memcpy(watch->key, exchange->route.key, key_bytes);
     watch->credential = exchange->credential;
+    watch->stream.user = exchange->user;
     watch->stream.is_large = key_bytes > LIMIT_SHORT_KEY_BYTES;
     watch->credential.source = watch->stream.is_large;
     watch->request = serve_request_of(exchange);

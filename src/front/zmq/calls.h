@@ -22,6 +22,7 @@ struct part { // one request
     bool wants_leader;
     bool wants_value;
     bool has_fence;
+    bool is_retried; // SCAN_RETRIES
     bool needs_short_keys;
     bool is_read_txn;    // it is not logged, so its response can still become an error
     bool has_share;      // it counts against the client's share of pending requests

@@ -6,7 +6,7 @@
 #include "base/socket.h"
 #include "limits/descriptors.h"
 #include "limits/memory.h"
-#include "limits/shares.h"
+#include "limits/resources.h"
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>
@@ -52,7 +52,7 @@ static void set_closed(struct conn_monitor *monitor, uint32_t descriptor)
 {
     if (is_open(monitor, descriptor)) {
         add_connections(monitor, -1);
-        share_set(share_at(monitor, descriptor), 0);
+        limit_return(share_at(monitor, descriptor));
     }
 }
 
@@ -67,13 +67,15 @@ static bool set_open(struct conn_monitor *monitor, uint32_t descriptor)
     }
     (void)getpeername((int)descriptor, (void *)&peer, &peer_bytes);
     socket_format_host(&peer, address);
-    struct share *share = share_at(monitor, descriptor);
-    *share = share_of(SHARE_CONNECTIONS, view_of_text(address), 0, 0);
-    bool fits = share_fits_memory(share, CONN_MONITOR_CONNECTION_BYTES) &&
-                share_fits_files(share, minus(descriptors_max(DESCRIPTORS_ZMQ),
-                                              descriptors_used(DESCRIPTORS_ZMQ)));
+    const struct limit_claim file = {RESOURCE_CONNECTIONS,
+                                     {view_of_text(address), .connection = descriptor},
+                                     .used = descriptors_used(DESCRIPTORS_ZMQ),
+                                     .capacity = descriptors_max(DESCRIPTORS_ZMQ)};
+    const struct limit_claim memory = {RESOURCE_CONNECTION_MEMORY, file.caller,
+                                       .amount = CONN_MONITOR_CONNECTION_BYTES};
+    bool fits = limit_allows(&memory) && limit_allows(&file);
     add_connections(monitor, 1);
-    share_set(share, 1);
+    *share_at(monitor, descriptor) = limit_hold(&file);
     return fits;
 }
 
@@ -121,6 +123,7 @@ static void shut_down(struct conn_monitor *monitor, uint32_t descriptor)
     if (is_own_connection(monitor, (int)descriptor)) {
         (void)shutdown((int)descriptor, SHUT_RDWR);
         monitor->closed_count++;
+        limit_count_closed_connection();
     }
 }
 
@@ -180,11 +183,10 @@ static void log_closed(struct conn_monitor *monitor)
 {
     uint64_t now_ms = clock_now_ms();
     if (now_ms >= monitor->logged_ms + LOG_INTERVAL_MS) {
-        log_line(
-            LOG_LEVEL_WARN, "event=clients_closed count=%llu reason=%s connections=%u",
-            (unsigned long long)monitor->closed_count,
-            memory_room_for_watches() <= share_memory_reserve() ? "memory" : "open_files",
-            monitor->count);
+        log_line(LOG_LEVEL_WARN,
+                 "event=clients_closed count=%llu reason=%s connections=%u",
+                 (unsigned long long)monitor->closed_count,
+                 limit_is_memory_short() ? "memory" : "open_files", monitor->count);
         monitor->closed_count = 0;
         monitor->logged_ms = now_ms;
     }

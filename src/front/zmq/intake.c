@@ -14,6 +14,7 @@
 #include "front/zmq/internal.h"
 #include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
+#include "limits/resources.h"
 #include "wire/branches.h"
 #include "wire/bundle.h"
 #include "wire/caller.h"
@@ -32,13 +33,17 @@ enum {
 static const char *find_overload(const struct router *router, const struct client *client)
 {
     if (!clients_may_request(&router->clients, client)) {
+        (void)limit_count_refusal(RESOURCE_REQUESTS);
         return "this client has used up its share of pending requests or of their bytes: "
                "read responses before sending more";
     }
     // A request is admitted only if the largest value would fit.
     uint64_t bytes = router->settings.value_bytes_max;
-    return clients_may_send_value(&router->clients, client, bytes) ? NULL
-                                                                   : RESPONSES_UNREAD;
+    if (clients_may_send_value(&router->clients, client, bytes)) {
+        return NULL;
+    }
+    (void)limit_count_refusal(RESOURCE_TRANSFERS);
+    return RESPONSES_UNREAD;
 }
 
 /* The reason points to router->error. */
@@ -204,8 +209,10 @@ static void submit(struct router *router,
         .unless_revision = request->unless_revision,
         .is_local = request->consistency == REQUEST_LOCAL,
         .wants_leader = request->wants_leader,
-        .wants_value = op_row_of(command->op.number)->has_value,
+        .wants_value =
+            op_row_of(command->op.number)->has_value || router->caller.asks_name,
         .has_fence = command->fence.bytes > 0,
+        .is_retried = (router->caller.scan.flags & SCAN_RETRIES) != 0,
         .has_share = true,
         .operation = (uint8_t)command->op.number,
         .held_bytes = count_held_bytes(command),
@@ -311,6 +318,9 @@ static struct call *begin_call(struct router *router,
             op_row_of(out_message->first.command.op.number)->kind == OP_IS_WATCH;
         call = is_watch ? calls_begin_watch(&router->calls, client)
                         : calls_begin(&router->calls, client, out_message->request_count);
+        if (call == NULL) {
+            (void)limit_count_refusal(RESOURCE_REQUESTS);
+        }
         refusal.status = CS_OVERLOADED;
         refusal.reason =
             "too many messages are pending; no request of this one was applied";

@@ -8,6 +8,7 @@
 #include "front/zmq/internal.h"
 #include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
+#include "limits/resources.h"
 #include "wire/bundle.h"
 #include "wire/client_response.h"
 
@@ -421,8 +422,12 @@ void router_respond(struct router *router, uint64_t client, struct response *res
         response->limit = LIMIT_CLIENT_ANSWER_BYTES;
         response->actual = call->bytes.bytes + response->result.value.bytes;
     } else if (response->result.has_value && exceeds_share(router, call, response)) {
+        (void)limit_count_refusal(RESOURCE_TRANSFERS);
         withhold(response, CS_OVERLOADED, RESPONSES_UNREAD);
     } else if (exceeds_memory(router, call, response)) {
+        if (!part->is_retried) {
+            (void)limit_count_refusal(RESOURCE_TRANSFERS);
+        }
         withhold(response, CS_OVERLOADED, NO_MEMORY);
         response->results = response->branch = view_of(NULL, 0);
     }

@@ -60,6 +60,11 @@ struct client *senders_find(struct router *router,
                                 : clients_get(&router->clients, routing_id);
     if (client != NULL && !client->has_connection && !router->settings.is_inner) {
         const char *address = zmq_msg_gets(&router->message, "Peer-Address");
+        // An IPv4 address must look the same on every port, also on one that listens on [::].
+        static const char MAPPED[] = "::ffff:";
+        if (address != NULL && strncmp(address, MAPPED, strlen(MAPPED)) == 0) {
+            address += strlen(MAPPED);
+        }
         (void)snprintf(client->address, sizeof client->address, "%s",
                        address != NULL ? address : "");
         (void)senders_is_connected(router, client, handler);

@@ -5,6 +5,7 @@
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "service/access/callers.h"
 #include "wire/auth_change.h"
 #include "wire/client_response.h"
 
@@ -96,16 +97,17 @@ static void begin_line(struct cs_buffer *out,
                        const struct user *user,
                        const struct caller *caller)
 {
+    const struct caller_key key = callers_identify(user, caller);
     out->bytes = 0;
     text_append(out, event);
     text_append(out, " user=");
-    escape_append(out, user != NULL ? user->name : view_of_text("-"));
-    if (user == NULL && caller->kind == CREDENTIAL_NAME) {
+    escape_append(out, user != NULL ? key.name : view_of_text("-"));
+    if (user == NULL && key.name.bytes > 0) {
         text_append(out, " certificate=");
-        audit_quote(out, caller->credential);
+        audit_quote(out, key.name);
     }
     text_append(out, " address=");
-    escape_append(out, caller->address.bytes > 0 ? caller->address : view_of_text("-"));
+    escape_append(out, key.address.bytes > 0 ? key.address : view_of_text("-"));
 }
 
 static void

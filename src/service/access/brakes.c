@@ -122,15 +122,16 @@ bool brakes_admit(struct brakes *brakes,
                   struct error *out_why)
 {
     const uint64_t now_ms = replica_now_ms(brakes->replica);
-    const struct cs_view name = usage_name_of(brakes->usage, identity, &request->caller);
-    const struct cs_view address = usage_address_of(&request->caller);
+    const struct caller_key key =
+        callers_key_of(brakes->usage->callers, identity, &request->caller);
     const struct usage_row *row = usage_row_of(brakes->usage, identity);
     const struct cs_view shown = view_of(row->name, row->name_bytes); // cut and masked
     struct brake *brake = NULL;                                       // the strictest
     for (struct brake *at = brakes->items; at < brakes->items + brakes->count; at++) {
         if (now_ms < at->until_ms &&
             (brake == NULL || at->order.rate < brake->order.rate) &&
-            (brake_matches(at, name, address) || brake_matches(at, shown, address))) {
+            (brake_matches(at, key.name, key.address) ||
+             brake_matches(at, shown, key.address))) {
             brake = at;
         }
     }
@@ -145,6 +146,7 @@ bool brakes_admit(struct brakes *brakes,
         brake->credit -= REQUEST_CREDIT;
         return true;
     }
+    (void)limit_count_refusal(RESOURCE_BRAKES);
     brake->refused_count++;
     return error_set(
         out_why,

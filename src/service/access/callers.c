@@ -137,6 +137,15 @@ const struct user *callers_user_of(const struct callers *callers,
     return NULL;
 }
 
+struct caller_key callers_identify(const struct user *user, const struct caller *caller)
+{
+    const struct cs_view name = user != NULL                      ? user->name
+                                : caller->kind == CREDENTIAL_NAME ? caller->credential
+                                                                  : view_of_text("");
+    return (struct caller_key){caller->address, caller_user_of(name), caller->source,
+                               name};
+}
+
 static bool is_account_revoked(const struct callers *callers,
                                const struct identity *identity)
 {

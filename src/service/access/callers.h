@@ -7,7 +7,7 @@
 #define CONSENS_SERVICE_CALLERS_H
 
 #include "api/txn.h"
-#include "limits/shares.h"
+#include "limits/resources.h"
 #include "service/access/login_tokens.h"
 
 enum sight {          // the details of the cluster that a caller may see
@@ -33,12 +33,6 @@ struct identity {        // stays with a request or a watch until it ends
 static inline bool identity_is_anonymous(const struct identity *identity)
 {
     return identity->user == 0 && identity->root == 0 && !identity->is_node;
-}
-
-static inline struct share
-caller_share_of(enum share_kind kind, const struct caller *caller, uint64_t user)
-{
-    return share_of(kind, caller->address, user, caller->source);
 }
 
 enum denial_kind { // for /-/metrics
@@ -88,6 +82,20 @@ const struct user *callers_find(struct callers *callers,
 /* The user of a valid identity; NULL for a caller without a credential. */
 const struct user *callers_user_of(const struct callers *callers,
                                    const struct identity *identity);
+/*
+ * Names a caller for shares, `top`, brakes and the log. Only verified facts count: `user`, or with
+ * NULL the CN of a certificate. So all unknown tokens of an address are one anonymous caller. The
+ * views point into the arguments.
+ */
+struct caller_key callers_identify(const struct user *user, const struct caller *caller);
+
+static inline struct caller_key callers_key_of(const struct callers *callers,
+                                               const struct identity *identity,
+                                               const struct caller *caller)
+{
+    return callers_identify(callers_user_of(callers, identity), caller);
+}
+
 /* Also true for a caller without a credential, once accounts are in force. */
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity);
 /* True if the identity is that of an account whose rights may have changed since their check. */

@@ -11,11 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define MAPPED_PREFIX "::ffff:"
-
 enum {
     CONNECTION_BYTES = 32 * 1024, // roughly
-    NOTABLE_BYTES = 1024 * 1024,  // an address that holds this much keeps its idle rows
+    NOTABLE_BYTES = 1024 * 1024,  // a caller that holds this much keeps its idle row
 };
 
 static uint8_t keep(uint8_t *to, size_t capacity_bytes, struct cs_view from)
@@ -42,27 +40,6 @@ void usage_fini(struct caller_usage *usage)
 
 /* ---- rows ---- */
 
-struct cs_view usage_name_of(const struct caller_usage *usage,
-                             const struct identity *identity,
-                             const struct caller *caller)
-{
-    const struct user *user = callers_user_of(usage->callers, identity);
-    if (user != NULL) {
-        return user->name;
-    }
-    return caller->kind == CREDENTIAL_NAME ? caller->credential : view_of_text("");
-}
-
-struct cs_view usage_address_of(const struct caller *caller)
-{
-    const struct cs_view address = caller->address;
-    size_t skipped = view_begins_with(address, view_of_text(MAPPED_PREFIX))
-                         ? strlen(MAPPED_PREFIX)
-                         : 0;
-    return skipped > 0 ? view_of(address.data + skipped, address.bytes - skipped)
-                       : address;
-}
-
 static uint16_t *
 chain_of(struct caller_usage *usage, uint64_t user, struct cs_view address)
 {
@@ -75,7 +52,6 @@ static bool is_row_of(const struct usage_row *row, uint64_t user, struct cs_view
            (address.bytes == 0 || memcmp(row->address, address.data, address.bytes) == 0);
 }
 
-/* A freed row keeps its counts: a request that waited for a login may still add to them. */
 static uint16_t take_free(struct caller_usage *usage)
 {
     uint16_t index = usage->free_first;
@@ -86,16 +62,16 @@ static uint16_t take_free(struct caller_usage *usage)
     }
     usage->rows =
         alloc_room(usage->rows, usage->end, &usage->capacity, sizeof *usage->rows);
-    usage->rows[usage->end] = (struct usage_row){0};
     return (uint16_t)usage->end++;
 }
 
 __attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage,
-                                                      uint64_t user,
                                                       const struct identity *identity,
                                                       const struct caller *caller)
 {
-    struct cs_view address = usage_address_of(caller);
+    const struct caller_key key = callers_key_of(usage->callers, identity, caller);
+    const uint64_t user = usage->last_user = key.user;
+    struct cs_view address = key.address;
     address.bytes = smaller(address.bytes, USAGE_ADDRESS_BYTES);
     uint16_t *chain = chain_of(usage, user, address);
     for (uint16_t at = *chain; at != 0; at = usage->rows[at].next) {
@@ -110,12 +86,10 @@ __attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage
     }
     uint16_t index = take_free(usage);
     struct usage_row *row = &usage->rows[index];
-    row->is_used = true;
-    row->user = user;
+    *row = (struct usage_row){.is_used = true, .user = user};
     row->since_ms = replica_now_ms(usage->callers->replica);
     row->address_bytes = keep(row->address, sizeof row->address, address);
-    row->name_bytes =
-        keep(row->name, sizeof row->name, usage_name_of(usage, identity, caller));
+    row->name_bytes = keep(row->name, sizeof row->name, key.name);
     escape_mask(row->name, row->name_bytes);
     row->next = *chain;
     *chain = index;
@@ -164,12 +138,20 @@ uint16_t usage_add_request(struct caller_usage *usage,
 {
     const struct caller *caller = &request->caller;
     const struct command *command = &request->command;
-    uint64_t user = identity->root != 0 ? UINT64_MAX : identity->user;
-    if (user == 0 && caller->kind == CREDENTIAL_NAME) {
-        user = digest_64(caller->credential.data, caller->credential.bytes, 0);
+    // A repeated identity needs no search. Certificates without a user all have the same one.
+    const uint64_t id = identity->root != 0
+                            ? UINT64_MAX
+                            : 2 * identity->user + (identity->generation != 0);
+    if (id != usage->last_id || (id == 0 && caller->kind == CREDENTIAL_NAME) ||
+        !is_row_of(&usage->rows[usage->last], id != 0 ? usage->last_user : 0,
+                   caller->address)) {
+        usage->last = find_or_add(usage, identity, caller);
+        usage->last_id = id;
     }
-    if (!is_row_of(&usage->rows[usage->last], user, caller->address)) {
-        usage->last = find_or_add(usage, user, identity, caller);
+    if (usage->last_user != 0) {
+        share_assign_connection(&(struct caller_key){.address = caller->address,
+                                                     .user = usage->last_user,
+                                                     .connection = caller->source});
     }
     struct usage_period *period = &usage->rows[usage->last].now;
     uint64_t bytes =
@@ -266,14 +248,16 @@ struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
 
 struct usage_holding usage_holding_of(const struct usage_row *row)
 {
-    const struct cs_view address = view_of(row->address, row->address_bytes);
+    const struct caller_key key = {.address = view_of(row->address, row->address_bytes),
+                                   .user = row->user};
     if (!row->is_used) {
-        return (struct usage_holding){0};
+        return (struct usage_holding){.bytes = row->watch_bytes};
     }
-    const uint64_t count = share_held_by(SHARE_CONNECTIONS, address);
-    return (struct usage_holding){count, count * CONNECTION_BYTES +
-                                             share_held_by(SHARE_WATCHES, address) +
-                                             share_held_by(SHARE_RENEWALS, address)};
+    const uint64_t count = share_held_by(RESOURCE_CONNECTIONS, &key).user;
+    return (struct usage_holding){count + share_held_by(RESOURCE_HTTP_STREAMS, &key).user,
+                                  count * CONNECTION_BYTES +
+                                      share_held_by(RESOURCE_WATCHES, &key).user +
+                                      share_held_by(RESOURCE_RENEWALS, &key).user};
 }
 
 uint64_t usage_by_work(const struct usage_row *row)
@@ -283,7 +267,7 @@ uint64_t usage_by_work(const struct usage_row *row)
 
 uint64_t usage_by_watches(const struct usage_row *row)
 {
-    return row->watch_bytes + usage_holding_of(row).bytes;
+    return usage_holding_of(row).bytes;
 }
 
 const struct usage_row *usage_find_most(const struct caller_usage *usage,

@@ -39,7 +39,7 @@ struct usage_period {
 };
 
 struct usage_row {
-    uint64_t user; // an id, or the digest of a certificate's name
+    uint64_t user; // as in struct caller_key
     uint16_t next; // in its chain, or in the free list; 0: none
     uint8_t address_bytes;
     uint8_t name_bytes;
@@ -61,20 +61,15 @@ struct caller_usage {
     uint32_t end; // of the rows that have ever been used
     uint32_t count;
     uint16_t free_first;
-    uint16_t last; // found: the requests of a batch have the same caller
+    uint16_t last;    // found: the requests of a batch have the same caller
+    uint64_t last_id; // of that identity
+    uint64_t last_user;
     uint64_t period_ms;
     uint16_t chains[USAGE_CHAINS];
 };
 
 void usage_init(struct caller_usage *usage, const struct callers *callers);
 void usage_fini(struct caller_usage *usage);
-
-/* The user's name or, while auth is off, that of the client certificate. Empty: none. */
-struct cs_view usage_name_of(const struct caller_usage *usage,
-                             const struct identity *identity,
-                             const struct caller *caller);
-/* An IPv4 address looks the same on every port, also on one that listens on [::]. */
-struct cs_view usage_address_of(const struct caller *caller);
 
 /* Counts a request whose caller has been checked, and returns its row, for identity.row. */
 uint16_t usage_add_request(struct caller_usage *usage,
@@ -132,7 +127,7 @@ static inline uint64_t usage_work_us(uint64_t work)
     return (work + 9) / 10;
 }
 
-/* Of all users of an address; rarely also of another (limits/shares.h). */
+/* A connection belongs to the last user that was verified on it. */
 struct usage_holding {
     uint64_t connections;
     uint64_t bytes; // of those, and of their streams and watches

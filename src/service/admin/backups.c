@@ -84,6 +84,7 @@ static void enqueue(struct backups *backups, struct waiter *waiter, bool is_loca
             "%u backups are already waiting for a snapshot of %s. Retry shortly, or "
             "use another node",
             (unsigned)LIMIT_BACKUPS, replica_own_name(backups->replica));
+        (void)limit_count_refusal(RESOURCE_BACKUPS);
         responder_finish_text(backups->responder, waiter, CS_OVERLOADED, why.text);
     } else {
         remember_start(backups, waiter, is_local);

@@ -265,11 +265,6 @@ static bool maybe_hold(struct write_path *writes, struct waiter *waiter)
     return true;
 }
 
-static const char IDEMPOTENCY_FULL[] =
-    "the table of idempotency keys is full, so this write was not applied. Each "
-    "response is stored for 5 minutes: retry later, and use idempotency keys for fewer "
-    "writes";
-
 static void explain_cause(uint32_t operation, struct txn_trace trace, struct error *out)
 {
     (void)error_set(out, "%s", reason_text(trace.cause));
@@ -334,7 +329,8 @@ void write_path_finish(struct write_path *writes,
         pacer_note_applied(&writes->pacer, waiter, response);
     }
     if (status == CS_OVERLOADED) {
-        responder_finish_text(writes->responder, waiter, CS_OVERLOADED, IDEMPOTENCY_FULL);
+        responder_finish_text(writes->responder, waiter, CS_OVERLOADED,
+                              limit_count_refusal(RESOURCE_IDEMPOTENCY));
         return;
     }
     if (status == CS_PRECONDITION && maybe_hold(writes, waiter)) {

@@ -177,26 +177,9 @@ uint64_t long_polls_next_ms(const struct long_polls *polls)
     return first == NULL ? UINT64_MAX : first->yield_until_ms;
 }
 
-/*
- * Long polls stay for long, so one caller's could fill the table of waiters. A large one counts as
- * several places, because the table also limits bytes. False: the caller has too many.
- */
-bool long_polls_take_share(const struct long_polls *polls,
-                           struct waiter *waiter,
-                           const struct caller *caller)
-{
-    const struct waiters *all = polls->waiters;
-    uint64_t place_bytes = 1 + all->held_bytes_max / all->capacity;
-    waiter->share = caller_share_of(SHARE_ENGINE_POLLS, caller, waiter->identity.user);
-    share_set(&waiter->share, 1 + waiter->held_bytes / place_bytes);
-    return share_fits_limit(&waiter->share,
-                            larger(all->count - 1, all->held_bytes / place_bytes),
-                            all->capacity);
-}
-
 void long_polls_end(struct long_polls *polls, struct waiter *waiter)
 {
     leave(polls, waiter);
-    share_set(&waiter->share, 0);
+    limit_return(&waiter->share);
     pass_turn(polls, waiter);
 }

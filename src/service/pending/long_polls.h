@@ -31,10 +31,6 @@ void long_polls_init(struct long_polls *polls,
 /* All requests must have ended. */
 void long_polls_fini(struct long_polls *polls);
 
-/* Counts a request with a wait. False: its caller must leave the rest to others (B5). */
-bool long_polls_take_share(const struct long_polls *polls,
-                           struct waiter *waiter,
-                           const struct caller *caller);
 /* Call when a cancellable request ends. */
 void long_polls_end(struct long_polls *polls, struct waiter *waiter);
 

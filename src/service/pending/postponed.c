@@ -1,6 +1,7 @@
 #include "service/pending/postponed.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "limits/memory.h"
 #include "service/access/callers.h"
 #include "wire/password.h"
@@ -62,6 +63,25 @@ static struct postponed_request *copy_request(const struct request *request)
     return added;
 }
 
+/* Unchecked passwords count by the name that they claim, and so apart from all other requests. */
+static struct limit_claim claim_of(const struct postponed *postponed,
+                                   enum postponed_reason reason,
+                                   const struct caller *caller)
+{
+    struct identity identity;
+    struct cs_view password = {0};
+    struct limit_claim claim = {
+        RESOURCE_POSTPONED,
+        callers_identify(callers_find(postponed->callers, caller, &identity), caller),
+        .used = postponed->lists[reason].count, .capacity = LIMITS[reason].count};
+    if (reason == POSTPONED_FOR_PASSWORD) {
+        claim.resource = RESOURCE_PASSWORD_REQUESTS;
+        claim.caller.user =
+            caller_user_of(password_unpack(caller->credential, &password));
+    }
+    return claim;
+}
+
 /*
  * Keeps a copy within the limits of its reason and its caller's share of them, so that one caller
  * cannot shut out the others. A large request counts as several places. NULL: there is no room.
@@ -75,29 +95,24 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     const struct limits *limits = &LIMITS[reason];
     struct postponed_list *list = &postponed->lists[reason];
     uint64_t *counted_bytes = &postponed->counted_bytes;
-    const struct caller *caller = &request->caller;
-    struct cs_view password = {0};
-    const struct cs_view user = reason == POSTPONED_FOR_PASSWORD
-                                    ? password_unpack(caller->credential, &password)
-                                    : caller->credential;
-    const struct share share =
-        caller_share_of(SHARE_POSTPONED, caller, share_user_of(user));
+    struct limit_claim claim = claim_of(postponed, reason, &request->caller);
     const size_t place_bytes = limits->bytes / limits->count + 1;
-    if (!share_fits_limit(&share, list->count, limits->count)) {
+    if (!limit_allows(&claim)) { // a flood must not cost a copy of each request
+        (void)limit_count_refusal(claim.resource);
         return NULL;
     }
     struct postponed_request *copy = copy_request(request);
-    if (!share_fits_limit(&share, (list->bytes + copy->bytes) / place_bytes,
-                          limits->count) ||
-        !memory_allows_request(counted_bytes, *counted_bytes, copy->bytes)) {
+    claim.amount = 1 + copy->bytes / place_bytes;
+    claim.used = larger(claim.used, (list->bytes + copy->bytes) / place_bytes);
+    if (!memory_allows_request(counted_bytes, *counted_bytes, copy->bytes) ||
+        !limit_take(&claim, &copy->share)) {
+        (void)limit_count_refusal(claim.resource);
         free(copy);
         return NULL;
     }
     uint64_t wait_ms = request->timeout_ms;
     wait_ms = wait_ms < limits->wait_ms ? wait_ms : limits->wait_ms;
     copy->reason = reason;
-    copy->share = share;
-    share_set(&copy->share, 1 + copy->bytes / place_bytes);
     copy->client = client;
     copy->arrival_ms = now_ms;
     wait_index_add(postponed->index, &copy->entry, WAIT_POSTPONED, copy,
@@ -117,7 +132,7 @@ void postponed_remove(struct postponed *postponed, struct postponed_request *cop
     struct postponed_list *list = &postponed->lists[copy->reason];
     TAILQ_REMOVE(&list->requests, copy, links);
     wait_index_remove(postponed->index, &copy->entry);
-    share_set(&copy->share, 0);
+    limit_return(&copy->share);
     list->count--;
     list->bytes -= copy->bytes;
     memory_count(MEMORY_TRANSFERS, &postponed->counted_bytes,

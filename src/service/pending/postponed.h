@@ -8,7 +8,7 @@
 #define CONSENS_SERVICE_POSTPONED_H
 
 #include "api/login.h"
-#include "limits/shares.h"
+#include "limits/resources.h"
 #include "service/pending/wait_index.h"
 #include "service/service.h"
 
@@ -56,6 +56,7 @@ TAILQ_HEAD(postponed_queue, postponed_request);
 
 struct postponed {
     struct wait_index *index;
+    struct callers *callers;
     struct postponed_list {
         struct postponed_queue requests; // oldest first
         uint32_t count;

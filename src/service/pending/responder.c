@@ -1,5 +1,6 @@
 #include "service/pending/responder.h"
 
+#include "base/extremes.h"
 #include "service/members/unavailability.h"
 #include "service/pending/cluster.h"
 #include "service/pending/errors.h"
@@ -211,9 +212,9 @@ static void set_overloaded(const struct responder *responder,
                            struct error *out)
 {
     const struct waiters *waiters = &responder->waiters;
+    const char *plain = limit_count_refusal(RESOURCE_REQUESTS);
     if (from->identity.sight != SEES_ALL) {
-        (void)error_set(out, "this node has too many pending requests. Nothing was "
-                             "applied; retry later");
+        (void)error_set(out, "%s", plain);
         return;
     }
     (void)error_set(
@@ -254,6 +255,30 @@ bool responder_is_closed(const struct responder *responder, const struct request
     return replica_is_stopping(responder->replica) && !from->identity.is_node;
 }
 
+/*
+ * Long polls stay for long, so one caller's could fill the table of waiters. A large one counts as
+ * several places, because the table also limits bytes. False: it has been refused.
+ */
+__attribute__((noinline)) static bool admit_long_poll(struct responder *responder,
+                                                      struct waiter *waiter,
+                                                      const struct caller *caller)
+{
+    const struct waiters *all = &responder->waiters;
+    const uint64_t place_bytes = 1 + all->held_bytes_max / all->capacity;
+    const struct limit_claim claim = {
+        RESOURCE_POLLS, callers_key_of(responder->callers, &waiter->identity, caller),
+        .amount = 1 + waiter->held_bytes / place_bytes,
+        .used = larger(all->count - 1, all->held_bytes / place_bytes),
+        .capacity = all->capacity};
+    waiter->share = limit_hold(&claim);
+    bool is_allowed = limit_allows(&claim);
+    if (!is_allowed) {
+        responder_finish_text(responder, waiter, CS_OVERLOADED,
+                              limit_refuse(&claim).text);
+    }
+    return is_allowed;
+}
+
 struct waiter *responder_await(struct responder *responder,
                                const struct requester *from,
                                const struct request *request)
@@ -282,15 +307,9 @@ struct waiter *responder_await(struct responder *responder,
         wait_index_add(&responder->index, &waiter->entry, WAIT_WAITER, waiter,
                        (struct request_name){from->client, request->ticket});
     }
-    if (request->wait_ms > 1 &&
-        !long_polls_take_share(responder->polls, waiter, &request->caller)) {
-        struct error why = {0};
-        (void)error_set(&why, "too many long polls are waiting. %s",
-                        share_explain(&waiter->share).text);
-        responder_finish_text(responder, waiter, CS_OVERLOADED, why.text);
-        return NULL;
-    }
-    return waiter;
+    return request->wait_ms <= 1 || admit_long_poll(responder, waiter, &request->caller)
+               ? waiter
+               : NULL;
 }
 
 void responder_finish_text(struct responder *responder,

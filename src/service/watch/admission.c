@@ -116,16 +116,10 @@ static bool must_shed(const struct watch_admission *admission)
            memory_must_shed(admission->watches->counted_bytes);
 }
 
-static void explain_memory(const struct watch_admission *admission,
-                           const struct share *share,
-                           struct error *out_why)
+static struct limit_claim claim_of(const struct watch_admission *admission)
 {
-    error_add(
-        out_why,
-        "%s has no memory for more than its %u watches. %s. Use another node, or give "
-        "this one more memory (server/limits/memory)",
-        replica_own_name(admission->replica), admission->watches->count,
-        share_explain(share).text);
+    return (struct limit_claim){RESOURCE_WATCHES, .used = admission->watches->count,
+                                .node = replica_own_name(admission->replica)};
 }
 
 /* The newest watch of the largest holder. */
@@ -147,10 +141,10 @@ static struct watcher *find_victim(const struct watches *watches)
 static void maybe_shed(struct watch_admission *admission)
 {
     for (int i = 0; i < TURN_ENDS && must_shed(admission); i++) {
-        struct error why = {0};
+        struct limit_claim claim = claim_of(admission);
         struct watcher *victim = find_victim(admission->watches);
-        explain_memory(admission, &victim->memory, &why);
-        watches_end(admission->watches, victim, CS_OVERLOADED, why.text);
+        claim.held = &victim->memory;
+        watches_end(admission->watches, victim, CS_OVERLOADED, limit_refuse(&claim).text);
     }
 }
 
@@ -167,7 +161,7 @@ void admission_stop(struct watch_admission *admission)
 /* ---- new watches ---- */
 
 static enum cs_status find_refusal(const struct watch_admission *admission,
-                                   uint64_t user,
+                                   const struct identity *identity,
                                    const struct request *request,
                                    struct error *out_why)
 {
@@ -183,25 +177,22 @@ static enum cs_status find_refusal(const struct watch_admission *admission,
         error_add(out_why, "exact watches one key, so it cannot be combined with end");
         return CS_MALFORMED;
     }
-    struct share share = caller_share_of(SHARE_HEARTBEATS, &request->caller, user);
+    struct limit_claim claim = claim_of(admission);
+    claim.caller =
+        callers_key_of(admission->responder->callers, identity, &request->caller);
+    claim.resource = RESOURCE_HEARTBEATS;
     // Later heartbeats would make all clients take this node for hung.
-    if (request->watching.heartbeat_ms > 0 &&
-        !share_fits_limit(&share, admission->watches->heartbeat_count,
-                          LIMIT_HEARTBEAT_WATCHES)) {
-        error_add(out_why,
-                  "%s is near its limit of %d watches with heartbeats. %s. "
-                  "Use another node, or watch without heartbeats",
-                  replica_own_name(admission->replica), LIMIT_HEARTBEAT_WATCHES,
-                  share_explain(&share).text);
+    if (request->watching.heartbeat_ms > 0 && !limit_allows(&claim)) {
+        *out_why = limit_refuse(&claim);
         return CS_OVERLOADED;
     }
     // A stream waits for its `progress`, so these are few, and its watches depend on them.
     bool is_own_progress = request->command.op.number == OP_PROGRESS &&
                            request->is_etcd &&
                            admission->watches->asking.count < LIMIT_WATCHES_PENDING;
-    share.kind = SHARE_WATCHES;
-    if (!share_fits_memory(&share, 1) && !is_own_progress) {
-        explain_memory(admission, &share, out_why);
+    claim.resource = RESOURCE_WATCHES;
+    if (!is_own_progress && !limit_allows(&claim)) {
+        *out_why = limit_refuse(&claim);
         return CS_OVERLOADED;
     }
     return CS_OK;
@@ -212,7 +203,7 @@ void admission_add(struct watch_admission *admission,
                    const struct request *request)
 {
     struct error why = {0};
-    enum cs_status refusal = find_refusal(admission, from->identity.user, request, &why);
+    enum cs_status refusal = find_refusal(admission, &from->identity, request, &why);
     struct watcher *watcher = watches_add(admission->watches, from, request);
     if (refusal != CS_OK) {
         admission->responder->refused_count++;

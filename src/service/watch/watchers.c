@@ -130,7 +130,6 @@ static void forget(struct watches *watches, struct watcher *watcher)
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     wait_index_remove(&watches->responder->index, &watcher->entry);
     watches->anonymous_count -= identity_is_anonymous(&watcher->identity);
-    watches->heartbeat_count -= watcher->watching.heartbeat_ms > 0;
     subscriptions_remove(&watches->connections, &watcher->membership);
     recovery_end(watches, watcher);
     buffer_fini(&watcher->cursor);
@@ -139,8 +138,8 @@ static void forget(struct watches *watches, struct watcher *watcher)
     struct usage_row *row = usage_row_of(&watches->responder->usage, &watcher->identity);
     row->watches--;
     row->watch_bytes -= count_bytes(watcher);
-    share_set(&watcher->memory, 0);
-    share_set(&watcher->heartbeat, 0);
+    limit_return(&watcher->memory);
+    limit_return(&watcher->heartbeat);
     free(watcher);
     watches->count--;
     if (watches->count == 0 && watches->chains.capacity > CHAIN_LINKS) {
@@ -221,13 +220,14 @@ struct watcher *watches_add(struct watches *watches,
     row->watches++;
     row->watch_bytes += count_bytes(watcher);
     watches->anonymous_count += identity_is_anonymous(&watcher->identity);
-    watches->heartbeat_count += watcher->watching.heartbeat_ms > 0;
-    watcher->memory =
-        caller_share_of(SHARE_WATCHES, &request->caller, from->identity.user);
-    watcher->heartbeat =
-        caller_share_of(SHARE_HEARTBEATS, &request->caller, from->identity.user);
-    share_set(&watcher->memory, count_bytes(watcher));
-    share_set(&watcher->heartbeat, watcher->watching.heartbeat_ms > 0);
+    const struct caller_key caller =
+        callers_key_of(watches->responder->callers, &from->identity, &request->caller);
+    watcher->memory = limit_hold(
+        &(struct limit_claim){RESOURCE_WATCHES, caller, .amount = count_bytes(watcher)});
+    if (watcher->watching.heartbeat_ms > 0) {
+        watcher->heartbeat =
+            limit_hold(&(struct limit_claim){RESOURCE_HEARTBEATS, .caller = caller});
+    }
     return watcher;
 }
 

@@ -88,7 +88,6 @@ struct watches {
         etcd_sync_ms; // a fixed interval between the syncs of etcd's watches; 0: none
     uint32_t count;
     uint32_t anonymous_count; // of those, the ones without a credential
-    uint32_t heartbeat_count; // of those, the ones that asked for heartbeats
     struct watcher_list all;  // by all_links, the newest last; revocation.c rotates it
     uint64_t counted_bytes;   // in MEMORY_WATCHES
     struct watcher_queue pending;   // not admitted yet

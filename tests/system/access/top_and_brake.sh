@@ -78,4 +78,4 @@ like "root's certificate does" 'no brake is set.*exit 0' "$(run brake app off --
 like "and so does root's password" 'CALLER.*exit 0' "$(ETCDCTL_USER=root:secret run top)"
 like 'but no wrong one' 'authentication failed.*exit 6' "$(run top --user root:wrong)"
 is 'top counts the failed login, and the connection' true "$("$consens" top --json --user root:secret |
-    jq 'any(.callers[]; .user == "" and .refusals > 0 and .connections > 0)')"
+    jq 'any(.callers[]; .user == "" and .refusals > 0) and any(.callers[]; .user == "root" and .connections > 0)')"

@@ -333,6 +333,70 @@ def logins_at_once():
         check("2,000 right passwords at once are accepted", {"200": 2000}, dict(collections.Counter(map(status, many))))
 
 
+def page(path):
+    return subprocess.check_output(["curl", "-sf", "--noproxy", "*", "--oauth2-bearer", tokens["root"],
+                                    f"http://{HERE}:{PORT}/-/{path}"], text=True)
+
+
+def callers(*columns):
+    return {row["caller"]: [row[name] for name in columns] for row in json.loads(page("callers"))["callers"]}
+
+
+def log_in_again(user):
+    """The logins of one second get the same token."""
+    earlier = tokens[user]
+
+    def has_new_token():
+        with gateway("auth/authenticate", name=user, password="pw") as one:
+            tokens[user] = re.search(r'"token":"(.*?)"', reply(one))[1]
+        return tokens[user] != earlier
+
+    until(has_new_token)
+
+
+def one_user():
+    with node(FEW_FILES):
+        take_all(lambda: status(http("GET /k?watch", "leak")) == "200")
+        log_in_again("leak")
+        check("neither a new login nor the password gets a new share", ["429"] * 3,
+              [status(http("GET /k?watch", "leak")), status(json_watch("leak")),
+               status(send(connect(PORT), "GET /k?watch", basic("leak")))])
+        check("each refusal counts once", [("http_streams", "4")],
+              re.findall(r'consens_limit_refusals_total{resource="(\w+)"} ([1-9]\d*)', page("metrics")))
+    with node(FEW_FILES):
+        take_all(lambda: Http2("leak").watch())
+        log_in_again("leak")
+        check("nor does a new login over gRPC", False, Http2("leak").watch())
+        check_watches("new logins", "app")
+    with node(FEW_FILES):
+        def forge():
+            """An idle watch stream with app's token, but another signature. The call behind it shows that it has arrived."""
+            tokens["forged"] = tokens["app"][:-16] + os.urandom(8).hex()
+            Http2("forged").call("Watch/Watch", ends=False).call("KV/Range", {1: b"k"}).answer()
+            return len(sockets) % 8 != 0 or len(sockets) < 1200 or '"pinned_connections"} 0' in page("metrics")
+
+        take_all(forge)
+        check("forged tokens share one limit, which is not their user's", [False, False],
+              ['"pinned_connections"} 0' in page("metrics"), "app@" + HERE in callers()])
+        check_watches("forged tokens", "app")
+
+
+def top():
+    with node():
+        for user, count in ("leak", 30), ("app", 2):
+            for _ in range(count):
+                assert Http2(user).watch() and ZeroMq(user).watch() and is_created(json_watch(user))
+                assert status(http("GET /k?watch", user)) == "200" and status(http("GET /absent", user)) == "404"
+        for i in range(600):
+            assert Http2("user0", f"127.0.{1 + i // 200}.{1 + i % 200}").watch()
+        rows = callers("connections", "watches", "waiting", "refusals", "watch_bytes", "address_bytes")
+        leak, app = rows["leak@" + HERE], rows["app@" + HERE]
+        check("top lists the leak first", "leak@" + HERE, next(iter(rows)))
+        check("two users at one address have their own counts", [[10, 8, 0, 0], [15 * n for n in app]], [app[:4], leak])
+        others = {tuple(row) for name, row in rows.items() if name.startswith("user0@")}
+        check("and so have 600 addresses", [(1, 1, 0, 0)], [row[:4] for row in others])
+
+
 def crowd():
     """None tries twice. One process computes their handshakes, so they come in waves of twice the node's places."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -384,6 +448,6 @@ def crowd():
 
 
 add_users()
-for case in (watches, connections, idle_connections, long_polls, logins, logins_at_once, crowd):
+for case in (watches, connections, idle_connections, long_polls, logins, logins_at_once, one_user, top, crowd):
     if case.__name__ in sys.argv[4:] or not sys.argv[4:]:
         case()

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 
 # SHARES chooses the cases of shares.py. `make check-release` runs them all.
-read -ra cases <<<"${SHARES-connections long_polls logins logins_at_once}"
+read -ra cases <<<"${SHARES-connections long_polls logins logins_at_once one_user top}"
 ulimit -n "$(ulimit -Hn)"
 free_ports 2
 cd "$work" || exit 1
