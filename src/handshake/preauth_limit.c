@@ -1,5 +1,5 @@
 /*
- * preauth_limit.c - the guard sees neither libzmq's close() nor its send(). It recognizes a
+ * preauth_limit.c - the preauth limit sees neither libzmq's close() nor its send(). It recognizes a
  * connection by the kernel's cookie, and its progress by the bytes that the client has
  * acknowledged.
  */
@@ -61,7 +61,7 @@ struct preauth_limit {
     struct stranger_queue strangers; // oldest first
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all guards
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all preauth limits
 static struct guard_list guards;
 // recv() compares these with NULL without the lock. An entry may outlive its connection.
 static struct stranger *_Atomic by_descriptor[DESCRIPTORS_MAX];

@@ -4,12 +4,12 @@
  *
  * libzmq accepts any number of strangers. Each may send frames of ZMQ_MAXMSGSIZE, whose metadata
  * libzmq parses before the ZAP handler has replied. That takes only milliseconds, so no other
- * thread could intervene in time. The guard therefore runs inside libzmq's calls: overrides/seam.c
- * passes accept4() and recv() to it. Both also serve the inboxes (inbox.h), and behave as usual for
- * all other sockets.
+ * thread could intervene in time. The preauth limit therefore runs inside libzmq's calls:
+ * overrides/seam.c passes accept4() and recv() to it. Both also serve the inboxes (inbox.h), and
+ * behave as usual for all other sockets.
  *
  * Thread: any. The port's socket must have one I/O thread (ZMQ_AFFINITY), so that no descriptor is
- * reused while the guard closes its connection.
+ * reused while the preauth limit closes its connection.
  */
 #ifndef CONSENS_HANDSHAKE_PREAUTH_LIMIT_H
 #define CONSENS_HANDSHAKE_PREAUTH_LIMIT_H
@@ -38,10 +38,10 @@ void preauth_limit_close(struct preauth_limit **guard);
 
 /* Forgets strangers that were admitted or closed. Call it at least once a second. */
 void preauth_limit_review(struct preauth_limit *guard, uint64_t now_ms);
-/* Of all guards. */
+/* Of all preauth limits. */
 uint32_t preauth_limit_count_strangers(void);
 
-/* accept4(), which also registers the connection with its port's guard and inbox. */
+/* accept4(), which also registers the connection with its port's preauth limit and inbox. */
 int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags);
 /*
  * recv(), except that it fails with ECONNRESET if a stranger sends more than a handshake, and with

@@ -51,6 +51,7 @@ bool admission_enter(struct admission_queue *line, struct place *place, uint64_t
     return true;
 }
 
+/* Admits a long poll beyond the full pool if its caller holds few, so one cannot shut out all. */
 bool admission_enter_reserve(struct admission_queue *line,
                              struct place *place,
                              struct limit_claim *claim)
@@ -120,6 +121,10 @@ void admission_leave(struct place *place)
     *place = (struct place){0};
 }
 
+/*
+ * Admits a request that waits for a password check. That is slow, so logins have their own limit
+ * instead of a place in a pool. A large request counts as several.
+ */
 bool http_begin_login(const struct http_request *request, struct cs_view user)
 {
     size_t bytes = request->path.bytes + request->query.bytes + request->body.bytes;

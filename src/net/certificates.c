@@ -125,6 +125,7 @@ static bool load_identity(struct certificates *all,
     return true;
 }
 
+// A CA that stays suggests a rotation, so a client that is now refused may have a new certificate.
 static bool have_common_ca(const STACK_OF(X509) * left, const STACK_OF(X509) * right)
 {
     for (int i = 0; i < sk_X509_num(left); i++) {

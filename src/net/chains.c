@@ -1,3 +1,8 @@
+/*
+ * chains.c - accepts the client certificates that etcd accepts. OpenSSL tries one chain, and
+ * demands matching key IDs; Go tries all, by names and signatures. This file searches as Go does,
+ * and leaves the verification of each path to OpenSSL.
+ */
 #include "net/chains.h"
 
 #include "base/check.h"
@@ -32,6 +37,7 @@ static int supply_path(int is_good, X509_STORE_CTX *trial)
     return 1;
 }
 
+// Has OpenSSL verify exactly the path that was found, and copies the result into the handshake's.
 static bool verify_path(const struct search *search)
 {
     X509_STORE_CTX *check = search->check;
@@ -51,7 +57,8 @@ static bool verify_path(const struct search *search)
     return is_good;
 }
 
-// Unlike OpenSSL, Go also counts a CA that is named like its issuer towards a path length.
+// True if the lowest certificate of the path has signed `next`, and was allowed to. Unlike OpenSSL,
+// Go also counts a CA that is named like its issuer towards a path length.
 static bool can_extend(struct search *search, X509 *next)
 {
     for (int i = 0; i < sk_X509_num(search->path); i++) {
@@ -69,7 +76,8 @@ static bool can_extend(struct search *search, X509 *next)
            X509_verify(next, X509_get0_pubkey(issuer)) == 1;
 }
 
-// It begins at a trusted CA, so that it never computes with a key that a stranger has chosen.
+// A depth-first search for the client's certificate. It begins at a trusted CA, so that it never
+// computes with a key that a stranger has chosen.
 // NOLINTNEXTLINE(misc-no-recursion): each level takes one of SIGNATURES_MAX
 static bool descend(struct search *search, X509 *certificate)
 {

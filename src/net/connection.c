@@ -23,7 +23,7 @@ void connection_destroy(struct connection *connection)
     if (connection_is_sending(connection)) {
         socket_discard_on_close(connection->descriptor);
     }
-    if (connection->descriptor >= 0) { // unless a channel has taken it
+    if (connection->descriptor >= 0) { // unless an h2_connection has taken it
         socket_memory_close(connection->descriptor);
     }
     buffer_fini(&connection->input);

@@ -1,3 +1,7 @@
+/*
+ * connection_limit.c - idle HTTP connections are cheap to open again, so they yield open files and
+ * memory to all other clients.
+ */
 #include "net/connection_limit.h"
 
 #include "base/clock.h"
@@ -13,12 +17,17 @@ enum {
     CONNECTIONS_MIN = 256, // even without memory
 };
 
+/* The limit of HTTP connections, which leaves open files for the clients of other protocols. */
 static uint64_t count_max(void)
 {
     uint32_t max = descriptors_max(DESCRIPTORS_HTTP);
     return max - smaller(max / 2, SPARE_FILES + descriptors_pool() / LIMIT_RESERVE_PART);
 }
 
+/*
+ * True if a connection must close after its reply: open files are short, and its address holds
+ * many. Connections that are never idle could otherwise keep new clients out.
+ */
 bool connection_limit_must_close(const struct share *share)
 {
     uint32_t count = descriptors_used(DESCRIPTORS_HTTP);
@@ -40,6 +49,10 @@ bool connection_limit_update(uint32_t count,
            (known_count > CONNECTIONS_MIN && limit_is_memory_short());
 }
 
+/*
+ * Picks the idle connection to close: among the oldest, one of the address that holds most. One
+ * that was used within `grace_ms` is preferred only if its address holds most of all connections.
+ */
 struct connection *connection_limit_find_idle(struct connection *oldest,
                                               uint32_t grace_ms)
 {

@@ -1,3 +1,7 @@
+/*
+ * handshakes.c - TLS handshakes cost milliseconds of CPU time, so their number is limited. Those of
+ * an address beyond its share ("excess", a crowd) begin last, and cannot take all places.
+ */
 #include "net/handshakes.h"
 
 #include "base/clock.h"
@@ -18,6 +22,7 @@ enum {
 
 enum { BEGINNING_PER_THREAD = 2 };
 
+// The costly step. It may run on a thread of the pool, so it touches only its connection.
 static void compute(void *data)
 {
     struct connection *connection = data;
@@ -57,6 +62,7 @@ enter(struct handshakes *all, struct connection *connection, enum handshake_phas
     all->count += phase == PHASE_BEGUN ? 1 : 0;
 }
 
+// The number of unauthenticated connections beyond which an address counts as a crowd.
 uint32_t handshakes_share(const struct handshakes *all)
 {
     return (uint32_t)larger(all->count_max / RESERVED_PART, SHARE_MIN);
@@ -103,6 +109,7 @@ struct connection *handshakes_find_next(const struct handshakes *all)
                : NULL;
 }
 
+// Begins none while the threads have enough to do, so that a later client can still pass a crowd.
 struct connection *handshakes_find_due(const struct handshakes *all)
 {
     return all->beginning_count <= BEGINNING_PER_THREAD * all->thread_count
@@ -110,6 +117,7 @@ struct connection *handshakes_find_due(const struct handshakes *all)
                : NULL;
 }
 
+// The oldest begun handshake if it has taken `age_ms`, for the listener's timeout; or NULL.
 struct connection *handshakes_find_older(const struct handshakes *all, uint64_t age_ms)
 {
     struct connection *oldest = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
@@ -118,6 +126,7 @@ struct connection *handshakes_find_older(const struct handshakes *all, uint64_t 
                : NULL;
 }
 
+// The handshakes closed as stalled since the last calm period. Many end the patience with crowds.
 static uint32_t count_stalled(const struct handshakes *all)
 {
     bool is_calm =

@@ -134,8 +134,8 @@ void http_end_login(const struct http_request *request);
 enum http_flow { HTTP_FLOW_IDLE, HTTP_FLOW_MORE, HTTP_FLOW_END };
 
 /*
- * A reply of unbounded length, which outlives its exchange. It is called when its lane gets a
- * message, and four times a second while it has sent nothing on that lane or has no head.
+ * A reply of unbounded length, which outlives its exchange. It is called when its mux stream gets a
+ * message, and four times a second while it has sent nothing on that mux stream or has no head.
  */
 struct http_stream {
     /*
@@ -212,7 +212,10 @@ struct http *http_start(const struct settings *settings,
 void http_refresh(struct http *http, struct cert_expiry_report out[CERT_EXPIRY_SUBJECTS]);
 /* The connections that have not yet sent a whole request head. */
 uint32_t http_count_strangers(const struct http *http);
-/* Gives running requests a second to reply, then closes all connections. Close channels first. */
+/*
+ * Gives running requests a second to reply, then closes all connections. Close those of HTTP/2
+ * first.
+ */
 void http_stop(struct http **http);
 /* The first listening port; useful if the settings say port 0. */
 uint32_t http_port(const struct http *http);

@@ -1,7 +1,8 @@
 /*
  * listener.h - one thread accepts all connections, and holds each while none of its requests is
  * being served. Once a whole head has arrived, it gives the connection to a worker. A
- * connection of the etcd port that begins HTTP/2 becomes a channel instead, and no longer counts.
+ * connection of the etcd port that begins HTTP/2 becomes an h2_connection instead, and no longer
+ * counts.
  *
  * At the limit of connections, each new one replaces one that the listener holds:
  * 1. the oldest stranger of an address above its share (preauth.h);

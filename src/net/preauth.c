@@ -1,3 +1,4 @@
+/* preauth.c - groups unauthenticated connections by address, so that a flood displaces its own. */
 #include "net/preauth.h"
 
 #include "base/alloc.h"
@@ -88,6 +89,7 @@ void preauth_remove(struct preauth *all, struct preauth_entry *stranger)
     }
 }
 
+/* The strangers from this one's address. With many, its TLS handshake waits behind the others. */
 uint32_t preauth_count_alike(const struct preauth_entry *stranger)
 {
     return stranger->origin != NULL ? stranger->origin->count : 0;

@@ -34,7 +34,7 @@ enum {
     TICK_MS = 250,
     HEARTBEAT_MS = 20 * 1000,
     EVENTS_MAX = 64,
-    STREAM_BYTES = 1024, // its state, and the engine's record of its lane
+    STREAM_BYTES = 1024, // its state, and the engine's record of its mux stream
     UNSENT_SHARES = 4,   // of the memory for clients
     SHED_STREAMS = 64,   // in one turn
     PROBE_S = 10,        // between TCP keepalive probes
@@ -253,7 +253,7 @@ static void advance(struct stream *stream)
 
 /* ---- the thread -------------------------------------------------------------------- */
 
-// While the client does not read, messages stay in the lane.
+// While the client does not read, messages stay in the mux stream.
 static void wake(void *owner)
 {
     struct stream *stream = owner;

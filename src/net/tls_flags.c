@@ -171,7 +171,8 @@ static bool has_allowed_host(X509 *certificate, const char *hosts)
     return is_found;
 }
 
-// OpenSSL's own check would also refuse anyExtendedKeyUsage, and key usages that etcd ignores.
+// Verifies the chain, and that each certificate allows client authentication. OpenSSL's own check
+// would also refuse anyExtendedKeyUsage, and key usages that etcd ignores.
 static bool verify_for_clients(X509_STORE_CTX *check)
 {
     if (X509_verify_cert(check) != 1) {

@@ -101,7 +101,7 @@ int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int fla
     return preauth_limit_accept(descriptor, out, bytes, flags);
 }
 
-// libzmq's calls arrive here too, and go to the guard of its handshakes. The code in net
+// libzmq's calls arrive here too, and go to the preauth limit of its handshakes. The code in net
 // calls read(), which the sanitizers check.
 ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags)
 {

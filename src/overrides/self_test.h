@@ -1,8 +1,8 @@
 /*
  * self_test.h - tests that libzmq calls the program's accept4() and recv() (seam.h).
  *
- * Otherwise the guards and inboxes of src/handshake would see nothing, and any client could fill a
- * node's memory. The test passes one message over a socket of its own, which no port counts.
+ * Otherwise the preauth limits and inboxes of src/handshake would see nothing, and any client could
+ * fill a node's memory. The test passes one message over a socket of its own, which no port counts.
  *
  * Thread: main, while no other thread uses a socket.
  */

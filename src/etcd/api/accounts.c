@@ -11,7 +11,7 @@
 #define HANDLER(name)                                                                    \
     const struct etcd_handler etcd_##name##_handler = {.receive = receive_##name}
 
-/* No name is that long, so the rest of it makes no difference. */
+/* Cuts an overlong name one byte past the limit: it stays invalid, and the request stays small. */
 static struct cs_view name_of(const char *text)
 {
     return view_of(text, strnlen(text, LIMIT_ACCOUNT_NAME_BYTES + 1));
@@ -62,6 +62,10 @@ static void change_with_password(struct etcd_call *call,
     }
 }
 
+/*
+ * For a client that has hashed the password itself. EVP_DecodeBlock() counts the padding of base64
+ * as data, so that is subtracted.
+ */
 static void
 change_with_hash(struct etcd_call *call, struct auth_change wanted, const char *base64)
 {
@@ -80,7 +84,7 @@ change_with_hash(struct etcd_call *call, struct auth_change wanted, const char *
     }
 }
 
-/* etcd ignores hashedPassword here, and so gives the user the empty password. */
+/* Honors hashedPassword. etcd ignores it here, and so gives the user the empty password. */
 static void receive_user_add(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__UserAddRequest *given = (const Pb__UserAddRequest *)message;
@@ -95,7 +99,7 @@ static void receive_user_add(struct etcd_call *call, const ProtobufCMessage *mes
     }
 }
 
-/* As in etcd, no password is right after a change that gives neither. */
+/* As in etcd, a request with neither a password nor a hash leaves no password that matches. */
 static void receive_user_password(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__PasswordRequest *given = (const Pb__PasswordRequest *)message;
@@ -187,7 +191,7 @@ static void ask(struct etcd_call *call,
     (void)call_ask(call, &request, callback, NULL);
 }
 
-/* A zero byte ends each name. Returns their number. */
+/* Turns the engine's list of zero-terminated names into a repeated field. Returns their number. */
 static size_t split_names(struct etcd_call *call, struct cs_view value, char ***out_names)
 {
     char *text = (char *)arena_copy(&call->arena, value);

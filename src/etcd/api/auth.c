@@ -13,7 +13,10 @@ struct login {
     char token[TOKEN_TEXT_BYTES];
 };
 
-/* The response of `whoami` begins with the name, which never needs an escape. */
+/*
+ * True if the token belongs to the user that the client has named. The response of `whoami` begins
+ * with the name, which never needs an escape.
+ */
 static bool names_user(struct cs_view json, const char *name)
 {
     struct error start = {0};
@@ -38,6 +41,7 @@ finish_login(struct etcd_call *call, void *context, const struct response *respo
     }
 }
 
+/* Makes a native token that came as the password the call's credential, for `whoami` to verify. */
 static struct failure read_password(struct etcd_call *call, struct cs_view password)
 {
     struct login *login = call->state;
@@ -67,6 +71,7 @@ take_token(struct etcd_call *call, void *context, const struct response *respons
     }
 }
 
+/* Asks the service to check an account's password, and to sign a login token. */
 static void log_in(struct etcd_call *call, const Pb__AuthenticateRequest *given)
 {
     size_t name_bytes = strnlen(given->name, LIMIT_ACCOUNT_NAME_BYTES + 1);
@@ -111,6 +116,7 @@ static void reply_status(struct etcd_call *call, bool is_enabled, uint64_t revis
     call_reply(call, &reply.base);
 }
 
+/* Replies to a caller that may not see the auth revision. The request only filled the header. */
 static void
 take_header(struct etcd_call *call, void *context, const struct response *response)
 {

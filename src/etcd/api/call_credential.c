@@ -13,6 +13,7 @@ static struct cs_view without_scheme(struct cs_view field)
     return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
 }
 
+/* A native token is refused without TLS, because others may have read it on the way. */
 static struct failure
 read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
 {

@@ -1,3 +1,7 @@
+/*
+ * checks.c - validates KV requests before they reach the engine. The checks run in etcd's order, so
+ * that a request with several faults gets the same error as there.
+ */
 #include "etcd/api/checks.h"
 
 #include "api/range.h"
@@ -64,6 +68,7 @@ static struct failure check_compare(const Pb__Compare *compare)
                                   "a compare has an unknown result or target");
 }
 
+/* Also counts the ranges and writes, from which plan.c chooses the txn's native form. */
 static struct failure
 check_step(const Pb__Step *step, struct room room, struct txn_survey *survey)
 {
@@ -87,7 +92,7 @@ check_step(const Pb__Step *step, struct room room, struct txn_survey *survey)
     }
 }
 
-/* The longest list of a txn reduces the limit of the txns within it. */
+/* As in etcd, the longest list of a txn reduces the limit of operations for the txns within it. */
 static struct failure
 check_shape(const Pb__TxnRequest *txn, struct room room, struct txn_survey *survey)
 {

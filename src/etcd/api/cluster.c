@@ -1,5 +1,7 @@
 /*
- * cluster.c - the members, and the Maintenance service.
+ * cluster.c - the Cluster service, and most of Maintenance. A call checks its caller, fetches the
+ * engine's report on the node and the members, and passes that to its `finish` function. MemberAdd
+ * only makes a reservation, which becomes a member when the new node joins.
  */
 #include "wire/cluster.h"
 
@@ -24,6 +26,7 @@ struct member_query {   // the state of a call that returns the members
     struct local_address arrival;
 };
 
+/* Records the address by which the client came: it decides which members' URLs it can reach. */
 static void note_arrival(struct etcd_call *call, const struct etcd_caller *caller)
 {
     ((struct member_query *)call->state)->arrival =
@@ -162,6 +165,7 @@ static void ask_change(struct etcd_call *call,
 
 /* ---- MemberAdd and MemberUpdate ---- */
 
+/* Maps a refused MemberAdd or MemberUpdate to etcd's error, or fetches the new member list. */
 static void
 take_entry(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -268,12 +272,16 @@ const struct etcd_handler etcd_member_update_handler = {.state_bytes =
 
 /* ---- MemberRemove and MemberPromote ---- */
 
+/* Copies a text of the report, whose bytes last only as long as the engine's response. */
 static struct cs_view keep(struct etcd_call *call, struct cs_view text)
 {
     return view_of_text(copy_text(call, text));
 }
 
-/* Made in advance, because a node that has removed itself gives no further report. */
+/*
+ * Builds the member list as it will be after the change. It is needed in advance, because a node
+ * that has removed itself gives no further report.
+ */
 static struct cluster_report *predict(struct etcd_call *call,
                                       const struct cluster_report *report,
                                       const struct cluster_member *changed)
@@ -366,7 +374,7 @@ const struct etcd_handler etcd_member_promote_handler = {.state_bytes =
 
 /* ---- Status ---- */
 
-/* 0: there is none. */
+/* Returns the leader's member id, or 0 without a leader. The report has only its name. */
 static uint64_t find_leader(const struct cluster_report *report)
 {
     for (uint32_t i = 0; i < report->member_count && report->leader.bytes > 0; i++) {

@@ -1,3 +1,7 @@
+/*
+ * counters.c - the metrics of calls on the etcd port, under etcd's names, so that its dashboards
+ * and alerts work. All threads of both transports count, so the counters are atomic.
+ */
 #include "etcd/api/counters.h"
 
 #include "base/alloc.h"
@@ -160,7 +164,7 @@ static bool is_hash(const struct etcd_method *method)
            method->handler == &etcd_hash_kv_handler;
 }
 
-/* A stream, a wait for a lock and a hash of all data take long without being slow. */
+/* Omits streams, locks and hashes: they take long by nature, and would distort the latency. */
 static void
 write_durations(const struct sample *samples, size_t count, struct cs_buffer *out)
 {
@@ -177,6 +181,7 @@ write_durations(const struct sample *samples, size_t count, struct cs_buffer *ou
     }
 }
 
+/* Derives etcd's metrics of open watch streams and of hash durations from the calls' counters. */
 static void write_special(const struct sample *sample, struct cs_buffer *out)
 {
     const struct etcd_handler *handler = sample->method->handler;

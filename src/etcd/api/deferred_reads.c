@@ -1,3 +1,8 @@
+/*
+ * deferred_reads.c - the result of a logged txn is limited in size, and cannot show a past
+ * revision. This file finds the reads that a scan can serve afterwards instead, with the same
+ * result.
+ */
 #include "etcd/api/deferred_reads.h"
 
 #include "api/range.h"
@@ -7,7 +12,7 @@ static bool is_range(const Pb__Step *step)
     return step->kind_case == PB__STEP__KIND_REQUEST_RANGE;
 }
 
-/* Without an end it is one key, not a prefix. */
+/* The keys that a step reads or writes. Without an end, the result is one key, not a prefix. */
 static struct key_range keys_of(const Pb__Step *step)
 {
     if (is_range(step)) {
@@ -29,7 +34,10 @@ static bool overlap(struct key_range one, struct key_range other)
            (first.end.bytes > 0 && range_reaches(first, order < 0 ? other.key : one.key));
 }
 
-/* It does not ask whether both steps are on one path. */
+/*
+ * True if one of `count` steps writes a key of `step`. It errs on the safe side: a write in a
+ * branch that excludes the step also counts.
+ */
 static bool
 is_written(const Pb__Step *step, const struct deferred_read *from, size_t count)
 {
@@ -42,6 +50,10 @@ is_written(const Pb__Step *step, const struct deferred_read *from, size_t count)
     return false;
 }
 
+/*
+ * A read that no earlier write touches can use the revision before the txn, and one that no later
+ * write touches the revision after it. Any other read must stay in the txn.
+ */
 static enum deferred_source find_source(const struct deferred_reads *late, size_t index)
 {
     const Pb__Step *step = late->reads[index].step;
@@ -71,6 +83,7 @@ static void collect(struct deferred_reads *late, const Pb__TxnRequest *txn)
 
 // NOLINTEND(misc-no-recursion)
 
+/* A range that names a revision is always deferred; others only with DEFERRED_ALL_POSSIBLE. */
 struct deferred_reads deferred_find(const Pb__TxnRequest *txn,
                                     size_t step_count,
                                     enum deferred_scope scope,
@@ -101,6 +114,7 @@ struct deferred_reads deferred_find(const Pb__TxnRequest *txn,
     return late;
 }
 
+/* Callers ask in the order of the request, so *cursor skips the steps that they have passed. */
 enum deferred_source deferred_source_of(const struct deferred_reads *late,
                                         const Pb__Step *step,
                                         size_t *cursor)

@@ -1,7 +1,8 @@
 /*
- * The keys of all puts are sorted, so each write covers a span of them. A Fenwick tree counts how
- * many of the earlier writes cover each key. Those of a success list are taken out of it while the
- * failure list is checked.
+ * duplicates.c - finds a key that a txn may write twice, which etcd refuses, without comparing all
+ * pairs of writes. The keys of all puts are sorted, so each write covers a span of them. A Fenwick
+ * tree counts how many of the earlier writes cover each key. Those of a success list are taken out
+ * of it while the failure list is checked.
  */
 #include "etcd/api/duplicates.h"
 
@@ -39,7 +40,10 @@ static size_t place_of(const struct search *search, ProtobufCBinaryData key)
     return low;
 }
 
-/* Equal keys are counted at the first of their places. As in etcd, the end "\0" covers nothing. */
+/*
+ * The put keys that a deletion covers. Equal keys are counted at the first of their places. As in
+ * etcd, the end "\0" covers nothing.
+ */
 static struct span
 span_of(const struct search *search, ProtobufCBinaryData key, ProtobufCBinaryData end)
 {
@@ -53,6 +57,7 @@ span_of(const struct search *search, ProtobufCBinaryData key, ProtobufCBinaryDat
     return (struct span){from, from + (is_put ? 1 : 0)};
 }
 
+/* Adds `amount` to the count of every key from `place` on. */
 static void add_from(struct search *search, size_t place, int32_t amount)
 {
     for (size_t i = place + 1; i <= search->key_count; i += i & (0 - i)) {
@@ -69,6 +74,7 @@ static bool is_covered(const struct search *search, size_t place)
     return count > 0;
 }
 
+/* Enters the writes from `first` to before `end` into the tree (1), or takes them out (-1). */
 static void count_spans(struct search *search, size_t first, size_t end, int32_t amount)
 {
     for (size_t i = first; i < end; i++) {
@@ -100,6 +106,7 @@ static void collect_keys(struct search *search, const Pb__TxnRequest *txn)
 
 static bool search_txn(struct search *search, const Pb__TxnRequest *txn);
 
+/* True if a put repeats a key. etcd's order decides that: deletions, nested txns, then puts. */
 static bool search_list(struct search *search, Pb__Step *const *steps, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -126,6 +133,9 @@ static bool search_list(struct search *search, Pb__Step *const *steps, size_t co
     return false;
 }
 
+/*
+ * Only one of the two lists runs, so they may write the same key. Later steps conflict with both.
+ */
 static bool search_txn(struct search *search, const Pb__TxnRequest *txn)
 {
     size_t first = search->span_count;

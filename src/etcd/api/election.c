@@ -1,5 +1,5 @@
 /*
- * election.c - the calls of the Lock and Election services that do not join the lineup (lock.c):
+ * election.c - the calls of the Lock and Election services that do not join the queue (lock.c):
  * Unlock, Proclaim and Resign change a contender's key. Leader and Observe report the first one.
  */
 #include "api/txn.h"
@@ -183,6 +183,9 @@ static void report(struct etcd_call *call)
 
 static void follow(struct etcd_call *call);
 
+/*
+ * Reports each new value of the leader's key. Once that is deleted, it looks for the next leader.
+ */
 static void
 take_proclamation(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -197,7 +200,7 @@ take_proclamation(struct etcd_call *call, void *context, const struct response *
     }
 }
 
-/* The lineup was empty, so the first key that is written leads. */
+/* The queue was empty, so the first key that is written leads. */
 static void
 take_candidate(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -213,6 +216,7 @@ take_candidate(struct etcd_call *call, void *context, const struct response *res
     }
 }
 
+/* Observe: reports the leader and watches its key, or waits for a first candidate. */
 static void follow(struct etcd_call *call)
 {
     struct lineup *lineup = call->state;

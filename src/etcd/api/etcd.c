@@ -26,6 +26,7 @@ struct etcd *etcd_new(void *zmq_context,
     return etcd;
 }
 
+/* Export threads are detached and may outlive their calls, so this waits for them. */
 void etcd_destroy(struct etcd **etcd)
 {
     export_thread_await_all();

@@ -64,8 +64,8 @@ struct etcd_method {
     const ProtobufCMessageDescriptor *request;
     bool takes_stream; // of requests
     bool gives_stream; // of responses
-    // It may last for hours, and needs a link on a lane of its own. The transport reads that link
-    // only as fast as the client reads, which holds the engine back.
+    // It may last for hours, and needs a link on a mux stream of its own. The transport reads that
+    // link only as fast as the client reads, which holds the engine back.
     bool is_lasting;
     bool borrows_put;  // its PutRequest is needed only during etcd_call_receive()
     bool is_public;    // it needs no credential, and ignores a bad one
@@ -111,7 +111,9 @@ void etcd_count_health(struct etcd *etcd, bool is_healthy);
  * consume an edge, so drain the link after that. NULL: no socket is left.
  */
 struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data);
-/* The lane must be open before a call gets its first request, and is closed after the link. */
+/*
+ * The mux stream must be open before a call gets its first request, and is closed after the link.
+ */
 struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane);
 /* Its calls must have been closed. Accepts NULL. */
 void etcd_link_close(struct etcd_link **link);

@@ -1,5 +1,7 @@
+/* failure.c - maps native statuses to etcd's errors, whose code and text clients compare. */
 #include "etcd/api/failure.h"
 
+/* Only these errors leave it open whether a write was applied. */
 bool failure_is_timeout(struct failure failure)
 {
     return failure.code == ETCD_DEADLINE_EXCEEDED ||
@@ -64,6 +66,9 @@ static struct failure find_known(enum cs_status status, enum credential_kind cre
     }
 }
 
+/*
+ * The gRPC code for a status that etcd lacks. A write that may be applied must not invite a retry.
+ */
 static enum etcd_code code_of(enum cs_status status)
 {
     if (status_applied(status) != CS_APPLIED_NO) {

@@ -58,6 +58,7 @@ static void ask_page(struct etcd_call *call, struct cs_view after)
     (void)call_ask(call, &request, take_page, NULL);
 }
 
+/* Begins at the first key: initially, and after the history has lost the scan's revision. */
 static void start_over(struct etcd_call *call)
 {
     struct hashing *hashing = call->state;
@@ -140,6 +141,7 @@ take_report(struct etcd_call *call, void *context, const struct response *respon
     }
 }
 
+/* Only HashKV returns the compaction mark, for which it needs the node's report. */
 static void
 take_permit(struct etcd_call *call, void *context, const struct response *response)
 {

@@ -92,6 +92,10 @@ struct health_watch {
 
 static void poll_health(struct etcd_call *call, void *context);
 
+/*
+ * Sends the status if it has changed, and schedules the next poll. An outage shorter than
+ * PATIENCE_MS is not reported.
+ */
 static void follow(struct etcd_call *call, bool is_ready)
 {
     struct health_watch *watch = call->state;
@@ -118,6 +122,7 @@ take_readiness(struct etcd_call *call, void *context, const struct response *res
     follow(call, response->result.status == CS_OK);
 }
 
+/* One stream asks the engine, and the others reuse its result, so more streams add no load. */
 static void poll_health(struct etcd_call *call, void *context)
 {
     (void)context;

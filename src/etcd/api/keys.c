@@ -1,3 +1,7 @@
+/*
+ * keys.c - converts etcd's keys and ranges. etcd takes bounds of any length, and the engine does
+ * not, so a long bound becomes a short one that covers the same possible keys.
+ */
 #include "etcd/api/keys.h"
 
 #include "base/limits.h"
@@ -19,6 +23,9 @@ key_after(struct cs_view bytes, size_t bytes_max, struct arena *arena)
     return view_of(next, length);
 }
 
+/*
+ * The equivalent range with bounds of at most `bytes_max`. An empty range has its key as its end.
+ */
 static struct key_range range_within(ProtobufCBinaryData key,
                                      ProtobufCBinaryData range_end,
                                      size_t bytes_max,
@@ -47,6 +54,7 @@ keys_range_of(ProtobufCBinaryData key, ProtobufCBinaryData range_end, struct are
     return range_within(key, range_end, LIMIT_KEY_BYTES, arena);
 }
 
+/* For a cluster below LEVEL_LONG_KEYS, whose log takes no long bound and which has no long key. */
 void keys_shorten(ProtobufCBinaryData *key,
                   ProtobufCBinaryData *range_end,
                   struct arena *arena)

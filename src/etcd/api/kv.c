@@ -28,6 +28,7 @@ static void finish_range(struct etcd_call *call)
     range_sender_begin(call, &state->delivery, &state->scan, &state->reply.base);
 }
 
+/* Also runs when the scan must begin again, after it has lost its revision or waited for memory. */
 static void begin_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;

@@ -18,7 +18,10 @@ enum {
     ESTIMATE_MS = 250, // a follower may overestimate the time that a lease has left
 };
 
-/* No lease has the id 0, which a native request cannot name. An empty list gives the header. */
+/*
+ * A native request cannot name the id 0, which no lease has. A listing that finds nothing takes its
+ * place, because the reply still needs a header.
+ */
 static struct request request_of(uint32_t operation, int64_t id)
 {
     return id != 0 ? (struct request){.command.op = {.number = operation,
@@ -84,6 +87,7 @@ struct renewals {
     bool has_all_requests;
 };
 
+/* Queues a renewal, and updates the node's counts from which is_full() computes fair shares. */
 static struct renewal *add_renewal(struct etcd_call *call, int64_t id)
 {
     struct renewals *renewals = call->state;
@@ -125,6 +129,7 @@ static bool is_full(const struct etcd_call *call)
             (count - RENEWALS_OWN) * call->etcd->renewing_count >= RENEWALS_SHARED);
 }
 
+/* Replies to the finished renewals at the head of the queue, which keeps the requests' order. */
 static void send_renewals(struct etcd_call *call)
 {
     struct renewals *renewals = call->state;
@@ -150,7 +155,10 @@ complete_renewal(struct etcd_call *call, struct renewal *renewal, uint64_t ttl_m
     send_renewals(call);
 }
 
-/* A TTL of 0 would mean that the lease is gone. */
+/*
+ * Answers a renewal that a full node has refused with the lease's remaining time. Below a second
+ * the call fails instead, because a TTL of 0 would mean that the lease is gone.
+ */
 static void
 take_time_left(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -233,6 +241,7 @@ static void close_pages(struct etcd_call *call)
     buffer_fini(&pages->elements);
 }
 
+/* Charges the collected pages to the memory budget. False: no room, and the call has ended. */
 static bool hold_pages(struct etcd_call *call)
 {
     const struct pages *pages = call->state;

@@ -1,7 +1,7 @@
 /*
  * lock.c - Lock and Campaign, which differ only in their messages.
  *
- *   grant a lease if none is named --> get NAME/LEASE --> put it --> read the lineup --> reply
+ *   grant a lease if none is named --> get NAME/LEASE --> put it --> read the queue ---> reply
  *                                                                      ^         |
  *                                                       watch the key before it -+
  *
@@ -72,6 +72,7 @@ static void succeed(struct etcd_call *call)
     (contender->is_campaign ? reply_elected : reply_locked)(call);
 }
 
+/* A request that only tells the engine to undo or to keep this call's marked writes. */
 static struct request
 request_undo(const struct contender *contender, uint32_t operation, enum undo_step step)
 {
@@ -79,6 +80,7 @@ request_undo(const struct contender *contender, uint32_t operation, enum undo_st
                             .caller = {.undo_id = contender->undo_id, .undo_step = step}};
 }
 
+/* If the undo has failed, the key may remain, and call_end() reports a timeout instead. */
 static void
 finish_undo(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -109,6 +111,7 @@ static void give_up_as_expired(struct etcd_call *call)
                                                      : "mutex: session is expired"});
 }
 
+/* Has the engine undo the writes of a failed or cancelled call: its key would block the others. */
 static void close_contender(struct etcd_call *call)
 {
     struct contender *contender = call->state;
@@ -139,6 +142,7 @@ static void ask_write(struct etcd_call *call,
     }
 }
 
+/* Tracks whether the call has left a key or a lease behind, which a failure must then undo. */
 static void note_outcome(struct etcd_call *call, const struct response *response)
 {
     struct contender *contender = call->state;
@@ -181,6 +185,7 @@ finish_marked_put(struct etcd_call *call, void *context, const struct response *
     }
 }
 
+/* The key was already the first, and its last write is now this call's, so the lock is held. */
 static void
 finish_last_put(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -214,6 +219,7 @@ static struct command rewrite_of(const struct contender *contender)
 
 /* ---- waiting ---- */
 
+/* A deletion may have freed the lock, or removed the own key, so the queue is read again. */
 static void
 take_change(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -231,8 +237,9 @@ take_change(struct etcd_call *call, void *context, const struct response *respon
 }
 
 /*
- * A key that another call has written may have been undone by that call, and this one then joins
- * again. That excludes a key that was the first: its holder may have released it.
+ * Handles the loss of the call's own key, which usually means that its lease has ended. A key that
+ * another call has written may have been undone by that call, and this one then joins again. That
+ * excludes a key that was the first: its holder may have released it.
  */
 static void miss_own_key(struct etcd_call *call)
 {
@@ -245,6 +252,11 @@ static void miss_own_key(struct etcd_call *call)
     }
 }
 
+/*
+ * A call that has found its key in place first writes it, so that it can undo it. The write
+ * requires that the predecessor still exists, which proves that nobody holds the lock with this
+ * key.
+ */
 static void wait_for_predecessor(struct etcd_call *call)
 {
     struct contender *contender = call->state;
@@ -267,6 +279,7 @@ static bool is_exposed_to_old_release(const struct etcd_call *call)
            contender->written_revision == contender->lineup.own_created;
 }
 
+/* Takes the next step after each read of the queue. `has_found` means that an older key exists. */
 static void decide(struct etcd_call *call)
 {
     struct contender *contender = call->state;
@@ -288,7 +301,7 @@ static void decide(struct etcd_call *call)
     }
 }
 
-/* ---- joining the lineup ---- */
+/* ---- joining the queue ---- */
 
 static void
 finish_get(struct etcd_call *call, void *context, const struct response *response)
@@ -327,7 +340,7 @@ finish_grant(struct etcd_call *call, void *context, const struct response *respo
     }
 }
 
-/* Go formats a negative id with a sign. */
+/* Builds NAME/LEASE in hexadecimal, as etcd's clients do. Go formats a negative id with a sign. */
 static void name_own_key(struct contender *contender, struct arena *arena)
 {
     enum { ID_BYTES = sizeof "-8000000000000000" };

@@ -1,9 +1,15 @@
+/*
+ * lock_queue.c - reads and watches the keys below NAME/, whose oldest holds the lock or leads. A
+ * contender looks for its predecessor, so that a release wakes only one. An observer (Leader,
+ * Observe) has no key of its own, and looks for the oldest.
+ */
 #include "etcd/api/lock_queue.h"
 
 #include "wire/client_response.h"
 
 enum { NAME_BYTES_MAX = LIMIT_KEY_BYTES - (sizeof "/-8000000000000000" - 1) };
 
+/* etcd's Lock and Election services give their errors the code UNKNOWN. */
 void lineup_fail(struct etcd_call *call, const char *text)
 {
     call_end(call, (struct failure){ETCD_UNKNOWN, text});
@@ -44,6 +50,7 @@ static void end_watch(struct lineup *lineup, struct etcd_call *call)
     }
 }
 
+/* An error goes to `fail`, so that a contender can undo its writes before its call ends. */
 bool lineup_check(struct lineup *lineup,
                   struct etcd_call *call,
                   const struct response *response)
@@ -71,6 +78,7 @@ static bool is_better(const struct lineup *lineup, uint64_t created)
            (!lineup->has_found || created > lineup->found.created_revision);
 }
 
+/* Keeps the best key so far as a copy, because its page is gone when the next one comes. */
 static void consider(struct lineup *lineup, const struct response_item *item)
 {
     if (item->created_revision == lineup->own_created &&
@@ -139,6 +147,7 @@ void lineup_read(struct lineup *lineup,
 
 /* ---- watching ---- */
 
+/* If a watch ends or loses changes, a release may have been missed, so the keys are read again. */
 static void
 take_event(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -173,6 +182,7 @@ static uint32_t ask_watch(struct lineup *lineup,
     return call_ask(call, &request, take_event, lineup);
 }
 
+/* A contender also watches its own key, to fail at once when its lease ends. */
 void lineup_watch(struct lineup *lineup,
                   struct etcd_call *call,
                   struct cs_view key,

@@ -1,3 +1,8 @@
+/*
+ * member_urls.c - clients such as Patroni replace their endpoints by the URLs of the member list,
+ * so each client must get URLs that it can reach. A member may have an inner URL, for the cluster's
+ * own network, beside its advertised one. `arrival` says how the client has reached this node.
+ */
 #include "etcd/api/member_urls.h"
 
 #include "base/text.h"
@@ -15,6 +20,7 @@ static void copy(struct cs_view text, char out[SETTINGS_TEXT_BYTES])
     }
 }
 
+/* True if the client has reached this node by that URL. */
 static bool is_used(const struct local_address *arrival, struct cs_view url)
 {
     struct advertised address;
@@ -23,6 +29,7 @@ static bool is_used(const struct local_address *arrival, struct cs_view url)
            advertised_is_same(&address, &arrival->used);
 }
 
+/* True for a loopback URL if the client is on another machine. */
 static bool is_useless(const struct local_address *arrival, struct cs_view url)
 {
     struct advertised address;
@@ -31,6 +38,7 @@ static bool is_useless(const struct local_address *arrival, struct cs_view url)
            address.is_loopback;
 }
 
+/* True if the client has used a host name of the inner network, and so can reach the others too. */
 static bool came_by_inner_name(const struct local_address *arrival,
                                const struct cluster_report *report)
 {
@@ -119,6 +127,9 @@ void member_urls_list(struct etcd_call *call,
 
 /* ---- the peer URLs of a request ---- */
 
+/*
+ * Validates peer URLs, and joins them with commas, as the state stores them. False ends the call.
+ */
 bool member_urls_join(struct etcd_call *call,
                       char **urls,
                       size_t count,
@@ -157,6 +168,10 @@ static bool has_https(struct cs_view list)
     return false;
 }
 
+/*
+ * Refuses a new member that would not protect its peer traffic as this node does: it could never
+ * join. False ends the call with advice.
+ */
 bool member_urls_check_security(struct etcd_call *call, struct cs_view list)
 {
     const struct as_etcd *etcd = &call->etcd->settings->as_etcd;

@@ -115,7 +115,7 @@ const struct etcd_method etcd_brake_page = {.request = &pb__put_request__descrip
 
 /* ---- health checks ---- */
 
-/* The call's state is the byte of its response. */
+/* Replies with one byte of enum cluster_trouble, which the gateway turns into a health page. */
 static void
 take_report(struct etcd_call *call, void *context, const struct response *response)
 {

@@ -1,3 +1,10 @@
+/*
+ * plan.c - flattens etcd's nested txn into the branches of a native one, and rebuilds the nested
+ * response. A path has one decision, success or failure, for each txn with compares that it visits.
+ * Below LEVEL_GUARDS each path becomes a branch, and the first one that holds runs. Paths can be
+ * exponentially many, so from that level on a branch has a guard instead: it runs only if a given
+ * earlier branch has held, or has failed.
+ */
 #include "etcd/api/plan.h"
 
 #include "base/check.h"
@@ -20,6 +27,9 @@ struct steps {
     size_t count;
 };
 
+/*
+ * Returns the list that the txn takes on the cursor's path. Without compares it uses no decision.
+ */
 static struct steps decide(struct cursor *cursor, const Pb__TxnRequest *txn)
 {
     bool fails = txn->n_compare > 0 && cursor->decision_count < cursor->path.bytes &&
@@ -50,7 +60,10 @@ static struct cs_view path_at(const struct txn_plan *plan, uint32_t index)
     return view_of(plan->paths[index], LIMIT_CASES);
 }
 
-/* False: there are more than LIMIT_CASES. */
+/*
+ * Lists all paths, success before failure, so the first one that holds is the one etcd takes.
+ * False: there are more than LIMIT_CASES.
+ */
 static bool list_paths(const Pb__TxnRequest *txn, struct txn_plan *plan)
 {
     uint8_t path[LIMIT_CASES];
@@ -179,7 +192,7 @@ static void add_operation(struct packing *packing, struct operation operation)
     packing->total.operation_count++;
 }
 
-/* Frees the arrays. False: the log form is too large. */
+/* Packs the branches for the log, and frees the arrays. False: the result is too large. */
 static bool finish_packing(struct packing *packing, struct cs_buffer *out_packed)
 {
     const struct branches branches = {.count = packing->branch_count,
@@ -198,6 +211,7 @@ static bool finish_packing(struct packing *packing, struct cs_buffer *out_packed
 
 /* ---- a branch for each path ---- */
 
+/* Failed compares need no condition: had they held, an earlier branch would have been taken. */
 static void
 add_path(struct packing *packing, struct cursor *cursor, const Pb__TxnRequest *txn)
 {
@@ -244,7 +258,10 @@ static void add_guarded_branch(struct packing *packing, struct guard guard)
     packing->open = guard;
 }
 
-/* A late range stays for the check of rights, behind a guard that never opens. */
+/*
+ * Adds a range or a write; neighbors with the same guard share a branch. A deferred range stays
+ * only for the check of rights, behind a guard that never opens.
+ */
 static void add_leaf(struct packing *packing, const Pb__Step *step, struct guard guard)
 {
     struct operation operation = operation_of(step, packing->arena);
@@ -277,6 +294,7 @@ static void add_steps(struct packing *packing,
     }
 }
 
+/* The compares become one branch, whose outcome guards the steps of both lists. */
 static void
 add_txn(struct packing *packing, const Pb__TxnRequest *txn, struct guard guard)
 {
@@ -305,7 +323,7 @@ static void maybe_add_closed_branch(struct packing *packing)
 
 /*
  * Adds the parts that add_txn() has left out, only for the check of rights: the ranges of a txn
- * without writes, late previous keys, and the failure of a txn without compares.
+ * without writes, deferred previous keys, and the failure of a txn without compares.
  */
 static void
 add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
@@ -331,6 +349,7 @@ add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
     }
 }
 
+/* An account needs the rights for all steps, even those that cannot run, so they are added too. */
 static struct failure pack_guarded(const Pb__TxnRequest *txn,
                                    bool has_account,
                                    struct arena *arena,
@@ -389,6 +408,7 @@ struct failure plan_make(const Pb__TxnRequest *txn,
 
 /* ---- the response ---- */
 
+/* Builds the nested response of the path, and lists its leaves for the flat native results. */
 static Pb__TxnResponse *outline_path(struct cursor *cursor,
                                      const Pb__TxnRequest *txn,
                                      struct arena *arena,
@@ -418,6 +438,7 @@ static Pb__TxnResponse *outline_path(struct cursor *cursor,
 
 // NOLINTEND(misc-no-recursion)
 
+/* Without guards, the engine names only the branch that it took. Returns that branch's path. */
 static struct cs_view find_path(const struct txn_plan *plan, struct cs_view branch)
 {
     uint32_t index = 0;
@@ -428,6 +449,9 @@ static struct cs_view find_path(const struct txn_plan *plan, struct cs_view bran
     return path_at(plan, index);
 }
 
+/*
+ * Builds the still empty response for the path that the engine took, and marks the deferred reads.
+ */
 struct plan_outline plan_outline(const Pb__TxnRequest *txn,
                                  const struct txn_plan *plan,
                                  struct cs_view branch,

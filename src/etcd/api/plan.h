@@ -51,7 +51,7 @@ struct failure plan_make(const Pb__TxnRequest *txn,
 struct plan_leaf { // a range, a put or a delete
     const Pb__Step *step;
     Pb__StepResult *result;      // still without a kind
-    enum deferred_source source; // a late range has no native result
+    enum deferred_source source; // a deferred range has no native result
 };
 
 struct plan_outline {

@@ -1,3 +1,8 @@
+/*
+ * range_response.c - the engine lists keys only in key order, so etcd's filters, sort orders and
+ * limit are applied here, page by page. A response of several pages is deferred: its pairs are only
+ * measured (`late_count`, `late_bytes`), and range_sender.c reads them again.
+ */
 #include "etcd/api/range_response.h"
 
 #include "base/alloc.h"
@@ -50,6 +55,7 @@ static bool has_filter(const Pb__RangeRequest *request)
            request->min_create_revision != 0 || request->max_create_revision != 0;
 }
 
+/* The number of keys to read. With a filter or another order, any key may belong to the result. */
 static uint64_t count_wanted(const Pb__RangeRequest *request)
 {
     if (request->count_only) {
@@ -83,6 +89,7 @@ void range_response_fini(struct range_response *selection)
     arena_fini(&selection->owned);
 }
 
+/* The native read of the next keys. If not all keys are read, the first page also counts them. */
 struct operation range_response_operation(const struct range_response *selection)
 {
     const Pb__RangeRequest *request = selection->request;
@@ -105,6 +112,7 @@ struct operation range_response_operation(const struct range_response *selection
         }};
 }
 
+/* If not 0, the request wants only so many of the last keys, which spares a read of all others. */
 uint64_t range_response_last_count(const struct range_response *selection)
 {
     const Pb__RangeRequest *request = selection->request;
@@ -170,6 +178,7 @@ void range_response_defer(struct range_response *selection,
     selection->format = format;
 }
 
+/* The first pass needs only the sizes of values, unless it sorts by them. */
 bool range_response_omits_values(const struct range_response *selection)
 {
     return selection->is_deferred && !sorts_values(selection->request);
@@ -229,7 +238,10 @@ static void sort_and_cut(struct range_response *selection)
     }
 }
 
-/* The buffer has held a whole page, and a txn keeps one for each of its ranges. */
+/*
+ * Frees the buffer's spare capacity. The buffer has held a whole page, and a txn keeps one for each
+ * of its ranges.
+ */
 static void shrink_rows(struct range_response *selection)
 {
     struct cs_buffer *rows = &selection->rows;
@@ -240,6 +252,7 @@ static void shrink_rows(struct range_response *selection)
     }
 }
 
+/* Sums the encoded size of the pairs, because a message's length is sent before them. */
 static void measure_rows(struct range_response *selection)
 {
     size_t count = range_response_row_count(selection);
@@ -251,6 +264,7 @@ static void measure_rows(struct range_response *selection)
     }
 }
 
+/* Copies new rows out of the engine's page. A deferred response drops large values for now. */
 static void own_rows(struct range_response *selection)
 {
     bool omits_values = range_response_omits_values(selection);
@@ -265,6 +279,10 @@ static void own_rows(struct range_response *selection)
     }
 }
 
+/*
+ * Runs before a page is freed, and copies the rows that are still needed. Cutting them at twice the
+ * limit bounds the memory without a sort for each page.
+ */
 void range_response_keep(struct range_response *selection)
 {
     struct arena outdated = {0};
@@ -288,6 +306,7 @@ uint64_t range_response_bytes(const struct range_response *selection)
     return selection->rows.capacity_bytes + selection->owned.bytes;
 }
 
+/* Estimates the temporary memory of a sort and a cut, so that the caller can reserve it. */
 uint64_t range_response_scratch_bytes(const struct range_response *selection)
 {
     uint64_t count = range_response_row_count(selection);
@@ -329,11 +348,13 @@ void range_response_finish(struct range_response *selection,
     }
 }
 
+/* True if the order is not the engine's, so the rows must be kept for the second pass. */
 bool range_response_is_sorted(const struct range_response *selection)
 {
     return !is_in_key_order(selection->request);
 }
 
+/* Prepares the second pass, which reads the same keys with their values. */
 void range_response_rewind(struct range_response *selection)
 {
     selection->visited_count = 0;

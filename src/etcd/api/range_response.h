@@ -3,10 +3,10 @@
  * sorts, cuts and counts as etcd does. With a limit, it holds at most twice that many keys and one
  * page.
  *
- * A deferred selection leaves its pairs out of the response, and counts their number and size. If
+ * A deferred range leaves its pairs out of the response, and counts their number and size. If
  * it is sorted, it keeps a row for each, without a large value unless it sorts by value.
  *
- * Thread: any; a selection belongs to its caller.
+ * Thread: any; a range belongs to its caller.
  */
 #ifndef CONSENS_ETCD_API_RANGE_RESPONSE_H
 #define CONSENS_ETCD_API_RANGE_RESPONSE_H
@@ -33,10 +33,10 @@ struct range_response {
     uint64_t late_bytes;         // chunked_pack_pair_bytes() of those
     Pb__RangeResponse *response; // of range_response_finish()
     Pb__DeleteResponse
-        *deletion; // for its user: the late pairs are its previous keys; or NULL
+        *deletion; // for its user: the deferred pairs are its previous keys; or NULL
 };
 
-/* The request has passed checks_range(). It and the arena must outlive the selection. */
+/* The request has passed checks_range(). It and the arena must outlive the range. */
 void range_response_init(struct range_response *selection,
                          const Pb__RangeRequest *request,
                          struct arena *arena);
@@ -61,12 +61,12 @@ uint64_t range_response_bytes(const struct range_response *selection);
 /* The further memory that sorting and cutting its present rows takes for a moment. */
 uint64_t range_response_scratch_bytes(const struct range_response *selection);
 
-/* Sets all but the header. The response points into the selection and the arena. */
+/* Sets all but the header. The response points into the range and the arena. */
 void range_response_finish(struct range_response *selection,
                            struct arena *arena,
                            Pb__RangeResponse *out);
 
-/* ---- the pairs of a deferred selection, after range_response_finish() ---- */
+/* ---- the pairs of a deferred range, after range_response_finish() ---- */
 
 /* If not, it has no rows, and must read its pages again. */
 bool range_response_is_sorted(const struct range_response *selection);

@@ -1,3 +1,8 @@
+/*
+ * range_sender.c - sends a large response at the client's pace, so that the node holds about one
+ * page of it. scan.c has measured its ranges; this second pass reads their pairs at the same
+ * revision. The frame is the encoded response without those pairs, with a gap for each range.
+ */
 #include "etcd/api/range_sender.h"
 
 #include "base/clock.h"
@@ -28,6 +33,7 @@ void range_sender_fini(struct range_sender *delivery)
 
 /* ---- output ---- */
 
+/* RangeStream sends each part as a message of its own. */
 static void send_piece(struct etcd_call *call, Pb__RangeResponse *piece)
 {
     Pb__RangeStreamResponse message = PB__RANGE_STREAM_RESPONSE__INIT;
@@ -35,6 +41,7 @@ static void send_piece(struct etcd_call *call, Pb__RangeResponse *piece)
     call_send(call, &message.base);
 }
 
+/* Sends the frame up to `offset`, which is the next gap or its end. */
 static void
 send_frame(struct etcd_call *call, struct range_sender *delivery, size_t offset)
 {
@@ -46,6 +53,9 @@ send_frame(struct etcd_call *call, struct range_sender *delivery, size_t offset)
     delivery->frame_sent_bytes = offset;
 }
 
+/*
+ * The length is already announced, so other pairs than the measured ones would corrupt the message.
+ */
 static void fail_as_changed(struct etcd_call *call)
 {
     call_end(call,
@@ -53,7 +63,7 @@ static void fail_as_changed(struct etcd_call *call)
                                    "its revision has not. Read it again"));
 }
 
-/* Sends these rows of the selection, unless they differ from what the first pass has measured. */
+/* Sends these rows of the range, unless they differ from what the first pass has measured. */
 static void send_rows(struct etcd_call *call,
                       struct range_sender *delivery,
                       size_t first,
@@ -92,8 +102,9 @@ static void send_rows(struct etcd_call *call,
 }
 
 /*
- * The engine admits only its own copy of a page, and JSON's stays until the client has read it.
- * gRPC drops unsent reads instead. After a warning, the call may have reserved its memory.
+ * True if the budget has no room for the page as JSON. The engine admits only its own copy of a
+ * page, and JSON's stays until the client has read it. gRPC drops unsent reads instead. After a
+ * warning, the call may have reserved its memory.
  */
 static bool lacks_memory(const struct etcd_call *call,
                          const struct range_sender *delivery,
@@ -106,8 +117,8 @@ static bool lacks_memory(const struct etcd_call *call,
 }
 
 /*
- * A part has been sent, so the call cannot begin again. It waits for a node that lacks memory.
- * Clients repeat it after UNAVAILABLE.
+ * True if the response can be used. A part has been sent, so the call cannot begin again: without
+ * memory it retries for SCAN_WAIT_MS, and a lost revision is UNAVAILABLE, which clients retry.
  */
 static bool check(struct etcd_call *call,
                   struct range_sender *delivery,
@@ -170,6 +181,7 @@ static void ask_page(struct etcd_call *call, struct range_sender *delivery)
 
 /* ---- a sorted range ---- */
 
+/* Fills in one value. The batch is sent once it has all, because its rows must keep their order. */
 static void
 take_value(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -237,6 +249,7 @@ static void begin_next_range(struct etcd_call *call, struct range_sender *delive
     call_end(call, FAILURE_NONE);
 }
 
+/* The engine responds once the revision becomes too costly to keep for a slow client. */
 static void
 take_warning(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -248,7 +261,10 @@ take_warning(struct etcd_call *call, void *context, const struct response *respo
     }
 }
 
-/* After a warning, it reserves memory for the rest instead of waiting for the client. */
+/*
+ * True if the client has room for more. After the engine's warning that it cannot keep the
+ * revision, the call reserves memory for the rest instead of waiting for the client.
+ */
 static bool may_read(struct etcd_call *call, const struct range_sender *delivery)
 {
     uint64_t bytes = delivery->row_bytes + delivery->scan->step.rest_bytes;
@@ -257,6 +273,7 @@ static bool may_read(struct etcd_call *call, const struct range_sender *delivery
             !call->sink->is_full(call->sink));
 }
 
+/* Waits for a slow client. The first pause asks the engine to warn before it drops the revision. */
 static bool maybe_pause(struct etcd_call *call, struct range_sender *delivery)
 {
     if (may_read(call, delivery)) {
@@ -298,7 +315,10 @@ static void advance(struct etcd_call *call, void *context)
     }
 }
 
-/* False: the response is too large, and the call has ended. */
+/*
+ * Gives the transport the total size, which precedes the message. False: the response is too large,
+ * and the call has ended.
+ */
 static bool announce(struct etcd_call *call, uint64_t bytes)
 {
     if (call->sink->format == CHUNKED_PACK_PROTOBUF &&
@@ -314,6 +334,9 @@ static bool announce(struct etcd_call *call, uint64_t bytes)
     return true;
 }
 
+/*
+ * Replies at once if no range was large. Otherwise it packs the frame, and starts the second pass.
+ */
 void range_sender_begin(struct etcd_call *call,
                         struct range_sender *delivery,
                         struct scan *scan,

@@ -19,8 +19,8 @@ struct range_sender { // starts zeroed
     struct cs_buffer frame;
     size_t frame_sent_bytes;
     struct chunked_pack_gap *next_gap;
-    size_t next_index;  // of the scan's selections
-    uint64_t row_bytes; // of the selections and the frame
+    size_t next_index;  // of the scan's ranges
+    uint64_t row_bytes; // of the ranges and the frame
     bool has_asked;     // for the engine's warning (service/keys/revision_pins.h)
     bool is_warned;
     bool is_paused;
@@ -37,7 +37,7 @@ struct range_sender { // starts zeroed
 
 /*
  * Replies with the message, a RangeResponse or a TxnResponse whose ranges range_response_finish()
- * has set. If any of them is large, the message and the delivery must last as long as the call.
+ * has set. If any of them is large, the message and the sender must last as long as the call.
  */
 void range_sender_begin(struct etcd_call *call,
                         struct range_sender *delivery,

@@ -1,3 +1,7 @@
+/*
+ * scan.c - reads the ranges of a call page by page, all at one revision, which the engine pins
+ * meanwhile. A range of several pages is only measured here, and range_sender.c sends it.
+ */
 #include "etcd/api/scan.h"
 
 #include "base/clock.h"
@@ -16,6 +20,7 @@ enum {
     PAGE_BYTES_MIN = 32 * 1024,
 };
 
+/* Divides the memory for pages among the running scans, so that many slow readers fit. */
 uint32_t scan_page_bytes(const struct etcd_call *call)
 {
     uint64_t room_bytes = memory_room(MEMORY_TRANSFERS) / 4;
@@ -26,6 +31,7 @@ uint32_t scan_page_bytes(const struct etcd_call *call)
                                       : (uint32_t)bytes;
 }
 
+/* Also unpins the revision, so that the engine may drop its history. */
 void scan_fini(struct etcd_call *call, struct scan *scan)
 {
     for (size_t i = 0; i < scan->selection_count; i++) {
@@ -59,8 +65,9 @@ static void await_memory(struct etcd_call *call, void *context)
 }
 
 /*
- * False: the call has ended, or will begin again. It waits with nothing in hand, because calls that
- * each kept a part could wait for each other. It then reserves twice as much, so few waits follow.
+ * Charges `bytes` to the budget. False: the call has ended, or will begin again. It frees all
+ * before it waits, because calls that each kept a part could deadlock. It then reserves twice as
+ * much, so few waits follow.
  */
 static bool hold(struct etcd_call *call, struct scan *scan, uint64_t bytes)
 {
@@ -87,6 +94,7 @@ static bool hold(struct etcd_call *call, struct scan *scan, uint64_t bytes)
     return false;
 }
 
+/* Keeps a complete range of a txn while the next ones are read. False: do not go on. */
 bool scan_keep(struct etcd_call *call, struct scan *scan)
 {
     range_response_keep(scan->selection);
@@ -97,6 +105,7 @@ bool scan_keep(struct etcd_call *call, struct scan *scan)
 
 /* ---- pages ---- */
 
+/* Returns the step with which a request pins this revision, and all later ones, in the engine. */
 struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t revision)
 {
     struct scan_step *step = &scan->step;
@@ -109,7 +118,7 @@ struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t r
     return *step;
 }
 
-/* From now on the selection is only measured, and the engine keeps its revision. */
+/* From now on the range is only measured, and the engine keeps its revision. */
 static void defer(struct etcd_call *call, struct scan *scan)
 {
     range_response_defer(scan->selection, call->sink->format);
@@ -136,6 +145,7 @@ static struct request request_of(const struct etcd_call *call,
     return request;
 }
 
+/* A read of the second pass, at the revision at which the range was measured. */
 void scan_ask_again(struct etcd_call *call,
                     const struct scan *scan,
                     struct operation operation,
@@ -150,6 +160,7 @@ void scan_ask_again(struct etcd_call *call,
 
 static void ask_page(struct etcd_call *call, struct scan *scan, struct cs_view after);
 
+/* The history has lost the revision. The client has named none, so a newer one will do. */
 static void restart(struct etcd_call *call, struct scan *scan)
 {
     if (scan->restart_count++ < RESTARTS_MAX) {
@@ -160,6 +171,7 @@ static void restart(struct etcd_call *call, struct scan *scan)
     }
 }
 
+/* The first page fixes the revision, so later ones are local reads and need no quorum. */
 static void
 take_page(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -214,6 +226,7 @@ static void ask_page(struct etcd_call *call, struct scan *scan, struct cs_view a
     (void)call_ask(call, &request, take_page, scan);
 }
 
+/* Once a txn's earlier ranges fill a page, even a small range is deferred, to bound the memory. */
 void scan_begin(struct etcd_call *call, struct scan *scan)
 {
     if (scan->other_bytes > KEPT_BYTES_MAX) {

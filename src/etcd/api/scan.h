@@ -1,6 +1,6 @@
 /*
  * scan.h - the first pass over the ranges of a call: reads their pages at one revision, into their
- * selections. A range of one page is complete afterwards. A larger one is only measured, and
+ * responses. A range of one page is complete afterwards. A larger one is only measured, and
  * range_sender.h reads its pairs again.
  *
  * Only the first page may need a quorum. The others are local reads of its revision, which the
@@ -26,7 +26,7 @@ struct scan {
     // Set by the caller:
     struct range_response *selections; // of the call; unused ones are zeroed
     size_t selection_count;
-    // The selection is complete, and may borrow from the last response until this returns.
+    // The range is complete, and may borrow from the last response until this returns.
     void (*finish)(struct etcd_call *call);
     void (*restart)(struct etcd_call *call); // after scan_fini()
     struct range_response *selection;        // the one that is being read
@@ -35,7 +35,7 @@ struct scan {
 
     int64_t header_revision; // the node's revision at the first page
     struct scan_step step;   // its id is 0 until a range has proved large
-    uint64_t other_bytes;    // of the selections that are complete
+    uint64_t other_bytes;    // of the ranges that are complete
     uint64_t other_late_bytes;
     // These are kept from one attempt to the next:
     uint32_t restart_count;
@@ -47,14 +47,14 @@ struct scan {
 struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t revision);
 /* Reads `selection`. The scan must last as long as the call. Any error ends the call. */
 void scan_begin(struct etcd_call *call, struct scan *scan);
-/* For `finish`, if further ranges follow: keeps the complete selection. False: do not go on. */
+/* For `finish`, if further ranges follow: keeps the complete range. False: do not go on. */
 bool scan_keep(struct etcd_call *call, struct scan *scan);
-/* Frees the selections, and lets the engine forget the revision. */
+/* Frees the ranges, and lets the engine forget the revision. */
 void scan_fini(struct etcd_call *call, struct scan *scan);
 
 /* The size of the next page, or of the values that are fetched together. */
 uint32_t scan_page_bytes(const struct etcd_call *call);
-/* Sends a local read of the selection's revision, for the second pass. */
+/* Sends a local read of the range's revision, for the second pass. */
 void scan_ask_again(struct etcd_call *call,
                     const struct scan *scan,
                     struct operation operation,

@@ -1,7 +1,7 @@
 /*
  * snapshot.c - Maintenance.Snapshot. The call begins a native backup, which checks the admin right
- * and yields a snapshot with every acknowledged write (R5). A feed then reads that file itself, and
- * the call sends its parts as the client reads.
+ * and yields a snapshot with every acknowledged write (R5). An export thread then reads that file
+ * itself, and the call sends its parts as the client reads.
  *
  * The page /-/snapshot passes the native backup on unchanged, one part at a time.
  */
@@ -39,6 +39,9 @@ static void close_feed(struct etcd_call *call)
 
 /* ---- sending ---- */
 
+/*
+ * Ends the transfer if its caller has lost the right to it. Other errors do not concern the file.
+ */
 static void
 take_check(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -51,7 +54,11 @@ take_check(struct etcd_call *call, void *context, const struct response *respons
     advance(call, transfer);
 }
 
-/* True if the call waits for the engine. It keeps a snapshot until its last part is read. */
+/*
+ * The engine keeps a snapshot until its last part is read, so this first reads that part: the
+ * export thread has the file open by now. Later it checks the credential every CHECK_MS. True: the
+ * call waits for the engine.
+ */
 static bool maybe_ask(struct etcd_call *call, struct transfer *transfer)
 {
     struct request request = {.command.op = {.number = OP_PERMIT, .amount = 1}};
@@ -81,6 +88,7 @@ static void send_part(struct etcd_call *call, const struct export_thread_part *p
     call_send(call, &response.base);
 }
 
+/* Sends the ready parts. If a newer snapshot has replaced the file too early, it begins again. */
 static void advance(struct etcd_call *call, void *context)
 {
     struct transfer *transfer = context;
@@ -99,7 +107,7 @@ static void advance(struct etcd_call *call, void *context)
     }
     enum export_thread_state state = export_thread_state(transfer->feed);
     if (state == EXPORT_THREAD_DONE) {
-        // The feed has read the file itself, so the engine cannot know that all of it was sent.
+        // The thread has read the file itself, so the engine cannot know that all of it was sent.
         struct request sent = {
             .command.op = {.number = OP_PERMIT, .amount = PERMIT_BACKUP_SENT}};
         call_tell(call, &sent);
@@ -125,7 +133,7 @@ static void refuse_busy(struct etcd_call *call)
     call_fail(call, ETCD_RESOURCE_EXHAUSTED, "consens: %s", limit_refuse(&BACKUP).text);
 }
 
-/* Go's client repeats this call without end after UNAVAILABLE, so a backup job would hang. */
+/* Avoids UNAVAILABLE, after which Go's client retries without end and a backup job would hang. */
 static void refuse(struct etcd_call *call, const struct response *response)
 {
     enum cs_status status = response->result.status;
@@ -150,6 +158,7 @@ static void refuse(struct etcd_call *call, const struct response *response)
     }
 }
 
+/* Starts the export once the snapshot exists. Creating it may outlast several requests. */
 static void
 take_snapshot(struct etcd_call *call, void *context, const struct response *response)
 {

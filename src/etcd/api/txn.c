@@ -77,6 +77,7 @@ struct headers {
     bool has_changed;
 };
 
+/* Converts one native result. As in etcd, a step before the first change shows the old revision. */
 static void set_result(struct etcd_call *call,
                        size_t index,
                        const struct key_result *result,
@@ -109,7 +110,10 @@ static void set_result(struct etcd_call *call,
     }
 }
 
-/* False: the call has ended. The response points into the results. */
+/*
+ * Fills in the steps that the engine has run; deferred ranges get only their header. False: the
+ * call has ended. The response points into the results.
+ */
 static bool take_results(struct etcd_call *call, struct cs_view results)
 {
     struct txn_state *state = call->state;
@@ -149,6 +153,7 @@ static const Pb__RangeRequest *range_of(const Pb__Step *step, struct arena *aren
     return range;
 }
 
+/* Reads the next deferred range at the revision that it would have seen in the txn, or replies. */
 static void scan_next(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
@@ -206,7 +211,10 @@ static uint32_t level_of(const struct etcd_call *call)
     return atomic_load(&call->etcd->progress->level);
 }
 
-/* The level cannot rise while this node holds it. Another holder may let go at any time. */
+/*
+ * True if no long key can exist when the request is applied, so long bounds may be shortened. Only
+ * this node's own cluster/max-level proves that: another node may lift its limit at any time.
+ */
 static bool has_short_keys(const struct etcd_call *call)
 {
     uint32_t held = call->etcd->settings->level_max;
@@ -274,7 +282,7 @@ static void ask_txn(struct etcd_call *call, struct txn_state *state)
     buffer_fini(&state->packed);
 }
 
-/* The revisions of the late reads exist. From here on the engine keeps them. */
+/* Refuses a future revision before anything is written, and pins those of the deferred reads. */
 static void
 take_revision(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -288,7 +296,10 @@ take_revision(struct etcd_call *call, void *context, const struct response *resp
     }
 }
 
-/* Reads any key that the txn may read, at the oldest revision that it needs. */
+/*
+ * Probes the oldest revision that the deferred reads need, with a key that the txn may read. A
+ * compacted revision must fail the txn before it writes.
+ */
 static void ask_revision(struct etcd_call *call, struct txn_state *state)
 {
     const Pb__RangeRequest *range = range_of(state->plan.late.reads->step, &call->arena);
@@ -301,6 +312,7 @@ static void ask_revision(struct etcd_call *call, struct txn_state *state)
     (void)call_ask(call, &request, take_revision, state);
 }
 
+/* Plans and sends the txn. It also runs for a restart, which must never repeat applied writes. */
 static void begin(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
@@ -333,6 +345,7 @@ const struct etcd_handler etcd_txn_handler = {.state_bytes = sizeof(struct txn_s
 
 /* ---- DeleteRange ---- */
 
+/* Repeats a deletion that was too large as a txn, which can read its previous keys afterwards. */
 static void delete_in_txn(struct etcd_call *call, Pb__DeleteRequest *deletion)
 {
     struct txn_state *state = call->state;

@@ -80,6 +80,7 @@ static struct watch *find(struct stream *stream, int64_t id)
     return RB_FIND(watch_tree, &stream->watches, &wanted);
 }
 
+/* Lets the transport deliver the stream's next request. */
 static void finish_request(struct etcd_call *call)
 {
     struct stream *stream = call->state;
@@ -104,7 +105,10 @@ static void forget(struct etcd_call *call, struct watch *watch)
 
 /* ---- responses ---- */
 
-/* Clients would give up their watches after call_hold()'s error. */
+/*
+ * Charges the buffered events to the memory budget. Without room the stream ends with UNAVAILABLE,
+ * because clients would give up their watches after call_hold()'s error.
+ */
 static void hold(struct etcd_call *call)
 {
     const struct stream *stream = call->state;
@@ -156,6 +160,7 @@ respond(struct etcd_call *call, int64_t id, uint64_t revision, Pb__WatchResponse
     hold(call);
 }
 
+/* Sends the responses that had to wait for the last fragment of a revision. */
 static void end_fragments(struct etcd_call *call)
 {
     struct stream *stream = call->state;
@@ -177,6 +182,7 @@ static void send_progress(struct etcd_call *call, int64_t id, uint64_t revision)
     respond(call, id, revision, watch_response_empty());
 }
 
+/* etcd refuses a watch with both `created` and `canceled`. The stream's other watches go on. */
 static void send_refusal(struct etcd_call *call, const char *reason)
 {
     Pb__WatchResponse reply = watch_response_empty();
@@ -214,7 +220,10 @@ static void end_stream(struct etcd_call *call, const struct response *response)
 
 /* ---- the engine's responses to a watch ---- */
 
-/* Without a start revision, the watch begins right after the revision of this response. */
+/*
+ * Assigns the watch's id, and reports it as created. Without a start revision, the watch begins
+ * right after the revision of this response.
+ */
 static void confirm(struct etcd_call *call, struct watch *watch)
 {
     struct stream *stream = call->state;
@@ -235,6 +244,10 @@ static void confirm(struct etcd_call *call, struct watch *watch)
     finish_request(call);
 }
 
+/*
+ * Batches complete revisions into one response. An incomplete one is collected, because clients
+ * resume by revision, unless the client accepts fragments or it grows too large.
+ */
 static void
 take_changes(struct etcd_call *call, struct watch *watch, const struct response *response)
 {
@@ -267,7 +280,10 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
     hold(call);
 }
 
-/* With a configured interval, as in etcd: after each interval without events. */
+/*
+ * Sends a progress notification. With a configured interval it is due after each one without
+ * events, as in etcd; otherwise once the revision has risen, or after QUIET_NOTIFY_MS.
+ */
 static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t revision)
 {
     send_batch(call);
@@ -287,6 +303,7 @@ static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t r
 static const char DENIED[] =
     "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
 
+/* etcd's exact cancel reason for a caller without a valid credential. */
 static const char *reason_of_stranger(enum credential_kind kind)
 {
     if (kind == CREDENTIAL_NONE) {
@@ -297,6 +314,9 @@ static const char *reason_of_stranger(enum credential_kind kind)
                                      "etcdserver: invalid auth token";
 }
 
+/*
+ * Handles the end of a native watch. A cause that concerns only this watch leaves the stream open.
+ */
 static void
 take_end(struct etcd_call *call, struct watch *watch, const struct response *response)
 {
@@ -472,7 +492,10 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
     }
 }
 
-/* etcd leaves such a stream open. Here it would use up one of the connection's streams. */
+/*
+ * Sends the batch once no further event is ready. It also ends a stream without watches or further
+ * input, which etcd leaves open: here it would use up one of the connection's streams.
+ */
 static void drain(struct etcd_call *call)
 {
     const struct stream *stream = call->state;

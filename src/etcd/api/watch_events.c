@@ -1,3 +1,8 @@
+/*
+ * watch_events.c - buffers the changes of one watch in their compact native form, and converts them
+ * to etcd's events only to send them. Clients resume by revision, so a response has whole revisions
+ * or is marked as a fragment.
+ */
 #include "etcd/api/watch_events.h"
 
 #include "base/check.h"
@@ -22,6 +27,7 @@ void watch_events_fini(struct watch_events *events)
     events->item_count = 0;
 }
 
+/* Records where a revision's items end, because the event of a deletion needs its revision. */
 static void end_revision(struct watch_events *events, uint64_t revision)
 {
     const struct revision_end end = {revision, events->item_count};
@@ -128,7 +134,10 @@ static bool read_events(struct reader *reader,
     return false;
 }
 
-/* Returns the last revision, or 0 if it has sent nothing. */
+/*
+ * Sends and frees all events, in fragments if allowed. `has_more`: the last revision goes on.
+ * Returns the last revision, or 0 if it has sent nothing.
+ */
 static uint64_t send_events(struct watch_events *events,
                             struct etcd_call *call,
                             int64_t id,
@@ -161,6 +170,7 @@ static uint64_t send_events(struct watch_events *events,
     return sends ? (uint64_t)header.revision : 0;
 }
 
+/* Sends a fragment. The response names the last complete revision, so this is the next one. */
 void watch_events_send_part(struct watch_events *events,
                             struct etcd_call *call,
                             int64_t id,

@@ -1,3 +1,4 @@
+/* writes.c - converts Put and DeleteRange and their results, alone or as steps of a txn. */
 #include "etcd/api/writes.h"
 
 #include "wire/client_response.h"
@@ -36,6 +37,7 @@ static Pb__KeyValue *take_pair(struct cs_view *items, struct arena *arena)
     return pair;
 }
 
+/* The router drops the previous keys of an applied write while too many responses are unread. */
 struct failure writes_check(const struct key_result *result)
 {
     return key_result_is_dropped(result) ? FAILURE_RESULTS_DROPPED : FAILURE_NONE;

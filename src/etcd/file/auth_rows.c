@@ -1,3 +1,7 @@
+/*
+ * auth_rows.c - collects a backup's users and roles as etcd's rows. They are few, so they stay in
+ * memory until the writer builds their buckets.
+ */
 #include "etcd/file/auth_rows.h"
 
 #include "base/alloc.h"
@@ -15,7 +19,10 @@ static struct cs_view name_at(const uint8_t *row)
     return view_of(row + HEAD_BYTES, load_u32(row));
 }
 
-/* Returns the place for the value; NULL: it has failed. A state saves its names in order. */
+/*
+ * Appends a row, and returns the place for its value; NULL after a failure. bbolt needs ascending
+ * names, and a state saves them so: any other order means damage.
+ */
 static uint8_t *add_row(struct auth_bucket *bucket,
                         struct backup_reader *source,
                         struct cs_view name,

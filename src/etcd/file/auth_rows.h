@@ -23,7 +23,7 @@ struct auth_rows {     // starts zeroed
     struct auth_bucket users;
 };
 
-/* Takes each record of the source, in order, and ignores the other kinds. False: it has failed. */
+/* Takes each record of the backup, in order, and ignores the other kinds. False: it has failed. */
 bool auth_rows_note(struct auth_rows *auth,
                     struct backup_reader *source,
                     const struct state_record *record);

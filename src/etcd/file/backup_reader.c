@@ -1,3 +1,8 @@
+/*
+ * backup_reader.c - reads a native backup for its export to etcd's format: in whole passes, and
+ * then by single records, because etcd's rows have another order. A record's place is its chunk and
+ * its offset in that chunk.
+ */
 #include "etcd/file/backup_reader.h"
 
 #include "base/alloc.h"
@@ -37,6 +42,7 @@ void backup_reader_close(struct backup_reader *source)
     memory_count(MEMORY_TRANSFERS, &source->held_bytes, 0);
 }
 
+/* Charges more memory to the node's budget, until the reader is closed. False: there is no room. */
 bool backup_reader_hold(struct backup_reader *source, uint64_t bytes)
 {
     if (bytes > memory_room(MEMORY_TRANSFERS)) {
@@ -56,7 +62,7 @@ bool backup_reader_refuse(const struct backup_reader *source)
                      source->reader->name);
 }
 
-/* Empty: it cannot be read. */
+/* Returns a chunk's verified records; nothing after a failure, or if the export was cancelled. */
 static struct cs_view read_chunk(struct backup_reader *source, uint64_t chunk)
 {
     if (source->is_cancelled != NULL && atomic_load(source->is_cancelled)) {
@@ -100,6 +106,7 @@ bool backup_reader_scan(struct backup_reader *source,
     return true;
 }
 
+/* Taken during a pass, so that a later fetch can verify one record without its whole chunk. */
 uint32_t backup_reader_checksum(struct cs_view bytes)
 {
     return (uint32_t)digest_64(bytes.data, bytes.bytes, 0);
@@ -123,6 +130,7 @@ static const uint8_t *find_repaired(struct backup_reader *source, uint64_t chunk
     return copy->data;
 }
 
+/* Reads one record by its place. If its checksum differs, it comes from the repaired chunk. */
 bool backup_reader_fetch(struct backup_reader *source,
                          uint32_t checksum,
                          struct backup_reader_record *record)

@@ -39,7 +39,7 @@ struct backup_reader_record {
 bool backup_reader_open(struct backup_reader *source);
 void backup_reader_close(struct backup_reader *source);
 
-/* Counts more memory in the budget, until the source is closed. False: there is no room. */
+/* Counts more memory in the budget, until the reader is closed. False: there is no room. */
 bool backup_reader_hold(struct backup_reader *source, uint64_t bytes);
 
 /* Visits all records in the order of their places. A visitor that fails must set the error. */

@@ -1,3 +1,8 @@
+/*
+ * backup_totals.c - the first passes of an export, which validate the backup and gather the facts
+ * that single rows depend on. etcd has neither TTLs of keys nor owner keys, so both become leases.
+ * Such a lease's id is `first_lease` plus the place of the key's record.
+ */
 #include "etcd/file/backup_totals.h"
 
 #include "base/alloc.h"
@@ -43,7 +48,10 @@ bool backup_totals_take_deletion(const struct state_record *record,
 
 /* ---- owners ---- */
 
-// Nobody can choose keys that collide, because the seed depends on them.
+/*
+ * Identifies an owner without storing its key. Nobody can choose keys that collide, because the
+ * seed depends on them. The result is never 0, which marks a free entry.
+ */
 static struct cs_digest digest_of(const struct backup_totals *census, struct cs_view key)
 {
     struct cs_digest digest =
@@ -96,6 +104,7 @@ static bool add_owner(struct backup_totals *census, struct cs_view name)
     return true;
 }
 
+/* Finds each owner's place and deadline. It takes a second pass: an owner may precede its keys. */
 static bool locate_owner(void *context, const struct backup_reader_record *record)
 {
     const struct backup_totals *census = context;
@@ -111,6 +120,7 @@ static bool locate_owner(void *context, const struct backup_reader_record *recor
     return true;
 }
 
+/* The item's lease in etcd, or 0. An owned key shares its owner's, unless it expires earlier. */
 uint64_t backup_totals_lease_of(const struct backup_totals *census,
                                 const struct kv_item *item,
                                 uint64_t place)
@@ -127,6 +137,7 @@ uint64_t backup_totals_lease_of(const struct backup_totals *census,
 
 /* ---- the passes ---- */
 
+/* The first pass: validates a record, bounds the number of rows, and notes owners and accounts. */
 static bool check_record(void *context, const struct backup_reader_record *record)
 {
     struct backup_totals *census = context;
@@ -161,7 +172,10 @@ static bool check_record(void *context, const struct backup_reader_record *recor
     return auth_rows_note(&census->auth, census->source, &record->parsed);
 }
 
-/* A positive id, as etcd draws them. */
+/*
+ * Picks another range of lease ids after a collision with a real lease. They are positive, as
+ * etcd's are, and depend only on the backup, so that the output is reproducible.
+ */
 static uint64_t draw_range(const struct backup_reader *source, uint64_t attempt)
 {
     const uint64_t words[] = {source->reader->head.digest.low, attempt};
@@ -169,6 +183,7 @@ static uint64_t draw_range(const struct backup_reader *source, uint64_t attempt)
            << BACKUP_READER_PLACE_BITS;
 }
 
+/* Repeats the first pass until it has a range of ids that no real lease uses. */
 bool backup_totals_take(struct backup_totals *census, struct backup_reader *source)
 {
     uint64_t revision = source->reader->head.revision;

@@ -29,7 +29,7 @@ struct backup_totals {
     size_t owner_capacity;
 };
 
-/* Reads the whole source and checks its records. Call backup_totals_fini() even after a failure. */
+/* Reads the whole backup and checks its records. Call backup_totals_fini() even after a failure. */
 bool backup_totals_take(struct backup_totals *census, struct backup_reader *source);
 void backup_totals_fini(struct backup_totals *census);
 

@@ -1,3 +1,7 @@
+/*
+ * bolt.c - walks the B+trees of a bbolt file, which may be damaged in any way. The first failure
+ * sticks and ends all cursors, so callers check `has_failed` once, at the end.
+ */
 #include "etcd/file/bolt.h"
 
 #include "base/check.h"
@@ -26,6 +30,7 @@ static bool fail_at(struct bolt *bolt, uint64_t page, const char *defect)
     return bolt_fail(bolt, "is damaged: page %llu %s", (unsigned long long)page, defect);
 }
 
+/* Uses pread() instead of a mapping, so a file that shrinks is an error and not a signal. */
 bool bolt_read(struct bolt *bolt, uint64_t offset, uint8_t *out, size_t bytes)
 {
     for (size_t done = 0; done < bytes;) {
@@ -60,7 +65,10 @@ static bool read_meta(struct bolt *bolt, uint64_t page, uint8_t out[BOLT_META_BY
                      version, BOLT_VERSION);
 }
 
-/* bbolt itself falls back to the other meta page, which may lack the last transaction. */
+/*
+ * Uses the newer meta page, but demands that both are valid. bbolt itself falls back to the other
+ * one, which may lack the last transaction.
+ */
 bool bolt_open(struct bolt *bolt, int descriptor, uint64_t file_bytes)
 {
     uint8_t metas[2][BOLT_META_BYTES];
@@ -111,6 +119,7 @@ static bool enter(struct bolt_cursor *cursor, uint64_t page)
     return true;
 }
 
+/* Loads a page with its overflow pages. The limits on depth and visited pages end any cycle. */
 static bool descend(struct bolt_cursor *cursor, uint64_t page)
 {
     struct bolt *bolt = cursor->bolt;
@@ -198,7 +207,7 @@ find_row(struct bolt_cursor *cursor, const char *key, struct bolt_row *out_row)
     return false;
 }
 
-/* `page` holds the bucket's row. */
+/* A bucket's row names its root page, or has 0 and its only leaf inline. `page` holds that row. */
 static bool enter_bucket(struct bolt_cursor *cursor, struct bolt_row row, uint64_t page)
 {
     bool has_head = row.is_bucket && row.value.bytes >= BOLT_BUCKET_BYTES;

@@ -1,3 +1,7 @@
+/*
+ * builder.c - builds bbolt's B+trees bottom-up from sorted rows. Each node is written once it is
+ * full, so the file can be streamed with one open node for each level.
+ */
 #include "etcd/file/builder.h"
 
 #include "base/check.h"
@@ -36,6 +40,7 @@ static size_t count_elements(const struct builder *builder, size_t level)
 
 /* ---- pages ---- */
 
+/* Without `write`, the run only counts the pages. */
 static void write_bytes(struct builder *builder, struct cs_view bytes)
 {
     if (builder->write != NULL && !builder->has_failed && bytes.bytes > 0) {
@@ -126,6 +131,7 @@ add_to_leaf(struct builder *builder, struct cs_view key, size_t value_bytes)
     return buffer_extend(&builder->leaf, value_bytes);
 }
 
+/* Returns the place for the row's value, which the caller fills in before the next call. */
 uint8_t *builder_add(struct builder *builder, struct cs_view key, size_t value_bytes)
 {
     size_t count = count_elements(builder, 0);
@@ -140,7 +146,10 @@ uint8_t *builder_add(struct builder *builder, struct cs_view key, size_t value_b
     return add_to_leaf(builder, key, value_bytes);
 }
 
-/* Each level in use keeps an element, and gets another from the level below. */
+/*
+ * Writes the open nodes, and returns the root page. Each level has kept an element and gets another
+ * from below, so no branch has a single child.
+ */
 uint64_t builder_end_bucket(struct builder *builder)
 {
     size_t level = 0;
@@ -156,6 +165,10 @@ uint64_t builder_end_bucket(struct builder *builder)
 
 /* ---- the file ---- */
 
+/*
+ * Writes both meta pages and an empty free list. They name the last page as the root, so
+ * `page_count` comes from an earlier run that only counted.
+ */
 void builder_begin(struct builder *builder,
                    uint64_t page_count,
                    builder_write *write,
@@ -180,6 +193,7 @@ void builder_begin(struct builder *builder,
     (void)end_page(builder, view_of(NULL, 0));
 }
 
+/* Writes the root, which lists the buckets. The meta pages have named it as the last page. */
 void builder_end(struct builder *builder,
                  const char *const *names,
                  const uint64_t *roots,

@@ -1,3 +1,7 @@
+/*
+ * directory.c - opens the data directory of a stopped etcd for a takeover, and changes nothing in
+ * it. It refuses if etcd still runs, or if the files may hide an acknowledged write.
+ */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): F_OFD_GETLK
 #include "etcd/file/directory.h"
 
@@ -44,6 +48,7 @@ static int is_segment(const struct dirent *entry)
     return fnmatch(NUMBER "-" NUMBER ".wal", entry->d_name, 0) == 0;
 }
 
+/* Matches a database that a leader has sent, and that etcd has not installed yet. */
 static int is_received(const struct dirent *entry)
 {
     return fnmatch(NUMBER ".snap.db", entry->d_name, 0) == 0;
@@ -64,6 +69,7 @@ static void listing_fini(struct listing *listing)
     free(listing->names);
 }
 
+/* The number that begins a file's name: a segment's sequence number, or a snapshot's index. */
 static uint64_t number_at(const struct listing *listing, int position)
 {
     return strtoull(listing->names[position]->d_name, NULL, 16);
@@ -88,6 +94,7 @@ static uint64_t add_file(uint64_t sum, const char *path)
     return digest_words(words, sizeof words / sizeof *words).low;
 }
 
+/* Digests the inodes, sizes and times of the files, to detect a change while they are imported. */
 static uint64_t take_fingerprint(const struct etcd_directory *directory)
 {
     struct listing segments = list(directory->wal_path, is_segment);
@@ -126,6 +133,7 @@ static enum etcd_opening fail_in_use(const char *path, struct error *out_error)
 
 /* ---- the database ---- */
 
+/* Takes the lock that keeps etcd from starting, and reads the index of the last applied entry. */
 static enum etcd_opening open_database(struct etcd_directory *directory,
                                        struct error *out_error)
 {
@@ -161,7 +169,10 @@ static enum etcd_opening open_database(struct etcd_directory *directory,
 
 /* ---- the WAL ---- */
 
-/* During a defragmentation, etcd has no lock on its database for a moment. */
+/*
+ * Detects a running etcd by its lock on a WAL segment. During a defragmentation, etcd has no lock
+ * on its database for a moment.
+ */
 static bool is_locked(int descriptor)
 {
     struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
@@ -228,7 +239,10 @@ static enum etcd_opening scan_wal(struct etcd_directory *directory,
     return result;
 }
 
-/* A follower stores a leader's database as INDEX.snap.db, and renames it later. */
+/*
+ * Notes if the database is behind a snapshot, and refuses a WAL that ends before the database. A
+ * follower stores a leader's database as INDEX.snap.db, and renames it later.
+ */
 static enum etcd_opening compare_indexes(struct etcd_directory *directory,
                                          struct error *out_error)
 {

@@ -1,3 +1,8 @@
+/*
+ * export_thread.c - converting a snapshot blocks on the disk, so it cannot run on an event loop. A
+ * detached thread does it, and passes parts through three buffers: `filled`, `ready` and `taken`.
+ * An eventfd wakes the owner, which never waits.
+ */
 #include "etcd/file/export_thread.h"
 
 #include "base/alloc.h"
@@ -69,6 +74,9 @@ static void count_threads(int change)
     CHECK(pthread_mutex_unlock(&threads.lock) == 0);
 }
 
+/*
+ * Drops a reference. The owner cannot wait for the thread, so the last of the two frees the state.
+ */
 static void leave(struct export_thread *feed)
 {
     lock(feed);
@@ -105,7 +113,10 @@ static void set_state(struct export_thread *feed, enum export_thread_state state
     (void)eventfd_write(feed->signal, 1);
 }
 
-/* A client that does not read would keep the memory, and one of the places for backups. */
+/*
+ * Hands over the filled part once the previous one is taken. The wait is limited: a client that
+ * does not read would keep the memory, and one of the places for backups.
+ */
 static bool pass_part(struct export_thread *feed)
 {
     struct timespec deadline;
@@ -225,6 +236,7 @@ void export_thread_destroy(struct export_thread **feed_slot)
     leave(feed);
 }
 
+/* For the node's shutdown: detached threads cannot be joined. */
 void export_thread_await_all(void)
 {
     CHECK(pthread_mutex_lock(&threads.lock) == 0);
@@ -274,6 +286,7 @@ bool export_thread_take(struct export_thread *feed, struct export_thread_part *o
     return feed->taken.bytes > 0;
 }
 
+/* Reports the end only after the owner has taken the last part, which is the hash. */
 enum export_thread_state export_thread_state(struct export_thread *feed)
 {
     lock(feed);

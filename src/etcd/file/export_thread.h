@@ -32,12 +32,12 @@ struct export_thread;
 struct export_thread *export_thread_new(void);
 /* Ends the thread soon. Accepts NULL. */
 void export_thread_destroy(struct export_thread **feed);
-/* Blocks until the threads of all feeds, which must have been destroyed, have ended. */
+/* Blocks until all export threads, which must have been destroyed, have ended. */
 void export_thread_await_all(void);
 
 /*
  * Call it once. Returns an eventfd, which is signaled after each change and lasts as long as the
- * feed; or -1, if descriptors or threads are used up.
+ * object; or -1, if descriptors or threads are used up.
  */
 int export_thread_start(struct export_thread *feed, const char *directory, uint64_t slot);
 

@@ -1,3 +1,7 @@
+/*
+ * import.c - builds a state from etcd's database. A survey takes the same steps, but only counts
+ * the keys. A misfit is data beyond this node's limits, and makes the import fail.
+ */
 #include "etcd/file/import.h"
 
 #include "base/escape.h"
@@ -22,6 +26,7 @@ struct import {
     bool has_deletion_at_mark;
 };
 
+/* The import has failed, so it stores no further key. It reads on to report all misfits at once. */
 static void add_misfit(struct import *import, struct misfit misfit)
 {
     struct survey *survey = import->survey;
@@ -34,7 +39,7 @@ static void add_misfit(struct import *import, struct misfit misfit)
 
 /* ---- the small buckets ---- */
 
-/* Other programs use bbolt, too. */
+/* Recognizes etcd's database by its bucket `key`, because other programs use bbolt too. */
 static void require_keys(struct bolt *bolt)
 {
     struct bolt_cursor cursor;
@@ -45,6 +50,7 @@ static void require_keys(struct bolt *bolt)
     bolt_cursor_close(&cursor);
 }
 
+/* Refuses a storage version whose layout may differ. Older files state none. */
 static void read_version(struct import *import)
 {
     struct cs_buffer value = {0};
@@ -65,6 +71,7 @@ static void read_version(struct import *import)
     buffer_fini(&value);
 }
 
+/* Returns the revision of a compaction mark, or 0 if it is absent. */
 static uint64_t read_mark(struct bolt *bolt, const char *name)
 {
     struct cs_buffer value = {0};
@@ -93,6 +100,7 @@ static void read_alarms(struct import *import)
 
 /* ---- users and roles ---- */
 
+/* Lists a user or a role for the operator's report, and as a misfit if the state has refused it. */
 static void note_name(struct import *import,
                       enum misfit_kind kind,
                       struct cs_view name,
@@ -154,7 +162,10 @@ static void import_names(struct import *import,
     buffer_fini(&list);
 }
 
-/* Any value of authEnabled but a plain "off" counts as "on" (U7). */
+/*
+ * Roles come first, because users refer to them. Any value of authEnabled but a plain "off" counts
+ * as "on", so that damage never removes the protection (U7).
+ */
 static void import_auth(struct import *import)
 {
     struct bolt *bolt = import->bolt;
@@ -257,7 +268,10 @@ static void import_change(void *context, const struct etcd_change *change)
     }
 }
 
-/* Compaction can remove the last rows, and an empty etcd has the revision 1. */
+/*
+ * Loads the newest row of each key, and finds the revision, which need not be that of a row.
+ * Compaction can remove the last rows, and an empty etcd has the revision 1.
+ */
 static void import_keys(struct import *import, struct progress_bar *meter)
 {
     struct survey *survey = import->survey;

@@ -1,3 +1,7 @@
+/*
+ * latest_rows.c - etcd's bucket `key` has every revision, oldest first. This file marks each key's
+ * newest row in a bitmap, so that an import loads no outdated value.
+ */
 #include "etcd/file/latest_rows.h"
 
 #include "base/alloc.h"
@@ -64,6 +68,7 @@ struct table {
     size_t count;
 };
 
+/* A later row of the same key replaces the earlier one. */
 static void put(struct table *table, struct slot entry)
 {
     size_t at = entry.low & (table->capacity - 1);
@@ -94,7 +99,9 @@ static void make_room(struct table *table)
 
 /* ---- the search ---- */
 
-/* Returns the number of deletions. */
+/*
+ * Counts the rows for the bitmap. Returns the number of deletions, which sets that of the passes.
+ */
 static uint64_t
 count_rows(struct latest_rows *newest, struct bolt *bolt, struct progress_bar *meter)
 {
@@ -110,6 +117,7 @@ count_rows(struct latest_rows *newest, struct bolt *bolt, struct progress_bar *m
     return deletions;
 }
 
+/* Marks the newest rows for one share of the keys, so that deleted keys cannot bloat the table. */
 static void mark_share(struct latest_rows *newest,
                        struct pass *pass,
                        uint64_t share,

@@ -1,3 +1,8 @@
+/*
+ * members.c - finds a stopped etcd's members by replaying the WAL's changes on its newest snapshot.
+ * The bucket `members` gives only names and URLs, because a restore by etcd 3.4 leaves the former
+ * cluster's rows in it.
+ */
 #include "etcd/file/members.h"
 
 #include "etcd/file/message.h"
@@ -20,6 +25,7 @@ struct reading {
     bool has_failed; // a list or a text is too long, or malformed
 };
 
+/* Extracts the members from a .snap file, as etcd 3.4 has none in its WAL. Empty: it is damaged. */
 struct cs_view etcd_members_of_snap(struct cs_view file)
 {
     enum { CRC = 1, SNAPSHOT = 2, METADATA = 2, MEMBERS = 1 };
@@ -51,7 +57,7 @@ static void append(struct reading *reading, char *list, const json_t *text)
     reading->has_failed |= used + (size_t)bytes >= ETCD_MEMBER_TEXT_BYTES;
 }
 
-/* Ids are beyond the integers of jansson, so the caller sets the member's. */
+/* Reads a member's name and URLs. Its id may exceed jansson's integers, so the caller sets that. */
 static void unpack_json(struct reading *reading, struct cs_view text, struct change *out)
 {
     json_t *root =
@@ -82,7 +88,7 @@ static struct change unpack_change(struct reading *reading, struct cs_view data)
     return change;
 }
 
-/* Replaces the texts with those of the member's row. False: there is none that counts. */
+/* Takes the member's name and URLs from the bucket `members`. False: it has no row there. */
 static bool read_row(struct reading *reading, struct etcd_member *member)
 {
     char key[sizeof "0123456789abcdef"];
@@ -115,6 +121,7 @@ static void add(struct reading *reading, const struct etcd_member *member)
     }
 }
 
+/* Adds the snapshot's voters and learners. Protobuf may encode their ids singly or packed. */
 static void add_from_snapshot(struct reading *reading)
 {
     enum { VOTERS = 1, LEARNERS };
@@ -162,6 +169,7 @@ static bool conflicts(const struct etcd_members *members,
     return false;
 }
 
+/* Replays one change, unless etcd has refused it. The bucket already shows an applied update. */
 static void apply(struct reading *reading, struct change *change, uint64_t index)
 {
     struct etcd_members *members = reading->members;
@@ -185,7 +193,10 @@ static void apply(struct reading *reading, struct change *change, uint64_t index
     }
 }
 
-/* A change before the snapshot only gives a name and URLs to one of its members. */
+/*
+ * A change before the snapshot only gives a name and URLs to one of its members. Returns the
+ * position of the first entry after the snapshot.
+ */
 static size_t describe_from_changes(struct reading *reading)
 {
     const struct raft_log *log = reading->log;

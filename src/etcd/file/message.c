@@ -1,3 +1,4 @@
+/* message.c - reads protobuf fields of etcd's files in place, without a schema or a copy. */
 #include "etcd/file/message.h"
 
 enum { WIRE_NUMBER = 0, WIRE_BYTES = 2 }; // etcd's messages have no other kind
@@ -44,6 +45,7 @@ bool message_is_valid(struct cs_view message)
     return message.bytes == 0;
 }
 
+/* As protobuf demands, the last field with this number counts, and an absent one is zero. */
 struct message_field message_get(struct cs_view message, uint64_t number)
 {
     struct message_field found = {0};

@@ -1,3 +1,8 @@
+/*
+ * native_bucket.c - loads a file that consens has exported. Its bucket `consens` holds the data
+ * that etcd's buckets cannot: the backup's header, the records that are not keys, and the terms of
+ * keys (TTL, deadline, owner). With it, the round trip loses nothing.
+ */
 #include "etcd/file/native_bucket.h"
 
 #include "etcd/file/layout.h"
@@ -5,6 +10,7 @@
 #include "kv/records/load.h"
 #include "kv/records/record.h"
 
+/* etcd keeps the bucket but never updates it, so any later transaction makes it stale. */
 bool native_bucket_is_valid(struct bolt *bolt)
 {
     struct bolt_cursor cursor;
@@ -64,7 +70,10 @@ static bool load_head(struct loading *loading, struct snapshot_head *out_head)
     return true;
 }
 
-/* The terms are in the order of the keys. */
+/*
+ * Restores a key's TTL and owner in place of the lease that stood for them. Both buckets have the
+ * same order, so only the next row can match. False: the key has no terms.
+ */
 static bool
 take_terms(struct loading *loading, struct cs_view row_key, struct kv_item *item)
 {
@@ -82,6 +91,7 @@ take_terms(struct loading *loading, struct cs_view row_key, struct kv_item *item
     return true;
 }
 
+/* Skips deletions, because the native records have already restored the tombstones. */
 static bool load_key(struct loading *loading, const struct bolt_row *row)
 {
     struct etcd_change change;
@@ -100,6 +110,7 @@ static bool load_key(struct loading *loading, const struct bolt_row *row)
     return load_records(loading, view_of_buffer(&loading->record));
 }
 
+/* A row of `consens` that is left over belongs to no key, which means damage. */
 static void load_keys(struct loading *loading, struct progress_bar *meter)
 {
     struct bolt *bolt = loading->bolt;

@@ -1,3 +1,8 @@
+/*
+ * raft_log.c - scans etcd's WAL for a takeover. etcd acknowledges a write before its database has
+ * it on disk, so the entries after `applied_index` are kept, and all changes of members. raft_log.h
+ * has the format.
+ */
 #include "etcd/file/raft_log.h"
 
 #include "etcd/file/message.h"
@@ -26,6 +31,7 @@ struct place {
 
 static uint32_t crc_tables[8][256];
 
+/* The tables of CRC-32C, for eight bytes at a time (slicing-by-8). */
 static void fill_crc_tables(void)
 {
     for (uint32_t byte = 0; byte < 256; byte++) {
@@ -78,6 +84,7 @@ struct raft_entry raft_log_entry(const struct raft_log *log, size_t position)
                                view_of(log->data.data + place.offset, place.bytes)};
 }
 
+/* In Raft, an entry replaces all earlier records from its index on: a new leader overwrote them. */
 static void drop_from(struct raft_log *log, uint64_t index)
 {
     for (size_t count = raft_log_count(log);
@@ -88,11 +95,15 @@ static void drop_from(struct raft_log *log, uint64_t index)
     log->missing_index = log->missing_index < index ? log->missing_index : 0;
 }
 
+/* Remembers the first needed entry that is not kept, so that the log does not pass as complete. */
 static void note_missing(struct raft_log *log, uint64_t index)
 {
     log->missing_index = log->missing_index != 0 ? log->missing_index : index;
 }
 
+/*
+ * Keeps an entry if it is needed, and notes gaps and writes of the v2 API. False: it is malformed.
+ */
 static bool take_entry(struct raft_log *log, struct cs_view entry)
 {
     enum { KIND = 1, TERM, INDEX, DATA, V2_PATH = 3 };
@@ -129,6 +140,7 @@ static bool take_entry(struct raft_log *log, struct cs_view entry)
 
 /* ---- the other records ---- */
 
+/* Each segment repeats the ids. False: this one belongs to another member or cluster. */
 static bool take_ids(struct raft_log *log, struct cs_view ids)
 {
     uint64_t member_id = message_get(ids, 1).value;
@@ -149,7 +161,10 @@ static void take_snapshot(struct raft_log *log, struct cs_view snapshot)
     buffer_append(&log->pending.members, members.data, members.bytes);
 }
 
-/* A crash can leave the record of a received snapshot that etcd then never uses. */
+/*
+ * Adopts the pending snapshot only once its index is committed. A crash can leave the record of a
+ * received snapshot that etcd then never uses.
+ */
 static void commit_snapshot(struct raft_log *log)
 {
     const struct raft_snapshot pending = log->pending;
@@ -239,7 +254,10 @@ static bool verify(struct raft_log *log, struct cs_view record, bool is_first)
     return true;
 }
 
-/* The offset after the last byte that is not zero, from the current frame on. */
+/*
+ * The offset after the last byte that is not zero, from the current frame on. Segments are
+ * preallocated, so their size does not show it.
+ */
 static uint64_t find_written_end(struct segment *segment)
 {
     static const uint8_t ZEROS[READ_BYTES];
@@ -260,7 +278,10 @@ static uint64_t find_written_end(struct segment *segment)
     return end;
 }
 
-/* A damaged length can reach beyond all later records. The record has its size once more. */
+/*
+ * Compares the frame's length with the size inside its record. A damaged length could otherwise
+ * pass as a torn write, and hide all later records.
+ */
 static bool is_length_confirmed(const struct segment *segment)
 {
     struct cs_view rest = view_of_buffer(&segment->frame);
@@ -273,6 +294,10 @@ static bool is_length_confirmed(const struct segment *segment)
     return segment->frame.bytes - rest.bytes + value == segment->record_bytes;
 }
 
+/*
+ * True if a crash has cut the invalid frame short: the file ends in it, or has only zeros from one
+ * of its sectors on. Such a write was never acknowledged, so it may be ignored.
+ */
 static bool is_torn(const struct segment *segment, uint64_t written_end)
 {
     uint64_t sector_end = (written_end + SECTOR_BYTES - 1) / SECTOR_BYTES * SECTOR_BYTES;
@@ -281,6 +306,7 @@ static bool is_torn(const struct segment *segment, uint64_t written_end)
                       is_length_confirmed(segment));
 }
 
+/* Only zeros may follow the valid frames, or in the last segment a torn write. */
 static bool scan_frames(struct raft_log *log, struct segment *segment, bool is_last)
 {
     while (read_frame(segment)) {

@@ -1,6 +1,7 @@
 /*
- * These messages are flat, and are decoded in place. protobuf-c would copy every value, also those
- * of the old revisions that are skipped.
+ * rows.c - the protobuf values of etcd's buckets. These messages are flat, and are decoded in
+ * place. protobuf-c would copy every value, also those of the old revisions that are skipped. With
+ * `out` NULL, the encoders only measure, because the writer lays out its pages first.
  */
 #include "etcd/file/rows.h"
 
@@ -62,6 +63,7 @@ bool etcd_unpack_revision(struct cs_view bytes, uint64_t *out_revision)
     return *out_revision <= INT64_MAX;
 }
 
+/* Decodes a put or a deletion. A row without a key only marks a revision (--bump-revision). */
 bool etcd_unpack_change(const struct bolt_row *row, struct etcd_change *out_change)
 {
     enum { KEY = 1, CREATED, MODIFIED, VERSION, VALUE, LEASE };
@@ -174,6 +176,7 @@ bool etcd_unpack_user(const struct bolt_row *row,
 
 /* ---- encoding ---- */
 
+/* The key of a row in the bucket `key`. It is big-endian, so that the rows sort by revision. */
 void etcd_pack_revision(uint8_t *out, uint64_t revision, uint64_t number)
 {
     store_big_u64(out, revision);

@@ -1,3 +1,4 @@
+/* snapshot.c - opens etcd's snapshot, whose final SHA-256 is the only checksum of its data. */
 #include "etcd/file/snapshot.h"
 
 #include "base/alloc.h"
@@ -17,6 +18,7 @@ static bool has_magic(int descriptor, uint64_t page_offset)
            load_u32(magic) == BOLT_MAGIC;
 }
 
+/* Tries both meta pages, so that a file with a damaged first one is still recognized as etcd's. */
 bool etcd_snapshot_is_one(int descriptor)
 {
     return has_magic(descriptor, 0) || has_magic(descriptor, USUAL_PAGE_BYTES);
@@ -45,6 +47,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *
             bolt_fail(bolt, "is damaged: its contents do not match its SHA-256"));
 }
 
+/* Only the size shows whether a hash follows the pages. A bare database has none. */
 bool etcd_snapshot_open(struct bolt *bolt,
                         int descriptor,
                         uint64_t file_bytes,

@@ -1,3 +1,8 @@
+/*
+ * sorter.c - a backup orders keys by name, and etcd's file by revision. This file sorts in bounded
+ * memory and without a temporary file: each pass over the backup indexes the next rows, between
+ * `floor` and `ceiling`, and their values are fetched when they are written.
+ */
 #include "etcd/file/sorter.h"
 
 #include "base/alloc.h"
@@ -59,6 +64,7 @@ static size_t put_pair(const struct backup_totals *census,
     return etcd_pack_item(&item, out);
 }
 
+/* Rounds up, so that no key expires earlier in etcd. */
 static int64_t seconds_of(uint64_t ms)
 {
     return (int64_t)(ms / MS_PER_S + (ms % MS_PER_S != 0));
@@ -89,6 +95,7 @@ static size_t put_lease(const struct backup_totals *census,
     return etcd_pack_lease(&stored, out);
 }
 
+/* A key's exact TTL, deadline and owner, for the bucket `consens`: etcd's rows cannot hold them. */
 static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
 {
     struct kv_item item = {0};
@@ -103,14 +110,14 @@ static size_t put_terms(const struct backup_reader_record *record, uint8_t *out)
     return NATIVE_BUCKET_TERMS_BYTES + item.owner.bytes;
 }
 
-/* Whoever has the login key can log in as anybody, so it stays behind (U7). */
+/* Copies a native record, but omits the login key, with which a reader could log in as anybody. */
 static size_t put_record(const struct backup_reader_record *record, uint8_t *out)
 {
     struct cs_buffer public = {0};
     struct cs_view bytes = record->bytes;
     if (record->parsed.type == KV_RECORD_LATER &&
         kv_record_kind(record->parsed.fields) ==
-            KV_LATER_AUTH) { // the census has checked it
+            KV_LATER_AUTH) { // backup_totals_take() has checked it
         kv_record_put_mixed(
             &public, KV_RECORD_LATER, NULL, 0,
             view_of(record->parsed.fields.data, AUTH_WORDS * sizeof(uint64_t)));
@@ -141,6 +148,7 @@ static size_t put_value(const struct backup_totals *census,
     return put_record(record, out);
 }
 
+/* Fetches the row's record, and encodes it. `out` has room only for the size that was measured. */
 bool sorter_put_value(const struct sorter *sorter, const struct row *row, uint8_t *out)
 {
     struct backup_reader *source = sorter->census->source;
@@ -207,7 +215,7 @@ static void sort(struct row *rows, size_t count)
     }
 }
 
-/* Leaves the last quarter of a full index to a later pass. */
+/* Leaves the last quarter of a full index to a later pass. Quickselect finds it without a sort. */
 static void lower_ceiling(struct sorter *sorter)
 {
     const size_t kept_count = sorter->capacity / 4 * 3;
@@ -228,6 +236,7 @@ static void lower_ceiling(struct sorter *sorter)
 
 /* ---- passes ---- */
 
+/* Adds a row to the index if it belongs to this pass. */
 static void offer(struct sorter *sorter,
                   enum row_section section,
                   uint64_t order,
@@ -249,6 +258,7 @@ static void offer(struct sorter *sorter,
     }
 }
 
+/* One record yields up to three rows, in different buckets. */
 static bool offer_record(void *context, const struct backup_reader_record *record)
 {
     struct sorter *sorter = context;
@@ -257,7 +267,8 @@ static bool offer_record(void *context, const struct backup_reader_record *recor
     struct kv_lease lease;
     struct kv_deletion deletion;
     if (backup_totals_is_item(&record->parsed)) {
-        CHECK(kv_record_take_item(&record->parsed, &item)); // the census has checked it
+        // backup_totals_take() has checked it
+        CHECK(kv_record_take_item(&record->parsed, &item));
         offer(sorter, ROWS_OF_KEYS, item.modified_revision, record);
         if (record->parsed.type == KV_RECORD_EXPIRING) {
             uint64_t own_lease = census->first_lease + record->place;
@@ -326,6 +337,7 @@ bool sorter_next(struct sorter *sorter, enum row_section section, struct row *ou
     return true;
 }
 
+/* Begins again for the writer's second run. An index that held all rows needs no further pass. */
 bool sorter_rewind(struct sorter *sorter)
 {
     bool has_first_rows = !sorter->has_floor;

@@ -1,6 +1,7 @@
 /*
- * The meta pages come first and name the last page. So the trees are built twice: once without
- * values, to count the pages, and once for the output.
+ * writer.c - streams a native backup as a snapshot of etcd. The meta pages come first and name the
+ * last page. So the trees are built twice: once without values, to count the pages, and once for
+ * the output.
  */
 #include "etcd/file/writer.h"
 
@@ -57,7 +58,9 @@ static void add_row(struct writer *writer, struct cs_view key, struct cs_view va
     memcpy(builder_add(&writer->builder, key, value.bytes), value.data, value.bytes);
 }
 
-/* Returns the order of the last row; 0: there is none. */
+/*
+ * Adds a section's rows, with values only in the second run. Returns the last one's `order`, or 0.
+ */
 static uint64_t add_section(struct writer *writer, enum row_section section)
 {
     struct row row = {0};
@@ -73,7 +76,10 @@ static uint64_t add_section(struct writer *writer, enum row_section section)
     return row.order;
 }
 
-/* `snapshot status` and --bump-revision take the revision from the last row. */
+/*
+ * `snapshot status` and --bump-revision take the revision from the last row. If no key has the
+ * file's revision, an empty row marks it.
+ */
 static void add_keys(struct writer *writer)
 {
     if (add_section(writer, ROWS_OF_KEYS) != writer->census.revision) {
@@ -86,6 +92,7 @@ static void add_keys(struct writer *writer)
     }
 }
 
+/* Fills the bucket `consens`, from which an import restores all that etcd's buckets cannot hold. */
 static void add_native_rows(struct writer *writer)
 {
     const uint8_t key = NATIVE_BUCKET_HEAD;
@@ -131,6 +138,7 @@ static void build(struct writer *writer)
 
 /* ---- the file ---- */
 
+/* A larger index saves passes over the backup, but takes memory from the node's clients. */
 static uint64_t choose_index_bytes(const struct etcd_output *output)
 {
     uint64_t bytes = memory_room(MEMORY_TRANSFERS) / INDEX_SHARES;

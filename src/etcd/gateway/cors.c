@@ -1,3 +1,4 @@
+/* cors.c - etcd's --cors: the origins whose web pages may call the API from a browser. */
 #include "etcd/gateway/cors.h"
 
 #include "base/text.h"

@@ -1,3 +1,6 @@
+/*
+ * errors.c - errors with the HTTP statuses and JSON bodies of etcd's gateway, which clients parse.
+ */
 #include "etcd/gateway/errors.h"
 
 #include "base/json.h"
@@ -24,6 +27,7 @@ int errors_http_status(enum etcd_code code)
     return is_listed ? statuses[code] : 500;
 }
 
+/* An error body needs a gRPC code even if the HTTP server itself has refused the request. */
 enum etcd_code errors_code_of(const struct refusal *refusal)
 {
     switch (status_http(refusal->status)) {
@@ -55,6 +59,7 @@ void errors_put(struct cs_buffer *out, enum etcd_code code, const char *text)
     json_close_object(&json);
 }
 
+/* A stream may have sent its HTTP status already, so its last object carries the error. */
 void errors_put_in_stream(struct cs_buffer *out, enum etcd_code code, const char *text)
 {
     struct json json = json_over(out);

@@ -56,9 +56,9 @@ struct exchange { // one request
     struct etcd_caller caller;
     struct cs_buffer password; // holds its token, if that came as Basic credentials
     struct json_call relay;
-    struct line *line;    // of the relay
+    struct line *line;    // of the JSON call
     uint64_t deadline_ms; // of the current wait; 0: none has begun
-    bool is_running;      // the relay belongs to the current step
+    bool is_running;      // the JSON call belongs to the current step
     bool is_unpooled;     // it counts in gateway.unpooled_count
     bool is_trusted;      // the node demands no credential, or has accepted this one
     bool is_identifying;  // its call only asks for the user of the coming stream
@@ -92,7 +92,7 @@ static void *open_session(void *gateway, int poll, void *event_data)
     return session;
 }
 
-// The responses become JSON here, so the time is limited. True: more may be left.
+// Takes responses for a limited time, as turning them into JSON is slow. True: more may be left.
 static bool receive_some(struct line *line, bool has_event)
 {
     line->may_have_input = line->link != NULL && (line->may_have_input || has_event);
@@ -157,7 +157,7 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
     return true;
 }
 
-// False: many exchanges wait outside the pools already.
+// Counts a request that waits outside the admission pools. False: too many do so already.
 static bool enter_unpooled(struct exchange *exchange)
 {
     struct gateway *gateway = exchange->session->gateway;
@@ -192,11 +192,13 @@ static bool has_output(const struct json_call *relay)
     return relay->has_ended || relay->is_full;
 }
 
+// True once the engine has accepted or refused the credential.
 static bool is_judged(const struct json_call *relay)
 {
     return relay->has_ended || etcd_call_is_trusted(relay->call);
 }
 
+// True if the client has left, the server stops, or the engine has been silent for CALL_MS.
 static bool must_give_up(struct exchange *exchange)
 {
     struct json_call *relay = &exchange->relay;
@@ -213,7 +215,7 @@ static bool must_give_up(struct exchange *exchange)
     return !is_new && relay->sink.has_left(&relay->sink);
 }
 
-// False: later.
+// Advances the call without blocking. False: `is_done` does not hold yet, so call it again.
 static bool run_until(struct exchange *exchange,
                       bool (*is_done)(const struct json_call *))
 {
@@ -237,6 +239,7 @@ static bool run_until(struct exchange *exchange,
 
 /* ---- the head ---------------------------------------------------------------------- */
 
+// Finds the target, and refuses DNS rebinding and cross-site calls that --cors does not allow.
 static bool check_head(struct exchange *exchange)
 {
     const struct settings *settings = exchange->session->gateway->settings;
@@ -251,7 +254,7 @@ static bool check_head(struct exchange *exchange)
            (!view_is_text(request->method, "POST") || host_check_origin(&head, refusal));
 }
 
-// True if the call goes straight to the engine, and follows one of a known caller.
+// True if verify() can be spared: the connection is known, and the engine checks the call at once.
 static bool is_ordinary(const struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
@@ -259,7 +262,7 @@ static bool is_ordinary(const struct exchange *exchange)
            !exchange->target.method->gives_stream && !exchange->target.method->is_lasting;
 }
 
-// Precedes admission and the body. If it fails, the relay or the refusal has the error.
+// Checks the credential first, so that a stranger gets no place in a pool and no memory for a body.
 static enum http_step verify(struct exchange *exchange)
 {
     if (!exchange->is_running && open_unpooled_call(exchange)) {
@@ -273,7 +276,7 @@ static enum http_step verify(struct exchange *exchange)
     return exchange->is_refused ? HTTP_STEP_FAILED : HTTP_STEP_DONE;
 }
 
-// The engine cannot hold a call before it runs. This wait is in no pool either.
+// True while a call waits here for the node to load its data: the engine cannot hold it yet.
 static bool awaits_engine(struct exchange *exchange)
 {
     bool is_loading = etcd_is_loading(exchange->session->gateway->etcd);
@@ -347,6 +350,7 @@ static void put_output(struct exchange *exchange)
     }
 }
 
+// Checking a password is slow, so logins have a limit of their own, shared fairly by user name.
 static bool begin_login(struct exchange *exchange)
 {
     struct json_call *relay = &exchange->relay;
@@ -388,6 +392,7 @@ static enum http_step serve_call(struct exchange *exchange)
     return HTTP_STEP_DONE;
 }
 
+// A health check that has got no result reports the node as unready.
 static void put_probe(struct exchange *exchange)
 {
     const struct health_probe *probe = &exchange->target.probe;
@@ -402,6 +407,7 @@ static void put_probe(struct exchange *exchange)
     }
 }
 
+// Calls take only etcd's messages, so a native body travels as the value of a PutRequest.
 static void read_page_body(struct exchange *exchange)
 {
     struct cs_buffer message = {0};
@@ -458,8 +464,8 @@ static bool is_identified(const struct json_call *relay)
     return relay->has_ended || etcd_call_identify(relay->call, &user);
 }
 
-// The server admits a stream before it has a lane, so a call of the session asks for its user.
-// If that fails, the stream is anonymous, and meets the error itself. False: later.
+// The server admits a stream before it has a link, so a call of the session asks for its user. If
+// that fails, the stream is anonymous, and meets the error itself. False: later.
 static bool identify(struct exchange *exchange, uint64_t *out_user)
 {
     if (!exchange->is_identifying &&

@@ -1,3 +1,7 @@
+/*
+ * json_call.c - adapts a call of etcd/api to JSON. It decodes the body into requests, and is the
+ * call's sink, which collects the responses as text in `output`.
+ */
 #include "etcd/gateway/json_call.h"
 
 #include "base/clock.h"
@@ -10,8 +14,9 @@
 
 enum { FULL_BYTES = 64 * 1024 }; // of output, beyond which the next part waits
 
-static _Atomic uint64_t all_counted_bytes; // of all relays
+static _Atomic uint64_t all_counted_bytes; // of all JSON calls
 
+// Sets the call's part of the memory budget, and of the sum by which reserve() admits others.
 static void count_bytes(struct json_call *relay, uint64_t bytes)
 {
     if (bytes != relay->counted_bytes) {
@@ -29,6 +34,7 @@ static void count_start(struct json_call *relay)
     }
 }
 
+// Counts the call's end in the metrics. Clearing `etcd` makes sure that this happens once.
 static void count_end(struct json_call *relay, enum etcd_code code)
 {
     if (relay->etcd != NULL) {
@@ -61,13 +67,15 @@ static bool reserve(struct json_call *relay, uint64_t bytes)
     return true;
 }
 
-// The engine has admitted only its own copy of a read. The result of a write is never refused.
+// Reserves memory for a response as JSON. The engine has admitted only its own copy of a read. The
+// result of a write is never refused.
 static bool admit(struct json_call *relay, const ProtobufCMessage *message)
 {
     return !relay->sink.is_read || relay->method->gives_stream ||
            reserve(relay, protobuf_c_message_get_packed_size(message) / 3 * 4); // base64
 }
 
+// A call that may have written reports a timeout, because other errors deny the write.
 void json_call_fail(struct json_call *relay, enum etcd_code code, const char *text)
 {
     if (relay->has_ended) {
@@ -121,6 +129,7 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
     count_sent(relay, relay->output.bytes - start);
 }
 
+// A large response follows in parts. Its size becomes the Content-Length.
 static void announce(struct etcd_sink *sink, uint64_t bytes)
 {
     struct json_call *relay = (struct json_call *)sink;
@@ -137,6 +146,7 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
     return relay->has_ended ? NULL : &relay->output;
 }
 
+// Back-pressure for a response in parts. The flag tells the gateway to send the output now.
 static bool is_full(struct etcd_sink *sink)
 {
     struct json_call *relay = (struct json_call *)sink;
@@ -160,6 +170,7 @@ static bool has_left(struct etcd_sink *sink)
     return client != NULL && client->check(client, false) == HTTP_GONE;
 }
 
+// The engine has responded: wakes the HTTP request, whose timeout then starts again.
 static void notice(struct etcd_sink *sink)
 {
     struct json_call *relay = (struct json_call *)sink;
@@ -269,6 +280,7 @@ static void pass_request(struct json_call *relay)
     }
 }
 
+// Passes on the next request, or resumes a paused call. False: that has changed nothing.
 bool json_call_step(struct json_call *relay)
 {
     if (relay->has_ended) {
@@ -283,11 +295,13 @@ bool json_call_step(struct json_call *relay)
     return relay->has_ended || relay->output.bytes > output_bytes;
 }
 
+// For a call with a link of its own, which nobody else reads. False: it must wait for the engine.
 bool json_call_advance(struct json_call *relay)
 {
     return json_call_step(relay) || (!relay->has_ended && etcd_link_receive(relay->link));
 }
 
+// Charges the unsent output to the memory budget.
 void json_call_count(struct json_call *relay)
 {
     // The buffer keeps the pages of its largest part.
@@ -296,6 +310,7 @@ void json_call_count(struct json_call *relay)
     }
 }
 
+// After a part is sent. The buffer is kept for the next one, unless memory is short.
 void json_call_clear_output(struct json_call *relay)
 {
     relay->output.bytes = 0;

@@ -51,7 +51,7 @@ void json_call_read_body(struct json_call *relay, struct cs_view body);
 bool json_call_step(struct json_call *relay);
 /* The same, or takes a response from its own link. False: it must wait for that link. */
 bool json_call_advance(struct json_call *relay);
-/* Counts the output of a short call in the memory budget, until the relay closes. */
+/* Counts the output of a short call in the memory budget, until the JSON call closes. */
 void json_call_count(struct json_call *relay);
 /* Call it once a part of a large response is sent. */
 void json_call_clear_output(struct json_call *relay);
@@ -59,7 +59,7 @@ void json_call_clear_output(struct json_call *relay);
 void json_call_fail(struct json_call *relay, enum etcd_code code, const char *text);
 /* The head of the reply, once there is output or the call has ended. */
 struct http_reply json_call_head(const struct json_call *relay);
-/* Cancels the call if it has not ended. Accepts a zeroed relay, and leaves one. */
+/* Cancels the call if it has not ended. Accepts a zeroed JSON call, and leaves one. */
 void json_call_close(struct json_call *relay);
 
 #endif

@@ -1,3 +1,4 @@
+/* paths.c - routes a request to a method of etcd's API, or to a page such as /metrics. */
 #include "etcd/gateway/paths.h"
 
 #include "base/text.h"

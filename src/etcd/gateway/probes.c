@@ -1,3 +1,7 @@
+/*
+ * probes.c - /health, /livez and /readyz with etcd's checks, options and bodies, so that existing
+ * probes of load balancers and Kubernetes work.
+ */
 #include "etcd/gateway/probes.h"
 
 #include "base/text.h"
@@ -48,6 +52,7 @@ static bool is_excluded(const struct check *check, struct cs_view query)
             has_value(query, "serializable", "true"));
 }
 
+// True if the path names this single check, as /readyz/linearizable_read does.
 static bool is_path_of(const struct check *check, struct cs_view path)
 {
     size_t bytes = strlen(check->root);
@@ -75,6 +80,7 @@ bool probes_find(struct cs_view path, struct cs_view query, struct health_probe 
     return is_root || out->is_single;
 }
 
+// The cheapest call that answers the checks. NULL: none can fail, so the engine is not asked.
 const struct etcd_method *probes_method_of(const struct health_probe *probe)
 {
     uint32_t troubles = 0;
@@ -86,7 +92,8 @@ const struct etcd_method *probes_method_of(const struct health_probe *probe)
                                              : NULL;
 }
 
-// Unlike etcd's learners, a replica serves all requests, so /readyz does not ask for its vote.
+// True if the check counts for this probe. Unlike etcd's learners, a replica serves all requests,
+// so /readyz does not ask for its vote.
 static bool is_made(const struct health_probe *probe, uint32_t index, uint32_t troubles)
 {
     bool is_replica = (troubles & (TROUBLE_NO_VOTE | TROUBLE_JOINING)) == TROUBLE_NO_VOTE;

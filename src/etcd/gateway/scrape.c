@@ -1,8 +1,10 @@
+/* scrape.c - the credential and the reply of /metrics, in the forms that Prometheus uses. */
 #include "etcd/gateway/scrape.h"
 
 #include "base/json.h"
 #include "base/text.h"
 
+/* A scraper may send its token as the password of Basic authentication. The name is ignored. */
 struct cs_view scrape_token_of(struct cs_view field, struct cs_buffer *storage)
 {
     struct cs_view rest = field;

@@ -1,3 +1,7 @@
+/*
+ * stream.c - a JSON call that may last for hours, such as a watch or a lock. It leaves its worker,
+ * and has a link of its own, so that a slow client holds back only itself.
+ */
 #include "etcd/gateway/stream.h"
 
 #include "base/alloc.h"
@@ -20,7 +24,7 @@ struct stream {
     struct http_stream http; // must come first
     struct etcd_link *link;
     struct json_call relay;
-    size_t taken_bytes; // of the relay's output
+    size_t taken_bytes; // of the JSON call's output
     struct http_reply reply;
     struct cs_buffer fields; // of the reply
     bool needs_leader;
@@ -32,6 +36,7 @@ static bool is_ready(const struct json_call *relay)
     return relay->has_ended || (relay->method->gives_stream && relay->output.bytes > 0);
 }
 
+// Returns the head once the first response or an error has decided its status; until then NULL.
 static const struct http_reply *begin(struct http_stream *http, uint64_t waited_ms)
 {
     struct stream *stream = (struct stream *)http;
@@ -58,7 +63,8 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
     return &stream->reply;
 }
 
-// Some clients parse each chunk by itself, and each read() becomes one chunk.
+// Moves exactly one JSON object to `out`. Some clients parse each chunk by itself, and each read()
+// becomes one chunk.
 static void take_object(struct stream *stream, struct cs_buffer *out)
 {
     struct cs_buffer *output = &stream->relay.output;
@@ -90,7 +96,7 @@ static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)
     return relay->has_ended && relay->output.bytes == 0 ? HTTP_FLOW_END : HTTP_FLOW_MORE;
 }
 
-// The client has lost its right to the responses that it has not yet read.
+// Replaces the unread responses by the error, because the client has lost its right to them.
 static void refuse_stream(struct http_stream *http, const struct refusal *refusal)
 {
     struct stream *stream = (struct stream *)http;
@@ -115,6 +121,8 @@ struct cs_buffer *stream_fields(struct http_stream *stream)
     return &((struct stream *)stream)->fields;
 }
 
+// Over HTTP/1.1 each stream has its own connection. For fair shares, a caller's small streams
+// therefore count as its connection 0, and its large ones as connection 1.
 struct http_stream *stream_open(struct etcd *etcd,
                                 const struct etcd_method *method,
                                 const struct etcd_caller *caller,

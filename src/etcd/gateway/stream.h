@@ -10,7 +10,7 @@
 #include "etcd/api/etcd.h"
 #include "net/http.h"
 
-/* Sends nothing until the server starts it. NULL: no link is left. */
+/* Sends nothing until the server starts it. */
 struct http_stream *stream_open(struct etcd *etcd,
                                 const struct etcd_method *method,
                                 const struct etcd_caller *caller,

@@ -1,3 +1,7 @@
+/*
+ * eviction.c - chooses the connection to close in a shortage of memory or open files. The client
+ * that holds most should lose, even if it spreads its load over many connections.
+ */
 #include "etcd/grpc/eviction.h"
 
 #include "base/check.h"
@@ -7,16 +11,19 @@ enum {
     NEIGHBOR_BYTES = 64,   // decides between strangers of about the same size
 };
 
+/* The number of connections from this client's address. */
 static uint64_t count_neighbors(const struct grpc_client *client)
 {
     return share_weight(&client->channel->share) / SHARE_LEVELS;
 }
 
+/* The weight when requests and unsent responses exceed the budget. */
 uint64_t victims_weigh_transfers(const struct grpc_client *client)
 {
     return client->session.memory_bytes;
 }
 
+/* The weight when connections without an accepted credential exceed their own limit. */
 uint64_t victims_weigh_stranger(const struct grpc_client *client)
 {
     return client->session.is_trusted
@@ -24,11 +31,13 @@ uint64_t victims_weigh_stranger(const struct grpc_client *client)
                : client->session.memory_bytes + NEIGHBOR_BYTES * count_neighbors(client);
 }
 
+/* The weight when the data needs the memory of connections and their open streams. */
 uint64_t victims_weigh_standing(const struct grpc_client *client)
 {
     return client->session.standing_bytes + SESSION_BYTES * count_neighbors(client);
 }
 
+/* Of equal connections it takes the oldest, but by standing memory the newest. */
 struct grpc_client *eviction_find_largest(const struct client_list *clients,
                                           victim_weight *weigh)
 {
@@ -43,6 +52,10 @@ struct grpc_client *eviction_find_largest(const struct client_list *clients,
     return largest;
 }
 
+/*
+ * Finds a connection that can yield to a new one and costs no known client a call: a stranger's, or
+ * else an idle one. It prefers the address with the most connections, then the oldest. NULL: none.
+ */
 struct grpc_client *eviction_find_replaceable(const struct client_list *clients,
                                               uint64_t now_ms)
 {

@@ -1,3 +1,4 @@
+/* fields.c - picks gRPC's metadata from a request's header fields, and encodes status texts. */
 #include "etcd/grpc/fields.h"
 
 #include "base/limits.h"
@@ -8,7 +9,7 @@ enum {
     MESSAGE_BYTES_MAX = 1024, // clients accept 8 KiB of trailers
 };
 
-// Up to eight digits and a unit.
+// grpc-timeout has up to eight digits and a unit. The result is at least 1, as 0 means no deadline.
 static bool parse_timeout(struct cs_view text, uint64_t *out_ms)
 {
     static const struct {
@@ -46,6 +47,7 @@ static void set_token(struct header_fields *fields, struct cs_view value)
     buffer_append(&fields->token, value.data, value.bytes);
 }
 
+// Fields beyond the size limit are only counted; the stream then refuses the request.
 void fields_add(struct header_fields *fields, struct cs_view name, struct cs_view value)
 {
     fields->bytes += name.bytes + value.bytes + FIELD_OVERHEAD_BYTES;
@@ -79,6 +81,7 @@ void fields_fini(struct header_fields *fields)
     buffer_fini(&fields->token);
 }
 
+// Percent-encodes an error's text, as the trailer grpc-message demands.
 void fields_append_message(struct cs_buffer *out, const char *text)
 {
     static const char DIGITS[] = "0123456789ABCDEF";

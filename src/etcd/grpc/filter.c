@@ -1,3 +1,7 @@
+/*
+ * filter.c - reads the head of each incoming frame before nghttp2 does. It drops frames that etcd
+ * ignores, but for which nghttp2 would end the connection with all its calls, and detects floods.
+ */
 #include "etcd/grpc/filter.h"
 
 #include "base/check.h"
@@ -10,6 +14,7 @@ enum {
     PRIORITY_BYTES = 5,
 };
 
+// Lets the client's preface pass, which is no frame, and opens the connection's window.
 void filter_init(struct grpc_session *session)
 {
     session->filter.rest_bytes = NGHTTP2_CLIENT_MAGIC_LEN;
@@ -27,7 +32,8 @@ static void pass(struct grpc_session *session, const uint8_t *data, size_t bytes
     }
 }
 
-// A known client may begin and cancel calls at any rate, and may send a ping with each reset.
+// The credit that a frame costs; a flood uses it up. A known client may begin and cancel calls at
+// any rate, and may send a ping with each reset.
 static int32_t cost_of(const struct grpc_session *session, const nghttp2_frame_hd *head)
 {
     switch (head->type) {
@@ -80,6 +86,7 @@ static bool is_ignored(const struct grpc_session *session, const nghttp2_frame_h
     }
 }
 
+// Flow control for a DATA frame: renews the connection's window, and enforces the stream's.
 static void count_data(struct grpc_session *session, const nghttp2_frame_hd *head)
 {
     nghttp2_session *http2 = session->http2;
@@ -112,6 +119,7 @@ static void close_stream(struct grpc_session *session, int32_t id)
     pass(session, reset, sizeof reset);
 }
 
+// Charges the frame whose head is complete, and decides whether nghttp2 gets it.
 static void begin_frame(struct grpc_session *session)
 {
     struct filter *filter = &session->filter;

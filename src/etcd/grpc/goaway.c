@@ -1,3 +1,4 @@
+/* goaway.c - ends connections with GOAWAY, always with a reason that an operator can read. */
 #include "etcd/grpc/goaway.h"
 
 #include "base/log.h"
@@ -6,6 +7,10 @@
 
 enum { LOG_PERIOD_MS = 10 * 1000, LOG_PERIOD_LINES = 16, REASON_BYTES = 128 };
 
+/*
+ * The first GOAWAY fixes the last stream that is served. Clients repeat later ones elsewhere, so a
+ * second GOAWAY must not raise it.
+ */
 static void submit(struct grpc_session *session, uint32_t code, const char *reason)
 {
     if (!session->is_draining) {
@@ -17,6 +22,7 @@ static void submit(struct grpc_session *session, uint32_t code, const char *reas
     state_mark_dirty(session);
 }
 
+/* Ends the connection gracefully: running calls go on. */
 void goaway_drain(struct grpc_session *session, const char *reason)
 {
     if (!session->is_draining) {
@@ -47,6 +53,9 @@ static const char *explain(uint32_t code)
     }
 }
 
+/*
+ * Sees each GOAWAY that is sent, so that those of nghttp2 itself are logged and get a reason too.
+ */
 void goaway_notice(struct grpc_session *session, const nghttp2_goaway *frame)
 {
     char reason[REASON_BYTES];
@@ -63,6 +72,7 @@ void goaway_notice(struct grpc_session *session, const nghttp2_goaway *frame)
     }
 }
 
+/* nghttp2 has already packed its own GOAWAY, at `start`, so the missing reason is patched in. */
 void goaway_complete(struct grpc_session *session, struct cs_buffer *out, size_t start)
 {
     if (session->owed_reason != NULL) {
@@ -73,6 +83,7 @@ void goaway_complete(struct grpc_session *session, struct cs_buffer *out, size_t
     }
 }
 
+/* The rate is limited for all threads together, so that clients cannot flood the log. */
 void goaway_log(struct grpc_session *session, uint32_t code, const char *reason)
 {
     struct node_quotas *totals = session->hub->totals;

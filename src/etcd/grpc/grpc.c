@@ -34,6 +34,7 @@ enum {
 
 /* ---- limits ---- */
 
+// Logs at most one line in LOG_EVERY_MS, because a shortage closes many connections.
 static void log_closing(struct grpc *grpc, const char *address, const char *meaning)
 {
     uint64_t now_ms = clock_now_ms();
@@ -63,17 +64,19 @@ static bool has_large_strangers(const struct grpc *grpc)
     return grpc->totals.sums[SUM_STRANGERS] > memory_scale(LIMIT_GRPC_STRANGERS_BYTES);
 }
 
+// True if the data needs the memory that connections and their open streams hold.
 static bool must_shed(const struct grpc *grpc)
 {
     return memory_must_shed(grpc->totals.sums[SUM_STANDING]);
 }
 
-// Others may have caused the excess, and must then shed it.
+// True if the budget is exceeded, and gRPC is above its share. Otherwise other fronts must shed.
 static bool has_excess(const struct grpc *grpc)
 {
     return grpc->totals.sums[SUM_MEMORY] > state_share_bytes() && memory_excess() > 0;
 }
 
+// Runs while all threads pause: closes the largest holders until each limit of memory is met.
 static void limit_memory(struct grpc *grpc)
 {
     while (has_large_strangers(grpc)) {
@@ -120,6 +123,7 @@ static enum resource find_shortage(const struct grpc *grpc,
     return RESOURCES;
 }
 
+// Closes a stranger's or an idle connection in favor of a new one. False: none may be replaced.
 static bool
 make_room(struct grpc *grpc, const struct h2_connection *channel, enum resource shortage)
 {
@@ -136,7 +140,8 @@ make_room(struct grpc *grpc, const struct h2_connection *channel, enum resource 
     return false;
 }
 
-// Outside a pause, it stops at an arrival that may replace another connection.
+// Admits or drops new connections. Outside a pause it stops at one that must replace another,
+// because the victim may belong to another thread.
 static void adopt_taken(struct loop *loop, bool is_paused)
 {
     struct grpc *grpc = loop->all;
@@ -173,7 +178,8 @@ static void wake_all(const struct grpc *grpc)
     }
 }
 
-// With the lock, when a thread pauses or ends. The last one resolves the shortage.
+// Call it with the lock when a thread pauses or ends. The last one may touch all connections, so it
+// resolves the shortage, and then resumes the others.
 static void stop_running(struct grpc *grpc)
 {
     if (--grpc->running_count > 0) {
@@ -193,6 +199,7 @@ static void stop_running(struct grpc *grpc)
     CHECK(pthread_cond_broadcast(&grpc->resumed) == 0);
 }
 
+// A barrier: asks all threads to pause, and returns when the shortage has been handled.
 static void pause_all(struct grpc *grpc)
 {
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
@@ -284,7 +291,7 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
     return grpc;
 }
 
-// With the lock. The one with the fewest connections; equal ones take turns.
+// Picks the thread with the fewest connections; equal ones take turns. Call it with the lock.
 static struct loop *choose_loop(struct grpc *grpc)
 {
     const uint32_t count = grpc->totals.thread_count;
@@ -297,6 +304,7 @@ static struct loop *choose_loop(struct grpc *grpc)
     return best;
 }
 
+// Runs on the listener's thread: queues a new connection for a gRPC thread, or closes it.
 void grpc_take(void *grpc_pointer, struct h2_connection *channel)
 {
     struct grpc *grpc = grpc_pointer;

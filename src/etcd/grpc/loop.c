@@ -1,3 +1,7 @@
+/*
+ * loop.c - the event loop of one gRPC thread. A turn reads and writes each connection at most once,
+ * so that a busy one cannot starve the others. A dirty session is one that may have output.
+ */
 #include "etcd/grpc/loop.h"
 
 #include "base/alloc.h"
@@ -24,6 +28,7 @@ enum {
 
 /* ---- one connection ---- */
 
+// Closes a connection that has no session, and returns the counts that grpc_take() has taken.
 void loop_drop(struct loop *loop, struct h2_connection *channel)
 {
     loop->channel_count--;
@@ -51,6 +56,7 @@ static void close_client(struct loop *loop, struct grpc_client *client)
     free(client);
 }
 
+// A certificate can expire or be revoked long after the handshake.
 static void check_certificate(struct grpc_client *client)
 {
     struct refusal refusal = {0};
@@ -74,6 +80,7 @@ static void take_event(struct loop *loop, struct grpc_client *client, uint32_t e
     }
 }
 
+// Stops reading from a client that does not read its replies. False: epoll has failed.
 static bool update_poll(const struct loop *loop, struct grpc_client *client)
 {
     bool wants_input = client->closing_ms != 0 || session_wants_input(&client->session);
@@ -133,7 +140,7 @@ static void flush(struct loop *loop, struct grpc_client *client)
     }
 }
 
-// A session that becomes dirty again gets the next turn.
+// Writes each dirty session once. A session that becomes dirty again gets the next turn.
 static void flush_all(struct loop *loop)
 {
     struct grpc_session_queue *dirty = &loop->hub.dirty;
@@ -152,6 +159,7 @@ void loop_close(struct grpc_client *client)
     close_client((struct loop *)client->session.hub, client);
 }
 
+// Tries to send GOAWAY before it closes, which leads the client to another node.
 void loop_dismiss(struct grpc_client *client, const char *reason)
 {
     session_drain(&client->session, reason);
@@ -196,6 +204,7 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
     }
 }
 
+// Begins to drain or to stop. A connection that was never greeted has run no call, and just closes.
 static void enter_phase(struct loop *loop, enum loop_phase phase)
 {
     struct grpc_client *client = NULL;
@@ -217,8 +226,8 @@ static void enter_phase(struct loop *loop, enum loop_phase phase)
     }
 }
 
-// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
-// calls to other nodes, or wait.
+// Sends the withheld SETTINGS once the node has caught up. gRPC clients use a connection once the
+// server's SETTINGS have come. Until then they send their calls to other nodes, or wait.
 static void maybe_greet(struct loop *loop)
 {
     struct grpc_client *client = NULL;
@@ -231,6 +240,7 @@ static void maybe_greet(struct loop *loop)
     }
 }
 
+// Fetches the new connections and the phase that other threads have left under the lock.
 static void take_arrivals(struct loop *loop)
 {
     eventfd_t ignored = 0;
@@ -244,6 +254,7 @@ static void take_arrivals(struct loop *loop)
     }
 }
 
+// The periodic work that no event triggers: deadlines, certificates, and freeing cached memory.
 static void tick(struct loop *loop)
 {
     struct grpc_client *client = NULL;
@@ -272,7 +283,7 @@ static void tick(struct loop *loop)
     }
 }
 
-// The order keeps every event valid: input can destroy streams.
+// Copies the events' sources first, because handling input can free the objects that they point to.
 static void take_events(struct loop *loop, const struct epoll_event *events, int count)
 {
     struct polled sources[EVENTS_MAX];
@@ -314,7 +325,7 @@ void loop_send(struct loop *loop)
 {
     maybe_greet(loop);
     flush_all(loop);
-    // MEMORY_FIXED_BYTES allows for only one full recycler.
+    // MEMORY_FIXED_BYTES allows for only one full block cache.
     if (loop->recycler.bytes * loop->all->totals.thread_count > BLOCK_CACHE_BYTES_MAX &&
         !memory_is_ample()) {
         block_cache_empty(&loop->recycler);

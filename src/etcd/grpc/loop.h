@@ -60,7 +60,7 @@ void loop_receive(struct loop *loop);
 /* The second half. */
 void loop_send(struct loop *loop);
 
-/* A channel of `taken` goes to one of these two. */
+/* A connection of `taken` goes to one of these two. */
 void loop_adopt(struct loop *loop, struct h2_connection *channel);
 void loop_drop(struct loop *loop, struct h2_connection *channel);
 

@@ -1,3 +1,7 @@
+/*
+ * node_quotas.c - makes limits apply to all gRPC threads together, without a lock. A sum changes
+ * with every call, so each thread publishes its part only once a turn. A quota is counted at once.
+ */
 #include "etcd/grpc/node_quotas.h"
 
 void node_quotas_publish(struct thread_state *hub)
@@ -15,11 +19,18 @@ void node_quotas_publish(struct thread_state *hub)
     }
 }
 
+/*
+ * The other threads' part of a sum. The caller adds its own, which is newer than the published one.
+ */
 uint64_t node_quotas_of_others(const struct thread_state *hub, enum sum sum)
 {
     return hub->totals->sums[sum] - hub->published[sum];
 }
 
+/*
+ * Takes `amount` if it `fits`, unless another thread is next. A refused thread that holds less than
+ * the average becomes next, so a busy one cannot starve it. False: try again in the next turn.
+ */
 bool node_quotas_take(struct thread_state *hub,
                       enum quota quota,
                       uint64_t amount,
@@ -52,6 +63,7 @@ void node_quotas_release(struct thread_state *hub, enum quota quota, uint64_t am
     }
 }
 
+/* Gives up being next. Its waiting streams may be gone, and the claim would block the others. */
 void node_quotas_withdraw(const struct thread_state *hub)
 {
     for (int quota = 0; quota < QUOTAS; quota++) {
@@ -61,6 +73,7 @@ void node_quotas_withdraw(const struct thread_state *hub)
     }
 }
 
+/* True if this turn has changed a quota for which a thread waits, which has no event for that. */
 bool node_quotas_must_wake(struct thread_state *hub)
 {
     bool has_changed = hub->has_changed_quota;

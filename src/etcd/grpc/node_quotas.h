@@ -11,7 +11,7 @@
 
 #include "etcd/grpc/state.h"
 
-/* Brings the hub's part of the sums and of the memory budget up to date. */
+/* Brings the thread's part of the sums and of the memory budget up to date. */
 void node_quotas_publish(struct thread_state *hub);
 /* The part of a sum that the other threads have published. */
 uint64_t node_quotas_of_others(const struct thread_state *hub, enum sum sum);

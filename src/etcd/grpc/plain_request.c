@@ -1,3 +1,8 @@
+/*
+ * plain_request.c - serves HTTP/2 requests that are not gRPC, such as JSON and health checks. It
+ * drives the gateway's handler through the same phases as the HTTP/1.1 server, so both behave
+ * alike.
+ */
 #include "etcd/grpc/plain_request.h"
 
 #include "base/alloc.h"
@@ -43,6 +48,7 @@ struct plain_request {
 
 /* ---- the head ---- */
 
+// Copies a field, because nghttp2's bytes last only for its callback.
 void plain_request_keep_field(struct cs_buffer *kept,
                               struct cs_view name,
                               struct cs_view value)
@@ -79,6 +85,7 @@ static void take_field(struct plain_request *exchange, struct http_field field)
     }
 }
 
+// Builds the request as HTTP/1.1 would have it, where :authority is the field Host.
 static void take_fields(struct plain_request *exchange)
 {
     struct http_request *request = &exchange->request;
@@ -107,7 +114,7 @@ static void wake_client(struct http_client *client)
     state_wake(((struct plain_request *)client)->stream);
 }
 
-// A reset or the end of the connection closes the exchange at once.
+// A reset or the end of the connection closes the request at once.
 static enum http_presence check_client(struct http_client *client, bool is_long_poll)
 {
     (void)client;
@@ -141,7 +148,8 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
 
 /* ---- turns at the engine ---- */
 
-// Strangers get no pool, and one connection could otherwise ask as much as thousands of HTTP/1.1.
+// Allows a stranger's connection one request at the engine, and all of them half a pool. One
+// connection could otherwise ask as much as thousands over HTTP/1.1. False: the request waits.
 static bool begin_asking(struct plain_request *exchange)
 {
     struct grpc_session *session = exchange->stream->session;
@@ -157,6 +165,7 @@ static bool begin_asking(struct plain_request *exchange)
     return true;
 }
 
+// Returns the request's place in the pool or among the strangers, so that a waiting one can run.
 static void end_turn(struct plain_request *exchange)
 {
     struct grpc_session *session = exchange->stream->session;
@@ -181,6 +190,7 @@ static uint64_t count_waited_ms(const struct plain_request *exchange)
     return exchange->stream->session->hub->now_ms - exchange->since_ms;
 }
 
+// The error invites a retry if the client may have renewed its certificate.
 static bool refuse_distrusted(struct plain_request *exchange)
 {
     return refuse(
@@ -189,6 +199,7 @@ static bool refuse_distrusted(struct plain_request *exchange)
         "the client certificate is no longer valid. Connect again with a new one");
 }
 
+// Lets the handler verify the caller, and choose the pool and the limit of the body.
 static bool plan(struct plain_request *exchange)
 {
     struct grpc_session *session = exchange->stream->session;
@@ -227,7 +238,8 @@ static bool check_size(struct plain_request *exchange)
                   "the size of the body differs from its Content-Length");
 }
 
-// A body may be waiting behind others, so it pauses only while its connection brings no data.
+// Refuses a body that is too slow. A body may be waiting behind others, so it pauses only while its
+// connection brings no data.
 static bool check_time(struct plain_request *exchange)
 {
     const struct grpc_session *session = exchange->stream->session;
@@ -243,6 +255,7 @@ static bool check_time(struct plain_request *exchange)
                   CONNECTION_READ_PAUSE_MS);
 }
 
+// Opens the window for a large body only once its memory is reserved.
 static bool read_body(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -276,6 +289,7 @@ static bool read_body(struct plain_request *exchange)
     return false;
 }
 
+// Takes a place in the pool of all threads. It first waits for a client that is behind in reading.
 static bool admit(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -324,6 +338,7 @@ static bool prepare(struct plain_request *exchange)
 
 /* ---- the reply ---- */
 
+// Renders the head as HTTP/1.1, which response.c translates, so both versions have the same fields.
 static void put_reply(struct plain_request *exchange, const struct http_reply *reply)
 {
     struct stream *stream = exchange->stream;
@@ -337,6 +352,7 @@ static void put_reply(struct plain_request *exchange, const struct http_reply *r
     }
 }
 
+// Frees all that the request holds. A reply that streams for hours does so early; twice is safe.
 static void finish(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -358,6 +374,7 @@ static void wake_stream(void *stream)
     state_wake(stream);
 }
 
+// Begins a reply that streams, such as a watch. Beyond its caller's share, it becomes a refusal.
 static bool open_source(struct plain_request *exchange, struct http_stream *source)
 {
     struct stream *stream = exchange->stream;
@@ -375,6 +392,7 @@ static bool open_source(struct plain_request *exchange, struct http_stream *sour
     return enter(exchange, STREAMING);
 }
 
+// A login that waits for its password check has its own limit, and gives up its place.
 static bool respond(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -401,6 +419,7 @@ static bool respond(struct plain_request *exchange)
     return enter(exchange, SENDING_PARTS);
 }
 
+// The status is already sent, so only a reset can tell the client of a failure.
 static bool send_part(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -426,7 +445,8 @@ static bool send_part(struct plain_request *exchange)
     return true;
 }
 
-// Some clients parse each piece of the body by itself, so a frame never has two parts.
+// Takes the next part of a streamed reply once the last one is sent. Some clients parse each piece
+// of the body by itself, so a frame never has two parts.
 static bool read_source(struct plain_request *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -466,6 +486,7 @@ void plain_request_advance(struct stream *stream)
     }
 }
 
+// An established stream is woken by its events, so idle watches need not be polled.
 bool plain_request_needs_ticks(const struct stream *stream)
 {
     const struct plain_request *exchange = stream->exchange;

@@ -17,7 +17,7 @@ void plain_request_keep_field(struct cs_buffer *kept,
 void plain_request_open(struct stream *stream, struct cs_buffer *kept);
 /* Does all work that is possible now, including that of deadlines. */
 void plain_request_advance(struct stream *stream);
-/* True unless only an event of its lane or its client can advance it. */
+/* True unless only an event of its mux stream or its client can advance it. */
 bool plain_request_needs_ticks(const struct stream *stream);
 /* Cancels it, and clears stream->exchange. */
 void plain_request_close(struct stream *stream);

@@ -1,3 +1,7 @@
+/*
+ * response.c - the sink of a gRPC call. It buffers the call's messages until flow control lets
+ * nghttp2 take them, and counts those bytes for back-pressure and for the memory budget.
+ */
 #include "etcd/grpc/response.h"
 
 #include "base/limits.h"
@@ -28,7 +32,8 @@ bool response_is_full(const struct stream *stream)
     return count_unsent(stream) >= FULL_BYTES;
 }
 
-// Neither a stream nor a message in parts holds back other calls: a client may leave it unread.
+// Updates the sums of unsent bytes, by which new calls and events wait. Neither a stream nor a
+// message in parts holds back other calls: a client may leave it unread.
 static void count_output(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
@@ -61,6 +66,8 @@ void response_count(struct stream *stream)
 
 /* ---- from the call ---- */
 
+// Returns the buffer to append to. It drops the sent bytes once they are the larger part, so that a
+// stream that never drains does not grow, and little is moved.
 static struct cs_buffer *extend(struct etcd_sink *sink)
 {
     struct stream *stream = (struct stream *)sink;
@@ -78,7 +85,7 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
     return output;
 }
 
-// The flag is the highest byte, 0.
+// Writes gRPC's prefix of a message: 0 for "not compressed", and the length in big-endian.
 static void store_prefix(uint8_t *to, uint64_t bytes)
 {
     for (size_t i = 0; i < PREFIX_BYTES; i++) {
@@ -86,7 +93,8 @@ static void store_prefix(uint8_t *to, uint64_t bytes)
     }
 }
 
-// A burst of reads passes LIMIT_GRPC_UNSENT_BYTES whole, because that is checked before a call.
+// True if memory is short, and a large read would pile up behind unsent responses. A burst of reads
+// passes LIMIT_GRPC_UNSENT_BYTES whole, because that is checked before a call.
 static bool must_refuse(const struct stream *stream, const ProtobufCMessage *message)
 {
     const struct thread_state *hub = stream->session->hub;
@@ -116,6 +124,7 @@ static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message
     response_count(stream);
 }
 
+// Begins a message whose bytes follow in parts, with the prefix that has their total length.
 static void announce(struct etcd_sink *sink, uint64_t bytes)
 {
     struct stream *stream = (struct stream *)sink;
@@ -173,6 +182,7 @@ const struct etcd_sink response_sink = {.send = take_message,
                                         .format = CHUNKED_PACK_PROTOBUF,
                                         .end = take_end};
 
+// A call that may have written reports a timeout, as other errors deny the write. Returns false.
 bool response_fail(struct stream *stream, enum etcd_code code, const char *format, ...)
 {
     char text[TEXT_BYTES];
@@ -202,7 +212,8 @@ void response_reset(struct stream *stream, nghttp2_error_code code)
     state_wake(stream);
 }
 
-// Clients discard a message that is cut short. JSON has no trailers for the error.
+// Frees the unsent output, and sends an error instead. Clients discard a message that is cut short.
+// JSON has no trailers for the error.
 void response_replace(struct stream *stream, enum etcd_code code, const char *text)
 {
     if (stream->is_json) {
@@ -218,6 +229,7 @@ void response_replace(struct stream *stream, enum etcd_code code, const char *te
     response_count(stream);
 }
 
+// Frees memory by failing unsent reads, the newest first. Unlike writes, they are safe to repeat.
 bool response_shed_reads(struct grpc_session *session, uint64_t bytes)
 {
     const size_t before_bytes = session->memory_bytes;
@@ -243,7 +255,7 @@ static nghttp2_nv field_of(struct cs_view name, struct cs_view value)
                         .valuelen = value.bytes};
 }
 
-// Neither is copied.
+// A field of two static strings, which nghttp2 need not copy.
 static nghttp2_nv constant_of(const char *name, const char *value)
 {
     nghttp2_nv field = field_of(view_of_text(name), view_of_text(value));
@@ -292,6 +304,7 @@ static size_t count_ready(const struct stream *stream)
     return bytes == 0 && stream->has_ended ? stream->owed_bytes : bytes;
 }
 
+// Releases the bytes that nghttp2 has taken, and wakes a call that has waited for room.
 static void drop_output(struct stream *stream, size_t bytes)
 {
     bool was_full = response_is_full(stream);
@@ -311,6 +324,7 @@ static void drop_output(struct stream *stream, size_t bytes)
     response_count(stream);
 }
 
+// nghttp2 calls this to fill a DATA frame. The trailers of gRPC follow the last one.
 // NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
 static ssize_t read_data(nghttp2_session *http2,
                          int32_t id,
@@ -364,6 +378,7 @@ static void submit_header(struct stream *stream, const nghttp2_nv *fields, size_
     }
 }
 
+// Answers `Expect: 100-continue`, for which the client holds back its body.
 void response_continue(struct stream *stream)
 {
     const nghttp2_nv status = constant_of(":status", "100");
@@ -396,6 +411,7 @@ static void begin_json(struct stream *stream)
     buffer_fini(&stream->message);
 }
 
+// Sends the header. Without a message, it also carries the status (gRPC's Trailers-Only).
 static void begin_grpc(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
@@ -427,7 +443,8 @@ void response_submit(struct stream *stream)
     state_mark_dirty(stream->session);
 }
 
-// curl 7.88 would lose the reply to a reset, so a client of JSON may first send the rest.
+// Ends the upload of a request that is already answered. curl 7.88 would lose the reply to a reset,
+// so a client of JSON may first send the rest.
 void response_discard_input(struct stream *stream)
 {
     struct grpc_session *session = stream->session;

@@ -1,3 +1,7 @@
+/*
+ * session.c - one HTTP/2 connection, without its socket. nghttp2's callbacks only store input and
+ * queue the stream; the call runs later in the turn, so it never reenters nghttp2.
+ */
 #include "etcd/grpc/session.h"
 
 #include "base/block_cache.h"
@@ -24,7 +28,8 @@ set_glitch_limit(nghttp2_option *option,
 
 /* ---- nghttp2's callbacks ---- */
 
-// From 1.65 on, nghttp2 would send all output of an older stream first, such as a busy watch.
+// Makes the stream share the connection frame by frame. From 1.65 on, nghttp2 would send all output
+// of an older stream first, such as a busy watch.
 static void take_turns(nghttp2_session *http2, int32_t id)
 {
     const nghttp2_extpri priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
@@ -117,6 +122,7 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *co
     return 0;
 }
 
+// A response earns credit against the flood limit, because clients react with control frames.
 static int
 on_frame_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
@@ -151,6 +157,7 @@ on_stream_closed(nghttp2_session *http2, int32_t id, uint32_t error, void *conte
 
 /* ---- nghttp2's memory ---- */
 
+// nghttp2 allocates for every stream and frame, so it uses the thread's cache of blocks.
 static void *allocate(size_t bytes, void *context)
 {
     (void)context;
@@ -234,6 +241,7 @@ void session_fini(struct grpc_session *session)
     state_mark_clean(session);
 }
 
+// False while the client does not read: further input would only queue more replies.
 bool session_wants_input(const struct grpc_session *session)
 {
     return nghttp2_session_get_outbound_queue_size(session->http2) < QUEUED_FRAMES_MAX;
@@ -245,6 +253,7 @@ void session_receive(struct grpc_session *session, struct cs_view bytes)
     state_mark_dirty(session);
 }
 
+// A withheld session sends nothing, so its client uses other nodes while this one catches up.
 void session_send(struct grpc_session *session, struct cs_buffer *out, size_t bytes)
 {
     if (session->is_withheld && !session->is_broken) {
@@ -262,6 +271,7 @@ void session_send(struct grpc_session *session, struct cs_buffer *out, size_t by
     }
 }
 
+// Updates the connection's memory. A stranger's fixed cost counts against the strangers' limit.
 void session_count(struct grpc_session *session, size_t unsent_bytes)
 {
     size_t frames = nghttp2_session_get_outbound_queue_size(session->http2);
@@ -300,6 +310,8 @@ void session_drain(struct grpc_session *session, const char *reason)
     goaway_drain(session, reason);
 }
 
+// The client's certificate has become invalid. This ends all calls but those whose write may be
+// applied, which an error would deny.
 void session_distrust(struct grpc_session *session, const struct refusal *refusal)
 {
     const char *reason = refusal_detail(refusal);

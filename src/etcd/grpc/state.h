@@ -1,5 +1,5 @@
 /*
- * state.h - the state of a gRPC thread, which the files of this folder share. The hub has
+ * state.h - the state of a gRPC thread, which the files of this folder share. The thread has
  * sessions (HTTP/2 connections), and a session has streams (calls).
  *
  * Callbacks of nghttp2 and of etcd's calls only store their data and queue the stream. The work is
@@ -60,7 +60,7 @@ enum sum {
     SUM_STRANGERS,
     SUM_LASTING,
     SUMS
-}; // of the hubs' bytes
+}; // of the threads' bytes
 
 enum quota {
     QUOTA_RESERVED, // bytes for large requests
@@ -92,7 +92,7 @@ struct thread_state {
     struct polled polled;
     bool may_have_responses; // on that link
     uint32_t part_count;     // of large ranges, in the current read of that link
-    struct mux_socket trunk; // each lasting call has a lane on it
+    struct mux_socket trunk; // each lasting call has a mux stream on it
     struct polled trunk_polled;
     const struct http_handler *handler; // of requests that are not gRPC
     void *gateway;                      // its session
@@ -176,7 +176,7 @@ struct stream {
     int32_t id;
     TAILQ_ENTRY(stream) siblings;
     TAILQ_ENTRY(stream) links;
-    struct stream_queue *queue; // of the hub; or NULL
+    struct stream_queue *queue; // of the thread; or NULL
     // The request:
     struct header_fields fields;
     bool has_fields; // all of them
@@ -196,7 +196,7 @@ struct stream {
     bool is_authenticating;
     struct etcd_link *link; // of a lasting call
     struct mux_stream lane; // likewise
-    bool is_lasting;        // it has a lane
+    bool is_lasting;        // it has a mux stream
     struct share share;     // its memory, if it is open-ended
     bool awaits_output;     // its link is read again once its output has been sent
     uint32_t unread_ticks;  // for which its client has taken none of that output
@@ -288,7 +288,7 @@ static inline uint32_t state_load_number(const uint8_t *from)
            from[3];
 }
 
-/* Moves the stream into a queue of the hub, or with NULL out of its queue. */
+/* Moves the stream into a queue of the thread, or with NULL out of its queue. */
 static inline void state_queue(struct stream *stream, struct stream_queue *queue)
 {
     if (stream->queue == queue) {

@@ -1,3 +1,7 @@
+/*
+ * stream.c - one gRPC call: splits its input into messages for etcd/api, and enforces its deadlines
+ * and back-pressure. A lasting call, such as a watch, has its own link to the engine.
+ */
 #include "etcd/grpc/stream.h"
 
 #include "base/block_cache.h"
@@ -39,6 +43,7 @@ struct stream *stream_new(struct grpc_session *session, int32_t id)
 
 /* ---- the call ---- */
 
+// Also makes the connection trusted, once the engine has accepted this call's credential.
 static bool is_trusted(const struct stream *stream)
 {
     struct grpc_session *session = stream->session;
@@ -49,7 +54,8 @@ static bool is_trusted(const struct stream *stream)
     return session->is_trusted;
 }
 
-// A stranger gets neither a link nor the memory for a large request.
+// Has the credential verified; false until it is accepted. A stranger gets neither a link nor the
+// memory for a large request.
 static bool await_trust(struct stream *stream)
 {
     if (!is_trusted(stream) && !stream->is_authenticating) {
@@ -95,13 +101,14 @@ static bool take_share(struct stream *stream)
     uint64_t user = 0;
     if (!etcd_call_identify(stream->call, &user) || stream->has_ended) {
         return stream->link == NULL &&
-               stream_limits_wait(stream); // a lane wakes its stream
+               stream_limits_wait(stream); // its own link wakes it
     }
     return stream_limits_open_end(stream, user, LIMIT_GRPC_STREAM_BYTES, &refusal) ||
            response_fail(stream, ETCD_RESOURCE_EXHAUSTED, "consens: %s", refusal.detail);
 }
 
-// False: the call cannot take requests yet, or has ended.
+// Opens the call. A stranger gets no link of its own, so a probe on the shared one first verifies
+// its credential. False: the call cannot take requests yet, or has ended.
 static bool start_call(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
@@ -219,7 +226,8 @@ void stream_receive(struct stream *stream, struct cs_view data)
     }
 }
 
-// The size of the next message with its prefix, or of the prefix while that is incomplete.
+// The size of the next message with its prefix, or of the prefix while that is incomplete. False:
+// the prefix is refused, before the message takes memory.
 static bool measure(struct stream *stream, struct cs_view input, size_t *out_bytes)
 {
     *out_bytes = PREFIX_BYTES;
@@ -242,6 +250,7 @@ static bool measure(struct stream *stream, struct cs_view input, size_t *out_byt
     return true;
 }
 
+// A message beyond the initial window needs a known caller and memory. False: it waits or failed.
 static bool reserve_memory(struct stream *stream, size_t bytes)
 {
     if (bytes <= STREAM_WINDOW_BYTES || stream->reserved_bytes > 0) {
@@ -262,6 +271,8 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
     return grant == GRANT_GIVEN;
 }
 
+// The next message is incomplete: opens the window for it and starts its timeout, or ends the
+// input.
 static void await_input(struct stream *stream, size_t buffered_bytes, size_t bytes)
 {
     bool is_owed = buffered_bytes > 0 || !stream->fields.method->takes_stream;
@@ -287,11 +298,12 @@ static bool may_deliver(struct stream *stream)
                        ? etcd_call_is_busy(stream->call)
                        : stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES;
     stream->awaited_ms = 0;
-    // A busy call with a lane is woken by its responses.
+    // A busy call with a mux stream is woken by its responses.
     return !response_is_full(stream) &&
            (!is_held || (stream->link == NULL && stream_limits_wait(stream)));
 }
 
+// Decodes one message for the call. A plain put borrows the input, which saves a copy of its value.
 static void deliver(struct stream *stream, struct cs_view bytes)
 {
     const struct etcd_method *method = stream->fields.method;
@@ -348,6 +360,7 @@ static void take_messages(struct stream *stream)
 
 /* ---- turns ---- */
 
+// Reads a lasting call's responses only as fast as its client reads, which holds the engine back.
 static void read_link(struct stream *stream)
 {
     const struct thread_state *hub = stream->session->hub;
@@ -401,7 +414,8 @@ void stream_advance(struct stream *stream)
     response_submit(stream);
 }
 
-// Counts ticks instead of time, so that a pause of this thread is not blamed on the client.
+// True if the client has left output unread for too long. It counts ticks instead of time, so that
+// a pause of this thread is not blamed on the client.
 static bool is_stalled(struct stream *stream)
 {
     const struct grpc_session *session = stream->session;
@@ -424,7 +438,7 @@ static bool is_stalled(struct stream *stream)
            (stream->output.bytes >= STREAM_WINDOW_BYTES || stream->awaits_output);
 }
 
-// The connection's other calls go on.
+// Frees an unread stream's output. Clients resume after UNAVAILABLE, and their other calls go on.
 static void end_stalled(struct stream *stream)
 {
     starvation_log_ended(stream->is_json ? "http" : "grpc");
@@ -467,6 +481,7 @@ void stream_tick(struct stream *stream)
     }
 }
 
+// True if the call may have sent a write to the engine, so that no error may deny it.
 bool stream_is_undecided(const struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;

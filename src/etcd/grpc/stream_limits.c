@@ -1,3 +1,7 @@
+/*
+ * stream_limits.c - the limits that gRPC and JSON streams share. An open-ended stream is one that
+ * may stay open for hours, such as a watch or a keep-alive.
+ */
 #include "etcd/grpc/stream_limits.h"
 
 #include "base/check.h"
@@ -9,6 +13,7 @@ enum {
     REQUEST_COPIES = 3
 }; // of a large request: the call's, the engine's, and a previous value
 
+// The engine has accepted a credential, so the connection leaves the limits of strangers.
 void stream_limits_trust(struct grpc_session *session)
 {
     if (!session->is_trusted) {
@@ -18,6 +23,7 @@ void stream_limits_trust(struct grpc_session *session)
     }
 }
 
+// Retries the stream in the next turn, and stops the client's timeout meanwhile. Returns false.
 bool stream_limits_wait(struct stream *stream)
 {
     stream->awaited_ms = 0;
@@ -25,7 +31,7 @@ bool stream_limits_wait(struct stream *stream)
     return false;
 }
 
-// Memory is reserved for a whole request. With shares of it, each stream could wait for the others.
+// Reserves memory for a whole large request. Streams that each held a part could deadlock.
 enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
 {
     struct grpc_session *session = stream->session;
@@ -61,6 +67,8 @@ void stream_limits_release(struct stream *stream)
     }
 }
 
+// Lets the client send the rest of a request of `bytes`. Otherwise the window is refilled only once
+// half of it is used, which saves frames.
 void stream_limits_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
 {
     nghttp2_session *http2 = stream->session->http2;
@@ -85,6 +93,8 @@ void stream_limits_announce(struct grpc_session *session)
     state_mark_dirty(session);
 }
 
+// Charges an open-ended stream to its caller. A connection's first one also takes a share of the
+// open files, because that connection can no longer be replaced.
 bool stream_limits_open_end(struct stream *stream,
                             uint64_t user,
                             size_t bytes,

@@ -1,3 +1,7 @@
+/*
+ * thread_state.c - schedules the streams of one gRPC thread. Short calls share one link to the
+ * engine. Lasting calls share a slice of each turn, so that watch events do not delay a renewal.
+ */
 #include "etcd/grpc/thread_state.h"
 
 #include "base/clock.h"
@@ -53,6 +57,7 @@ void thread_state_fini(struct thread_state *hub)
     }
 }
 
+// These events are edge-triggered, so a flag keeps each until its source is drained.
 void thread_state_notice(struct thread_state *hub, const struct polled *polled)
 {
     if (polled->source == SOURCE_SHARED_LINK) {
@@ -64,7 +69,8 @@ void thread_state_notice(struct thread_state *hub, const struct polled *polled)
     }
 }
 
-// Returns whether there was a response.
+// Takes responses from the shared link, bounded in number, bytes and time, so that they are sent
+// before more pile up. True if there was one.
 static bool read_link(struct thread_state *hub)
 {
     size_t memory_bytes_max = hub->memory_bytes + RESPONSE_BYTES_MAX;
@@ -90,7 +96,8 @@ static void move_streams(struct stream_queue *from, struct stream_queue *to)
     }
 }
 
-// Half of the memory that other transfers leave, but no more than pacing needs.
+// The limit for the unsent output of lasting calls: half of the memory that other transfers leave,
+// but no more than pacing needs.
 static uint64_t find_lasting_bytes_max(const struct thread_state *hub)
 {
     uint64_t half = memory_room(MEMORY_TRANSFERS) / 2 +
@@ -130,7 +137,8 @@ void thread_state_advance(struct thread_state *hub)
     }
 }
 
-// Any use of a call may have consumed the link's edge, so the link is read last.
+// True if the next turn must not sleep. Any use of a call may have consumed the link's edge, so the
+// link is read last.
 bool thread_state_has_work(struct thread_state *hub)
 {
     return hub->handler->advance(hub->gateway, false) || hub->may_have_responses ||

@@ -1,5 +1,5 @@
 /*
- * thread_state.h - the shared state of sessions: the link to the engine, and the queues of streams.
+ * thread_state.h - the state of one gRPC thread: the link to the engine, and the queues of streams.
  *
  * A turn is: receive input, thread_state_advance(), send the dirty sessions' output,
  * thread_state_has_work().
@@ -22,7 +22,7 @@ bool thread_state_init(struct thread_state *hub,
 /* All sessions must have ended. */
 void thread_state_fini(struct thread_state *hub);
 
-/* Notes the event of the shared link, the trunk or the gateway, and ignores others. */
+/* Notes the event of the shared link, the mux socket or the gateway, and ignores others. */
 void thread_state_notice(struct thread_state *hub, const struct polled *polled);
 /* Passes the engine's responses to their calls, and advances each queued stream at most once. */
 void thread_state_advance(struct thread_state *hub);

@@ -1,3 +1,4 @@
+/* arena.c - a bump allocator: a message has many small pieces, which all end together. */
 #include "etcd/proto/arena.h"
 
 #include "base/block_cache.h"
@@ -21,6 +22,9 @@ struct arena_block {
     alignas(max_align_t) uint8_t data[];
 };
 
+/*
+ * Blocks grow with the arena, so a small message wastes little, and a large one allocates rarely.
+ */
 static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
 {
     size_t usual = arena->bytes < BLOCK_BYTES_MIN   ? BLOCK_BYTES_MIN
@@ -57,6 +61,7 @@ void *arena_alloc(struct arena *arena, size_t bytes)
     return memset(arena_reserve(arena, bytes), 0, bytes);
 }
 
+/* Adds a zero byte, so that the copy also serves as a C string. */
 uint8_t *arena_copy(struct arena *arena, struct cs_view bytes)
 {
     uint8_t *copy = arena_reserve(arena, bytes.bytes + 1);

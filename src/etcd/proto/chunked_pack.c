@@ -1,3 +1,8 @@
+/*
+ * chunked_pack.c - encodes a response that is too large to hold at once. Its frame is the message
+ * without the pairs of its large ranges, which are sent later into the frame's gaps. Lengths
+ * precede the data, so every size computed here must be exact.
+ */
 #include "etcd/proto/chunked_pack.h"
 
 #include "base/check.h"
@@ -12,6 +17,7 @@ struct gaps { // those that a walk of the message has not reached yet
     const struct chunked_pack_gap *end;
 };
 
+/* Returns the next gap and passes it, if it belongs to this message; otherwise NULL. */
 static struct chunked_pack_gap *take_gap(struct gaps *gaps,
                                          const ProtobufCMessage *message)
 {
@@ -43,6 +49,7 @@ static void put_field_head(struct cs_buffer *out, unsigned field, uint64_t bytes
     *buffer_extend(out, 1) = (uint8_t)bytes;
 }
 
+/* The part of a txn that protobuf-c can pack. The lengths of its steps must include their gaps. */
 static Pb__TxnResponse without_steps(const Pb__TxnResponse *txn)
 {
     Pb__TxnResponse head = *txn;
@@ -50,6 +57,7 @@ static Pb__TxnResponse without_steps(const Pb__TxnResponse *txn)
     return head;
 }
 
+/* The pairs lie between the header and the other fields, so these are packed separately. */
 static void
 put_range(struct cs_buffer *out, const Pb__RangeResponse *range, struct gaps *gaps)
 {
@@ -132,6 +140,7 @@ static void put_txn(struct cs_buffer *out, const Pb__TxnResponse *txn, struct ga
 
 #define NAME_BYTES(name) (sizeof(",\"" name "\":\"\"") - 1)
 
+/* The size of a number's JSON field. A zero is omitted. */
 static uint64_t number_bytes(size_t name_bytes, int64_t number)
 {
     uint64_t bytes = number == 0 ? 0 : name_bytes + (number < 0 ? 1 : 0);
@@ -146,7 +155,10 @@ static uint64_t base64_bytes(size_t name_bytes, size_t bytes)
     return bytes == 0 ? 0 : name_bytes + (bytes + 2) / 3 * 4;
 }
 
-/* A pair always has a key, whose comma stands for the one before the pair. */
+/*
+ * The size of a pair as json.c writes it. A pair always has a key, whose comma stands for the one
+ * before the pair.
+ */
 static uint64_t json_pair_bytes(const Pb__KeyValue *pair)
 {
     return strlen("{}") + base64_bytes(NAME_BYTES("key"), pair->key.len) +
@@ -168,7 +180,10 @@ static void set_pairs(struct chunked_pack_gap *gap, Pb__KeyValue **pairs, size_t
     }
 }
 
-/* An empty pair marks each gap. No other array begins with an empty object, or holds a bracket. */
+/*
+ * Encodes the message with placeholders, and cuts them out to find the offsets. An empty pair marks
+ * each gap. No other array begins with an empty object, or holds a bracket.
+ */
 static void put_json_frame(struct cs_buffer *out,
                            const ProtobufCMessage *message,
                            struct chunked_pack_gap *gaps,
@@ -198,6 +213,7 @@ static void put_json_frame(struct cs_buffer *out,
 
 /* ---- both ---- */
 
+/* Reads only lengths, because the first pass over a range does not fetch large values. */
 uint64_t chunked_pack_pair_bytes(enum chunked_pack_format format,
                                  const Pb__KeyValue *pair)
 {
@@ -245,6 +261,7 @@ void chunked_pack_put_pairs(struct cs_buffer *out,
     }
 }
 
+/* The previous pairs of a deletion have another field number than those of a range. */
 void chunked_pack_put_previous(struct cs_buffer *out,
                                enum chunked_pack_format format,
                                const Pb__RangeResponse *pairs,

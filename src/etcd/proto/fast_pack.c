@@ -1,3 +1,7 @@
+/*
+ * fast_pack.c - packs Range and Put responses and watch events directly, which is faster than
+ * protobuf-c and yields the same bytes. The field numbers are those of etcd.proto.
+ */
 #include "etcd/proto/fast_pack.h"
 
 #include "etcd/proto/message.h"
@@ -35,6 +39,7 @@ static uint8_t *put_bytes(uint8_t *to, unsigned field, ProtobufCBinaryData bytes
                : store_view(put_length(to, field, bytes.len), message_view(bytes));
 }
 
+/* The size of a tag and a varint. Protobuf omits a field that is 0. */
 static inline size_t measure_number(int64_t value)
 {
     return value == 0 ? 0 : 2 + (size_t)(63 - __builtin_clzll((uint64_t)value)) / 7;
@@ -48,7 +53,7 @@ static inline size_t measure_pair(const Pb__KeyValue *pair)
            pair->value.len + measure_number(pair->lease);
 }
 
-/* With its tag and length, which even an empty pair has. */
+/* The size of a pair with its tag and length, which even an empty pair has. */
 static size_t measure_field(const Pb__KeyValue *pair)
 {
     size_t bytes = pair != NULL ? measure_pair(pair) : 0;
@@ -103,6 +108,7 @@ static size_t measure_event(const Pb__Event *event)
            measure_field(event->prev_kv);
 }
 
+/* pack_events() does not write these rare fields, so a response with one goes to protobuf-c. */
 static bool has_only_events(const Pb__WatchResponse *reply)
 {
     return !reply->created && !reply->canceled && reply->compact_revision == 0 &&

@@ -30,6 +30,7 @@ union value { // of one field, or of one element of a repeated field
     ProtobufCMessage *message;
 };
 
+// The size of one value of the field in protobuf-c's struct.
 static size_t bytes_of(const ProtobufCFieldDescriptor *field)
 {
     ProtobufCType type = field->type;
@@ -73,13 +74,13 @@ static struct cs_view text_of(const json_t *string)
     return view_of(json_string_value(string), json_string_length(string));
 }
 
-// See quote_numbers().
+// True for a number that quote_numbers() has turned into a string, to keep it from being rounded.
 static bool is_quoted_number(const json_t *from)
 {
     return json_string_length(from) > 0 && json_string_value(from)[0] == '\0';
 }
 
-// A zero byte would end the text early.
+// True for a string without a zero byte, which would cut a C string short.
 static bool is_text(const json_t *from)
 {
     return json_is_string(from) &&
@@ -142,7 +143,8 @@ static bool read_enum(const json_t *from, const ProtobufCEnumDescriptor *type, i
     return true;
 }
 
-// Go's decoder skips line breaks, which tools such as `base64` insert.
+// Also accepts the URL-safe alphabet. Go's decoder skips line breaks, which tools such as `base64`
+// insert.
 static bool read_base64(const json_t *from, struct arena *arena, ProtobufCBinaryData *out)
 {
     struct cs_view text = text_of(from);
@@ -161,6 +163,7 @@ static bool read_base64(const json_t *from, struct arena *arena, ProtobufCBinary
     return is_valid;
 }
 
+// Like etcd's gateway, this takes base64 or an array of numbers.
 static bool read_bytes(const json_t *from, struct arena *arena, ProtobufCBinaryData *out)
 {
     if (!json_is_array(from)) {
@@ -190,6 +193,7 @@ static bool is_camel_case_of(const char *given, const char *name)
     return *given == '\0';
 }
 
+// Like etcd's gateway, this takes both spellings, as in range_end and rangeEnd.
 static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescriptor *type,
                                                   const char *name)
 {
@@ -269,6 +273,7 @@ static bool read_field(const struct reader *reader,
     return is_valid;
 }
 
+// Ignores unknown fields and nulls, as etcd's gateway does.
 static bool read_fields(const struct reader *reader, json_t *from, ProtobufCMessage *out)
 {
     bool is_valid = true;
@@ -398,6 +403,7 @@ static union value load(const ProtobufCFieldDescriptor *field, const uint8_t *fr
     return value;
 }
 
+// The output omits zero and empty fields, as etcd's does, except the chosen field of a oneof.
 static bool is_set(const ProtobufCFieldDescriptor *field, const uint8_t *message)
 {
     union value value = load(field, message + field->offset);
@@ -428,6 +434,7 @@ static void put_enum(struct json *json,
 }
 
 // A response is nested as deeply as its request. NOLINTBEGIN(misc-no-recursion)
+// Protobuf's JSON has integers of 64 bits as strings, because a double would round them.
 static void put_value(struct json *json,
                       const char *name,
                       const ProtobufCFieldDescriptor *field,

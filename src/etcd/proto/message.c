@@ -115,6 +115,7 @@ static void *allocate(void *arena, size_t bytes)
     return arena_reserve(arena, bytes);
 }
 
+/* protobuf-c's free(). It does nothing, because the arena frees all pieces at once. */
 static void keep(void *arena, void *piece)
 {
     (void)arena;
@@ -140,6 +141,10 @@ ProtobufCMessage *message_unpack(const ProtobufCMessageDescriptor *type,
     return message;
 }
 
+/*
+ * The fast path for a put with only a key and a value, which then point into `bytes` without a
+ * copy. False: use message_unpack().
+ */
 bool message_borrow_put(struct cs_view bytes, Pb__PutRequest *out)
 {
     ProtobufCBinaryData *const fields[] = {&out->key, &out->value};

@@ -1,3 +1,8 @@
+/*
+ * number.c - reads JSON integers exactly, also as 60.0 or 6e1. Those forms come from encoders that
+ * use doubles, and are refused where they may be rounded: a wrong revision or lease id would go
+ * unnoticed.
+ */
 #include "etcd/proto/number.h"
 
 #include "base/text.h"
@@ -57,6 +62,7 @@ static struct parts split(struct cs_view text)
     return parts;
 }
 
+// True for a valid number that jansson might round or refuse, and that is therefore parsed here.
 bool number_is_unusual(struct cs_view text)
 {
     const struct parts parts = split(text);
@@ -66,7 +72,7 @@ bool number_is_unusual(struct cs_view text)
                         parts.whole.bytes > USUAL_DIGITS_MAX);
 }
 
-// The digits continue with zeros.
+// A digit of the number without its point. Zeros follow the written ones, for an exponent.
 static uint64_t digit_of(const struct parts *parts, size_t index)
 {
     if (index < parts->whole.bytes) {
@@ -77,6 +83,8 @@ static uint64_t digit_of(const struct parts *parts, size_t index)
                                          : 0;
 }
 
+// Shifts the point without floating-point arithmetic. A number with all its digits is exact below
+// 2^53; another only below 10^14, because lua-cjson keeps 14 digits.
 static enum number_form convert_double(const struct parts *parts, uint64_t *out_magnitude)
 {
     uint64_t exponent = 0;

@@ -36,7 +36,7 @@ struct inproc_message {
 struct inproc {
     void *zmq_context;
     struct mux_stream *lane;
-    void *socket;                    // if it has no lane
+    void *socket;                    // if it has no mux stream
     int poll;                        // has that socket
     struct inproc_message *received; // or NULL
     struct cs_buffer queued;         // a bundle

@@ -1,6 +1,6 @@
 /*
- * inproc.h - the client of the engine that the fronts share: a DEALER socket or a lane that speaks
- * the client protocol (config/docs/protocol.md), and the table of its pending requests.
+ * inproc.h - the client of the engine that the fronts share: a DEALER socket or a mux stream that
+ * speaks the client protocol (config/docs/protocol.md), and the table of its pending requests.
  *
  * Nothing here blocks. The engine responds to each request exactly once, and a ticket is reused
  * only after that response. So a late response never reaches a later request.
@@ -30,7 +30,7 @@ struct inproc_pending { // the sender's note about a request
  * NULL: no socket is left. The engine need not run yet.
  */
 struct inproc *inproc_open(void *zmq_context, int poll, void *event_data);
-/* The lane must be open before the first request, and its owner closes it afterwards. */
+/* The mux stream must be open before the first request, and its owner closes it afterwards. */
 struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane);
 /* Sends what is queued. Accepts NULL. */
 void inproc_close(struct inproc **inproc);

@@ -36,6 +36,8 @@ static uint64_t digest_credential(const struct exchange *exchange)
     return digest_64(exchange->credential.data, exchange->credential.bytes, 0);
 }
 
+// Counts a check of a credential, which waits outside the pools. Passwords are slow to check, and
+// have their own limit. False: too many wait already.
 static bool may_wait(struct exchange *exchange)
 {
     struct rest *rest = exchange->shared;

@@ -19,7 +19,7 @@ struct rest_session {
     void *event_data;
     struct inproc *inproc; // NULL until the first call
     bool may_have_input;
-    struct exchange *surveying; // waits for its survey of the disk; or NULL
+    struct exchange *surveying; // waits for the disk usage; or NULL
     struct exchange *spare;
     uint32_t spare_count;
 };

@@ -163,7 +163,8 @@ static bool end_call(struct exchange *exchange, uint32_t operation)
     return exchange->has_response || refuse_timeout(exchange, operation);
 }
 
-// A 401 is final for HTTP clients, so the request is sent again, for the rest of its wait. It may
+// The engine ends a waiting request when users change, though its credential may still be good. A
+// 401 is final for HTTP clients, so the request is sent again, for the rest of its wait. It may
 // then run as another user, who does not have its idempotency key.
 static bool maybe_call_again(struct exchange *exchange, struct request *request)
 {

@@ -55,7 +55,8 @@ static bool maybe_subscribe(struct watch *watch)
     return inproc_flush(watch->client);
 }
 
-// A 401 is final for HTTP clients, so the watch resumes here until its credential is refused.
+// The engine ends a watch when users change, though its credential may still be good. A 401 is
+// final for HTTP clients, so the watch resumes here until its credential is refused.
 static bool maybe_resume(struct watch *watch)
 {
     if (watch->response.event != WATCH_EVENT_NONE) {

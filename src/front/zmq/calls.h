@@ -97,7 +97,7 @@ struct call *calls_take_any(struct client *client);
 void calls_abandon_watches(struct router_calls *calls,
                            struct client *client,
                            bool is_orphan);
-/* Unregisters one of them. NULL: none is left. It also frees the records of ended lanes. */
+/* Unregisters one of them. NULL: none is left. It also frees the records of ended mux streams. */
 struct call *calls_take_abandoned(struct router_calls *calls, struct clients *clients);
 
 /* True if its client has disconnected, so that nothing is sent. */

@@ -230,6 +230,9 @@ struct block { // a response that libzmq holds
     uint8_t data[];
 };
 
+/*
+ * Charges a sent message to its client and the budget until it is read, which bounds slow readers.
+ */
 static void add_unread(struct unread *unread, uint64_t weight)
 {
     memory_count(MEMORY_TRANSFERS, &(uint64_t){0}, weight);
@@ -240,6 +243,7 @@ static void add_unread(struct unread *unread, uint64_t weight)
     atomic_fetch_add(&unread->holders, 1);
 }
 
+/* Runs on the thread that frees the message. Its reference has kept the counter alive until now. */
 static void subtract_unread(void *account, uint64_t weight)
 {
     struct unread *unread = account;
@@ -432,6 +436,7 @@ void client_make_event(struct clients *clients,
     wrap(client->events, weight, outgoing, out_message);
 }
 
+/* Charges a shared event in full to each of its watchers, because their front will copy it. */
 void client_count_event(struct client *client, struct mux_stream_event *event)
 {
     event->on_read = subtract_unread;

@@ -68,7 +68,7 @@ struct client {
     uint32_t call_count;          // pending messages
     struct waiting_calls waiting; // its blocking requests, which can be cancelled
     struct watch_calls *watches;  // likewise; NULL: none since it has connected
-    bool is_lane;        // its name ends with the tag of a lane (base/stream_mux.h)
+    bool is_lane;        // its name ends with the tag of a mux stream (base/stream_mux.h)
     bool has_connection; // `descriptor` identifies its connection
     uint32_t descriptor;
     struct unread *unread;  // NULL: an HTTP worker
@@ -177,7 +177,7 @@ void client_make_event(struct clients *clients,
                        struct outgoing outgoing,
                        uint64_t envelope_bytes,
                        void *out_message);
-/* Instead, for a lane. clients_may_send_event() has admitted the event. */
+/* Instead, for a mux stream. clients_may_send_event() has admitted the event. */
 void client_count_event(struct client *client, struct mux_stream_event *event);
 
 /*

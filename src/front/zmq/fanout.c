@@ -1,8 +1,16 @@
+/*
+ * fanout.c - with many watchers, packing and sending each event separately would occupy the engine.
+ * So equal events are packed once, and each front thread's mux socket gets one message a
+ * turn.
+ */
 #include "front/zmq/fanout.h"
 
 #include "wire/client_response.h"
 
-/* The leader and the node's ids do not change within a turn, but not every client gets them. */
+/*
+ * True if two events can share their bytes. The leader and the node's ids do not change within a
+ * turn, but not every client gets them.
+ */
 static bool is_same(const struct response *one, const struct response *other)
 {
     return one->revision == other->revision && one->event == other->event &&
@@ -13,6 +21,7 @@ static bool is_same(const struct response *one, const struct response *other)
            view_compare(one->result.value, other->result.value) == 0;
 }
 
+/* Returns the packed event from a small cache by revision, or packs it. */
 static struct shared *find_packed(struct fanout *fanout, const struct response *event)
 {
     enum { INFO_BYTES = 256 }; // usually enough
@@ -35,6 +44,7 @@ static struct shared *find_packed(struct fanout *fanout, const struct response *
     return kept->packed;
 }
 
+/* Finds or adds the queue for a thread's socket. A full table is sent first. */
 static struct fanout_trunk *
 find_trunk(struct fanout *fanout, void *socket, struct cs_view id)
 {
@@ -66,6 +76,7 @@ void fanout_add(struct fanout *fanout,
     buffer_append(&trunk->events, &queued, sizeof queued);
 }
 
+/* Must precede any other message to a mux stream, which would overtake its queued events. */
 void fanout_flush(struct fanout *fanout, void *socket)
 {
     if (fanout->trunk_count == 0) {

@@ -34,12 +34,12 @@ struct fanout {
     struct fanout_event events[FANOUT_EVENTS]; // by revision
 };
 
-/* Queues the event for a client that is a lane. */
+/* Queues the event for a client that is a mux stream. */
 void fanout_add(struct fanout *fanout,
                 void *socket,
                 struct client *client,
                 const struct response *event);
-/* Sends all, and frees its memory. It must precede any other message to a lane. */
+/* Sends all, and frees its memory. It must precede any other message to a mux stream. */
 void fanout_flush(struct fanout *fanout, void *socket);
 
 #endif

@@ -430,7 +430,7 @@ static uint32_t serve_messages(struct router *router,
     return work;
 }
 
-/* If the frame in router->message is the tag of a lane, appends it to the id and reads on. */
+/* If the frame in router->message is the tag of a mux stream, appends it to the id and reads on. */
 static bool take_lane(struct router *router, uint8_t *id, int *id_bytes)
 {
     zmq_msg_t *message = &router->message;

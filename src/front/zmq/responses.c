@@ -54,6 +54,7 @@ static void send_message(struct router *router,
     }
 }
 
+/* Sends the collected small responses as one message, and releases the hold on their client. */
 static void send_bundle(struct router *router)
 {
     struct client *client = router->bundle_client;
@@ -168,7 +169,10 @@ static void finish(struct router *router, struct call *call, struct outgoing out
     calls_end(&router->calls, call);
 }
 
-/* Only an error names the leader without being asked to. */
+/*
+ * Adds the fields that depend on the request. Only an error names the leader without being asked
+ * to.
+ */
 static void
 address(const struct router *router, const struct part *part, struct response *response)
 {
@@ -235,7 +239,10 @@ static void finish_batch(struct router *router, struct call *call)
                              0});
 }
 
-/* The page becomes the message. Its successor is reserved at once, because growing would copy. */
+/*
+ * Packs the response around a listing's page, which saves a copy of it. The buffer for the next
+ * page is reserved at once, because growing it would copy.
+ */
 static void
 finish_page(struct router *router, struct call *call, struct response *response)
 {
@@ -479,6 +486,10 @@ bool router_has_drained(const struct router *router, uint64_t client)
     return client_has_drained(call->client);
 }
 
+/*
+ * True if a link that etcd's calls share has over a page unread. Further large reads would only
+ * delay the small responses behind them.
+ */
 bool router_is_congested(const struct router *router, uint64_t client)
 {
     const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
@@ -488,6 +499,7 @@ bool router_is_congested(const struct router *router, uint64_t client)
            atomic_load(&call->client->unread->bytes) > LIMIT_LIST_BYTES;
 }
 
+/* True if the request's ZeroMQ client has disconnected, so that its queued write may be dropped. */
 bool router_has_lost(const struct router *router, uint64_t client)
 {
     const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);

@@ -36,7 +36,7 @@ void senders_cancel(struct router *router,
 void senders_dismiss_all(struct router *router, const struct router_handler *handler);
 /* Treats all connections as closed. */
 void senders_end_connections(struct router *router, const struct router_handler *handler);
-/* The lane has been closed: cancels its blocking requests and watches. */
+/* The mux stream has been closed: cancels its blocking requests and watches. */
 void senders_end_lane(struct router *router,
                       struct client *client,
                       const struct router_handler *handler);
