@@ -40,6 +40,6 @@ struct curve_greeting { // starts zeroed
     uint32_t body_bytes;
 };
 
-void curve_greeting_feed(struct curve_greeting *opening, struct cs_view bytes);
+void curve_greeting_feed(struct curve_greeting *greeting, struct cs_view bytes);
 
 #endif

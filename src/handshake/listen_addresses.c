@@ -6,11 +6,11 @@
 
 enum { ENDPOINT_BYTES = 128 };
 
-bool listen_addresses_add(struct listen_addresses *bound,
+bool listen_addresses_add(struct listen_addresses *set,
                           void *socket,
                           const char *endpoint)
 {
-    CHECK(bound->count < LISTEN_ADDRESSES_MAX);
+    CHECK(set->count < LISTEN_ADDRESSES_MAX);
     if (zmq_bind(socket, endpoint) != 0) {
         return false;
     }
@@ -19,18 +19,18 @@ bool listen_addresses_add(struct listen_addresses *bound,
     struct address address = {0};
     struct error error = {0};
     CHECK(zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, actual, &bytes) == 0);
-    bound->addresses[bound->count++] =
+    set->addresses[set->count++] =
         address_read("tcp://", actual, &address, &error) ? address : (struct address){0};
     return true;
 }
 
-bool listen_addresses_has(const struct listen_addresses *bound,
+bool listen_addresses_has(const struct listen_addresses *set,
                           const struct address *address)
 {
     bool is_found = false;
-    for (uint32_t i = 0; i < bound->count; i++) {
-        is_found = is_found || (bound->addresses[i].port == address->port &&
-                                address_has_same_ip(&bound->addresses[i], address));
+    for (uint32_t i = 0; i < set->count; i++) {
+        is_found = is_found || (set->addresses[i].port == address->port &&
+                                address_has_same_ip(&set->addresses[i], address));
     }
     return is_found;
 }

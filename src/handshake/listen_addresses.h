@@ -16,10 +16,10 @@ struct listen_addresses { // starts zeroed
 };
 
 /* zmq_bind(). False: errno says why it failed. */
-bool listen_addresses_add(struct listen_addresses *bound,
+bool listen_addresses_add(struct listen_addresses *set,
                           void *socket,
                           const char *endpoint);
-bool listen_addresses_has(const struct listen_addresses *bound,
+bool listen_addresses_has(const struct listen_addresses *set,
                           const struct address *address);
 
 #endif

@@ -142,49 +142,49 @@ static bool review(struct stranger *stranger)
 struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpoint)
 {
     struct rlimit files = {0};
-    struct preauth_limit *guard = alloc_zeroed(1, sizeof *guard);
-    guard->address = address_of_text("tcp://", endpoint);
+    struct preauth_limit *preauth = alloc_zeroed(1, sizeof *preauth);
+    preauth->address = address_of_text("tcp://", endpoint);
     CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
     rlim_t affordable = 1 + files.rlim_cur / FILES_PER_STRANGER;
     rlim_t limit = port == CURVE_PORT_PEER ? PREAUTH_LIMIT_PEER_STRANGERS
                                            : PREAUTH_LIMIT_CLIENT_STRANGERS;
-    guard->port = port;
-    guard->count_max = (uint32_t)(affordable < limit ? affordable : limit);
-    TAILQ_INIT(&guard->strangers);
+    preauth->port = port;
+    preauth->count_max = (uint32_t)(affordable < limit ? affordable : limit);
+    TAILQ_INIT(&preauth->strangers);
     (void)pthread_mutex_lock(&lock);
-    LIST_INSERT_HEAD(&guards, guard, links);
+    LIST_INSERT_HEAD(&guards, preauth, links);
     (void)pthread_mutex_unlock(&lock);
-    return guard;
+    return preauth;
 }
 
-void preauth_limit_close(struct preauth_limit **guard)
+void preauth_limit_close(struct preauth_limit **preauth)
 {
-    if (*guard == NULL) {
+    if (*preauth == NULL) {
         return;
     }
     struct stranger *stranger = NULL;
     struct stranger *next = NULL;
     (void)pthread_mutex_lock(&lock);
-    TAILQ_FOREACH_SAFE(stranger, &(*guard)->strangers, links, next)
+    TAILQ_FOREACH_SAFE(stranger, &(*preauth)->strangers, links, next)
     {
         forget(stranger);
     }
-    LIST_REMOVE(*guard, links);
+    LIST_REMOVE(*preauth, links);
     (void)pthread_mutex_unlock(&lock);
-    free(*guard);
-    *guard = NULL;
+    free(*preauth);
+    *preauth = NULL;
 }
 
-void preauth_limit_review(struct preauth_limit *guard, uint64_t now_ms)
+void preauth_limit_review(struct preauth_limit *preauth, uint64_t now_ms)
 {
     // The engine must not wait for an I/O thread; its next turn tries again.
-    if (now_ms < guard->review_at_ms || pthread_mutex_trylock(&lock) != 0) {
+    if (now_ms < preauth->review_at_ms || pthread_mutex_trylock(&lock) != 0) {
         return;
     }
-    guard->review_at_ms = now_ms + REVIEW_INTERVAL_MS;
+    preauth->review_at_ms = now_ms + REVIEW_INTERVAL_MS;
     struct stranger *stranger = NULL;
     struct stranger *next = NULL;
-    TAILQ_FOREACH_SAFE(stranger, &guard->strangers, links, next)
+    TAILQ_FOREACH_SAFE(stranger, &preauth->strangers, links, next)
     {
         (void)review(stranger);
     }
@@ -194,11 +194,11 @@ void preauth_limit_review(struct preauth_limit *guard, uint64_t now_ms)
 uint32_t preauth_limit_count_strangers(void)
 {
     uint32_t count = 0;
-    const struct preauth_limit *guard = NULL;
+    const struct preauth_limit *preauth = NULL;
     (void)pthread_mutex_lock(&lock);
-    LIST_FOREACH(guard, &guards, links)
+    LIST_FOREACH(preauth, &guards, links)
     {
-        count += guard->count;
+        count += preauth->count;
     }
     (void)pthread_mutex_unlock(&lock);
     return count;
@@ -214,21 +214,21 @@ static bool is_same_origin(const struct in6_addr *left, const struct in6_addr *r
 }
 
 /* The oldest stranger of the newcomer's address if that has used its share, else the oldest. */
-static struct stranger *find_victim(const struct preauth_limit *guard,
+static struct stranger *find_victim(const struct preauth_limit *preauth,
                                     const struct in6_addr *ip)
 {
     struct stranger *stranger = NULL;
     struct stranger *oldest = NULL;
     uint32_t count = 0;
-    TAILQ_FOREACH(stranger, &guard->strangers, links)
+    TAILQ_FOREACH(stranger, &preauth->strangers, links)
     {
         if (is_same_origin(&stranger->ip, ip)) {
             oldest = oldest != NULL ? oldest : stranger;
             count++;
         }
     }
-    bool is_crowded = count > guard->count_max / PREAUTH_LIMIT_ADDRESS_SHARES;
-    return is_crowded ? oldest : TAILQ_FIRST(&guard->strangers);
+    bool is_crowded = count > preauth->count_max / PREAUTH_LIMIT_ADDRESS_SHARES;
+    return is_crowded ? oldest : TAILQ_FIRST(&preauth->strangers);
 }
 
 static void evict(struct stranger *victim)
@@ -241,7 +241,7 @@ static void evict(struct stranger *victim)
     }
 }
 
-static void add_stranger(struct preauth_limit *guard, int descriptor)
+static void add_stranger(struct preauth_limit *preauth, int descriptor)
 {
     uint64_t cookie = read_cookie(descriptor);
     if (cookie == 0) {
@@ -251,7 +251,7 @@ static void add_stranger(struct preauth_limit *guard, int descriptor)
     socklen_t remote_bytes = sizeof remote;
     (void)getpeername(descriptor, (struct sockaddr *)&remote, &remote_bytes);
     struct stranger *stranger = alloc_bytes(sizeof *stranger);
-    *stranger = (struct stranger){.guard = guard,
+    *stranger = (struct stranger){.guard = preauth,
                                   .descriptor = descriptor,
                                   .cookie = cookie,
                                   .ip = address_of_socket((struct sockaddr *)&remote).ip};
@@ -259,22 +259,22 @@ static void add_stranger(struct preauth_limit *guard, int descriptor)
     if (previous != NULL) {
         conclude(previous, true);
     }
-    if (guard->count == guard->count_max) {
-        evict(find_victim(guard, &stranger->ip));
+    if (preauth->count == preauth->count_max) {
+        evict(find_victim(preauth, &stranger->ip));
     }
-    TAILQ_INSERT_TAIL(&guard->strangers, stranger, links);
-    guard->count++;
+    TAILQ_INSERT_TAIL(&preauth->strangers, stranger, links);
+    preauth->count++;
     atomic_store(&by_descriptor[descriptor], stranger);
 }
 
 static struct preauth_limit *find_guard(const struct address *local)
 {
-    struct preauth_limit *guard = LIST_FIRST(&guards);
-    while (guard != NULL && (guard->address.port != local->port ||
-                             !address_has_same_ip(&guard->address, local))) {
-        guard = LIST_NEXT(guard, links);
+    struct preauth_limit *preauth = LIST_FIRST(&guards);
+    while (preauth != NULL && (preauth->address.port != local->port ||
+                               !address_has_same_ip(&preauth->address, local))) {
+        preauth = LIST_NEXT(preauth, links);
     }
-    return guard;
+    return preauth;
 }
 
 int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags)
@@ -293,10 +293,10 @@ int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, i
         return descriptor;
     }
     (void)pthread_mutex_lock(&lock);
-    struct preauth_limit *guard = find_guard(&local);
-    bool is_refused = guard != NULL && descriptor >= DESCRIPTORS_MAX;
-    if (guard != NULL && !is_refused) {
-        add_stranger(guard, descriptor);
+    struct preauth_limit *preauth = find_guard(&local);
+    bool is_refused = preauth != NULL && descriptor >= DESCRIPTORS_MAX;
+    if (preauth != NULL && !is_refused) {
+        add_stranger(preauth, descriptor);
     }
     (void)pthread_mutex_unlock(&lock);
     if (is_refused) {

@@ -34,10 +34,10 @@ struct preauth_limit;
  * zmq_bind(). The listeners must use CURVE.
  */
 struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpoint);
-void preauth_limit_close(struct preauth_limit **guard);
+void preauth_limit_close(struct preauth_limit **preauth);
 
 /* Forgets strangers that were admitted or closed. Call it at least once a second. */
-void preauth_limit_review(struct preauth_limit *guard, uint64_t now_ms);
+void preauth_limit_review(struct preauth_limit *preauth, uint64_t now_ms);
 /* Of all preauth limits. */
 uint32_t preauth_limit_count_strangers(void);
 

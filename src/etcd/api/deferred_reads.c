@@ -54,29 +54,31 @@ is_written(const Pb__Step *step, const struct deferred_read *from, size_t count)
  * A read that no earlier write touches can use the revision before the txn, and one that no later
  * write touches the revision after it. Any other read must stay in the txn.
  */
-static enum deferred_source find_source(const struct deferred_reads *late, size_t index)
+static enum deferred_source find_source(const struct deferred_reads *deferred,
+                                        size_t index)
 {
-    const Pb__Step *step = late->reads[index].step;
+    const Pb__Step *step = deferred->reads[index].step;
     bool has_previous = step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE &&
                         step->request_delete_range->prev_kv;
-    if ((is_range(step) || has_previous) && !is_written(step, late->reads, index)) {
+    if ((is_range(step) || has_previous) && !is_written(step, deferred->reads, index)) {
         return DEFERRED_BEFORE;
     }
-    return is_range(step) && !is_written(step, late->reads + index, late->count - index)
+    return is_range(step) &&
+                   !is_written(step, deferred->reads + index, deferred->count - index)
                ? DEFERRED_AFTER
                : DEFERRED_NEVER;
 }
 
 // NOLINTBEGIN(misc-no-recursion): checks_txn() has bounded the depth
-static void collect(struct deferred_reads *late, const Pb__TxnRequest *txn)
+static void collect(struct deferred_reads *deferred, const Pb__TxnRequest *txn)
 {
     for (size_t i = 0; i < txn->n_success + txn->n_failure; i++) {
         const Pb__Step *step =
             i < txn->n_success ? txn->success[i] : txn->failure[i - txn->n_success];
         if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
-            collect(late, step->request_txn);
+            collect(deferred, step->request_txn);
         } else {
-            late->reads[late->count++] = (struct deferred_read){.step = step};
+            deferred->reads[deferred->count++] = (struct deferred_read){.step = step};
         }
     }
 }
@@ -89,40 +91,40 @@ struct deferred_reads deferred_find(const Pb__TxnRequest *txn,
                                     enum deferred_scope scope,
                                     struct arena *arena)
 {
-    struct deferred_reads late = {
+    struct deferred_reads deferred = {
         .reads = arena_reserve(arena, step_count * sizeof(struct deferred_read))};
-    collect(&late, txn);
-    for (size_t i = 0; i < late.count; i++) {
-        const Pb__Step *step = late.reads[i].step;
+    collect(&deferred, txn);
+    for (size_t i = 0; i < deferred.count; i++) {
+        const Pb__Step *step = deferred.reads[i].step;
         int64_t revision = is_range(step) ? step->request_range->revision : 0;
         if (revision > 0) {
-            late.reads[i].source = DEFERRED_BEFORE;
-            bool is_min = late.revision_min == 0 || revision < late.revision_min;
-            late.revision_min = is_min ? revision : late.revision_min;
-            late.revision_max =
-                revision > late.revision_max ? revision : late.revision_max;
+            deferred.reads[i].source = DEFERRED_BEFORE;
+            bool is_min = deferred.revision_min == 0 || revision < deferred.revision_min;
+            deferred.revision_min = is_min ? revision : deferred.revision_min;
+            deferred.revision_max =
+                revision > deferred.revision_max ? revision : deferred.revision_max;
         } else if (scope == DEFERRED_ALL_POSSIBLE) {
-            late.reads[i].source = find_source(&late, i);
+            deferred.reads[i].source = find_source(&deferred, i);
         }
     }
     size_t count = 0;
-    for (size_t i = 0; i < late.count; i++) {
-        late.reads[count] = late.reads[i];
-        count += late.reads[i].source != DEFERRED_NEVER ? 1 : 0;
+    for (size_t i = 0; i < deferred.count; i++) {
+        deferred.reads[count] = deferred.reads[i];
+        count += deferred.reads[i].source != DEFERRED_NEVER ? 1 : 0;
     }
-    late.count = count;
-    return late;
+    deferred.count = count;
+    return deferred;
 }
 
 /* Callers ask in the order of the request, so *cursor skips the steps that they have passed. */
-enum deferred_source deferred_source_of(const struct deferred_reads *late,
+enum deferred_source deferred_source_of(const struct deferred_reads *deferred,
                                         const Pb__Step *step,
                                         size_t *cursor)
 {
-    for (size_t i = *cursor; i < late->count; i++) {
-        if (late->reads[i].step == step) {
+    for (size_t i = *cursor; i < deferred->count; i++) {
+        if (deferred->reads[i].step == step) {
             *cursor = i + 1;
-            return late->reads[i].source;
+            return deferred->reads[i].source;
         }
     }
     return DEFERRED_NEVER;

@@ -39,7 +39,7 @@ struct deferred_reads deferred_find(const Pb__TxnRequest *txn,
                                     enum deferred_scope scope,
                                     struct arena *arena);
 /* *cursor starts at 0. The steps of successive calls are in the order of the request. */
-enum deferred_source deferred_source_of(const struct deferred_reads *late,
+enum deferred_source deferred_source_of(const struct deferred_reads *deferred,
                                         const Pb__Step *step,
                                         size_t *cursor);
 

@@ -23,14 +23,14 @@ struct row {
     const Pb__RangeRequest *request; // qsort() passes no context
 };
 
-static struct row *rows_of(const struct range_response *selection)
+static struct row *rows_of(const struct range_response *range)
 {
-    return (void *)selection->rows.data;
+    return (void *)range->rows.data;
 }
 
-size_t range_response_row_count(const struct range_response *selection)
+size_t range_response_row_count(const struct range_response *range)
 {
-    return selection->rows.bytes / sizeof(struct row);
+    return range->rows.bytes / sizeof(struct row);
 }
 
 static bool is_in_key_order(const Pb__RangeRequest *request)
@@ -72,53 +72,52 @@ static uint64_t count_wanted(const Pb__RangeRequest *request)
                                                                  : ALL_KEYS;
 }
 
-void range_response_init(struct range_response *selection,
+void range_response_init(struct range_response *range,
                          const Pb__RangeRequest *request,
                          struct arena *arena)
 {
-    *selection = (struct range_response){
+    *range = (struct range_response){
         .request = request,
         .keys = keys_range_of(request->key, request->range_end, arena),
         .wanted_count = count_wanted(request),
     };
 }
 
-void range_response_fini(struct range_response *selection)
+void range_response_fini(struct range_response *range)
 {
-    buffer_fini(&selection->rows);
-    arena_fini(&selection->owned);
+    buffer_fini(&range->rows);
+    arena_fini(&range->owned);
 }
 
 /* The native read of the next keys. If not all keys are read, the first page also counts them. */
-struct operation range_response_operation(const struct range_response *selection)
+struct operation range_response_operation(const struct range_response *range)
 {
-    const Pb__RangeRequest *request = selection->request;
-    if (selection->keys.end.bytes == 0) {
-        return (struct operation){.number = OP_GET, .key = selection->keys.key};
+    const Pb__RangeRequest *request = range->request;
+    if (range->keys.end.bytes == 0) {
+        return (struct operation){.number = OP_GET, .key = range->keys.key};
     }
-    uint64_t left = selection->wanted_count - selection->visited_count;
+    uint64_t left = range->wanted_count - range->visited_count;
     return (struct operation){
         .number = OP_LIST,
-        .key = selection->keys.key,
-        .end = selection->keys.end,
+        .key = range->keys.key,
+        .end = range->keys.end,
         .listing = {
             .limit = left == 0                 ? 1
                      : left <= LIMIT_LIST_KEYS ? left
                                                : 0,
             .keys_only =
                 request->count_only || (request->keys_only && !sorts_values(request)),
-            .counts =
-                selection->wanted_count != ALL_KEYS && selection->visited_count == 0,
+            .counts = range->wanted_count != ALL_KEYS && range->visited_count == 0,
         }};
 }
 
 /* If not 0, the request wants only so many of the last keys, which spares a read of all others. */
-uint64_t range_response_last_count(const struct range_response *selection)
+uint64_t range_response_last_count(const struct range_response *range)
 {
-    const Pb__RangeRequest *request = selection->request;
+    const Pb__RangeRequest *request = range->request;
     bool is_last = request->sort_target == PB__RANGE_REQUEST__TARGET__KEY &&
                    request->sort_order == PB__RANGE_REQUEST__ORDER__DESCEND &&
-                   request->revision <= 0 && selection->keys.end.bytes > 0 &&
+                   request->revision <= 0 && range->keys.end.bytes > 0 &&
                    !has_filter(request) && !request->count_only;
     return is_last && limit_of(request) <= LIMIT_LIST_KEYS ? limit_of(request) : 0;
 }
@@ -128,10 +127,10 @@ static bool is_within(int64_t revision, int64_t min, int64_t max)
     return (min == 0 || revision >= min) && (max == 0 || revision <= max);
 }
 
-static void visit(struct range_response *selection, Pb__KeyValue pair)
+static void visit(struct range_response *range, Pb__KeyValue pair)
 {
-    const Pb__RangeRequest *request = selection->request;
-    if (selection->visited_count++ < selection->wanted_count &&
+    const Pb__RangeRequest *request = range->request;
+    if (range->visited_count++ < range->wanted_count &&
         is_within(pair.mod_revision, request->min_mod_revision,
                   request->max_mod_revision) &&
         is_within(pair.create_revision, request->min_create_revision,
@@ -140,48 +139,47 @@ static void visit(struct range_response *selection, Pb__KeyValue pair)
             pair.value.len = 0;
         }
         const struct row row = {pair, request};
-        selection->matched_count++;
-        buffer_append(&selection->rows, &row, sizeof row);
+        range->matched_count++;
+        buffer_append(&range->rows, &row, sizeof row);
     }
 }
 
-void range_response_add(struct range_response *selection,
+void range_response_add(struct range_response *range,
                         const struct key_result *result,
                         struct cs_view *out_last_key)
 {
     struct response_item item;
     *out_last_key = view_of(NULL, 0);
-    if (selection->keys.end.bytes == 0) {
+    if (range->keys.end.bytes == 0) {
         if (result->status == CS_OK) {
-            visit(selection, keys_pair_of_result(selection->keys.key, result));
+            visit(range, keys_pair_of_result(range->keys.key, result));
         }
         return;
     }
-    selection->count = result->has_count ? result->count : selection->count;
+    range->count = result->has_count ? result->count : range->count;
     for (struct cs_view rest = result->items; response_item_take(&rest, &item);) {
         Pb__KeyValue pair = keys_pair_of_item(&item);
         pair.value.len += (size_t)item.omitted_bytes;
-        visit(selection, pair);
+        visit(range, pair);
         *out_last_key = item.key;
     }
 }
 
-bool range_response_is_complete(const struct range_response *selection)
+bool range_response_is_complete(const struct range_response *range)
 {
-    return selection->visited_count >= selection->wanted_count;
+    return range->visited_count >= range->wanted_count;
 }
 
-void range_response_defer(struct range_response *selection,
-                          enum chunked_pack_format format)
+void range_response_defer(struct range_response *range, enum chunked_pack_format format)
 {
-    selection->is_deferred = true;
-    selection->format = format;
+    range->is_deferred = true;
+    range->format = format;
 }
 
 /* The first pass needs only the sizes of values, unless it sorts by them. */
-bool range_response_omits_values(const struct range_response *selection)
+bool range_response_omits_values(const struct range_response *range)
 {
-    return selection->is_deferred && !sorts_values(selection->request);
+    return range->is_deferred && !sorts_values(range->request);
 }
 
 static int compare_signed(int64_t left, int64_t right)
@@ -220,21 +218,21 @@ static int compare_rows(const void *left_row, const void *right_row)
                                      message_view(right->pair.key));
 }
 
-static void sort_and_cut(struct range_response *selection)
+static void sort_and_cut(struct range_response *range)
 {
-    size_t count = range_response_row_count(selection);
-    struct row *rows = rows_of(selection);
-    if (limit_of(selection->request) == 1) { // each contender for a mutex asks this
+    size_t count = range_response_row_count(range);
+    struct row *rows = rows_of(range);
+    if (limit_of(range->request) == 1) { // each contender for a mutex asks this
         for (size_t i = 1; i < count; i++) {
             if (compare_rows(&rows[i], rows) < 0) {
                 rows[0] = rows[i];
             }
         }
-    } else if (count > 1 && !is_in_key_order(selection->request)) {
-        qsort(selection->rows.data, count, sizeof(struct row), compare_rows);
+    } else if (count > 1 && !is_in_key_order(range->request)) {
+        qsort(range->rows.data, count, sizeof(struct row), compare_rows);
     }
-    if (count > limit_of(selection->request)) {
-        selection->rows.bytes = (size_t)limit_of(selection->request) * sizeof(struct row);
+    if (count > limit_of(range->request)) {
+        range->rows.bytes = (size_t)limit_of(range->request) * sizeof(struct row);
     }
 }
 
@@ -242,9 +240,9 @@ static void sort_and_cut(struct range_response *selection)
  * Frees the buffer's spare capacity. The buffer has held a whole page, and a txn keeps one for each
  * of its ranges.
  */
-static void shrink_rows(struct range_response *selection)
+static void shrink_rows(struct range_response *range)
 {
-    struct cs_buffer *rows = &selection->rows;
+    struct cs_buffer *rows = &range->rows;
     if (rows->bytes > 0 && rows->capacity_bytes - rows->bytes > SPARE_BYTES_MAX) {
         uint8_t *data = alloc_resize(rows->data, rows->bytes);
         rows->data = data;
@@ -253,29 +251,27 @@ static void shrink_rows(struct range_response *selection)
 }
 
 /* Sums the encoded size of the pairs, because a message's length is sent before them. */
-static void measure_rows(struct range_response *selection)
+static void measure_rows(struct range_response *range)
 {
-    size_t count = range_response_row_count(selection);
-    for (size_t i = 0; i < count && selection->late_count < limit_of(selection->request);
-         i++) {
-        selection->late_count++;
-        selection->late_bytes +=
-            chunked_pack_pair_bytes(selection->format, range_response_pair(selection, i));
+    size_t count = range_response_row_count(range);
+    for (size_t i = 0; i < count && range->late_count < limit_of(range->request); i++) {
+        range->late_count++;
+        range->late_bytes +=
+            chunked_pack_pair_bytes(range->format, range_response_pair(range, i));
     }
 }
 
 /* Copies new rows out of the engine's page. A deferred response drops large values for now. */
-static void own_rows(struct range_response *selection)
+static void own_rows(struct range_response *range)
 {
-    bool omits_values = range_response_omits_values(selection);
-    for (; selection->owned_count < range_response_row_count(selection);
-         selection->owned_count++) {
-        Pb__KeyValue *pair = range_response_pair(selection, selection->owned_count);
-        pair->key.data = arena_copy(&selection->owned, message_view(pair->key));
+    bool omits_values = range_response_omits_values(range);
+    for (; range->owned_count < range_response_row_count(range); range->owned_count++) {
+        Pb__KeyValue *pair = range_response_pair(range, range->owned_count);
+        pair->key.data = arena_copy(&range->owned, message_view(pair->key));
         bool is_omitted = pair->value.len == 0 || pair->value.data == NULL ||
                           (omits_values && pair->value.len > KEPT_VALUE_BYTES_MAX);
         pair->value.data =
-            is_omitted ? NULL : arena_copy(&selection->owned, message_view(pair->value));
+            is_omitted ? NULL : arena_copy(&range->owned, message_view(pair->value));
     }
 }
 
@@ -283,90 +279,89 @@ static void own_rows(struct range_response *selection)
  * Runs before a page is freed, and copies the rows that are still needed. Cutting them at twice the
  * limit bounds the memory without a sort for each page.
  */
-void range_response_keep(struct range_response *selection)
+void range_response_keep(struct range_response *range)
 {
     struct arena outdated = {0};
-    if (selection->is_deferred && !range_response_is_sorted(selection)) {
-        measure_rows(selection);
-        range_response_clear(selection);
+    if (range->is_deferred && !range_response_is_sorted(range)) {
+        measure_rows(range);
+        range_response_clear(range);
     }
-    if (range_response_row_count(selection) / 2 >= limit_of(selection->request)) {
-        sort_and_cut(selection);
-        outdated = selection->owned;
-        selection->owned = (struct arena){0};
-        selection->owned_count = 0;
+    if (range_response_row_count(range) / 2 >= limit_of(range->request)) {
+        sort_and_cut(range);
+        outdated = range->owned;
+        range->owned = (struct arena){0};
+        range->owned_count = 0;
     }
-    own_rows(selection);
+    own_rows(range);
     arena_fini(&outdated);
-    shrink_rows(selection);
+    shrink_rows(range);
 }
 
-uint64_t range_response_bytes(const struct range_response *selection)
+uint64_t range_response_bytes(const struct range_response *range)
 {
-    return selection->rows.capacity_bytes + selection->owned.bytes;
+    return range->rows.capacity_bytes + range->owned.bytes;
 }
 
 /* Estimates the temporary memory of a sort and a cut, so that the caller can reserve it. */
-uint64_t range_response_scratch_bytes(const struct range_response *selection)
+uint64_t range_response_scratch_bytes(const struct range_response *range)
 {
-    uint64_t count = range_response_row_count(selection);
-    uint64_t limit = limit_of(selection->request);
+    uint64_t count = range_response_row_count(range);
+    uint64_t limit = limit_of(range->request);
     // A cut copies the rows that remain. Their mean size stands for that of each.
-    uint64_t copied_bytes = count > limit ? selection->owned.bytes / count * limit : 0;
-    return copied_bytes + (range_response_is_sorted(selection) ? count * SORT_BYTES : 0);
+    uint64_t copied_bytes = count > limit ? range->owned.bytes / count * limit : 0;
+    return copied_bytes + (range_response_is_sorted(range) ? count * SORT_BYTES : 0);
 }
 
-void range_response_finish(struct range_response *selection,
+void range_response_finish(struct range_response *range,
                            struct arena *arena,
                            Pb__RangeResponse *out)
 {
-    const Pb__RangeRequest *request = selection->request;
-    uint64_t count = selection->count > selection->visited_count
-                         ? selection->count
-                         : selection->visited_count;
-    uint64_t matched_count = has_filter(request) ? selection->matched_count : count;
-    if (selection->is_deferred) {
-        range_response_keep(selection);
+    const Pb__RangeRequest *request = range->request;
+    uint64_t count =
+        range->count > range->visited_count ? range->count : range->visited_count;
+    uint64_t matched_count = has_filter(request) ? range->matched_count : count;
+    if (range->is_deferred) {
+        range_response_keep(range);
     }
-    sort_and_cut(selection);
-    shrink_rows(selection);
-    size_t row_count = range_response_row_count(selection);
+    sort_and_cut(range);
+    shrink_rows(range);
+    size_t row_count = range_response_row_count(range);
     for (size_t i = 0; request->keys_only && i < row_count; i++) {
-        range_response_pair(selection, i)->value.len = 0;
+        range_response_pair(range, i)->value.len = 0;
     }
-    selection->response = out;
+    range->response = out;
     out->count = (int64_t)count;
     out->more = !request->count_only && matched_count > limit_of(request);
-    if (selection->is_deferred) {
-        measure_rows(selection);
+    if (range->is_deferred) {
+        measure_rows(range);
         return;
     }
     out->n_kvs = row_count;
     out->kvs = arena_reserve(arena, out->n_kvs * sizeof(Pb__KeyValue *));
     for (size_t i = 0; i < out->n_kvs; i++) {
-        out->kvs[i] = range_response_pair(selection, i);
+        out->kvs[i] = range_response_pair(range, i);
     }
 }
 
 /* True if the order is not the engine's, so the rows must be kept for the second pass. */
-bool range_response_is_sorted(const struct range_response *selection)
+bool range_response_is_sorted(const struct range_response *range)
 {
-    return !is_in_key_order(selection->request);
+    return !is_in_key_order(range->request);
 }
 
 /* Prepares the second pass, which reads the same keys with their values. */
-void range_response_rewind(struct range_response *selection)
+void range_response_rewind(struct range_response *range)
 {
-    selection->visited_count = 0;
+    range->visited_count = 0;
 }
 
-Pb__KeyValue *range_response_pair(const struct range_response *selection, size_t index)
+Pb__KeyValue *range_response_pair(const struct range_response *range, size_t index)
 {
-    return &rows_of(selection)[index].pair;
+    return &rows_of(range)[index].pair;
 }
 
-void range_response_clear(struct range_response *selection)
+void range_response_clear(struct range_response *range)
 {
-    range_response_fini(selection);
-    selection->owned_count = 0;
+    range_response_fini(range);
+    range->owned_count = 0;
 }

@@ -37,45 +37,44 @@ struct range_response {
 };
 
 /* The request has passed checks_range(). It and the arena must outlive the range. */
-void range_response_init(struct range_response *selection,
+void range_response_init(struct range_response *range,
                          const Pb__RangeRequest *request,
                          struct arena *arena);
-void range_response_fini(struct range_response *selection);
+void range_response_fini(struct range_response *range);
 
 /* The `get` or `list` for the next keys. Its limit is 0 if it needs more than LIMIT_LIST_KEYS. */
-struct operation range_response_operation(const struct range_response *selection);
+struct operation range_response_operation(const struct range_response *range);
 /* If not 0, the response needs only so many of the last keys, and the count of all. */
-uint64_t range_response_last_count(const struct range_response *selection);
+uint64_t range_response_last_count(const struct range_response *range);
 /* Adds the result of that operation, whose `items` are the page. It borrows the result's bytes. */
-void range_response_add(struct range_response *selection,
+void range_response_add(struct range_response *range,
                         const struct key_result *result,
                         struct cs_view *out_last_key);
-bool range_response_is_complete(const struct range_response *selection);
-void range_response_defer(struct range_response *selection,
-                          enum chunked_pack_format format);
+bool range_response_is_complete(const struct range_response *range);
+void range_response_defer(struct range_response *range, enum chunked_pack_format format);
 /* True if that operation needs only the sizes of large values. */
-bool range_response_omits_values(const struct range_response *selection);
+bool range_response_omits_values(const struct range_response *range);
 /* Copies the borrowed bytes that it still needs. */
-void range_response_keep(struct range_response *selection);
-uint64_t range_response_bytes(const struct range_response *selection);
+void range_response_keep(struct range_response *range);
+uint64_t range_response_bytes(const struct range_response *range);
 /* The further memory that sorting and cutting its present rows takes for a moment. */
-uint64_t range_response_scratch_bytes(const struct range_response *selection);
+uint64_t range_response_scratch_bytes(const struct range_response *range);
 
 /* Sets all but the header. The response points into the range and the arena. */
-void range_response_finish(struct range_response *selection,
+void range_response_finish(struct range_response *range,
                            struct arena *arena,
                            Pb__RangeResponse *out);
 
 /* ---- the pairs of a deferred range, after range_response_finish() ---- */
 
 /* If not, it has no rows, and must read its pages again. */
-bool range_response_is_sorted(const struct range_response *selection);
+bool range_response_is_sorted(const struct range_response *range);
 /* Makes range_response_operation() and range_response_add() begin again, with values. */
-void range_response_rewind(struct range_response *selection);
-size_t range_response_row_count(const struct range_response *selection);
+void range_response_rewind(struct range_response *range);
+size_t range_response_row_count(const struct range_response *range);
 /* The `data` of a value that was left out is NULL. */
-Pb__KeyValue *range_response_pair(const struct range_response *selection, size_t index);
+Pb__KeyValue *range_response_pair(const struct range_response *range, size_t index);
 /* Drops the rows. */
-void range_response_clear(struct range_response *selection);
+void range_response_clear(struct range_response *range);
 
 #endif

@@ -20,82 +20,82 @@ enum {
 _Static_assert(SNAPSHOT_CHUNK_BYTES_MAX + FILES_ALIGN_BYTES < 1 << OFFSET_BITS,
                "a place holds any offset");
 
-bool backup_reader_open(struct backup_reader *source)
+bool backup_reader_open(struct backup_reader *backup)
 {
-    const struct snapshot_reader *reader = source->reader;
+    const struct snapshot_reader *reader = backup->reader;
     if (reader->head.chunk_count >> (BACKUP_READER_PLACE_BITS - OFFSET_BITS) != 0) {
-        return error_set(source->error,
+        return error_set(backup->error,
                          "%s has more than 256 GiB, which etcd cannot hold",
                          reader->name);
     }
-    return backup_reader_hold(source, BUFFERS_BYTES);
+    return backup_reader_hold(backup, BUFFERS_BYTES);
 }
 
-void backup_reader_close(struct backup_reader *source)
+void backup_reader_close(struct backup_reader *backup)
 {
-    for (uint64_t i = 0; source->repaired != NULL && i < source->reader->head.chunk_count;
+    for (uint64_t i = 0; backup->repaired != NULL && i < backup->reader->head.chunk_count;
          i++) {
-        buffer_fini(&source->repaired[i]);
+        buffer_fini(&backup->repaired[i]);
     }
-    free(source->repaired);
-    buffer_fini(&source->record);
-    memory_count(MEMORY_TRANSFERS, &source->held_bytes, 0);
+    free(backup->repaired);
+    buffer_fini(&backup->record);
+    memory_count(MEMORY_TRANSFERS, &backup->held_bytes, 0);
 }
 
 /* Charges more memory to the node's budget, until the reader is closed. False: there is no room. */
-bool backup_reader_hold(struct backup_reader *source, uint64_t bytes)
+bool backup_reader_hold(struct backup_reader *backup, uint64_t bytes)
 {
     if (bytes > memory_room(MEMORY_TRANSFERS)) {
-        return error_set(source->error,
+        return error_set(backup->error,
                          "the snapshot needs %llu MiB of memory, which the node cannot "
                          "spare at present. Try again, or use `consens snapshot save` "
                          "and `consens snapshot convert`",
-                         (unsigned long long)(source->held_bytes + bytes) / MIB + 1);
+                         (unsigned long long)(backup->held_bytes + bytes) / MIB + 1);
     }
-    memory_count(MEMORY_TRANSFERS, &source->held_bytes, source->held_bytes + bytes);
+    memory_count(MEMORY_TRANSFERS, &backup->held_bytes, backup->held_bytes + bytes);
     return true;
 }
 
-bool backup_reader_refuse(const struct backup_reader *source)
+bool backup_reader_refuse(const struct backup_reader *backup)
 {
-    return error_set(source->error, "%s cannot be converted: a record in it is damaged",
-                     source->reader->name);
+    return error_set(backup->error, "%s cannot be converted: a record in it is damaged",
+                     backup->reader->name);
 }
 
 /* Returns a chunk's verified records; nothing after a failure, or if the export was cancelled. */
-static struct cs_view read_chunk(struct backup_reader *source, uint64_t chunk)
+static struct cs_view read_chunk(struct backup_reader *backup, uint64_t chunk)
 {
-    if (source->is_cancelled != NULL && atomic_load(source->is_cancelled)) {
-        (void)error_set(source->error, "the snapshot was cancelled");
+    if (backup->is_cancelled != NULL && atomic_load(backup->is_cancelled)) {
+        (void)error_set(backup->error, "the snapshot was cancelled");
         return view_of(NULL, 0);
     }
-    struct cs_view records = snapshot_reader_chunk(source->reader, chunk);
+    struct cs_view records = snapshot_reader_chunk(backup->reader, chunk);
     if (records.bytes == 0) {
-        (void)error_set(source->error, "%s", source->reader->error);
+        (void)error_set(backup->error, "%s", backup->reader->error);
     }
     return records;
 }
 
-bool backup_reader_scan(struct backup_reader *source,
+bool backup_reader_scan(struct backup_reader *backup,
                         backup_reader_visit *visit,
                         void *context)
 {
-    for (uint64_t chunk = 0; chunk < source->reader->head.chunk_count; chunk++) {
-        const struct cs_view all = read_chunk(source, chunk);
+    for (uint64_t chunk = 0; chunk < backup->reader->head.chunk_count; chunk++) {
+        const struct cs_view all = read_chunk(backup, chunk);
         if (all.bytes == 0) {
             return false;
         }
-        if (source->meter != NULL) {
-            progress_bar_show(source->meter, "reading",
-                              source->reader->pieces[snapshot_piece_of(chunk)].offset,
-                              source->reader->head.file_bytes);
+        if (backup->meter != NULL) {
+            progress_bar_show(backup->meter, "reading",
+                              backup->reader->pieces[snapshot_piece_of(chunk)].offset,
+                              backup->reader->head.file_bytes);
         }
         for (struct cs_view rest = all; rest.bytes > 0;) {
             struct backup_reader_record record = {.bytes = rest,
                                                   .place = chunk << OFFSET_BITS |
                                                            (all.bytes - rest.bytes)};
             if (!state_record_take(&rest, &record.parsed)) {
-                return backup_reader_refuse(source);
+                return backup_reader_refuse(backup);
             }
             record.bytes.bytes -= rest.bytes;
             if (!visit(context, &record)) {
@@ -113,16 +113,16 @@ uint32_t backup_reader_checksum(struct cs_view bytes)
 }
 
 /* A repair reads 64 chunks, so its result is kept for the other records. NULL: it failed. */
-static const uint8_t *find_repaired(struct backup_reader *source, uint64_t chunk)
+static const uint8_t *find_repaired(struct backup_reader *backup, uint64_t chunk)
 {
-    if (source->repaired == NULL) {
-        source->repaired =
-            alloc_zeroed(source->reader->head.chunk_count, sizeof *source->repaired);
+    if (backup->repaired == NULL) {
+        backup->repaired =
+            alloc_zeroed(backup->reader->head.chunk_count, sizeof *backup->repaired);
     }
-    struct cs_buffer *copy = &source->repaired[chunk];
+    struct cs_buffer *copy = &backup->repaired[chunk];
     if (copy->bytes == 0) {
-        struct cs_view records = read_chunk(source, chunk);
-        if (records.bytes == 0 || !backup_reader_hold(source, records.bytes)) {
+        struct cs_view records = read_chunk(backup, chunk);
+        if (records.bytes == 0 || !backup_reader_hold(backup, records.bytes)) {
             return NULL;
         }
         buffer_append(copy, records.data, records.bytes);
@@ -131,26 +131,26 @@ static const uint8_t *find_repaired(struct backup_reader *source, uint64_t chunk
 }
 
 /* Reads one record by its place. If its checksum differs, it comes from the repaired chunk. */
-bool backup_reader_fetch(struct backup_reader *source,
+bool backup_reader_fetch(struct backup_reader *backup,
                          uint32_t checksum,
                          struct backup_reader_record *record)
 {
-    const struct snapshot_reader *reader = source->reader;
+    const struct snapshot_reader *reader = backup->reader;
     uint64_t chunk = record->place >> OFFSET_BITS;
     uint64_t offset = record->place - (chunk << OFFSET_BITS);
     size_t bytes = record->bytes.bytes;
-    uint8_t *data = buffer_reserve(&source->record, bytes);
+    uint8_t *data = buffer_reserve(&backup->record, bytes);
     int64_t got =
         reader->files->read_at(reader->files->context, reader->handle, data, bytes,
                                reader->pieces[snapshot_piece_of(chunk)].offset + offset);
     record->bytes.data = data;
     if (got != (int64_t)bytes || backup_reader_checksum(record->bytes) != checksum) {
-        const uint8_t *repaired = find_repaired(source, chunk);
+        const uint8_t *repaired = find_repaired(backup, chunk);
         if (repaired == NULL) {
             return false;
         }
         record->bytes.data = repaired + offset;
     }
     struct cs_view rest = record->bytes;
-    return state_record_take(&rest, &record->parsed) || backup_reader_refuse(source);
+    return state_record_take(&rest, &record->parsed) || backup_reader_refuse(backup);
 }

@@ -36,27 +36,27 @@ struct backup_reader_record {
 };
 
 /* Call backup_reader_close() even after a failure. */
-bool backup_reader_open(struct backup_reader *source);
-void backup_reader_close(struct backup_reader *source);
+bool backup_reader_open(struct backup_reader *backup);
+void backup_reader_close(struct backup_reader *backup);
 
 /* Counts more memory in the budget, until the reader is closed. False: there is no room. */
-bool backup_reader_hold(struct backup_reader *source, uint64_t bytes);
+bool backup_reader_hold(struct backup_reader *backup, uint64_t bytes);
 
 /* Visits all records in the order of their places. A visitor that fails must set the error. */
 typedef bool backup_reader_visit(void *context,
                                  const struct backup_reader_record *record);
-bool backup_reader_scan(struct backup_reader *source,
+bool backup_reader_scan(struct backup_reader *backup,
                         backup_reader_visit *visit,
                         void *context);
 /* Sets the error for a record that no node writes. Returns false. */
-bool backup_reader_refuse(const struct backup_reader *source);
+bool backup_reader_refuse(const struct backup_reader *backup);
 
 /* The checksum with which backup_reader_fetch() recognizes the record. */
 uint32_t backup_reader_checksum(struct cs_view bytes);
 /*
  * Reads a record again. The caller sets its place and bytes.bytes. It is valid until the next call.
  */
-bool backup_reader_fetch(struct backup_reader *source,
+bool backup_reader_fetch(struct backup_reader *backup,
                          uint32_t checksum,
                          struct backup_reader_record *record);
 

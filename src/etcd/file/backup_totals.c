@@ -52,19 +52,19 @@ bool backup_totals_take_deletion(const struct state_record *record,
  * Identifies an owner without storing its key. Nobody can choose keys that collide, because the
  * seed depends on them. The result is never 0, which marks a free entry.
  */
-static struct cs_digest digest_of(const struct backup_totals *census, struct cs_view key)
+static struct cs_digest digest_of(const struct backup_totals *totals, struct cs_view key)
 {
     struct cs_digest digest =
-        digest_128(key.data, key.bytes, census->source->reader->head.digest.low);
+        digest_128(key.data, key.bytes, totals->source->reader->head.digest.low);
     digest.high |= 1;
     return digest;
 }
 
 /* The key's entry, or the free one that it would take. */
-static struct owner *find_owner(const struct backup_totals *census, struct cs_digest key)
+static struct owner *find_owner(const struct backup_totals *totals, struct cs_digest key)
 {
     for (size_t i = key.low;; i++) {
-        struct owner *owner = &census->owners[i & (census->owner_capacity - 1)];
+        struct owner *owner = &totals->owners[i & (totals->owner_capacity - 1)];
         if (owner->key.high == 0 ||
             (owner->key.high == key.high && owner->key.low == key.low)) {
             return owner;
@@ -72,34 +72,34 @@ static struct owner *find_owner(const struct backup_totals *census, struct cs_di
     }
 }
 
-static bool grow_owners(struct backup_totals *census)
+static bool grow_owners(struct backup_totals *totals)
 {
-    struct owner *old = census->owners;
-    size_t old_capacity = census->owner_capacity;
+    struct owner *old = totals->owners;
+    size_t old_capacity = totals->owner_capacity;
     size_t capacity = old_capacity == 0 ? OWNERS_MIN : 2 * old_capacity;
-    if (!backup_reader_hold(census->source,
+    if (!backup_reader_hold(totals->source,
                             (capacity - old_capacity / 2) * sizeof *old)) {
         return false;
     }
-    census->owners = alloc_zeroed(capacity, sizeof *old);
-    census->owner_capacity = capacity;
+    totals->owners = alloc_zeroed(capacity, sizeof *old);
+    totals->owner_capacity = capacity;
     for (size_t i = 0; i < old_capacity; i++) {
         if (old[i].key.high != 0) {
-            *find_owner(census, old[i].key) = old[i];
+            *find_owner(totals, old[i].key) = old[i];
         }
     }
     free(old);
     return true;
 }
 
-static bool add_owner(struct backup_totals *census, struct cs_view name)
+static bool add_owner(struct backup_totals *totals, struct cs_view name)
 {
-    if (census->owner_count >= census->owner_capacity / 4 * 3 && !grow_owners(census)) {
+    if (totals->owner_count >= totals->owner_capacity / 4 * 3 && !grow_owners(totals)) {
         return false;
     }
-    struct cs_digest key = digest_of(census, name);
-    struct owner *owner = find_owner(census, key);
-    census->owner_count += owner->key.high == 0;
+    struct cs_digest key = digest_of(totals, name);
+    struct owner *owner = find_owner(totals, key);
+    totals->owner_count += owner->key.high == 0;
     owner->key = key;
     return true;
 }
@@ -107,11 +107,11 @@ static bool add_owner(struct backup_totals *census, struct cs_view name)
 /* Finds each owner's place and deadline. It takes a second pass: an owner may precede its keys. */
 static bool locate_owner(void *context, const struct backup_reader_record *record)
 {
-    const struct backup_totals *census = context;
+    const struct backup_totals *totals = context;
     struct kv_item item;
     if (record->parsed.type == KV_RECORD_EXPIRING &&
         kv_record_take_item(&record->parsed, &item) && item.owner.bytes == 0) {
-        struct owner *owner = find_owner(census, digest_of(census, item.key));
+        struct owner *owner = find_owner(totals, digest_of(totals, item.key));
         if (owner->key.high != 0) {
             owner->place = record->place;
             owner->deadline_ms = item.deadline_ms;
@@ -121,18 +121,18 @@ static bool locate_owner(void *context, const struct backup_reader_record *recor
 }
 
 /* The item's lease in etcd, or 0. An owned key shares its owner's, unless it expires earlier. */
-uint64_t backup_totals_lease_of(const struct backup_totals *census,
+uint64_t backup_totals_lease_of(const struct backup_totals *totals,
                                 const struct kv_item *item,
                                 uint64_t place)
 {
     if (item->owner.bytes > 0) {
-        const struct owner *owner = find_owner(census, digest_of(census, item->owner));
+        const struct owner *owner = find_owner(totals, digest_of(totals, item->owner));
         if (owner->deadline_ms != 0 &&
             (item->deadline_ms == 0 || owner->deadline_ms <= item->deadline_ms)) {
-            return census->first_lease + owner->place;
+            return totals->first_lease + owner->place;
         }
     }
-    return item->deadline_ms != 0 ? census->first_lease + place : item->lease;
+    return item->deadline_ms != 0 ? totals->first_lease + place : item->lease;
 }
 
 /* ---- the passes ---- */
@@ -140,8 +140,8 @@ uint64_t backup_totals_lease_of(const struct backup_totals *census,
 /* The first pass: validates a record, bounds the number of rows, and notes owners and accounts. */
 static bool check_record(void *context, const struct backup_reader_record *record)
 {
-    struct backup_totals *census = context;
-    const uint64_t revision = census->source->reader->head.revision;
+    struct backup_totals *totals = context;
+    const uint64_t revision = totals->source->reader->head.revision;
     struct kv_item item;
     struct kv_lease lease;
     uint64_t forgotten_revision = 0;
@@ -149,27 +149,27 @@ static bool check_record(void *context, const struct backup_reader_record *recor
         if (!kv_record_take_item(&record->parsed, &item) || item.created_revision == 0 ||
             item.created_revision > item.modified_revision ||
             item.modified_revision > revision) {
-            return backup_reader_refuse(census->source);
+            return backup_reader_refuse(totals->source);
         }
-        census->row_count_max += record->parsed.type == KV_RECORD_EXPIRING ? 3 : 1;
-        return item.owner.bytes == 0 || add_owner(census, item.owner);
+        totals->row_count_max += record->parsed.type == KV_RECORD_EXPIRING ? 3 : 1;
+        return item.owner.bytes == 0 || add_owner(totals, item.owner);
     }
-    census->row_count_max += 2;
-    census->has_tokens |= record->parsed.type == KV_RECORD_LATER &&
+    totals->row_count_max += 2;
+    totals->has_tokens |= record->parsed.type == KV_RECORD_LATER &&
                           kv_record_kind(record->parsed.fields) == KV_LATER_USER;
     if (backup_totals_is_lease(&record->parsed)) {
         if (!kv_record_take_lease(record->parsed.fields, &lease)) {
-            return backup_reader_refuse(census->source);
+            return backup_reader_refuse(totals->source);
         }
-        census->has_collision |=
-            (lease.id ^ census->first_lease) >> BACKUP_READER_PLACE_BITS == 0;
+        totals->has_collision |=
+            (lease.id ^ totals->first_lease) >> BACKUP_READER_PLACE_BITS == 0;
     } else if (record->parsed.type == KV_RECORD_TXNS &&
                kv_record_take_words(record->parsed.fields, &forgotten_revision, 1) == 1 &&
                forgotten_revision == revision) {
         // etcd serves a watch from the file's revision, which would miss some of these deletions.
-        census->revision = revision + 1;
+        totals->revision = revision + 1;
     }
-    return auth_rows_note(&census->auth, census->source, &record->parsed);
+    return auth_rows_note(&totals->auth, totals->source, &record->parsed);
 }
 
 /*
@@ -184,33 +184,33 @@ static uint64_t draw_range(const struct backup_reader *source, uint64_t attempt)
 }
 
 /* Repeats the first pass until it has a range of ids that no real lease uses. */
-bool backup_totals_take(struct backup_totals *census, struct backup_reader *source)
+bool backup_totals_take(struct backup_totals *totals, struct backup_reader *source)
 {
     uint64_t revision = source->reader->head.revision;
-    *census =
+    *totals =
         (struct backup_totals){.source = source,
                                .revision = revision > 0 ? revision : 1, // etcd's first
                                .has_collision = true};
-    for (uint64_t i = 0; census->has_collision; i++) {
+    for (uint64_t i = 0; totals->has_collision; i++) {
         if (i == RANGES_MAX) {
             return error_set(source->error,
                              "%s cannot be converted: its leases leave no range of ids "
                              "free. Revoke some, and take a new backup",
                              source->reader->name);
         }
-        census->first_lease = i == 0 ? BACKUP_TOTALS_FIRST_LEASE : draw_range(source, i);
-        census->has_collision = false;
-        census->row_count_max = 0;
-        auth_rows_fini(&census->auth);
-        if (!backup_reader_scan(source, check_record, census)) {
+        totals->first_lease = i == 0 ? BACKUP_TOTALS_FIRST_LEASE : draw_range(source, i);
+        totals->has_collision = false;
+        totals->row_count_max = 0;
+        auth_rows_fini(&totals->auth);
+        if (!backup_reader_scan(source, check_record, totals)) {
             return false;
         }
     }
-    return census->owner_count == 0 || backup_reader_scan(source, locate_owner, census);
+    return totals->owner_count == 0 || backup_reader_scan(source, locate_owner, totals);
 }
 
-void backup_totals_fini(struct backup_totals *census)
+void backup_totals_fini(struct backup_totals *totals)
 {
-    free(census->owners);
-    auth_rows_fini(&census->auth);
+    free(totals->owners);
+    auth_rows_fini(&totals->auth);
 }

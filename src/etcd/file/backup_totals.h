@@ -30,8 +30,8 @@ struct backup_totals {
 };
 
 /* Reads the whole backup and checks its records. Call backup_totals_fini() even after a failure. */
-bool backup_totals_take(struct backup_totals *census, struct backup_reader *source);
-void backup_totals_fini(struct backup_totals *census);
+bool backup_totals_take(struct backup_totals *totals, struct backup_reader *source);
+void backup_totals_fini(struct backup_totals *totals);
 
 /* True for the records that kv_record_take_item() reads. */
 bool backup_totals_is_item(const struct state_record *record);
@@ -41,7 +41,7 @@ bool backup_totals_take_deletion(const struct state_record *record,
                                  struct kv_deletion *out_deletion);
 
 /* The lease that the item has in etcd. 0: none. */
-uint64_t backup_totals_lease_of(const struct backup_totals *census,
+uint64_t backup_totals_lease_of(const struct backup_totals *totals,
                                 const struct kv_item *item,
                                 uint64_t place);
 

@@ -103,28 +103,28 @@ static void make_room(struct table *table)
  * Counts the rows for the bitmap. Returns the number of deletions, which sets that of the passes.
  */
 static uint64_t
-count_rows(struct latest_rows *newest, struct bolt *bolt, struct progress_bar *meter)
+count_rows(struct latest_rows *latest, struct bolt *bolt, struct progress_bar *meter)
 {
     struct pass pass;
     uint64_t deletions = 0;
     begin_pass(&pass, bolt, meter, "counting revisions");
     while (next_change(&pass, UINT32_MAX)) {
         deletions += pass.change.is_deletion;
-        newest->change_count += pass.change.item.key.bytes > 0;
-        newest->last_revision = pass.change.revision;
+        latest->change_count += pass.change.item.key.bytes > 0;
+        latest->last_revision = pass.change.revision;
     }
-    newest->row_count = pass.count;
+    latest->row_count = pass.count;
     return deletions;
 }
 
 /* Marks the newest rows for one share of the keys, so that deleted keys cannot bloat the table. */
-static void mark_share(struct latest_rows *newest,
+static void mark_share(struct latest_rows *latest,
                        struct pass *pass,
                        uint64_t share,
                        uint64_t share_count)
 {
     struct table table = {0};
-    while (next_change(pass, newest->row_count)) {
+    while (next_change(pass, latest->row_count)) {
         struct cs_view key = pass->change.item.key;
         if (key.bytes == 0) {
             continue;
@@ -139,34 +139,34 @@ static void mark_share(struct latest_rows *newest,
     }
     for (size_t i = 0; i < table.capacity; i++) {
         uint32_t row = table.slots[i].row; // bit 0 means nothing
-        newest->bits[row / 8] |= (uint8_t)(1 << row % 8);
+        latest->bits[row / 8] |= (uint8_t)(1 << row % 8);
     }
     free(table.slots);
 }
 
-bool latest_rows_find(struct latest_rows *newest,
+bool latest_rows_find(struct latest_rows *latest,
                       struct bolt *bolt,
                       uint64_t deletions_per_pass,
                       struct progress_bar *meter)
 {
-    *newest = (struct latest_rows){0};
-    uint64_t share_count = count_rows(newest, bolt, meter) / deletions_per_pass + 1;
-    newest->bits = alloc_zeroed(newest->row_count / 8 + 1, 1);
+    *latest = (struct latest_rows){0};
+    uint64_t share_count = count_rows(latest, bolt, meter) / deletions_per_pass + 1;
+    latest->bits = alloc_zeroed(latest->row_count / 8 + 1, 1);
     for (uint64_t share = 0; share < share_count && !bolt->has_failed; share++) {
         struct pass pass;
         begin_pass(&pass, bolt, meter, "finding current keys");
-        mark_share(newest, &pass, share, share_count);
+        mark_share(latest, &pass, share, share_count);
     }
     return !bolt->has_failed;
 }
 
-void latest_rows_fini(struct latest_rows *newest)
+void latest_rows_fini(struct latest_rows *latest)
 {
-    free(newest->bits);
-    newest->bits = NULL;
+    free(latest->bits);
+    latest->bits = NULL;
 }
 
-void latest_rows_walk(const struct latest_rows *newest,
+void latest_rows_walk(const struct latest_rows *latest,
                       struct bolt *bolt,
                       struct progress_bar *meter,
                       latest_rows_visit *visit,
@@ -174,8 +174,8 @@ void latest_rows_walk(const struct latest_rows *newest,
 {
     struct pass pass;
     begin_pass(&pass, bolt, meter, "reading keys");
-    while (next_change(&pass, newest->row_count)) {
-        if ((newest->bits[pass.count / 8] >> pass.count % 8 & 1) != 0) {
+    while (next_change(&pass, latest->row_count)) {
+        if ((latest->bits[pass.count / 8] >> pass.count % 8 & 1) != 0) {
             visit(context, &pass.change);
         }
     }

@@ -12,19 +12,19 @@
 #include "etcd/grpc/state.h"
 
 /* Brings the thread's part of the sums and of the memory budget up to date. */
-void node_quotas_publish(struct thread_state *hub);
+void node_quotas_publish(struct thread_state *thread);
 /* The part of a sum that the other threads have published. */
-uint64_t node_quotas_of_others(const struct thread_state *hub, enum sum sum);
+uint64_t node_quotas_of_others(const struct thread_state *thread, enum sum sum);
 
 /* Takes `amount` if it `fits` and no other thread is next. False: try again in every turn. */
-bool node_quotas_take(struct thread_state *hub,
+bool node_quotas_take(struct thread_state *thread,
                       enum quota quota,
                       uint64_t amount,
                       bool fits);
-void node_quotas_release(struct thread_state *hub, enum quota quota, uint64_t amount);
+void node_quotas_release(struct thread_state *thread, enum quota quota, uint64_t amount);
 /* Gives up being next. Call it before the waiting streams try again. */
-void node_quotas_withdraw(const struct thread_state *hub);
+void node_quotas_withdraw(const struct thread_state *thread);
 /* Ends a turn. True: all threads must be woken, because their waiting streams may now succeed. */
-bool node_quotas_must_wake(struct thread_state *hub);
+bool node_quotas_must_wake(struct thread_state *thread);
 
 #endif

@@ -16,17 +16,17 @@
  * Opens the epoll descriptor and the shared link. False: one is not available; call
  * thread_state_fini().
  */
-bool thread_state_init(struct thread_state *hub,
+bool thread_state_init(struct thread_state *thread,
                        const struct grpc_setup *setup,
-                       struct node_quotas *totals);
+                       struct node_quotas *quotas);
 /* All sessions must have ended. */
-void thread_state_fini(struct thread_state *hub);
+void thread_state_fini(struct thread_state *thread);
 
 /* Notes the event of the shared link, the mux socket or the gateway, and ignores others. */
-void thread_state_notice(struct thread_state *hub, const struct polled *polled);
+void thread_state_notice(struct thread_state *thread, const struct polled *polled);
 /* Passes the engine's responses to their calls, and advances each queued stream at most once. */
-void thread_state_advance(struct thread_state *hub);
+void thread_state_advance(struct thread_state *thread);
 /* Ends a turn. True: the next one must not wait for an event. */
-bool thread_state_has_work(struct thread_state *hub);
+bool thread_state_has_work(struct thread_state *thread);
 
 #endif

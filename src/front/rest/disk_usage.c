@@ -64,23 +64,23 @@ static void write_disk(struct cs_buffer *out, const char *directory)
     }
 }
 
-static void let_go(struct disk_usage *survey)
+static void let_go(struct disk_usage *usage)
 {
-    if (atomic_fetch_sub(&survey->holders, 1) == 1) {
-        (void)close(survey->done);
-        buffer_fini(&survey->metrics);
-        free(survey);
+    if (atomic_fetch_sub(&usage->holders, 1) == 1) {
+        (void)close(usage->done);
+        buffer_fini(&usage->metrics);
+        free(usage);
     }
 }
 
 static void *run(void *context)
 {
-    struct disk_usage *survey = context;
-    write_disk(&survey->metrics, survey->directory);
+    struct disk_usage *usage = context;
+    write_disk(&usage->metrics, usage->directory);
     (void)atomic_fetch_sub(&running_count, 1);
-    atomic_store(&survey->is_done, true);
-    (void)eventfd_write(survey->done, 1);
-    let_go(survey);
+    atomic_store(&usage->is_done, true);
+    (void)eventfd_write(usage->done, 1);
+    let_go(usage);
     return NULL;
 }
 
@@ -91,39 +91,39 @@ struct disk_usage *disk_usage_start(const char *directory, int poll, void *event
         return NULL;
     }
     size_t bytes = strlen(directory) + 1;
-    struct disk_usage *survey = alloc_zeroed(1, sizeof *survey + bytes);
-    memcpy(survey->directory, directory, bytes);
-    atomic_init(&survey->holders, 2);
-    survey->done = eventfd(0, EFD_CLOEXEC);
-    survey->poll = poll;
-    survey->deadline_ms = clock_now_ms() + PATIENCE_MS;
+    struct disk_usage *usage = alloc_zeroed(1, sizeof *usage + bytes);
+    memcpy(usage->directory, directory, bytes);
+    atomic_init(&usage->holders, 2);
+    usage->done = eventfd(0, EFD_CLOEXEC);
+    usage->poll = poll;
+    usage->deadline_ms = clock_now_ms() + PATIENCE_MS;
     struct epoll_event event = {.events = EPOLLIN | EPOLLONESHOT, .data.ptr = event_data};
     pthread_t thread = {0};
-    if (epoll_ctl(poll, EPOLL_CTL_ADD, survey->done, &event) != 0 ||
-        pthread_create(&thread, NULL, run, survey) != 0) {
+    if (epoll_ctl(poll, EPOLL_CTL_ADD, usage->done, &event) != 0 ||
+        pthread_create(&thread, NULL, run, usage) != 0) {
         (void)atomic_fetch_sub(&running_count, 1);
-        (void)close(survey->done);
-        free(survey);
+        (void)close(usage->done);
+        free(usage);
         return NULL;
     }
     (void)pthread_detach(thread);
-    return survey;
+    return usage;
 }
 
-bool disk_usage_take(const struct disk_usage *survey, struct cs_buffer *out)
+bool disk_usage_take(const struct disk_usage *usage, struct cs_buffer *out)
 {
-    if (!atomic_load(&survey->is_done)) {
-        return clock_now_ms() >= survey->deadline_ms;
+    if (!atomic_load(&usage->is_done)) {
+        return clock_now_ms() >= usage->deadline_ms;
     }
-    buffer_append(out, survey->metrics.data, survey->metrics.bytes);
+    buffer_append(out, usage->metrics.data, usage->metrics.bytes);
     return true;
 }
 
-void disk_usage_release(struct disk_usage **survey)
+void disk_usage_release(struct disk_usage **usage)
 {
-    if (*survey != NULL) {
-        (void)epoll_ctl((*survey)->poll, EPOLL_CTL_DEL, (*survey)->done, NULL);
-        let_go(*survey);
-        *survey = NULL;
+    if (*usage != NULL) {
+        (void)epoll_ctl((*usage)->poll, EPOLL_CTL_DEL, (*usage)->done, NULL);
+        let_go(*usage);
+        *usage = NULL;
     }
 }

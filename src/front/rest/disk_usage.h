@@ -14,8 +14,8 @@ struct disk_usage;
 /* Its end is an event of the epoll instance `poll`. NULL: too many run, or none can start. */
 struct disk_usage *disk_usage_start(const char *directory, int poll, void *event_data);
 /* Appends the metrics, or nothing once a second has passed. False: later. */
-bool disk_usage_take(const struct disk_usage *survey, struct cs_buffer *out);
+bool disk_usage_take(const struct disk_usage *usage, struct cs_buffer *out);
 /* Accepts NULL. */
-void disk_usage_release(struct disk_usage **survey);
+void disk_usage_release(struct disk_usage **usage);
 
 #endif
