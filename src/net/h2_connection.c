@@ -25,28 +25,28 @@ bool h2_connection_is_wanted(const struct connection *connection)
 
 struct h2_connection *h2_connection_new(struct connection *connection)
 {
-    struct h2_connection *channel = alloc_bytes(sizeof *channel);
-    *channel = (struct h2_connection){.descriptor = connection->descriptor,
-                                      .tls = connection->tls,
-                                      .share = connection->share,
-                                      .input = connection->input};
-    memcpy(channel->address, connection->address, sizeof channel->address);
-    if (channel->tls != NULL) {
-        channel->client_name = tls_copy_client_name(channel->tls, channel->name_bytes);
+    struct h2_connection *h2 = alloc_bytes(sizeof *h2);
+    *h2 = (struct h2_connection){.descriptor = connection->descriptor,
+                                 .tls = connection->tls,
+                                 .share = connection->share,
+                                 .input = connection->input};
+    memcpy(h2->address, connection->address, sizeof h2->address);
+    if (h2->tls != NULL) {
+        h2->client_name = tls_copy_client_name(h2->tls, h2->name_bytes);
     }
     connection->descriptor = -1;
     connection->tls = NULL;
     connection->share = (struct share){0};
     connection->input = (struct cs_buffer){0};
-    connection_keep_alive(channel->descriptor, PROBE_S, TCP_USER_TIMEOUT,
+    connection_keep_alive(h2->descriptor, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
-    return channel;
+    return h2;
 }
 
-void h2_connection_destroy(struct h2_connection **channel)
+void h2_connection_destroy(struct h2_connection **h2)
 {
-    struct h2_connection *ending = *channel;
-    *channel = NULL;
+    struct h2_connection *ending = *h2;
+    *h2 = NULL;
     tls_destroy(ending->tls);
     socket_memory_close(ending->descriptor);
     buffer_fini(&ending->input);
@@ -54,22 +54,22 @@ void h2_connection_destroy(struct h2_connection **channel)
     free(ending);
 }
 
-bool h2_connection_receive(struct h2_connection *channel, struct cs_buffer *out)
+bool h2_connection_receive(struct h2_connection *h2, struct cs_buffer *out)
 {
     ssize_t got = 0;
-    if (channel->tls != NULL) {
-        got = tls_receive(channel->tls, out);
+    if (h2->tls != NULL) {
+        got = tls_receive(h2->tls, out);
     } else {
-        got = read(channel->descriptor, buffer_extend(out, READ_BYTES), READ_BYTES);
+        got = read(h2->descriptor, buffer_extend(out, READ_BYTES), READ_BYTES);
         out->bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
     }
     return got > 0 || (got < 0 && errno == EAGAIN);
 }
 
-bool h2_connection_send(struct h2_connection *channel, struct cs_view *bytes)
+bool h2_connection_send(struct h2_connection *h2, struct cs_view *bytes)
 {
     while (bytes->bytes > 0) {
-        ssize_t sent = connection_send(channel->descriptor, channel->tls, *bytes);
+        ssize_t sent = connection_send(h2->descriptor, h2->tls, *bytes);
         if (sent < 0) {
             return errno == EAGAIN;
         }
@@ -78,10 +78,10 @@ bool h2_connection_send(struct h2_connection *channel, struct cs_view *bytes)
     return true;
 }
 
-void h2_connection_end(struct h2_connection *channel)
+void h2_connection_end(struct h2_connection *h2)
 {
-    if (channel->tls != NULL) {
-        tls_end(channel->tls);
+    if (h2->tls != NULL) {
+        tls_end(h2->tls);
     }
-    (void)shutdown(channel->descriptor, SHUT_WR);
+    (void)shutdown(h2->descriptor, SHUT_WR);
 }

@@ -32,16 +32,16 @@ bool h2_connection_is_wanted(const struct connection *connection);
 /* Takes the socket, TLS and input out of the connection, and starts TCP keepalive. */
 struct h2_connection *h2_connection_new(struct connection *connection);
 /* Closes the socket. */
-void h2_connection_destroy(struct h2_connection **channel);
+void h2_connection_destroy(struct h2_connection **h2);
 
 /* Reads the socket at most once, and appends to `out`. False: the client has disconnected. */
-bool h2_connection_receive(struct h2_connection *channel, struct cs_buffer *out);
+bool h2_connection_receive(struct h2_connection *h2, struct cs_buffer *out);
 /*
  * Sends what the socket takes, and removes that from *bytes. The next call must begin with the
  * rest. False: the client has disconnected.
  */
-bool h2_connection_send(struct h2_connection *channel, struct cs_view *bytes);
+bool h2_connection_send(struct h2_connection *h2, struct cs_view *bytes);
 /* Ends the output. The client can still send. */
-void h2_connection_end(struct h2_connection *channel);
+void h2_connection_end(struct h2_connection *h2);
 
 #endif

@@ -24,11 +24,11 @@ struct fetch {
 
 static void advance(struct etcd_call *call, void *context);
 
-void range_sender_fini(struct range_sender *delivery)
+void range_sender_fini(struct range_sender *sender)
 {
-    buffer_fini(&delivery->frame);
-    buffer_fini(&delivery->after);
-    arena_fini(&delivery->values);
+    buffer_fini(&sender->frame);
+    buffer_fini(&sender->after);
+    arena_fini(&sender->values);
 }
 
 /* ---- output ---- */
@@ -42,15 +42,14 @@ static void send_piece(struct etcd_call *call, Pb__RangeResponse *piece)
 }
 
 /* Sends the frame up to `offset`, which is the next gap or its end. */
-static void
-send_frame(struct etcd_call *call, struct range_sender *delivery, size_t offset)
+static void send_frame(struct etcd_call *call, struct range_sender *sender, size_t offset)
 {
-    size_t bytes = offset - delivery->frame_sent_bytes;
+    size_t bytes = offset - sender->frame_sent_bytes;
     struct cs_buffer *out = bytes > 0 ? call_extend(call) : NULL;
     if (out != NULL) {
-        buffer_append(out, delivery->frame.data + delivery->frame_sent_bytes, bytes);
+        buffer_append(out, sender->frame.data + sender->frame_sent_bytes, bytes);
     }
-    delivery->frame_sent_bytes = offset;
+    sender->frame_sent_bytes = offset;
 }
 
 /*
@@ -64,41 +63,39 @@ static void fail_as_changed(struct etcd_call *call)
 }
 
 /* Sends these rows of the range, unless they differ from what the first pass has measured. */
-static void send_rows(struct etcd_call *call,
-                      struct range_sender *delivery,
-                      size_t first,
-                      size_t count)
+static void
+send_rows(struct etcd_call *call, struct range_sender *sender, size_t first, size_t count)
 {
-    const struct range_response *selection = delivery->scan->selection;
+    const struct range_response *range = sender->scan->selection;
     Pb__RangeResponse pairs = PB__RANGE_RESPONSE__INIT;
-    bool is_first = delivery->sent_count == 0;
+    bool is_first = sender->sent_count == 0;
     uint64_t bytes = 0;
     pairs.n_kvs = count;
-    pairs.kvs = arena_reserve(&delivery->values, count * sizeof(Pb__KeyValue *));
+    pairs.kvs = arena_reserve(&sender->values, count * sizeof(Pb__KeyValue *));
     for (size_t i = 0; i < count; i++) {
-        pairs.kvs[i] = range_response_pair(selection, first + i);
-        bytes += chunked_pack_pair_bytes(selection->format, pairs.kvs[i]);
+        pairs.kvs[i] = range_response_pair(range, first + i);
+        bytes += chunked_pack_pair_bytes(range->format, pairs.kvs[i]);
     }
-    delivery->scan->step.rest_bytes -= bytes;
-    delivery->sent_bytes += bytes;
-    delivery->sent_count += count;
-    if (delivery->sent_count == selection->late_count
-            ? delivery->sent_bytes != selection->late_bytes
-            : delivery->sent_bytes >= selection->late_bytes) {
+    sender->scan->step.rest_bytes -= bytes;
+    sender->sent_bytes += bytes;
+    sender->sent_count += count;
+    if (sender->sent_count == range->late_count
+            ? sender->sent_bytes != range->late_bytes
+            : sender->sent_bytes >= range->late_bytes) {
         fail_as_changed(call);
-    } else if (count > 0 && delivery->last_piece != NULL) {
+    } else if (count > 0 && sender->last_piece != NULL) {
         send_piece(call, &pairs);
     } else if (count > 0) {
         struct cs_buffer *out = call_extend(call);
-        if (out != NULL && selection->deletion != NULL) {
-            chunked_pack_put_previous(out, selection->format, &pairs, is_first);
+        if (out != NULL && range->deletion != NULL) {
+            chunked_pack_put_previous(out, range->format, &pairs, is_first);
         } else if (out != NULL) {
-            chunked_pack_put_pairs(out, selection->format, &pairs, is_first);
+            chunked_pack_put_pairs(out, range->format, &pairs, is_first);
         }
     }
-    arena_fini(&delivery->values);
-    delivery->batch_count = 0;
-    delivery->refused_ms = 0;
+    arena_fini(&sender->values);
+    sender->batch_count = 0;
+    sender->refused_ms = 0;
 }
 
 /*
@@ -107,11 +104,11 @@ static void send_rows(struct etcd_call *call,
  * warning, the call may have reserved its memory.
  */
 static bool lacks_memory(const struct etcd_call *call,
-                         const struct range_sender *delivery,
+                         const struct range_sender *sender,
                          uint64_t page_bytes)
 {
     return call->sink->format == CHUNKED_PACK_JSON &&
-           call->held_bytes <= delivery->row_bytes &&
+           call->held_bytes <= sender->row_bytes &&
            !memory_allows((atomic_load(&call->etcd->scan_count) - 1) * page_bytes,
                           2 * page_bytes);
 }
@@ -121,23 +118,23 @@ static bool lacks_memory(const struct etcd_call *call,
  * memory it retries for SCAN_WAIT_MS, and a lost revision is UNAVAILABLE, which clients retry.
  */
 static bool check(struct etcd_call *call,
-                  struct range_sender *delivery,
+                  struct range_sender *sender,
                   const struct response *response)
 {
     if (response->result.status == CS_OVERLOADED ||
         (response->result.status == CS_OK &&
-         lacks_memory(call, delivery, response->result.value.bytes))) {
+         lacks_memory(call, sender, response->result.value.bytes))) {
         uint64_t now_ms = clock_now_ms();
-        delivery->refused_ms = delivery->refused_ms != 0 ? delivery->refused_ms : now_ms;
-        delivery->retry_ms = now_ms + RETRY_MS;
-        if (now_ms - delivery->refused_ms >= SCAN_WAIT_MS) {
+        sender->refused_ms = sender->refused_ms != 0 ? sender->refused_ms : now_ms;
+        sender->retry_ms = now_ms + RETRY_MS;
+        if (now_ms - sender->refused_ms >= SCAN_WAIT_MS) {
             (void)limit_count_refusal(RESOURCE_TRANSFERS);
             call_end(call, FAILURE_OVERLOADED);
         }
         return false;
     }
     if (response->result.status == CS_CHANGES_LOST &&
-        delivery->scan->selection->request->revision <= 0) {
+        sender->scan->selection->request->revision <= 0) {
         call_end(call, SCAN_FAILURE_LOST);
     }
     return call_check(call, response);
@@ -148,35 +145,35 @@ static bool check(struct etcd_call *call,
 static void
 take_page(struct etcd_call *call, void *context, const struct response *response)
 {
-    struct range_sender *delivery = context;
-    struct range_response *selection = delivery->scan->selection;
+    struct range_sender *sender = context;
+    struct range_response *range = sender->scan->selection;
     struct key_result result = response->result;
     struct cs_view last_key;
-    if (!check(call, delivery, response)) {
-        advance(call, delivery);
+    if (!check(call, sender, response)) {
+        advance(call, sender);
         return;
     }
     result.items = result.value;
-    range_response_add(selection, &result, &last_key);
-    delivery->after.bytes = 0;
-    buffer_append(&delivery->after, last_key.data, last_key.bytes);
-    uint64_t left_count = selection->late_count - delivery->sent_count;
-    size_t count = range_response_row_count(selection);
+    range_response_add(range, &result, &last_key);
+    sender->after.bytes = 0;
+    buffer_append(&sender->after, last_key.data, last_key.bytes);
+    uint64_t left_count = range->late_count - sender->sent_count;
+    size_t count = range_response_row_count(range);
     if (count < left_count && !response->has_more) {
         fail_as_changed(call);
         return;
     }
-    send_rows(call, delivery, 0, count < left_count ? count : (size_t)left_count);
-    range_response_clear(selection);
-    advance(call, delivery);
+    send_rows(call, sender, 0, count < left_count ? count : (size_t)left_count);
+    range_response_clear(range);
+    advance(call, sender);
 }
 
-static void ask_page(struct etcd_call *call, struct range_sender *delivery)
+static void ask_page(struct etcd_call *call, struct range_sender *sender)
 {
-    struct operation operation = range_response_operation(delivery->scan->selection);
-    operation.listing.after = view_of_buffer(&delivery->after);
+    struct operation operation = range_response_operation(sender->scan->selection);
+    operation.listing.after = view_of_buffer(&sender->after);
     operation.listing.counts = false;
-    scan_ask_again(call, delivery->scan, operation, take_page, delivery);
+    scan_ask_again(call, sender->scan, operation, take_page, sender);
 }
 
 /* ---- a sorted range ---- */
@@ -186,66 +183,65 @@ static void
 take_value(struct etcd_call *call, void *context, const struct response *response)
 {
     const struct fetch *fetch = context;
-    struct range_sender *delivery = fetch->delivery;
-    if (check(call, delivery, response)) {
+    struct range_sender *sender = fetch->delivery;
+    if (check(call, sender, response)) {
         if (response->result.item_revision != (uint64_t)fetch->pair->mod_revision) {
             fail_as_changed(call);
         }
         fetch->pair->value.len = response->result.value.bytes;
-        fetch->pair->value.data = arena_copy(&delivery->values, response->result.value);
+        fetch->pair->value.data = arena_copy(&sender->values, response->result.value);
     }
-    if (--delivery->pending_count == 0 && delivery->retry_ms == 0 && !call->has_ended) {
-        send_rows(call, delivery, (size_t)delivery->sent_count, delivery->batch_count);
+    if (--sender->pending_count == 0 && sender->retry_ms == 0 && !call->has_ended) {
+        send_rows(call, sender, (size_t)sender->sent_count, sender->batch_count);
     }
-    advance(call, delivery);
+    advance(call, sender);
 }
 
 /* Asks for the values that the next page of rows lacks. A repeated page is never shorter. */
-static void ask_values(struct etcd_call *call, struct range_sender *delivery)
+static void ask_values(struct etcd_call *call, struct range_sender *sender)
 {
-    const struct range_response *selection = delivery->scan->selection;
+    const struct range_response *range = sender->scan->selection;
     const uint64_t page_bytes = scan_page_bytes(call);
-    size_t index = (size_t)delivery->sent_count;
-    const size_t end_min = index + delivery->batch_count;
+    size_t index = (size_t)sender->sent_count;
+    const size_t end_min = index + sender->batch_count;
     for (uint64_t bytes = 0;
-         (bytes < page_bytes || index < end_min) && index < selection->late_count;
-         index++) {
-        Pb__KeyValue *pair = range_response_pair(selection, index);
+         (bytes < page_bytes || index < end_min) && index < range->late_count; index++) {
+        Pb__KeyValue *pair = range_response_pair(range, index);
         bytes += chunked_pack_pair_bytes(CHUNKED_PACK_PROTOBUF, pair);
         if (pair->value.len > 0 && pair->value.data == NULL) {
-            struct fetch *fetch = arena_reserve(&delivery->values, sizeof *fetch);
+            struct fetch *fetch = arena_reserve(&sender->values, sizeof *fetch);
             const struct operation get = {.number = OP_GET,
                                           .key = message_view(pair->key)};
-            *fetch = (struct fetch){delivery, pair};
+            *fetch = (struct fetch){sender, pair};
             bytes += pair->value.len < FETCHED_BYTES_MIN ? FETCHED_BYTES_MIN : 0;
-            delivery->pending_count++;
-            scan_ask_again(call, delivery->scan, get, take_value, fetch);
+            sender->pending_count++;
+            scan_ask_again(call, sender->scan, get, take_value, fetch);
         }
     }
-    delivery->batch_count = index - (size_t)delivery->sent_count;
+    sender->batch_count = index - (size_t)sender->sent_count;
 }
 
 /* ---- the response ---- */
 
 /* Sends the frame up to the next large range, or else ends the call. */
-static void begin_next_range(struct etcd_call *call, struct range_sender *delivery)
+static void begin_next_range(struct etcd_call *call, struct range_sender *sender)
 {
-    struct scan *scan = delivery->scan;
-    while (delivery->next_index < scan->selection_count) {
-        scan->selection = &scan->selections[delivery->next_index++];
+    struct scan *scan = sender->scan;
+    while (sender->next_index < scan->selection_count) {
+        scan->selection = &scan->selections[sender->next_index++];
         if (scan->selection->late_count > 0) {
-            delivery->sent_count = 0;
-            delivery->sent_bytes = 0;
-            delivery->after.bytes = 0;
+            sender->sent_count = 0;
+            sender->sent_bytes = 0;
+            sender->after.bytes = 0;
             range_response_rewind(scan->selection);
-            send_frame(call, delivery, delivery->next_gap++->offset);
+            send_frame(call, sender, sender->next_gap++->offset);
             return;
         }
     }
-    if (delivery->last_piece != NULL) {
-        send_piece(call, delivery->last_piece);
+    if (sender->last_piece != NULL) {
+        send_piece(call, sender->last_piece);
     }
-    send_frame(call, delivery, delivery->frame.bytes);
+    send_frame(call, sender, sender->frame.bytes);
     call_end(call, FAILURE_NONE);
 }
 
@@ -253,11 +249,11 @@ static void begin_next_range(struct etcd_call *call, struct range_sender *delive
 static void
 take_warning(struct etcd_call *call, void *context, const struct response *response)
 {
-    struct range_sender *delivery = context;
-    delivery->is_warned = response->result.status == CS_OK;
-    if (delivery->is_paused) {
+    struct range_sender *sender = context;
+    sender->is_warned = response->result.status == CS_OK;
+    if (sender->is_paused) {
         call_pause(call, NULL, NULL);
-        advance(call, delivery);
+        advance(call, sender);
     }
 }
 
@@ -265,51 +261,50 @@ take_warning(struct etcd_call *call, void *context, const struct response *respo
  * True if the client has room for more. After the engine's warning that it cannot keep the
  * revision, the call reserves memory for the rest instead of waiting for the client.
  */
-static bool may_read(struct etcd_call *call, const struct range_sender *delivery)
+static bool may_read(struct etcd_call *call, const struct range_sender *sender)
 {
-    uint64_t bytes = delivery->row_bytes + delivery->scan->step.rest_bytes;
-    return (delivery->retry_ms == 0 || clock_now_ms() >= delivery->retry_ms) &&
-           ((delivery->is_warned && call_try_hold(call, bytes)) ||
+    uint64_t bytes = sender->row_bytes + sender->scan->step.rest_bytes;
+    return (sender->retry_ms == 0 || clock_now_ms() >= sender->retry_ms) &&
+           ((sender->is_warned && call_try_hold(call, bytes)) ||
             !call->sink->is_full(call->sink));
 }
 
 /* Waits for a slow client. The first pause asks the engine to warn before it drops the revision. */
-static bool maybe_pause(struct etcd_call *call, struct range_sender *delivery)
+static bool maybe_pause(struct etcd_call *call, struct range_sender *sender)
 {
-    if (may_read(call, delivery)) {
-        delivery->retry_ms = 0;
+    if (may_read(call, sender)) {
+        sender->retry_ms = 0;
         return false;
     }
-    delivery->is_paused = true;
-    call_pause(call, advance, delivery);
-    if (!delivery->has_asked) {
+    sender->is_paused = true;
+    call_pause(call, advance, sender);
+    if (!sender->has_asked) {
         struct request request = {.command.op.number = OP_READY,
-                                  .caller.scan = delivery->scan->step};
+                                  .caller.scan = sender->scan->step};
         request.caller.scan.flags |= SCAN_RETRIES;
-        delivery->has_asked = true;
-        (void)call_ask(call, &request, take_warning, delivery);
+        sender->has_asked = true;
+        (void)call_ask(call, &request, take_warning, sender);
     }
     return true;
 }
 
 static void advance(struct etcd_call *call, void *context)
 {
-    struct range_sender *delivery = context;
-    delivery->is_paused = false;
-    while (!call->has_ended && delivery->pending_count == 0) {
-        const struct range_response *selection = delivery->scan->selection;
-        if (delivery->sent_count == selection->late_count) {
-            begin_next_range(call, delivery);
-        } else if (maybe_pause(call, delivery)) {
+    struct range_sender *sender = context;
+    sender->is_paused = false;
+    while (!call->has_ended && sender->pending_count == 0) {
+        const struct range_response *range = sender->scan->selection;
+        if (sender->sent_count == range->late_count) {
+            begin_next_range(call, sender);
+        } else if (maybe_pause(call, sender)) {
             return;
-        } else if (!range_response_is_sorted(selection)) {
-            ask_page(call, delivery);
+        } else if (!range_response_is_sorted(range)) {
+            ask_page(call, sender);
             return;
         } else {
-            ask_values(call, delivery);
-            if (delivery->pending_count == 0) {
-                send_rows(call, delivery, (size_t)delivery->sent_count,
-                          delivery->batch_count);
+            ask_values(call, sender);
+            if (sender->pending_count == 0) {
+                send_rows(call, sender, (size_t)sender->sent_count, sender->batch_count);
             }
         }
     }
@@ -338,7 +333,7 @@ static bool announce(struct etcd_call *call, uint64_t bytes)
  * Replies at once if no range was large. Otherwise it packs the frame, and starts the second pass.
  */
 void range_sender_begin(struct etcd_call *call,
-                        struct range_sender *delivery,
+                        struct range_sender *sender,
                         struct scan *scan,
                         ProtobufCMessage *message)
 {
@@ -353,28 +348,28 @@ void range_sender_begin(struct etcd_call *call,
     uint64_t late_bytes = 0;
     uint64_t row_bytes = 0;
     for (size_t i = 0; i < scan->selection_count; i++) {
-        const struct range_response *selection = &scan->selections[i];
-        late_bytes += selection->late_bytes;
-        row_bytes += range_response_bytes(selection);
-        if (selection->late_count > 0) {
-            gaps[gap_count++] = (struct chunked_pack_gap){.range = selection->response,
-                                                          .deletion = selection->deletion,
-                                                          .bytes = selection->late_bytes};
+        const struct range_response *range = &scan->selections[i];
+        late_bytes += range->late_bytes;
+        row_bytes += range_response_bytes(range);
+        if (range->late_count > 0) {
+            gaps[gap_count++] = (struct chunked_pack_gap){.range = range->response,
+                                                          .deletion = range->deletion,
+                                                          .bytes = range->late_bytes};
         }
     }
-    *delivery = (struct range_sender){.scan = scan, .next_gap = gaps};
+    *sender = (struct range_sender){.scan = scan, .next_gap = gaps};
     scan->step.rest_bytes = late_bytes;
     if (call->method->gives_stream) {
-        delivery->last_piece = (Pb__RangeResponse *)message;
+        sender->last_piece = (Pb__RangeResponse *)message;
     } else {
-        chunked_pack_put_frame(&delivery->frame, call->sink->format, message, gaps,
+        chunked_pack_put_frame(&sender->frame, call->sink->format, message, gaps,
                                gap_count);
-        if (!announce(call, delivery->frame.bytes + late_bytes)) {
+        if (!announce(call, sender->frame.bytes + late_bytes)) {
             return;
         }
     }
-    delivery->row_bytes = row_bytes + delivery->frame.bytes + call->arena.bytes;
-    call_count(call, delivery->row_bytes);
-    begin_next_range(call, delivery);
-    advance(call, delivery);
+    sender->row_bytes = row_bytes + sender->frame.bytes + call->arena.bytes;
+    call_count(call, sender->row_bytes);
+    begin_next_range(call, sender);
+    advance(call, sender);
 }

@@ -40,9 +40,9 @@ struct range_sender { // starts zeroed
  * has set. If any of them is large, the message and the sender must last as long as the call.
  */
 void range_sender_begin(struct etcd_call *call,
-                        struct range_sender *delivery,
+                        struct range_sender *sender,
                         struct scan *scan,
                         ProtobufCMessage *message);
-void range_sender_fini(struct range_sender *delivery);
+void range_sender_fini(struct range_sender *sender);
 
 #endif

@@ -56,14 +56,14 @@ static struct {
     uint32_t count;
 } threads = {PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, 0};
 
-static void lock(struct export_thread *feed)
+static void lock(struct export_thread *exporter)
 {
-    CHECK(pthread_mutex_lock(&feed->lock) == 0);
+    CHECK(pthread_mutex_lock(&exporter->lock) == 0);
 }
 
-static void unlock(struct export_thread *feed)
+static void unlock(struct export_thread *exporter)
 {
-    CHECK(pthread_mutex_unlock(&feed->lock) == 0);
+    CHECK(pthread_mutex_unlock(&exporter->lock) == 0);
 }
 
 static void count_threads(int change)
@@ -77,22 +77,22 @@ static void count_threads(int change)
 /*
  * Drops a reference. The owner cannot wait for the thread, so the last of the two frees the state.
  */
-static void leave(struct export_thread *feed)
+static void leave(struct export_thread *exporter)
 {
-    lock(feed);
-    bool is_last = --feed->user_count == 0;
-    CHECK(pthread_cond_signal(&feed->was_taken) == 0);
-    unlock(feed);
+    lock(exporter);
+    bool is_last = --exporter->user_count == 0;
+    CHECK(pthread_cond_signal(&exporter->was_taken) == 0);
+    unlock(exporter);
     if (is_last) {
-        if (feed->signal >= 0) {
-            (void)close(feed->signal);
+        if (exporter->signal >= 0) {
+            (void)close(exporter->signal);
         }
-        buffer_fini(&feed->taken);
-        buffer_fini(&feed->filled);
-        buffer_fini(&feed->ready);
-        (void)pthread_cond_destroy(&feed->was_taken);
-        (void)pthread_mutex_destroy(&feed->lock);
-        free(feed);
+        buffer_fini(&exporter->taken);
+        buffer_fini(&exporter->filled);
+        buffer_fini(&exporter->ready);
+        (void)pthread_cond_destroy(&exporter->was_taken);
+        (void)pthread_mutex_destroy(&exporter->lock);
+        free(exporter);
     }
 }
 
@@ -105,37 +105,38 @@ static void exchange(struct cs_buffer *left, struct cs_buffer *right)
 
 /* ---- the thread ---- */
 
-static void set_state(struct export_thread *feed, enum export_thread_state state)
+static void set_state(struct export_thread *exporter, enum export_thread_state state)
 {
-    lock(feed);
-    feed->state = state;
-    unlock(feed);
-    (void)eventfd_write(feed->signal, 1);
+    lock(exporter);
+    exporter->state = state;
+    unlock(exporter);
+    (void)eventfd_write(exporter->signal, 1);
 }
 
 /*
  * Hands over the filled part once the previous one is taken. The wait is limited: a client that
  * does not read would keep the memory, and one of the places for backups.
  */
-static bool pass_part(struct export_thread *feed)
+static bool pass_part(struct export_thread *exporter)
 {
     struct timespec deadline;
     CHECK(clock_gettime(CLOCK_MONOTONIC, &deadline) == 0);
     deadline.tv_sec += LIMIT_BACKUP_UNREAD_MS / MS_PER_S;
-    lock(feed);
-    while (feed->ready.bytes > 0 && !atomic_load(&feed->is_cancelled) &&
-           pthread_cond_timedwait(&feed->was_taken, &feed->lock, &deadline) == 0) {
+    lock(exporter);
+    while (exporter->ready.bytes > 0 && !atomic_load(&exporter->is_cancelled) &&
+           pthread_cond_timedwait(&exporter->was_taken, &exporter->lock, &deadline) ==
+               0) {
     }
-    bool is_passed = feed->ready.bytes == 0 && !atomic_load(&feed->is_cancelled);
+    bool is_passed = exporter->ready.bytes == 0 && !atomic_load(&exporter->is_cancelled);
     if (is_passed) {
-        exchange(&feed->ready, &feed->filled);
-        feed->remaining_bytes = feed->output.bytes - feed->written_bytes;
+        exchange(&exporter->ready, &exporter->filled);
+        exporter->remaining_bytes = exporter->output.bytes - exporter->written_bytes;
     }
-    unlock(feed);
-    (void)eventfd_write(feed->signal, 1);
+    unlock(exporter);
+    (void)eventfd_write(exporter->signal, 1);
     return is_passed ||
            error_set(
-               &feed->error,
+               &exporter->error,
                "the client has read nothing of the snapshot for %d s. Save it again",
                LIMIT_BACKUP_UNREAD_MS / MS_PER_S);
 }
@@ -143,57 +144,58 @@ static bool pass_part(struct export_thread *feed)
 static bool
 write_bytes(struct etcd_output *output, struct cs_view bytes, struct error *error)
 {
-    struct export_thread *feed = (struct export_thread *)output;
+    struct export_thread *exporter = (struct export_thread *)output;
     // An open file keeps its disk space.
-    if (clock_now_ms() - feed->started_ms > LIMIT_BACKUP_MS &&
-        access(feed->path, F_OK) != 0) {
+    if (clock_now_ms() - exporter->started_ms > LIMIT_BACKUP_MS &&
+        access(exporter->path, F_OK) != 0) {
         return error_set(error,
                          "the transfer has taken over an hour, and a newer snapshot "
                          "has replaced this one. Save it over a faster connection");
     }
     while (bytes.bytes > 0) {
-        size_t count = PART_BYTES - feed->filled.bytes;
+        size_t count = PART_BYTES - exporter->filled.bytes;
         count = count < bytes.bytes ? count : bytes.bytes;
-        buffer_append(&feed->filled, bytes.data, count);
-        feed->written_bytes += count;
+        buffer_append(&exporter->filled, bytes.data, count);
+        exporter->written_bytes += count;
         bytes = view_of(bytes.data + count, bytes.bytes - count);
-        if ((feed->filled.bytes == PART_BYTES || feed->written_bytes == output->bytes) &&
-            !pass_part(feed)) {
+        if ((exporter->filled.bytes == PART_BYTES ||
+             exporter->written_bytes == output->bytes) &&
+            !pass_part(exporter)) {
             return false;
         }
     }
     return true;
 }
 
-static enum export_thread_state convert(struct export_thread *feed,
+static enum export_thread_state convert(struct export_thread *exporter,
                                         struct snapshot_reader *reader)
 {
-    set_state(feed, EXPORT_THREAD_RUNNING);
-    if (!etcd_write(reader, &feed->output, &feed->error)) {
+    set_state(exporter, EXPORT_THREAD_RUNNING);
+    if (!etcd_write(reader, &exporter->output, &exporter->error)) {
         return EXPORT_THREAD_FAILED;
     }
-    buffer_append(&feed->filled, feed->output.hash, sizeof feed->output.hash);
-    return pass_part(feed) ? EXPORT_THREAD_DONE : EXPORT_THREAD_FAILED;
+    buffer_append(&exporter->filled, exporter->output.hash, sizeof exporter->output.hash);
+    return pass_part(exporter) ? EXPORT_THREAD_DONE : EXPORT_THREAD_FAILED;
 }
 
 static void *run(void *context)
 {
-    struct export_thread *feed = context;
+    struct export_thread *exporter = context;
     struct snapshot_file file;
     struct snapshot_reader reader;
     enum export_thread_state state = EXPORT_THREAD_UNREADABLE;
-    snapshot_file_init(&file, feed->path);
-    if (snapshot_reader_open(&reader, &file.files, feed->slot, KV_RECORD_NEWEST) ==
+    snapshot_file_init(&file, exporter->path);
+    if (snapshot_reader_open(&reader, &file.files, exporter->slot, KV_RECORD_NEWEST) ==
         WAL_OK) {
-        state = convert(feed, &reader);
+        state = convert(exporter, &reader);
     } else {
-        (void)error_set(&feed->error, "%s", reader.error);
+        (void)error_set(&exporter->error, "%s", reader.error);
     }
     snapshot_reader_close(&reader);
     limit_return(
-        &feed->place); // before the client sees the end, and begins its next backup
-    set_state(feed, state);
-    leave(feed);
+        &exporter->place); // before the client sees the end, and begins its next backup
+    set_state(exporter, state);
+    leave(exporter);
     OPENSSL_thread_stop(); // the process may exit before this thread does
     count_threads(-1);
     return NULL;
@@ -207,33 +209,33 @@ struct export_thread *export_thread_new(void)
     if (!limit_take(&(struct limit_claim){.resource = RESOURCE_BACKUPS}, &place)) {
         return NULL;
     }
-    struct export_thread *feed = alloc_zeroed(1, sizeof *feed);
+    struct export_thread *exporter = alloc_zeroed(1, sizeof *exporter);
     pthread_condattr_t attributes;
     CHECK(pthread_condattr_init(&attributes) == 0);
     CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
-    CHECK(pthread_cond_init(&feed->was_taken, &attributes) == 0);
+    CHECK(pthread_cond_init(&exporter->was_taken, &attributes) == 0);
     (void)pthread_condattr_destroy(&attributes);
-    CHECK(pthread_mutex_init(&feed->lock, NULL) == 0);
-    feed->output.write = write_bytes;
-    feed->output.is_cancelled = &feed->is_cancelled;
-    feed->signal = -1;
-    feed->user_count = 1;
-    feed->place = place;
-    return feed;
+    CHECK(pthread_mutex_init(&exporter->lock, NULL) == 0);
+    exporter->output.write = write_bytes;
+    exporter->output.is_cancelled = &exporter->is_cancelled;
+    exporter->signal = -1;
+    exporter->user_count = 1;
+    exporter->place = place;
+    return exporter;
 }
 
-void export_thread_destroy(struct export_thread **feed_slot)
+void export_thread_destroy(struct export_thread **exporter_slot)
 {
-    struct export_thread *feed = *feed_slot;
-    *feed_slot = NULL;
-    if (feed == NULL) {
+    struct export_thread *exporter = *exporter_slot;
+    *exporter_slot = NULL;
+    if (exporter == NULL) {
         return;
     }
-    if (feed->signal < 0) {
-        limit_return(&feed->place);
+    if (exporter->signal < 0) {
+        limit_return(&exporter->place);
     }
-    atomic_store(&feed->is_cancelled, true);
-    leave(feed);
+    atomic_store(&exporter->is_cancelled, true);
+    leave(exporter);
 }
 
 /* For the node's shutdown: detached threads cannot be joined. */
@@ -246,57 +248,61 @@ void export_thread_await_all(void)
     CHECK(pthread_mutex_unlock(&threads.lock) == 0);
 }
 
-int export_thread_start(struct export_thread *feed, const char *directory, uint64_t slot)
+int export_thread_start(struct export_thread *exporter,
+                        const char *directory,
+                        uint64_t slot)
 {
     char name[FILES_NAME_BYTES];
     pthread_t thread;
     snapshot_name(name, SNAPSHOT_FINISHED, slot);
-    (void)snprintf(feed->path, sizeof feed->path, "%s/%s", directory, name);
-    feed->slot = slot;
-    feed->started_ms = clock_now_ms();
-    feed->signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (feed->signal < 0) {
+    (void)snprintf(exporter->path, sizeof exporter->path, "%s/%s", directory, name);
+    exporter->slot = slot;
+    exporter->started_ms = clock_now_ms();
+    exporter->signal = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (exporter->signal < 0) {
         return -1;
     }
-    feed->user_count = 2;
+    exporter->user_count = 2;
     count_threads(1);
-    if (pthread_create(&thread, NULL, run, feed) == 0) {
+    if (pthread_create(&thread, NULL, run, exporter) == 0) {
         (void)pthread_detach(thread);
     } else {
         count_threads(-1);
-        feed->user_count = 1;
-        (void)close(feed->signal);
-        feed->signal = -1;
+        exporter->user_count = 1;
+        (void)close(exporter->signal);
+        exporter->signal = -1;
     }
-    return feed->signal;
+    return exporter->signal;
 }
 
-bool export_thread_take(struct export_thread *feed, struct export_thread_part *out_part)
+bool export_thread_take(struct export_thread *exporter,
+                        struct export_thread_part *out_part)
 {
-    feed->taken.bytes = 0;
-    lock(feed);
-    if (feed->ready.bytes > 0) {
-        exchange(&feed->taken, &feed->ready);
-        *out_part = (struct export_thread_part){.bytes = view_of_buffer(&feed->taken),
-                                                .remaining_bytes = feed->remaining_bytes,
-                                                .revision = feed->output.revision};
-        CHECK(pthread_cond_signal(&feed->was_taken) == 0);
+    exporter->taken.bytes = 0;
+    lock(exporter);
+    if (exporter->ready.bytes > 0) {
+        exchange(&exporter->taken, &exporter->ready);
+        *out_part =
+            (struct export_thread_part){.bytes = view_of_buffer(&exporter->taken),
+                                        .remaining_bytes = exporter->remaining_bytes,
+                                        .revision = exporter->output.revision};
+        CHECK(pthread_cond_signal(&exporter->was_taken) == 0);
     }
-    unlock(feed);
-    return feed->taken.bytes > 0;
+    unlock(exporter);
+    return exporter->taken.bytes > 0;
 }
 
 /* Reports the end only after the owner has taken the last part, which is the hash. */
-enum export_thread_state export_thread_state(struct export_thread *feed)
+enum export_thread_state export_thread_state(struct export_thread *exporter)
 {
-    lock(feed);
-    bool has_hash = feed->state == EXPORT_THREAD_DONE && feed->ready.bytes > 0;
-    enum export_thread_state state = has_hash ? EXPORT_THREAD_RUNNING : feed->state;
-    unlock(feed);
+    lock(exporter);
+    bool has_hash = exporter->state == EXPORT_THREAD_DONE && exporter->ready.bytes > 0;
+    enum export_thread_state state = has_hash ? EXPORT_THREAD_RUNNING : exporter->state;
+    unlock(exporter);
     return state;
 }
 
-const char *export_thread_error(const struct export_thread *feed)
+const char *export_thread_error(const struct export_thread *exporter)
 {
-    return feed->error.text;
+    return exporter->error.text;
 }

@@ -31,7 +31,7 @@ struct export_thread;
 /* Takes one of the node's places for a backup (RESOURCE_BACKUPS). NULL: none is free. */
 struct export_thread *export_thread_new(void);
 /* Ends the thread soon. Accepts NULL. */
-void export_thread_destroy(struct export_thread **feed);
+void export_thread_destroy(struct export_thread **exporter);
 /* Blocks until all export threads, which must have been destroyed, have ended. */
 void export_thread_await_all(void);
 
@@ -39,12 +39,15 @@ void export_thread_await_all(void);
  * Call it once. Returns an eventfd, which is signaled after each change and lasts as long as the
  * object; or -1, if descriptors or threads are used up.
  */
-int export_thread_start(struct export_thread *feed, const char *directory, uint64_t slot);
+int export_thread_start(struct export_thread *exporter,
+                        const char *directory,
+                        uint64_t slot);
 
 /* False: no part is ready. It is valid until the next call. */
-bool export_thread_take(struct export_thread *feed, struct export_thread_part *out_part);
-enum export_thread_state export_thread_state(struct export_thread *feed);
+bool export_thread_take(struct export_thread *exporter,
+                        struct export_thread_part *out_part);
+enum export_thread_state export_thread_state(struct export_thread *exporter);
 /* The message of EXPORT_THREAD_UNREADABLE and EXPORT_THREAD_FAILED. */
-const char *export_thread_error(const struct export_thread *feed);
+const char *export_thread_error(const struct export_thread *exporter);
 
 #endif

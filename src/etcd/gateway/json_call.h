@@ -40,26 +40,26 @@ struct json_call {         // must not move while it is open
 struct etcd_caller json_call_caller_of(const struct http_request *request);
 
 /* The call may end at once. */
-void json_call_open(struct json_call *relay,
+void json_call_open(struct json_call *adapter,
                     struct etcd *etcd,
                     struct etcd_link *link,
                     const struct etcd_method *method,
                     const struct etcd_caller *caller);
 /* Decodes the first request, and keeps the later ones of a stream. Nothing is sent yet. */
-void json_call_read_body(struct json_call *relay, struct cs_view body);
+void json_call_read_body(struct json_call *adapter, struct cs_view body);
 /* Passes on a request, or continues the call. False: that has changed nothing. */
-bool json_call_step(struct json_call *relay);
+bool json_call_step(struct json_call *adapter);
 /* The same, or takes a response from its own link. False: it must wait for that link. */
-bool json_call_advance(struct json_call *relay);
+bool json_call_advance(struct json_call *adapter);
 /* Counts the output of a short call in the memory budget, until the JSON call closes. */
-void json_call_count(struct json_call *relay);
+void json_call_count(struct json_call *adapter);
 /* Call it once a part of a large response is sent. */
-void json_call_clear_output(struct json_call *relay);
+void json_call_clear_output(struct json_call *adapter);
 /* Ends it with an error, unless it has ended. */
-void json_call_fail(struct json_call *relay, enum etcd_code code, const char *text);
+void json_call_fail(struct json_call *adapter, enum etcd_code code, const char *text);
 /* The head of the reply, once there is output or the call has ended. */
-struct http_reply json_call_head(const struct json_call *relay);
+struct http_reply json_call_head(const struct json_call *adapter);
 /* Cancels the call if it has not ended. Accepts a zeroed JSON call, and leaves one. */
-void json_call_close(struct json_call *relay);
+void json_call_close(struct json_call *adapter);
 
 #endif

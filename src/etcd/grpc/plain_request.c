@@ -60,9 +60,9 @@ void plain_request_keep_field(struct cs_buffer *kept,
     buffer_append(kept, value.data, value.bytes);
 }
 
-static void take_field(struct plain_request *exchange, struct http_field field)
+static void take_field(struct plain_request *plain, struct http_field field)
 {
-    struct http_request *request = &exchange->request;
+    struct http_request *request = &plain->request;
     if (view_is_text(field.name, ":method")) {
         request->method = field.value;
         request->is_head = view_is_text(field.value, "HEAD");
@@ -72,41 +72,40 @@ static void take_field(struct plain_request *exchange, struct http_field field)
     } else if (view_is_text(field.name, ":authority")) {
         request->host = field.value;
     } else if (view_is_text(field.name, "content-length")) {
-        if (exchange->has_length ||
-            !text_parse_u64(field.value, &exchange->content_bytes)) {
-            (void)refuse(&exchange->refusal, CS_MALFORMED,
+        if (plain->has_length || !text_parse_u64(field.value, &plain->content_bytes)) {
+            (void)refuse(&plain->refusal, CS_MALFORMED,
                          "Content-Length must be one number");
         }
-        exchange->has_length = true;
+        plain->has_length = true;
     } else if (view_is_text(field.name, "expect")) {
-        exchange->expects_continue = text_equals_any_case(field.value, "100-continue");
+        plain->expects_continue = text_equals_any_case(field.value, "100-continue");
     } else {
-        buffer_append(&exchange->fields, &field, sizeof field);
+        buffer_append(&plain->fields, &field, sizeof field);
     }
 }
 
 // Builds the request as HTTP/1.1 would have it, where :authority is the field Host.
-static void take_fields(struct plain_request *exchange)
+static void take_fields(struct plain_request *plain)
 {
-    struct http_request *request = &exchange->request;
-    for (size_t at = 0; at < exchange->kept.bytes;) {
-        const uint8_t *sizes = exchange->kept.data + at;
+    struct http_request *request = &plain->request;
+    for (size_t at = 0; at < plain->kept.bytes;) {
+        const uint8_t *sizes = plain->kept.data + at;
         struct cs_view name = view_of(sizes + SIZES_BYTES, load_u32(sizes));
         struct cs_view value = view_of(name.data + name.bytes, load_u32(sizes + 4));
-        take_field(exchange, (struct http_field){name, text_trim(value)});
+        take_field(plain, (struct http_field){name, text_trim(value)});
         at += SIZES_BYTES + name.bytes + value.bytes;
     }
     if (request->host.data != NULL) { // the last Host counts
-        take_field(exchange, (struct http_field){view_of_text("host"), request->host});
+        take_field(plain, (struct http_field){view_of_text("host"), request->host});
     }
-    request->fields = (const void *)exchange->fields.data;
-    request->field_count = exchange->fields.bytes / sizeof(struct http_field);
-    if (exchange->stream->fields.bytes > LIMIT_GRPC_HEADER_BYTES) {
-        (void)refuse(&exchange->refusal, CS_HEAD_TOO_LARGE,
+    request->fields = (const void *)plain->fields.data;
+    request->field_count = plain->fields.bytes / sizeof(struct http_field);
+    if (plain->stream->fields.bytes > LIMIT_GRPC_HEADER_BYTES) {
+        (void)refuse(&plain->refusal, CS_HEAD_TOO_LARGE,
                      "the header fields are larger than %d bytes",
                      LIMIT_GRPC_HEADER_BYTES);
     }
-    request->refusal = exchange->refusal.status != CS_OK ? &exchange->refusal : NULL;
+    request->refusal = plain->refusal.status != CS_OK ? &plain->refusal : NULL;
 }
 
 static void wake_client(struct http_client *client)
@@ -125,9 +124,9 @@ static enum http_presence check_client(struct http_client *client, bool is_long_
 void plain_request_open(struct stream *stream, struct cs_buffer *kept)
 {
     const struct grpc_session *session = stream->session;
-    struct thread_state *hub = session->hub;
-    struct plain_request *exchange = alloc_bytes(sizeof *exchange);
-    *exchange = (struct plain_request){
+    struct thread_state *thread = session->hub;
+    struct plain_request *plain = alloc_bytes(sizeof *plain);
+    *plain = (struct plain_request){
         .client = {.wake = wake_client, .check = check_client, .descriptor = -1},
         .stream = stream,
         .kept = *kept,
@@ -135,235 +134,235 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
                     .descriptor = session->descriptor,
                     .is_tls = session->is_tls,
                     .client_name = session->client_name,
-                    .client = &exchange->client,
-                    .is_stopping = &hub->is_stopping}};
+                    .client = &plain->client,
+                    .is_stopping = &thread->is_stopping}};
     *kept = (struct cs_buffer){0};
-    take_fields(exchange);
-    stream->exchange = exchange;
+    take_fields(plain);
+    stream->exchange = plain;
     stream->is_json = true;
     stream->request_bytes =
-        EXCHANGE_BYTES + exchange->kept.capacity_bytes + exchange->fields.capacity_bytes;
-    exchange->state = hub->handler->begin(hub->gateway, &exchange->request);
+        EXCHANGE_BYTES + plain->kept.capacity_bytes + plain->fields.capacity_bytes;
+    plain->state = thread->handler->begin(thread->gateway, &plain->request);
 }
 
 /* ---- turns at the engine ---- */
 
 // Allows a stranger's connection one request at the engine, and all of them half a pool. One
 // connection could otherwise ask as much as thousands over HTTP/1.1. False: the request waits.
-static bool begin_asking(struct plain_request *exchange)
+static bool begin_asking(struct plain_request *plain)
 {
-    struct grpc_session *session = exchange->stream->session;
-    struct thread_state *hub = session->hub;
-    if (session->is_trusted || exchange->is_asking) {
+    struct grpc_session *session = plain->stream->session;
+    struct thread_state *thread = session->hub;
+    if (session->is_trusted || plain->is_asking) {
         return true;
     }
-    bool fits = hub->totals->taken[QUOTA_ASKING] <= hub->pooled_max / 2;
-    if (session->is_asking || !node_quotas_take(hub, QUOTA_ASKING, 1, fits)) {
-        return stream_limits_wait(exchange->stream);
+    bool fits = thread->totals->taken[QUOTA_ASKING] <= thread->pooled_max / 2;
+    if (session->is_asking || !node_quotas_take(thread, QUOTA_ASKING, 1, fits)) {
+        return stream_limits_wait(plain->stream);
     }
-    exchange->is_asking = session->is_asking = true;
+    plain->is_asking = session->is_asking = true;
     return true;
 }
 
 // Returns the request's place in the pool or among the strangers, so that a waiting one can run.
-static void end_turn(struct plain_request *exchange)
+static void end_turn(struct plain_request *plain)
 {
-    struct grpc_session *session = exchange->stream->session;
-    struct thread_state *hub = session->hub;
-    node_quotas_release(hub, QUOTA_ASKING, exchange->is_asking ? 1 : 0);
-    node_quotas_release(hub, QUOTA_POOLED, exchange->is_pooled ? 1 : 0);
-    session->is_asking = session->is_asking && !exchange->is_asking;
-    exchange->is_asking = exchange->is_pooled = false;
+    struct grpc_session *session = plain->stream->session;
+    struct thread_state *thread = session->hub;
+    node_quotas_release(thread, QUOTA_ASKING, plain->is_asking ? 1 : 0);
+    node_quotas_release(thread, QUOTA_POOLED, plain->is_pooled ? 1 : 0);
+    session->is_asking = session->is_asking && !plain->is_asking;
+    plain->is_asking = plain->is_pooled = false;
 }
 
 /* ---- the request; each step returns whether the next one may follow at once ---- */
 
-static bool enter(struct plain_request *exchange, enum phase phase)
+static bool enter(struct plain_request *plain, enum phase phase)
 {
-    exchange->phase = phase;
-    exchange->since_ms = exchange->stream->session->hub->now_ms;
+    plain->phase = phase;
+    plain->since_ms = plain->stream->session->hub->now_ms;
     return true;
 }
 
-static uint64_t count_waited_ms(const struct plain_request *exchange)
+static uint64_t count_waited_ms(const struct plain_request *plain)
 {
-    return exchange->stream->session->hub->now_ms - exchange->since_ms;
+    return plain->stream->session->hub->now_ms - plain->since_ms;
 }
 
 // The error invites a retry if the client may have renewed its certificate.
-static bool refuse_distrusted(struct plain_request *exchange)
+static bool refuse_distrusted(struct plain_request *plain)
 {
     return refuse(
-        &exchange->refusal,
-        exchange->stream->session->may_reconnect ? CS_TIMED_OUT : CS_UNAUTHORIZED,
+        &plain->refusal,
+        plain->stream->session->may_reconnect ? CS_TIMED_OUT : CS_UNAUTHORIZED,
         "the client certificate is no longer valid. Connect again with a new one");
 }
 
 // Lets the handler verify the caller, and choose the pool and the limit of the body.
-static bool plan(struct plain_request *exchange)
+static bool plan(struct plain_request *plain)
 {
-    struct grpc_session *session = exchange->stream->session;
-    if (!begin_asking(exchange)) {
+    struct grpc_session *session = plain->stream->session;
+    if (!begin_asking(plain)) {
         return false;
     }
-    if (!exchange->has_planned) { // a step that is repeated must see the same request
-        exchange->has_planned = true;
-        exchange->request.is_stranger = !session->is_trusted;
-        exchange->request.has_whole_body = exchange->stream->has_input_ended;
+    if (!plain->has_planned) { // a step that is repeated must see the same request
+        plain->has_planned = true;
+        plain->request.is_stranger = !session->is_trusted;
+        plain->request.has_whole_body = plain->stream->has_input_ended;
     }
-    enum http_step step = session->hub->handler->plan(exchange->state, &exchange->plan);
+    enum http_step step = session->hub->handler->plan(plain->state, &plain->plan);
     if (step == HTTP_STEP_LATER) {
         return false;
     }
-    end_turn(exchange);
-    if (step == HTTP_STEP_DONE && !exchange->plan.is_stranger) {
+    end_turn(plain);
+    if (step == HTTP_STEP_DONE && !plain->plan.is_stranger) {
         stream_limits_trust(session);
     }
-    return enter(exchange, step == HTTP_STEP_DONE ? READING : RESPONDING);
+    return enter(plain, step == HTTP_STEP_DONE ? READING : RESPONDING);
 }
 
-static bool check_size(struct plain_request *exchange)
+static bool check_size(struct plain_request *plain)
 {
-    const struct stream *stream = exchange->stream;
+    const struct stream *stream = plain->stream;
     uint64_t bytes = stream->input.bytes;
-    if (bytes > exchange->plan.body_bytes_max ||
-        exchange->content_bytes > exchange->plan.body_bytes_max) {
-        return refuse(&exchange->refusal, CS_TOO_LARGE,
+    if (bytes > plain->plan.body_bytes_max ||
+        plain->content_bytes > plain->plan.body_bytes_max) {
+        return refuse(&plain->refusal, CS_TOO_LARGE,
                       "the request is larger than the limit of %llu bytes",
-                      (unsigned long long)exchange->plan.body_bytes_max);
+                      (unsigned long long)plain->plan.body_bytes_max);
     }
-    return !exchange->has_length || bytes == exchange->content_bytes ||
-           (bytes < exchange->content_bytes && !stream->has_input_ended) ||
-           refuse(&exchange->refusal, CS_MALFORMED,
+    return !plain->has_length || bytes == plain->content_bytes ||
+           (bytes < plain->content_bytes && !stream->has_input_ended) ||
+           refuse(&plain->refusal, CS_MALFORMED,
                   "the size of the body differs from its Content-Length");
 }
 
 // Refuses a body that is too slow. A body may be waiting behind others, so it pauses only while its
 // connection brings no data.
-static bool check_time(struct plain_request *exchange)
+static bool check_time(struct plain_request *plain)
 {
-    const struct grpc_session *session = exchange->stream->session;
-    uint64_t waited_ms = count_waited_ms(exchange);
+    const struct grpc_session *session = plain->stream->session;
+    uint64_t waited_ms = count_waited_ms(plain);
     if (waited_ms >= LIMIT_GRPC_REQUEST_MS) {
-        return refuse(&exchange->refusal, CS_MALFORMED,
+        return refuse(&plain->refusal, CS_MALFORMED,
                       "the body did not arrive within %d ms", LIMIT_GRPC_REQUEST_MS);
     }
     return waited_ms < CONNECTION_READ_PAUSE_MS ||
            session->hub->now_ms - session->received_ms < CONNECTION_READ_PAUSE_MS ||
-           refuse(&exchange->refusal, CS_MALFORMED,
+           refuse(&plain->refusal, CS_MALFORMED,
                   "the body is incomplete: nothing arrived for %d ms",
                   CONNECTION_READ_PAUSE_MS);
 }
 
 // Opens the window for a large body only once its memory is reserved.
-static bool read_body(struct plain_request *exchange)
+static bool read_body(struct plain_request *plain)
 {
-    struct stream *stream = exchange->stream;
-    if (!check_size(exchange)) {
+    struct stream *stream = plain->stream;
+    if (!check_size(plain)) {
         return false;
     }
     if (stream->has_input_ended) {
-        exchange->request.body = view_of_buffer(&stream->input);
-        return enter(exchange, ADMITTING);
+        plain->request.body = view_of_buffer(&stream->input);
+        return enter(plain, ADMITTING);
     }
     // Without a length, one byte beyond the limit shows that the body is too large.
-    size_t bytes = (size_t)(exchange->has_length ? exchange->content_bytes
+    size_t bytes = (size_t)(plain->has_length ? plain->content_bytes
                             : stream->input.bytes < STREAM_WINDOW_BYTES
                                 ? stream->input.bytes + 1
-                                : exchange->plan.body_bytes_max + 1);
+                                : plain->plan.body_bytes_max + 1);
     enum granting grant = bytes > STREAM_WINDOW_BYTES && stream->reserved_bytes == 0
                               ? stream_limits_reserve(stream, bytes)
                               : GRANT_GIVEN;
     if (grant == GRANT_REFUSED) {
-        return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
+        return refuse(&plain->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
     }
     if (grant == GRANT_LATER) { // the client is not to blame for this time
-        (void)enter(exchange, READING);
+        (void)enter(plain, READING);
         return false;
     }
     stream_limits_window(stream, stream->input.bytes, bytes);
-    if (check_time(exchange) && exchange->expects_continue) {
-        exchange->expects_continue = false;
+    if (check_time(plain) && plain->expects_continue) {
+        plain->expects_continue = false;
         response_continue(stream);
     }
     return false;
 }
 
 // Takes a place in the pool of all threads. It first waits for a client that is behind in reading.
-static bool admit(struct plain_request *exchange)
+static bool admit(struct plain_request *plain)
 {
-    struct stream *stream = exchange->stream;
-    struct thread_state *hub = stream->session->hub;
+    struct stream *stream = plain->stream;
+    struct thread_state *thread = stream->session->hub;
     if (stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES) {
-        (void)enter(exchange, ADMITTING);
+        (void)enter(plain, ADMITTING);
         return stream_limits_wait(stream);
     }
-    if (exchange->plan.pool == HTTP_POOL_NONE) {
-        return begin_asking(exchange) && enter(exchange, RESPONDING);
+    if (plain->plan.pool == HTTP_POOL_NONE) {
+        return begin_asking(plain) && enter(plain, RESPONDING);
     }
-    if (node_quotas_take(hub, QUOTA_POOLED, 1,
-                         hub->totals->taken[QUOTA_POOLED] < hub->pooled_max)) {
-        exchange->is_pooled = true;
-        return enter(exchange, RESPONDING);
+    if (node_quotas_take(thread, QUOTA_POOLED, 1,
+                         thread->totals->taken[QUOTA_POOLED] < thread->pooled_max)) {
+        plain->is_pooled = true;
+        return enter(plain, RESPONDING);
     }
-    if (count_waited_ms(exchange) < LIMIT_HTTP_QUEUE_MS) {
+    if (count_waited_ms(plain) < LIMIT_HTTP_QUEUE_MS) {
         return stream_limits_wait(stream);
     }
     (void)limit_count_refusal(RESOURCE_HTTP_REQUESTS);
-    return refuse(&exchange->refusal, CS_OVERLOADED,
+    return refuse(&plain->refusal, CS_OVERLOADED,
                   "this node is already serving as many requests as server/http/threads "
                   "allows: try again, use another node, or raise that setting");
 }
 
 // The steps before the request runs. A refusal skips the remaining ones.
-static bool prepare(struct plain_request *exchange)
+static bool prepare(struct plain_request *plain)
 {
-    const struct grpc_session *session = exchange->stream->session;
+    const struct grpc_session *session = plain->stream->session;
     bool goes_on = false;
     if (session->is_distrusted) {
-        (void)refuse_distrusted(exchange);
+        (void)refuse_distrusted(plain);
     } else if (atomic_load(&session->hub->is_stopping)) {
-        (void)refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
-    } else if (exchange->phase == PLANNING) {
-        goes_on = plan(exchange);
+        (void)refuse(&plain->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
+    } else if (plain->phase == PLANNING) {
+        goes_on = plan(plain);
     } else {
-        goes_on = exchange->phase == READING ? read_body(exchange) : admit(exchange);
+        goes_on = plain->phase == READING ? read_body(plain) : admit(plain);
     }
-    if (exchange->refusal.status == CS_OK) {
+    if (plain->refusal.status == CS_OK) {
         return goes_on;
     }
-    exchange->request.refusal = &exchange->refusal;
-    return enter(exchange, RESPONDING);
+    plain->request.refusal = &plain->refusal;
+    return enter(plain, RESPONDING);
 }
 
 /* ---- the reply ---- */
 
 // Renders the head as HTTP/1.1, which response.c translates, so both versions have the same fields.
-static void put_reply(struct plain_request *exchange, const struct http_reply *reply)
+static void put_reply(struct plain_request *plain, const struct http_reply *reply)
 {
-    struct stream *stream = exchange->stream;
+    struct stream *stream = plain->stream;
     const struct render_options options = {.now_s = clock_wall_s(), .is_head = true};
     render_reply(&stream->message, reply, &options);
-    exchange->has_head = true;
+    plain->has_head = true;
     stream->sink.is_read = reply->is_read;
-    if (!exchange->request.is_head) {
+    if (!plain->request.is_head) {
         buffer_append(&stream->output, reply->body.data, reply->body.bytes);
-        exchange->more_bytes = reply->more_bytes;
+        plain->more_bytes = reply->more_bytes;
     }
 }
 
 // Frees all that the request holds. A reply that streams for hours does so early; twice is safe.
-static void finish(struct plain_request *exchange)
+static void finish(struct plain_request *plain)
 {
-    struct stream *stream = exchange->stream;
-    if (exchange->state != NULL) {
-        stream->session->hub->handler->finish(exchange->state);
-        exchange->state = NULL;
+    struct stream *stream = plain->stream;
+    if (plain->state != NULL) {
+        stream->session->hub->handler->finish(plain->state);
+        plain->state = NULL;
     }
-    end_turn(exchange);
+    end_turn(plain);
     stream_limits_release(stream);
-    buffer_fini(&exchange->kept);
-    buffer_fini(&exchange->fields);
+    buffer_fini(&plain->kept);
+    buffer_fini(&plain->fields);
     buffer_fini(&stream->input);
     stream->is_input_closed = true;
     stream->request_bytes = 0;
@@ -375,32 +374,31 @@ static void wake_stream(void *stream)
 }
 
 // Begins a reply that streams, such as a watch. Beyond its caller's share, it becomes a refusal.
-static bool open_source(struct plain_request *exchange, struct http_stream *source)
+static bool open_source(struct plain_request *plain, struct http_stream *source)
 {
-    struct stream *stream = exchange->stream;
+    struct stream *stream = plain->stream;
     stream->is_lasting = true;
     if (!stream_limits_open_end(stream, source->user,
-                                sizeof *exchange + sizeof *stream + source->bytes,
-                                &exchange->refusal)) {
+                                sizeof *plain + sizeof *stream + source->bytes,
+                                &plain->refusal)) {
         source->destroy(source);
-        exchange->request.refusal = &exchange->refusal;
+        plain->request.refusal = &plain->refusal;
         return true;
     }
-    finish(exchange);
-    exchange->source = source;
+    finish(plain);
+    plain->source = source;
     mux_stream_open(&source->lane, &stream->session->hub->trunk, wake_stream, stream);
-    return enter(exchange, STREAMING);
+    return enter(plain, STREAMING);
 }
 
 // A login that waits for its password check has its own limit, and gives up its place.
-static bool respond(struct plain_request *exchange)
+static bool respond(struct plain_request *plain)
 {
-    struct stream *stream = exchange->stream;
-    const struct http_reply *reply =
-        stream->session->hub->handler->respond(exchange->state);
+    struct stream *stream = plain->stream;
+    const struct http_reply *reply = stream->session->hub->handler->respond(plain->state);
     if (reply == NULL) {
-        if (exchange->client.login.amount > 0) {
-            end_turn(exchange);
+        if (plain->client.login.amount > 0) {
+            end_turn(plain);
         }
         return false;
     }
@@ -408,21 +406,21 @@ static bool respond(struct plain_request *exchange)
         stream_limits_trust(stream->session);
     }
     if (reply->stream != NULL) {
-        return open_source(exchange, reply->stream);
+        return open_source(plain, reply->stream);
     }
-    put_reply(exchange, reply);
-    end_turn(exchange); // a slow reader holds back no other request
-    stream->is_in_parts = exchange->more_bytes > 0;
+    put_reply(plain, reply);
+    end_turn(plain); // a slow reader holds back no other request
+    stream->is_in_parts = plain->more_bytes > 0;
     stream->owed_bytes =
-        stream->is_in_parts ? stream->output.bytes + exchange->more_bytes : 0;
+        stream->is_in_parts ? stream->output.bytes + plain->more_bytes : 0;
     stream->has_ended = !stream->is_in_parts;
-    return enter(exchange, SENDING_PARTS);
+    return enter(plain, SENDING_PARTS);
 }
 
 // The status is already sent, so only a reset can tell the client of a failure.
-static bool send_part(struct plain_request *exchange)
+static bool send_part(struct plain_request *plain)
 {
-    struct stream *stream = exchange->stream;
+    struct stream *stream = plain->stream;
     const struct grpc_session *session = stream->session;
     struct cs_view part = {0};
     if (response_is_full(stream) && !session->is_distrusted) {
@@ -430,35 +428,34 @@ static bool send_part(struct plain_request *exchange)
     }
     enum http_step step = session->is_distrusted
                               ? HTTP_STEP_FAILED
-                              : session->hub->handler->read_more(exchange->state, &part);
+                              : session->hub->handler->read_more(plain->state, &part);
     if (step == HTTP_STEP_LATER) {
         return false;
     }
-    if (step == HTTP_STEP_FAILED || part.bytes == 0 ||
-        part.bytes > exchange->more_bytes) {
+    if (step == HTTP_STEP_FAILED || part.bytes == 0 || part.bytes > plain->more_bytes) {
         response_reset(stream, NGHTTP2_INTERNAL_ERROR);
         return false;
     }
     buffer_append(stream->sink.extend(&stream->sink), part.data, part.bytes);
-    exchange->more_bytes -= part.bytes;
-    stream->has_ended = exchange->more_bytes == 0;
+    plain->more_bytes -= part.bytes;
+    stream->has_ended = plain->more_bytes == 0;
     return true;
 }
 
 // Takes the next part of a streamed reply once the last one is sent. Some clients parse each piece
 // of the body by itself, so a frame never has two parts.
-static bool read_source(struct plain_request *exchange)
+static bool read_source(struct plain_request *plain)
 {
-    struct stream *stream = exchange->stream;
-    struct http_stream *source = exchange->source;
-    if (stream->session->is_distrusted && exchange->refusal.status == CS_OK) {
-        (void)refuse_distrusted(exchange);
-        source->refuse(source, &exchange->refusal);
+    struct stream *stream = plain->stream;
+    struct http_stream *source = plain->source;
+    if (stream->session->is_distrusted && plain->refusal.status == CS_OK) {
+        (void)refuse_distrusted(plain);
+        source->refuse(source, &plain->refusal);
     }
-    if (!exchange->has_head) {
-        const struct http_reply *reply = source->begin(source, count_waited_ms(exchange));
+    if (!plain->has_head) {
+        const struct http_reply *reply = source->begin(source, count_waited_ms(plain));
         if (reply != NULL) {
-            put_reply(exchange, reply);
+            put_reply(plain, reply);
             stream->has_ended = reply->stream == NULL;
         }
         return reply != NULL;
@@ -476,31 +473,30 @@ static bool read_source(struct plain_request *exchange)
 
 void plain_request_advance(struct stream *stream)
 {
-    struct plain_request *exchange = stream->exchange;
+    struct plain_request *plain = stream->exchange;
     bool goes_on = true;
     while (goes_on && !stream->has_ended) {
-        goes_on = exchange->phase < RESPONDING       ? prepare(exchange)
-                  : exchange->phase == RESPONDING    ? respond(exchange)
-                  : exchange->phase == SENDING_PARTS ? send_part(exchange)
-                                                     : read_source(exchange);
+        goes_on = plain->phase < RESPONDING       ? prepare(plain)
+                  : plain->phase == RESPONDING    ? respond(plain)
+                  : plain->phase == SENDING_PARTS ? send_part(plain)
+                                                  : read_source(plain);
     }
 }
 
 // An established stream is woken by its events, so idle watches need not be polled.
 bool plain_request_needs_ticks(const struct stream *stream)
 {
-    const struct plain_request *exchange = stream->exchange;
-    return exchange->source == NULL || !exchange->has_head ||
-           !exchange->source->lane.has_sent;
+    const struct plain_request *plain = stream->exchange;
+    return plain->source == NULL || !plain->has_head || !plain->source->lane.has_sent;
 }
 
 void plain_request_close(struct stream *stream)
 {
-    struct plain_request *exchange = stream->exchange;
-    finish(exchange);
-    if (exchange->source != NULL) {
-        exchange->source->destroy(exchange->source);
+    struct plain_request *plain = stream->exchange;
+    finish(plain);
+    if (plain->source != NULL) {
+        plain->source->destroy(plain->source);
     }
     stream->exchange = NULL;
-    free(exchange);
+    free(plain);
 }

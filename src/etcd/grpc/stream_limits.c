@@ -35,9 +35,10 @@ bool stream_limits_wait(struct stream *stream)
 enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
 {
     struct grpc_session *session = stream->session;
-    struct thread_state *hub = session->hub;
-    uint64_t running_bytes = hub->totals->taken[QUOTA_RESERVED];
-    uint64_t held_bytes = hub->memory_bytes + node_quotas_of_others(hub, SUM_MEMORY);
+    struct thread_state *thread = session->hub;
+    uint64_t running_bytes = thread->totals->taken[QUOTA_RESERVED];
+    uint64_t held_bytes =
+        thread->memory_bytes + node_quotas_of_others(thread, SUM_MEMORY);
     // An excess would cost clients their connections. Running calls will free their memory.
     bool has_room =
         held_bytes + running_bytes <= MEMORY_OWN_BYTES ||
@@ -48,7 +49,7 @@ enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
     }
     bool fits = has_room && running_bytes + bytes <= state_share_bytes();
     if (session->reserved_bytes + bytes > LIMIT_GRPC_CONNECTION_INPUT_BYTES ||
-        !node_quotas_take(hub, QUOTA_RESERVED, bytes, fits)) {
+        !node_quotas_take(thread, QUOTA_RESERVED, bytes, fits)) {
         (void)stream_limits_wait(stream);
         return GRANT_LATER;
     }
