@@ -91,7 +91,7 @@ static void cancel(struct etcd_link *link, uint32_t ticket)
     (void)maybe_flush(link); // an engine that has stopped has ended the request
 }
 
-/* Cancels the call's requests and detaches them, so that late responses reach no freed call. */
+// Cancels the call's requests and detaches them, so that late responses reach no freed call.
 static void abandon(struct etcd_call *call)
 {
     struct etcd_link *link = call->link;
@@ -115,16 +115,13 @@ void call_send(struct etcd_call *call, const ProtobufCMessage *message)
     }
 }
 
-/* Returns the transport's buffer for the next part of a response; NULL after the call's end. */
 struct cs_buffer *call_extend(struct etcd_call *call)
 {
     return call->has_ended ? NULL : call->sink->extend(call->sink);
 }
 
-/*
- * Only the first end counts. Most errors tell a client that nothing was applied, so they are
- * replaced if the call has written, or may have.
- */
+// Only the first end counts. Most errors tell a client that nothing was applied, so they are
+// replaced if the call has written, or may have.
 void call_end(struct etcd_call *call, struct failure failure)
 {
     if (!call->has_ended) {
@@ -159,10 +156,8 @@ void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, 
     call_end(call, (struct failure){code, text});
 }
 
-/*
- * Go's client passes etcd's "no leader" on to the program, although other nodes may serve. After
- * these other errors it takes the next node by itself.
- */
+// Go's client passes etcd's "no leader" on to the program, although other nodes may serve. After
+// these other errors it takes the next node by itself.
 static struct failure failure_if_cut_off(const struct etcd_call *call)
 {
     if (call->method->gives_stream || call_is_grpc_login(call)) {
@@ -199,7 +194,7 @@ void call_refuse(struct etcd_call *call, const struct response *response)
     call_end(call, call_failure_of(call, response, &storage));
 }
 
-/* Ends the call if the response is an error. True: the handler may go on. */
+// Ends the call if the response is an error. True: the handler may go on.
 bool call_check(struct etcd_call *call, const struct response *response)
 {
     if (response->result.status == CS_UNAUTHORIZED && call_awaits_new_login(call)) {
@@ -212,7 +207,6 @@ bool call_check(struct etcd_call *call, const struct response *response)
     return !call->has_ended;
 }
 
-/* Ends the call unless the failure is FAILURE_NONE. True: the handler may go on. */
 bool call_pass(struct etcd_call *call, struct failure failure)
 {
     if (failure.code != ETCD_OK) {
@@ -233,7 +227,7 @@ void call_reply_header(struct etcd_call *call,
     }
 }
 
-/* Waits for memory or a slow client without blocking: etcd_call_resume() runs `resume` once. */
+// Waits for memory or a slow client without blocking: etcd_call_resume() runs `resume` once.
 void call_pause(struct etcd_call *call,
                 void (*resume)(struct etcd_call *call, void *context),
                 void *context)
@@ -242,7 +236,7 @@ void call_pause(struct etcd_call *call,
     call->resume_context = context;
 }
 
-/* Lets another thread resume the call through the eventfd `signal`; -1 ends that. */
+// Lets another thread resume the call through the eventfd `signal`; -1 ends that.
 bool call_watch_signal(struct etcd_call *call, int signal)
 {
     return call->link->lane != NULL && mux_stream_watch_signal(call->link->lane, signal);
@@ -259,7 +253,7 @@ uint64_t call_hold_max(void)
     return bytes - bytes / SPARE_SHARE;
 }
 
-/* Sets the call's total in the memory budget. False: there is no room, and nothing has changed. */
+// Sets the call's total in the memory budget. False: there is no room, and nothing has changed.
 bool call_try_hold(struct etcd_call *call, uint64_t bytes)
 {
     bool has_room =
@@ -280,10 +274,8 @@ bool call_hold(struct etcd_call *call, uint64_t bytes)
     return !call->has_ended;
 }
 
-/*
- * Frees the state of a call that has ended. This runs after each entry into a handler, and not in
- * call_end(), because the handler may still use its state.
- */
+// Frees the state of a call that has ended. This runs after each entry into a handler, and not in
+// call_end(), because the handler may still use its state.
 static void maybe_release(struct etcd_call *call)
 {
     if (!call->has_ended || call->is_released) {
@@ -301,7 +293,7 @@ static void maybe_release(struct etcd_call *call)
 
 /* ---- native requests ---- */
 
-/* Keeps the steps that the handler has set. */
+// Keeps the steps that the handler has set.
 static void set_caller(const struct etcd_call *call, struct request *request)
 {
     struct caller caller = credential_caller(&call->credential);
@@ -313,10 +305,8 @@ static void set_caller(const struct etcd_call *call, struct request *request)
     request->caller = caller;
 }
 
-/*
- * Sends a native request within the client's deadline. Unlike call_ask(), it is served even while
- * the node catches up. Returns its ticket; 0: the call has ended.
- */
+// Sends a native request within the client's deadline. Unlike call_ask(), it is served even while
+// the node catches up. Returns its ticket; 0: the call has ended.
 uint32_t call_ask_now(struct etcd_call *call,
                       struct request *request,
                       call_callback *callback,
@@ -351,7 +341,7 @@ uint32_t call_ask_now(struct etcd_call *call,
     return ticket;
 }
 
-/* The usual way to ask: the engine holds such a request until the node may serve etcd's API. */
+// The usual way to ask: the engine holds such a request until the node may serve etcd's API.
 uint32_t call_ask(struct etcd_call *call,
                   struct request *request,
                   call_callback *callback,
@@ -368,7 +358,7 @@ void call_cancel(struct etcd_call *call, uint32_t ticket)
     }
 }
 
-/* Sends a request that has no response. It also works after the call's end, for cleanup. */
+// Sends a request that has no response. It also works after the call's end, for cleanup.
 void call_tell(struct etcd_call *call, struct request *request)
 {
     set_caller(call, request);
@@ -378,10 +368,8 @@ void call_tell(struct etcd_call *call, struct request *request)
     (void)maybe_flush(call->link); // a stopped engine needs no message
 }
 
-/*
- * Notes that the engine has accepted the credential. A login is marked as kept, because a watch or
- * a lock may last longer than its token.
- */
+// Notes that the engine has accepted the credential. A login is marked as kept, because a watch or
+// a lock may last longer than its token.
 static void trust(struct etcd_call *call)
 {
     call->is_trusted = true;
@@ -391,7 +379,7 @@ static void trust(struct etcd_call *call)
     }
 }
 
-/* Not every native response has these fields, so the header keeps the last known values. */
+// Not every native response has these fields, so the header keeps the last known values.
 static void note_header(Pb__Header *header, const struct response *response)
 {
     uint64_t revision =
@@ -402,10 +390,8 @@ static void note_header(Pb__Header *header, const struct response *response)
     header->raft_term = response->term != 0 ? response->term : header->raft_term;
 }
 
-/*
- * Tells the last call that no further response is ready, so that it sends its batched events. True
- * if the handler ran: it may have sent a request, after which the link must be read again.
- */
+// Tells the last call that no further response is ready, so that it sends its batched events. True
+// if the handler ran: it may have sent a request, after which the link must be read again.
 static bool maybe_drain(struct etcd_link *link)
 {
     struct etcd_call *call = link->last_call;
@@ -449,7 +435,6 @@ bool etcd_link_receive(struct etcd_link *link)
 
 /* ---- the transport's side ---- */
 
-/* Ends a new call if its method is not offered, its credential is unusable, or the node loads. */
 static void admit(struct etcd_call *call, const struct etcd_caller *caller)
 {
     const struct etcd_method *method = call->method;
@@ -525,7 +510,7 @@ void etcd_call_receive(struct etcd_call *call,
     maybe_release(call);
 }
 
-/* Back-pressure: while this is true, the transport holds the stream's next request. */
+// Back-pressure: while this is true, the transport holds the stream's next request.
 bool etcd_call_is_busy(const struct etcd_call *call)
 {
     return call->is_busy && !call->has_ended;
@@ -569,9 +554,7 @@ check_caller(struct etcd_call *call, void *context, const struct response *respo
     }
 }
 
-/*
- * Verifies the credential ahead of the request, before the transport spends memory on a stranger.
- */
+// Verifies the credential ahead of the request, before the transport spends memory on a stranger.
 void etcd_call_authenticate(struct etcd_call *call)
 {
     if (call->has_ended || call->is_trusted || call->method->is_public) {
@@ -590,10 +573,8 @@ take_name(struct etcd_call *call, void *context, const struct response *response
     call->awaits_name = false;
 }
 
-/*
- * Asks the engine for the verified user, to whose share a stream is charged. False: still waiting.
- * `ready` needs no right and never waits, so asking causes no refusal and no line in the log.
- */
+// Asks the engine for the verified user, to whose share a stream is charged. False: still waiting.
+// `ready` needs no right and never waits, so asking causes no refusal and no line in the log.
 bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user)
 {
     if (!call->has_asked_name && call->credential.bytes > 0) {
