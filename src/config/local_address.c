@@ -4,8 +4,8 @@ struct local_address local_address_of(struct cs_view authority,
                                       uint32_t default_port,
                                       const struct address *local)
 {
-    struct local_address arrival = {0};
-    struct advertised *used = &arrival.used;
+    struct local_address reached = {0};
+    struct advertised *used = &reached.used;
     struct error ignored;
     char text[ADDRESS_NAMED_TEXT_BYTES] = "";
     if (local != NULL) {
@@ -19,9 +19,9 @@ struct local_address local_address_of(struct cs_view authority,
     if (!is_known || used->port == 0) {
         return (struct local_address){.used.scheme = ""};
     }
-    arrival.is_remote =
+    reached.is_remote =
         !used->is_loopback && local != NULL && !address_is_loopback(local);
-    return arrival;
+    return reached;
 }
 
 struct local_address
@@ -37,19 +37,19 @@ local_address_find(struct cs_view authority, uint32_t default_port, int descript
     return local_address_of(authority, default_port, &local);
 }
 
-bool local_address_replace_host(const struct local_address *arrival,
+bool local_address_replace_host(const struct local_address *reached,
                                 bool is_used_port,
                                 char url[SETTINGS_TEXT_BYTES])
 {
     struct advertised listed;
     struct error ignored;
-    if (arrival->used.host[0] == '\0' ||
+    if (reached->used.host[0] == '\0' ||
         !advertised_read(view_of_text(url), &listed, &ignored) ||
         !(listed.is_loopback || listed.is_any)) {
         return false;
     }
-    memcpy(listed.host, arrival->used.host, sizeof listed.host);
-    listed.port = is_used_port ? arrival->used.port : listed.port;
+    memcpy(listed.host, reached->used.host, sizeof listed.host);
+    listed.port = is_used_port ? reached->used.port : listed.port;
     advertised_format(&listed, url);
     return true;
 }

@@ -32,7 +32,7 @@ struct local_address local_address_of(struct cs_view authority,
  * Replaces a loopback or wildcard host in `url` by the one that the client used, and the port too
  * if `is_used_port`. Returns false if nothing was replaced.
  */
-bool local_address_replace_host(const struct local_address *arrival,
+bool local_address_replace_host(const struct local_address *reached,
                                 bool is_used_port,
                                 char url[SETTINGS_TEXT_BYTES]);
 

@@ -27,62 +27,63 @@ static uint64_t label_digest(const uint8_t *label, const struct snapshot_head *h
     return digest_128(label, LABEL_DIGESTED_BYTES, head->digest.low).low;
 }
 
-int recover_write_label(int handle, const struct log_position *figures)
+int recover_write_label(int handle, const struct log_position *position)
 {
-    size_t index_bytes = snapshot_index_bytes(figures->head.chunk_count);
+    size_t index_bytes = snapshot_index_bytes(position->head.chunk_count);
     if (snapshot_disk_bytes(index_bytes) - index_bytes < LABEL_BYTES) {
         return 0;
     }
     uint8_t label[LABEL_BYTES];
     uint8_t *at = label;
-    field_put_ballot(&at, figures->accepted);
-    field_put_u32(&at, figures->is_partial ? 1 : 0);
-    field_put_u64(&at, figures->decided);
-    field_put_u64(&at, label_digest(label, &figures->head));
-    ssize_t written = pwrite(handle, label, sizeof label, label_offset(&figures->head));
+    field_put_ballot(&at, position->accepted);
+    field_put_u32(&at, position->is_partial ? 1 : 0);
+    field_put_u64(&at, position->decided);
+    field_put_u64(&at, label_digest(label, &position->head));
+    ssize_t written = pwrite(handle, label, sizeof label, label_offset(&position->head));
     return files_write_error(written < 0 ? -errno : written, sizeof label);
 }
 
-static void read_label(struct log_position *figures)
+static void read_label(struct log_position *position)
 {
     uint8_t label[LABEL_BYTES];
-    int handle = open(figures->path, O_RDONLY | O_CLOEXEC);
+    int handle = open(position->path, O_RDONLY | O_CLOEXEC);
     if (handle < 0) {
         return;
     }
-    if (pread(handle, label, sizeof label, label_offset(&figures->head)) == LABEL_BYTES &&
-        load_u64(label + LABEL_DIGESTED_BYTES) == label_digest(label, &figures->head)) {
+    if (pread(handle, label, sizeof label, label_offset(&position->head)) ==
+            LABEL_BYTES &&
+        load_u64(label + LABEL_DIGESTED_BYTES) == label_digest(label, &position->head)) {
         const uint8_t *at = label;
-        figures->has_ballot = true;
-        figures->accepted = field_take_ballot(&at);
-        figures->is_partial = field_take_u32(&at) != 0;
-        figures->decided = field_take_u64(&at);
+        position->has_ballot = true;
+        position->accepted = field_take_ballot(&at);
+        position->is_partial = field_take_u32(&at) != 0;
+        position->decided = field_take_u64(&at);
     }
     (void)close(handle);
 }
 
-static int read_backup(struct log_position *figures, struct error *out_error)
+static int read_backup(struct log_position *position, struct error *out_error)
 {
     struct stat status;
-    if (stat(figures->path, &status) != 0 || !S_ISREG(status.st_mode)) {
+    if (stat(position->path, &status) != 0 || !S_ISREG(status.st_mode)) {
         (void)error_set(out_error,
                         "%s is not a report, and a backup must be a regular file",
-                        figures->path);
+                        position->path);
         return CLI_USAGE;
     }
     struct snapshot_file file;
     struct snapshot_report report;
-    snapshot_file_init(&file, figures->path);
+    snapshot_file_init(&file, position->path);
     if (snapshot_file_verify(&file, SNAPSHOT_ANY_TYPE, &report) != WAL_OK) {
-        (void)error_set(out_error, "%s is not an intact backup: %s", figures->path,
+        (void)error_set(out_error, "%s is not an intact backup: %s", position->path,
                         report.error);
         return CLI_DAMAGED;
     }
-    figures->is_backup = true;
-    figures->head = report.head;
-    figures->length = report.head.slot;
-    figures->cluster = field_format_id(report.head.cluster_id);
-    read_label(figures);
+    position->is_backup = true;
+    position->head = report.head;
+    position->length = report.head.slot;
+    position->cluster = field_format_id(report.head.cluster_id);
+    read_label(position);
     return CLI_OK;
 }
 
@@ -158,10 +159,10 @@ static bool parse_json(const char *report, struct log_position *out)
 }
 
 int recover_read_position(const char *path,
-                          struct log_position *out_figures,
+                          struct log_position *out_position,
                           struct error *out_error)
 {
-    *out_figures = (struct log_position){.path = path};
+    *out_position = (struct log_position){.path = path};
     struct cs_buffer start = {0};
     int error =
         input_read_file(strcmp(path, "-") == 0 ? NULL : path, REPORT_BYTES_MAX, &start);
@@ -173,18 +174,18 @@ int recover_read_position(const char *path,
         (void)error_set(out_error, "%s cannot be read: %s", path,
                         files_strerror(error).text);
     } else if (strlen(text) < bytes) {
-        code = read_backup(out_figures, out_error);
+        code = read_backup(out_position, out_error);
     } else if (bytes < REPORT_BYTES_MAX &&
-               (parse_json(text, out_figures) || parse_text(text, out_figures))) {
-        out_figures->has_ballot = true;
+               (parse_json(text, out_position) || parse_text(text, out_position))) {
+        out_position->has_ballot = true;
         code = CLI_OK;
     } else {
         (void)error_set(
             out_error,
             "%s is neither a backup nor one whole report of consens recover FILE", path);
     }
-    if (out_figures->decided > out_figures->length) {
-        out_figures->decided = out_figures->length; // damage has cut off the rest
+    if (out_position->decided > out_position->length) {
+        out_position->decided = out_position->length; // damage has cut off the rest
     }
     buffer_fini(&start);
     return code;

@@ -1,5 +1,5 @@
 /*
- * recover_position.h - the figures by which survivors are compared (M7), from a report or a backup
+ * recover_position.h - the log position by which survivors are compared (M7), from a report or a backup
  * of `consens recover FILE`.
  *
  * A backup's header has no ballot. It cannot get one, because its digest names the restored
@@ -42,11 +42,11 @@ struct log_position {
 };
 
 /* Labels an open backup; needs `head`, `accepted`, `decided` and `is_partial`. 0 or an errno. */
-int recover_write_label(int handle, const struct log_position *figures);
+int recover_write_label(int handle, const struct log_position *position);
 
 /* Reads a report, as text or JSON, or verifies a backup. Returns an exit code. */
 int recover_read_position(const char *path,
-                          struct log_position *out_figures,
+                          struct log_position *out_position,
                           struct error *out_error);
 
 #endif

@@ -6,15 +6,15 @@ struct head { // precedes the name and the value
     uint64_t created_revision;
 };
 
-void key_set_append(struct key_set *copy, const struct key_set_pair *pair)
+void key_set_append(struct key_set *set, const struct key_set_pair *pair)
 {
     const struct head head = {.name_bytes = (uint32_t)pair->name.bytes,
                               .value_bytes = (uint32_t)pair->value.bytes,
                               .created_revision = pair->created_revision};
-    buffer_append(&copy->pairs, &head, sizeof head);
-    buffer_append(&copy->pairs, pair->name.data, pair->name.bytes);
-    buffer_append(&copy->pairs, pair->value.data, pair->value.bytes);
-    copy->count++;
+    buffer_append(&set->pairs, &head, sizeof head);
+    buffer_append(&set->pairs, pair->name.data, pair->name.bytes);
+    buffer_append(&set->pairs, pair->value.data, pair->value.bytes);
+    set->count++;
 }
 
 bool key_set_take(struct cs_view *rest, struct key_set_pair *out_pair)
@@ -35,8 +35,8 @@ bool key_set_take(struct cs_view *rest, struct key_set_pair *out_pair)
     return true;
 }
 
-void key_set_fini(struct key_set *copy)
+void key_set_fini(struct key_set *set)
 {
-    buffer_fini(&copy->pairs);
-    *copy = (struct key_set){0};
+    buffer_fini(&set->pairs);
+    *set = (struct key_set){0};
 }

@@ -21,10 +21,10 @@ struct key_set_pair {
 };
 
 /* Copies the pair, which must sort after the earlier ones. */
-void key_set_append(struct key_set *copy, const struct key_set_pair *pair);
+void key_set_append(struct key_set *set, const struct key_set_pair *pair);
 /* Takes the next pair from `rest`, a view of `pairs`. False: there is none. */
 bool key_set_take(struct cs_view *rest, struct key_set_pair *out_pair);
-/* Leaves an empty copy. */
-void key_set_fini(struct key_set *copy);
+/* Leaves an empty set. */
+void key_set_fini(struct key_set *set);
 
 #endif
