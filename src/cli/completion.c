@@ -34,7 +34,7 @@ static void print_words(const struct cli_command *command)
     buffer_fini(&words);
 }
 
-/* Ends the line with the description, as one word for zsh and fish. */
+/* Ends the line with the command's description, quoted so that zsh and fish both read one word. */
 static void print_about(const struct cli_command *command)
 {
     (void)putchar('\'');

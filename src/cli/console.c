@@ -36,6 +36,7 @@ void console_sanitize(char *text)
     escape_mask(text, strlen(text));
 }
 
+/* Tells a person, once, why the command seems to hang. The stderr of a script stays unchanged. */
 void console_say_waiting(const char *command, const char *format, ...)
 {
     static bool is_said;

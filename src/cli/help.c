@@ -45,6 +45,7 @@ void cli_print_help(const struct cli_command *command)
     buffer_fini(&out);
 }
 
+/* Prints `consens help connection`: the options that all client commands share. */
 void cli_print_connection_help(void)
 {
     struct cs_buffer out = {0};

@@ -152,6 +152,7 @@ static const struct {
 };
 // clang-format on
 
+/* True if `given`, without any "=VALUE", is in the list, whose words have a space on both sides. */
 static bool has_word(const char *list, const char *given)
 {
     char word[NAME_BYTES];
@@ -159,7 +160,7 @@ static bool has_word(const char *list, const char *given)
     return strstr(list, word) != NULL;
 }
 
-/* Returns what to use in place of another program's flag, or NULL. */
+/* Users type the flags of etcdctl or Consul from habit. Returns the equivalent here, or NULL. */
 static const char *
 translate_habit(const char *command, const char *given, const struct option *longs)
 {
@@ -178,7 +179,10 @@ translate_habit(const char *command, const char *given, const struct option *lon
     return NULL;
 }
 
-/* Following the advice must not reach other keys, or another cluster, than the user meant. */
+/*
+ * Appends the advice, but withholds it if it would delete all keys, and warns if it could reach
+ * another cluster than the user meant.
+ */
 static void add_translation(struct error *out, char **argv, const char *advice)
 {
     char text[ENVIRONMENT_TEXT_BYTES];

@@ -1,3 +1,7 @@
+/*
+ * output.c - writes a command's output to a staging file first, so that it can be verified, and a
+ * failure never replaces a good file by a partial one.
+ */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): O_TMPFILE, fallocate
 #include "cli/output.h"
 
@@ -270,6 +274,10 @@ bool output_can_begin(const struct output *output)
     return output->staging >= 0 || output->bytes == 0;
 }
 
+/*
+ * Allocates the staging file of a stream in advance, while the caller can still choose to write
+ * directly instead. False: the space is lacking, or a large file would take memory in a tmpfs.
+ */
 static bool reserve(const struct output *output, uint64_t bytes)
 {
     if (bytes > IN_MEMORY_BYTES_MAX && file_system_is_memory(output->staged)) {

@@ -373,6 +373,7 @@ void consens_client_set_discovery(consens_client_t *client, bool is_on)
     client_unlock(client);
 }
 
+/* More sessions allow more exactly-once writes in flight. The I/O thread reads the limit. */
 void consens_client_set_sessions(consens_client_t *client, uint32_t count)
 {
     count = (uint32_t)smaller(larger(count, 1), CONSENS_SESSIONS_MAX);

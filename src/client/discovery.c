@@ -1,3 +1,7 @@
+/*
+ * discovery.c - learns the members' addresses, so that a client survives the replacement of the
+ * nodes that it was given.
+ */
 #include "client/discovery.h"
 
 #include "api/ops.h"
@@ -130,6 +134,10 @@ static bool read_endpoint(struct cs_view text, bool is_local, struct endpoint *o
            (!address_is_loopback(&out->address) || is_local);
 }
 
+/*
+ * Lists the reported addresses that this client can use. A client with keys prefers the secure
+ * port. Loopback addresses count only if the report came over loopback (`is_local`).
+ */
 void discovery_list(const struct endpoints_report *report,
                     const struct client_credential *credential,
                     bool is_local,

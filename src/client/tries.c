@@ -198,6 +198,10 @@ static bool sends_long_keys(const struct consens_future *future)
            future->call.flips_long_keys == (op == OP_GET || op == OP_HEAD);
 }
 
+/*
+ * True if the next try must drop or add the option `long_keys`: a node before release 0.6.0 rejects
+ * it as malformed, and a read that was sent without it may turn out to need it.
+ */
 static bool must_flip_long_keys(const struct consens_future *future,
                                 enum cs_status status)
 {
@@ -207,6 +211,10 @@ static bool must_flip_long_keys(const struct consens_future *future,
                      request_may_get_long_keys(future->request);
 }
 
+/*
+ * Adapts a refused call to nodes of earlier releases, which reject options that they do not know.
+ * The newest option, `leases`, is dropped first. True: repeat the call at once.
+ */
 bool tries_amend(struct consens_future *future, enum cs_status status)
 {
     struct client_call *call = &future->call;

@@ -173,6 +173,7 @@ bool address_read(const char *prefix,
     return is_read;
 }
 
+/* Only for a text that has been validated, as in the settings: a failure is a bug, and aborts. */
 struct address address_of_text(const char *prefix, const char *text)
 {
     struct address address = {0};

@@ -1,3 +1,8 @@
+/*
+ * cgroup.c - finds the memory and CPU limits of a container or service. The node's memory budget
+ * and thread counts follow from them, because the machine's totals may be far larger. UINT64_MAX
+ * means no limit. `root` is "", except in tests, which supply their own /proc and /sys.
+ */
 #include "config/cgroup.h"
 
 #include "base/extremes.h"
@@ -70,7 +75,10 @@ static uint64_t read_memory(const char *directory)
     return bytes;
 }
 
-/* Version 2 has "QUOTA PERIOD" in one file. Version 1 writes -1 for no quota. */
+/*
+ * Returns one group's CPU quota in cores, rounded up. Version 2 has "QUOTA PERIOD" in one file.
+ * Version 1 writes -1 for no quota.
+ */
 static uint64_t read_cores(const char *directory)
 {
     char label[LABEL_BYTES];
@@ -119,7 +127,10 @@ static bool has_controller(const char *controllers, const char *name)
     return false;
 }
 
-/* A hierarchy may be mounted anywhere, and a mount may show only the subtree of one group. */
+/*
+ * Returns the smallest limit of the group and its ancestors in all mounts of this type. A hierarchy
+ * may be mounted anywhere, and a mount may show only the subtree of one group.
+ */
 static uint64_t climb_mounts(const struct controller *controller,
                              const char *root,
                              const char *wanted_type,
@@ -148,7 +159,10 @@ static uint64_t climb_mounts(const struct controller *controller,
     return least;
 }
 
-/* A line is NUMBER:CONTROLLERS:PATH. In cgroup v2 CONTROLLERS is empty. */
+/*
+ * Returns the limit that follows from one line of /proc/self/cgroup, NUMBER:CONTROLLERS:PATH. In
+ * cgroup v2 CONTROLLERS is empty.
+ */
 static uint64_t
 find_limit(const struct controller *controller, const char *root, char *line)
 {
@@ -171,6 +185,7 @@ find_limit(const struct controller *controller, const char *root, char *line)
     return UINT64_MAX;
 }
 
+/* A process can be in hierarchies of both versions at once, and the strictest limit applies. */
 static uint64_t find_smallest(const struct controller *controller, const char *root)
 {
     char line[LINE_BYTES];

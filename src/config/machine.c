@@ -18,6 +18,7 @@ void machine_read_name(char out_name[SETTINGS_TEXT_BYTES])
     (void)gethostname(out_name, SETTINGS_TEXT_BYTES - 1);
 }
 
+/* Thread counts follow from this, so it honors the affinity mask and a container's CPU limit. */
 uint64_t machine_count_cores(void)
 {
     cpu_set_t cores;
@@ -176,6 +177,10 @@ void machine_add_host(struct settings *settings, const struct address *address)
     add_host_of(settings, "", text);
 }
 
+/*
+ * Adds the interfaces' addresses to the hosts of the node's certificate. Clients may use the
+ * address behind an advertised name, which the node does not resolve.
+ */
 void machine_add_interfaces(struct settings *settings)
 {
     struct ifaddrs *all = NULL;

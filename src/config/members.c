@@ -208,6 +208,7 @@ add_members(const char *cluster, struct settings *settings, struct error *out_er
     return true;
 }
 
+/* Founders sort the list by name, so that all of them give each member the same index. */
 int members_compare_names(const void *left, const void *right)
 {
     const struct settings_node *left_node = left;

@@ -1,3 +1,7 @@
+/*
+ * recovery.c - parses server/recover, NODE:CLUSTER_ID[:NAME,...], which makes a cluster that has
+ * lost its majority start anew from the data of NODE.
+ */
 #include "config/recovery.h"
 
 #include "base/hex.h"
@@ -10,7 +14,7 @@ enum { ID_BYTES = 16 };
 /* A node that was started with PORT is named after its address, so a name may contain colons. */
 static const char NAME_LETTERS[] = TEXT_ALPHANUMERIC "._-:[],";
 
-/* The last colon that a whole id follows, or NULL. */
+/* Returns the last colon that a whole cluster ID follows, or NULL. Names may contain colons too. */
 static const char *find_id(const char *text, uint8_t out_id[ID_BYTES])
 {
     for (const char *at = text + strlen(text); at > text; at--) {
@@ -41,6 +45,7 @@ bool recovery_parse(const char *text, struct recovery_value *out_value)
     return out_value->id_high != 0 || out_value->id_low != 0;
 }
 
+/* True if the operator has listed this voter as lost, so that the recovery does not wait for it. */
 bool recovery_gives_up(const struct recovery_value *value, const char *name)
 {
     for (const char *at = value->given_up; at != NULL && *at != '\0';) {
@@ -69,6 +74,10 @@ bool recovery_check(const char *text, struct error *out_error)
         shown);
 }
 
+/*
+ * The jump raises the revision past lost writes, so that fencing tokens do not repeat. Only its
+ * form is checked here, because its upper bound depends on the data.
+ */
 bool recovery_check_jump(const char *text, struct error *out_error)
 {
     uint64_t jump = 0;

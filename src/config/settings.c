@@ -384,6 +384,11 @@ static void choose_memory(struct settings *settings)
         memory_budget_for(settings->limit_memory_bytes, machine_bytes);
 }
 
+/*
+ * Sets the number of threads for each of gRPC, TLS handshakes and password checks: server/threads,
+ * or half of the usable cores. DEFAULT_THREADS_MAX caps only that default. HTTP gets half as many,
+ * counted before the cap.
+ */
 static void choose_threads(struct settings *settings)
 {
     uint64_t wanted =

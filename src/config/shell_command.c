@@ -35,6 +35,7 @@ void shell_command_add_path(struct error *out, const char *path)
     shell_command_add_word(out, whole, PLAIN);
 }
 
+/* Quotes a word with characters outside `plain`, so that a suggested command can be pasted. */
 void shell_command_add_word(struct error *out, const char *word, const char *plain)
 {
     const char *quote = word[strspn(word, plain)] == '\0' ? "" : "'";

@@ -15,6 +15,7 @@ const char *transport_secret(const struct settings *settings)
     return as_etcd->is_peer_closed ? "" : as_etcd->peer_secret;
 }
 
+/* With etcd's peer-auto-tls, peers encrypt even without a secret, but do not authenticate. */
 bool transport_encrypts_peers(const struct settings *settings)
 {
     return transport_secret(settings)[0] != '\0' || settings->as_etcd.is_peer_anonymous;

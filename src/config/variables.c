@@ -71,8 +71,10 @@ static bool find(const struct settings_source *source,
 }
 
 /*
- * Without one of these variables, a command would turn to another node or stop encrypting. A path
- * is no address, however: a script may keep the program's in CONSENS_CLIENT.
+ * True if a client command may ignore this invalid variable, which a script may have set for its
+ * own purposes; the error is kept for a warning. Without the secret or an address, the command
+ * would stop encrypting or turn to another node. A path is no address, however: a script may keep
+ * the program's path in CONSENS_CLIENT.
  */
 static bool may_skip(const struct settings_source *source,
                      const struct variable *variable,

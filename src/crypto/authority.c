@@ -239,6 +239,10 @@ static void add_hosts(X509 *certificate, struct cs_view hosts)
     GENERAL_NAMES_free(names);
 }
 
+/*
+ * Makes a new key and an unsigned server certificate, for the CA or the key itself to sign. It is
+ * backdated for clients whose clock is behind.
+ */
 static X509 *begin_server(const char *node_name,
                           const char *hosts,
                           int64_t now_s,

@@ -94,6 +94,11 @@ void keyring_close(struct keyring **keyring)
     }
 }
 
+/*
+ * A publicly known secret for etcd's peer-auto-tls, where the peers share none. CURVE's session
+ * keys are random, so it encrypts, but it authenticates nobody and must yield no token or
+ * certificate.
+ */
 struct keyring *keyring_public(void)
 {
     static struct keyring keyring = {

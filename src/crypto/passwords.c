@@ -1,3 +1,4 @@
+/* passwords.c - bcrypt is slow by design, so it runs on a pool and never blocks the engine. */
 #include "crypto/passwords.h"
 
 #include "base/alloc.h"

@@ -1,5 +1,5 @@
 /*
- * passwords.h - runs bcrypt, each job on a thread of its own. The service chooses the jobs and
+ * passwords.h - runs bcrypt, with the jobs on a thread pool. The service chooses the jobs and
  * bounds their number and rate (service/logins.h).
  *
  * Thread: one owner.

@@ -1,3 +1,7 @@
+/*
+ * named_node.c - implements --node NAME. A command such as `status` reports on the node that it
+ * reaches, so its client must connect to that member alone and never fail over.
+ */
 #include "cli/admin/named_node.h"
 
 #include "base/log.h"

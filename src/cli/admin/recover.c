@@ -90,6 +90,10 @@ static uint64_t unknown_space(void *context)
     return UINT64_MAX;
 }
 
+/*
+ * The backup is written at offsets and read back for verification, so it cannot go directly to a
+ * pipe. Fails if the output has no staging file.
+ */
 static bool check_staging(const struct output *output, struct error *out_error)
 {
     return output->staging >= 0 ||
@@ -462,6 +466,7 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
     return code;
 }
 
+/* Runs --newest, which tells the operator which survivor to recover from. Returns the exit code. */
 static int name_newest(const struct recovery *recovery, const struct cli_arguments *files)
 {
     struct error error = {0};

@@ -1,3 +1,7 @@
+/*
+ * recover_newest.c - after a cluster has lost its majority, compares the logs of the surviving
+ * nodes. Recovering from any but the newest could lose acknowledged writes that still exist.
+ */
 #include "cli/admin/recover_newest.h"
 
 #include "base/alloc.h"
@@ -8,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Ballots and slots of different clusters are unrelated. */
+/* Fails if the files name different clusters, whose ballots and slots cannot be compared. */
 static bool
 check_clusters(const struct log_position *all, size_t count, struct error *out_error)
 {
@@ -29,7 +33,10 @@ check_clusters(const struct log_position *all, size_t count, struct error *out_e
     return true;
 }
 
-/* Such a log adds nothing, and its length is not that of its ballot's log. */
+/*
+ * True if damage has cut this log off before a slot that some survivor knows to be decided. It then
+ * adds nothing, and must not win by its ballot: it is only a part of that ballot's log.
+ */
 static bool is_cut_before_a_decision(const struct log_position *log,
                                      const struct log_position *all,
                                      size_t count)
@@ -42,7 +49,10 @@ static bool is_cut_before_a_decision(const struct log_position *log,
     return false;
 }
 
-/* The best log by ballot, then by length (P2), of those that have decided this slot. NULL: none. */
+/*
+ * Ranks the logs that have decided `slot` as a new leader would: by accepted ballot, then by length
+ * (P2). Returns the best, or NULL if there is none.
+ */
 static const struct log_position *
 find_best(const struct log_position *all, size_t count, cs_slot slot)
 {
@@ -61,6 +71,7 @@ find_best(const struct log_position *all, size_t count, cs_slot slot)
     return best;
 }
 
+/* Backups with equal content are equally new, even if they do not record their ballots. */
 static bool is_same_backup(const struct log_position *one,
                            const struct log_position *other)
 {
@@ -110,6 +121,7 @@ static bool explain(const struct log_position *best,
     return true;
 }
 
+/* Returns the newest log only if every other one is provably not newer, and otherwise NULL. */
 const struct log_position *
 recover_choose(const struct log_position *all, size_t count, struct error *out_why)
 {

@@ -9,7 +9,7 @@
 #include "cli/admin/recover_position.h"
 #include "cli/options.h"
 
-/* Returns the newest of one or more, or NULL if their figures do not decide. Says why. */
+/* Returns the newest of one or more, or NULL if their positions do not decide. Says why. */
 const struct log_position *
 recover_choose(const struct log_position *all, size_t count, struct error *out_why);
 

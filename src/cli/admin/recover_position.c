@@ -1,3 +1,8 @@
+/*
+ * recover_position.c - reads how far a survivor's log reaches, for `consens recover --newest`. The
+ * source is a report that `consens recover` has printed, or its backup. A backup's header lacks the
+ * ballot, so a label in the file's padding carries it, where other readers ignore it.
+ */
 #include "cli/admin/recover_position.h"
 
 #include "base/text.h"
@@ -17,11 +22,13 @@ enum { LABEL_BYTES = 32, LABEL_DIGESTED_BYTES = 24, REPORT_BYTES_MAX = 64 * 1024
 
 /* ---- backups ---- */
 
+/* The label ends where the copy of the header at the end of the file begins. */
 static off_t label_offset(const struct snapshot_head *head)
 {
     return (off_t)(head->file_bytes - SNAPSHOT_HEAD_BYTES - LABEL_BYTES);
 }
 
+/* This checksum tells a label from plain padding. Its seed ties the label to this backup. */
 static uint64_t label_digest(const uint8_t *label, const struct snapshot_head *head)
 {
     return digest_128(label, LABEL_DIGESTED_BYTES, head->digest.low).low;
@@ -43,6 +50,7 @@ int recover_write_label(int handle, const struct log_position *position)
     return files_write_error(written < 0 ? -errno : written, sizeof label);
 }
 
+/* Leaves `has_ballot` false if the backup has no valid label, which is not an error. */
 static void read_label(struct log_position *position)
 {
     uint8_t label[LABEL_BYTES];
@@ -62,6 +70,7 @@ static void read_label(struct log_position *position)
     (void)close(handle);
 }
 
+/* Verifies the whole file, so that a damaged backup is never chosen. Returns an exit code. */
 static int read_backup(struct log_position *position, struct error *out_error)
 {
     struct stat status;
@@ -89,6 +98,7 @@ static int read_backup(struct log_position *position, struct error *out_error)
 
 /* ---- reports ---- */
 
+/* Parses EPOCH.ROUND.NODE. */
 static bool parse_ballot(struct cs_view text, struct paxos_ballot *out)
 {
     uint32_t *const fields[] = {&out->epoch, &out->round, &out->node};
@@ -104,7 +114,10 @@ static bool parse_ballot(struct cs_view text, struct paxos_ballot *out)
     return text.bytes == 0;
 }
 
-/* The word after `name`. Empty unless the name occurs exactly once. */
+/*
+ * Returns the word after `name`. It is empty unless the name occurs exactly once, so that the
+ * values of concatenated reports are not mixed.
+ */
 static struct cs_view find_value(const char *report, const char *name)
 {
     const char *at = strstr(report, name);
@@ -112,6 +125,9 @@ static struct cs_view find_value(const char *report, const char *name)
     return view_of(at, strcspn(at, " \t\r\n"));
 }
 
+/*
+ * Parses the report as it is printed without --json. False unless it is exactly one whole report.
+ */
 static bool parse_text(const char *report, struct log_position *out)
 {
     const char *end = strstr(report, ": revision ");
@@ -132,7 +148,10 @@ static bool parse_text(const char *report, struct log_position *out)
            text_parse_u64(find_value(report, "\ndecided: "), &out->decided);
 }
 
-/* The report of --force has no "choice": its node has left the cluster. */
+/*
+ * Parses the report of --json. That of --force lacks "choice" and is refused, because its node has
+ * left the cluster.
+ */
 static bool parse_json(const char *report, struct log_position *out)
 {
     const char *node = "";
@@ -158,6 +177,7 @@ static bool parse_json(const char *report, struct log_position *out)
     return is_whole;
 }
 
+/* A NUL byte near the start of the file tells a backup from a report. */
 int recover_read_position(const char *path,
                           struct log_position *out_position,
                           struct error *out_error)

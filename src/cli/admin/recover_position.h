@@ -1,6 +1,6 @@
 /*
- * recover_position.h - the log position by which survivors are compared (M7), from a report or a backup
- * of `consens recover FILE`.
+ * recover_position.h - the log position by which survivors are compared (M7), from a report or
+ * a backup of `consens recover FILE`.
  *
  * A backup's header has no ballot. It cannot get one, because its digest names the restored
  * cluster, and equal logs must yield the same name. So `recover` puts a label into the padding of

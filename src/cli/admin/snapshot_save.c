@@ -139,12 +139,14 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is
     return revision;
 }
 
+/* Directs further requests to this one client URL, and logs in there. Returns an exit code. */
 static int select_url(const struct save *save, uint32_t index)
 {
     return etcd_url_select(save->url, &save->target.endpoints.items[index],
                            (uint32_t)save->timeout_ms);
 }
 
+/* Returns the revision of the node at a client URL, for choosing the newest one; 0 on failure. */
 static uint64_t
 fetch_url_revision(const struct save *save, uint32_t index, bool *is_denied)
 {
@@ -261,6 +263,7 @@ static int write_part(struct save *save, struct cs_view part)
     return CLI_OK;
 }
 
+/* With --leave-space, refuses a backup that would take the space that a node on this disk needs. */
 static bool check_space(const struct save *save, struct error *out_error)
 {
     struct statvfs disk;
@@ -280,7 +283,10 @@ static bool check_space(const struct save *save, struct error *out_error)
                free_bytes / MIB, (needed_bytes + MIB - 1) / MIB);
 }
 
-/* Runs whose --then has failed leave surplus backups, which must not block all later ones. */
+/*
+ * Checks the space, and deletes backups beyond --keep first if it is short. Runs whose --then has
+ * failed leave such backups, which would otherwise block all later runs.
+ */
 static bool make_space(const struct save *save, struct error *out_error)
 {
     if (save->series.directory != NULL && !check_space(save, out_error)) {
@@ -328,6 +334,7 @@ static int download(struct save *save)
     return code;
 }
 
+/* Writes the next part of the HTTP body. False ends the download: it is complete or has failed. */
 static bool take_url_part(void *context, struct cs_view part)
 {
     struct save *save = context;
@@ -339,12 +346,14 @@ static bool take_url_part(void *context, struct cs_view part)
     return save->part_code == CLI_OK && save->output.bytes < save->head.file_bytes;
 }
 
+/* A node is silent while it creates the snapshot, so the wait goes on while it answers probes. */
 static bool may_wait_for_url(void *context)
 {
     const struct save *save = context;
     return clock_now_ms() < save->give_up_ms && etcd_url_is_live(save->url);
 }
 
+/* Downloads from a client URL of etcd's API. A node that stalls is marked for a slower retry. */
 static int download_url(struct save *save)
 {
     const struct fetch_sink sink = {take_url_part, may_wait_for_url, save};
@@ -434,7 +443,11 @@ static void print_result(const struct save *save)
     }
 }
 
-/* A signal ends this process too, because the command may then exit with 0 before it is done. */
+/*
+ * Runs the shell command of --then on the saved backup; old backups are rotated only if it
+ * succeeds. A signal ends this process too, because the command may then exit with 0 before it is
+ * done.
+ */
 static bool run_then(const char *command, const char *path, struct error *out_error)
 {
     char variable[sizeof "CONSENS_BACKUP=" + OUTPUT_PATH_BYTES];

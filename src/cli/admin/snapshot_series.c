@@ -1,3 +1,4 @@
+/* snapshot_series.c - names and rotates the backups of `consens snapshot save DIR --keep N`. */
 #include "cli/admin/snapshot_series.h"
 
 #include "base/clock.h"
@@ -119,6 +120,7 @@ static int newest_first(const struct dirent **left, const struct dirent **right)
     return strcmp((*right)->d_name, (*left)->d_name);
 }
 
+/* Reads the count from the totals in the first record, so that the backup need not be scanned. */
 uint64_t series_count_keys(struct snapshot_reader *reader)
 {
     struct state_record record = {0};
@@ -133,6 +135,10 @@ uint64_t series_count_keys(struct snapshot_reader *reader)
 // Clients soon put locks and leases into an emptied store, so those rank below other keys.
 enum contents { NO_KEYS, EXPIRING_KEYS, LASTING_KEYS };
 
+/*
+ * Ranks a backup for --keep-nonempty, so that backups of a store that was emptied by accident do
+ * not displace the last one with data.
+ */
 static enum contents find_contents(struct snapshot_reader *reader)
 {
     struct state_record record = {0};
@@ -168,7 +174,11 @@ is_of_cluster(const char *path, struct paxos_id cluster_id, enum contents *best)
     return is_ours;
 }
 
-/* Without a new backup, those with later names stay and do not count: their clock may be wrong. */
+/*
+ * Deletes this cluster's oldest backups beyond --keep. `new_count` is 1 if the new backup has been
+ * saved, else 0. Without a new backup, those with later names stay and do not count: their clock
+ * may be wrong.
+ */
 static bool delete_surplus(const struct series *series,
                            struct paxos_id cluster_id,
                            uint64_t new_count,
@@ -209,6 +219,7 @@ static bool delete_surplus(const struct series *series,
     return is_done;
 }
 
+/* Frees space before the new backup is written. That may still fail, so it does not count yet. */
 void series_prune(const struct series *series, struct paxos_id cluster_id)
 {
     struct error ignored;

@@ -229,7 +229,7 @@ put_warnings(const char *label, const json_t *warnings, struct screen *screen)
     return json_array_size(warnings) - count;
 }
 
-/* Earlier releases lack the field. */
+/* Prints the age of the last backup, or nothing if the node's release does not report it. */
 static void print_backup(const json_t *age_ms)
 {
     long long minutes = json_integer_value(age_ms) / 60000;
@@ -320,7 +320,10 @@ static void print_overview(const struct remote *remote,
     json_decref(status);
 }
 
-/* From another machine or network, an advertised address may lead to another node. */
+/*
+ * Checks that the status is that of the member in --node. From another machine or network, an
+ * advertised address may lead to another node.
+ */
 static bool is_from_named(const struct remote *remote,
                           const struct consens_answer *answer)
 {

@@ -1,6 +1,7 @@
 /*
- * top.c - `consens top` and `consens brake`. Any node serves them for its whole cluster, on a
- * native port or on a client URL of etcd's API.
+ * top.c - `consens top` shows which callers load the cluster, and `consens brake` limits the
+ * request rate of one of them for a time. Any node serves both for its whole cluster, on a native
+ * port or on a client URL of etcd's API.
  */
 #include "base/json.h"
 #include "base/log.h"
@@ -32,6 +33,7 @@ struct link {
     struct etcd_url url;
 };
 
+/* Tries the endpoints as client URLs first: a node started as etcd may have no native port. */
 static int open_link(const struct remote *remote, struct link *out)
 {
     *out = (struct link){.remote = remote};
@@ -81,7 +83,7 @@ static int ask(struct link *link, const char *order, json_t **out_report)
     return code;
 }
 
-/* False: all members have reported. */
+/* Names the members missing from the report, so that it does not pass for complete. False: none. */
 static bool add_unreached(const json_t *report, struct cs_buffer *out)
 {
     const json_t *names = json_object_get(report, "unreached");
@@ -104,6 +106,7 @@ static void print(const struct remote *remote, const json_t *report, struct cs_v
 
 /* ---- top ---- */
 
+/* True if the view refreshes until Ctrl-C. A script gets a single report instead. */
 static bool is_live(const struct remote *remote)
 {
     return !remote->is_json && isatty(STDOUT_FILENO);
@@ -151,6 +154,10 @@ int cli_run_top(struct remote *remote)
 
 /* ---- brake ---- */
 
+/*
+ * Turns the arguments into the JSON of a brake request, with a final NUL. It applies the node's own
+ * parser, so that a mistake is a usage error before anything is sent.
+ */
 static bool
 write_order(const struct remote *remote, struct cs_buffer *out, struct error *why)
 {
@@ -184,6 +191,7 @@ write_order(const struct remote *remote, struct cs_buffer *out, struct error *wh
                                       "without a port or a netmask");
 }
 
+/* Returns CLI_UNKNOWN if a member was not reached, because it may not have got the change. */
 static int show_brakes(const struct remote *remote, const json_t *report)
 {
     struct cs_buffer text = {0};

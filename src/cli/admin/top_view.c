@@ -1,3 +1,7 @@
+/*
+ * top_view.c - formats the cluster's report of callers and brakes (rate limits) for `consens top`
+ * and `consens brake`.
+ */
 #include "cli/admin/top_view.h"
 
 #include "base/error.h"
@@ -21,6 +25,7 @@ static long long number_of(const json_t *object, const char *name)
     return json_integer_value(json_object_get(object, name));
 }
 
+/* Masks control characters, because clients choose the names and keys that the line shows. */
 static void add_line(struct error *line, struct cs_buffer *out)
 {
     console_sanitize(line->text);
@@ -82,6 +87,7 @@ void top_view_add_brakes(const json_t *report, struct cs_buffer *out)
     }
 }
 
+/* Overwrites the screen in place. It omits the lines that would scroll the heading away. */
 void top_view_draw(struct cs_view lines)
 {
     struct winsize size = {0};

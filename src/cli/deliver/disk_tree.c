@@ -1,3 +1,8 @@
+/*
+ * disk_tree.c - writes, inspects and removes one version of the directory of `consens sync`. A
+ * version is built in a private directory, the stage, so that no reader sees it unfinished. Its
+ * predecessor, the base, supplies unchanged files and may be the model for its permissions.
+ */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syncfs
 
 #include "cli/deliver/disk_tree.h"
@@ -116,7 +121,10 @@ static int write_file(struct writer *writer, struct cs_view content)
     return sync_and_close(writer, file, error);
 }
 
-/* Verifies the link, because other users may be able to replace the files of the base. */
+/*
+ * Hard-links an unchanged file from the base, which saves writing and syncing it. Reads it back,
+ * because other users may be able to replace the base's files. False: the caller must write it.
+ */
 static bool share_file(const struct writer *writer, int base, struct cs_view content)
 {
     struct cs_buffer found = {0};
@@ -156,6 +164,10 @@ static int finish_directory(struct writer *writer)
     return sync_and_close(writer, directory, error);
 }
 
+/*
+ * Creates the tree below `root`, and makes it durable before it can be published. Directories are
+ * synced last, when they have all their entries. Returns 0 or an errno.
+ */
 static int fill(int root,
                 const struct tree *tree,
                 mode_t file_mode,
@@ -179,7 +191,11 @@ static int fill(int root,
     return error;
 }
 
-/* A user who is not in the model's group can only inherit it, by creating the stage in there. */
+/*
+ * Creates the stage. If the model directory is setgid, new files must get its group. A user outside
+ * that group cannot chown() to it, but can inherit it: the stage is then created inside the model,
+ * and moved into the store. Returns 0 or an errno.
+ */
 static int make_stage(int store, int model, const struct stat *wanted)
 {
     int error = disk_tree_make_directory(store, STAGE, S_IRWXU);
@@ -194,6 +210,7 @@ static int make_stage(int store, int model, const struct stat *wanted)
     return error;
 }
 
+/* The root gets its permissions before it is filled, because its entries inherit from it. */
 int disk_tree_stage(int store,
                     const struct tree *tree,
                     mode_t file_mode,

@@ -1,3 +1,7 @@
+/*
+ * mirror.c - keeps the copy of a prefix that `sync` and `env` deliver. Each change triggers a whole
+ * new listing, so the copy never mixes revisions.
+ */
 #include "cli/deliver/mirror.h"
 
 #include "base/alloc.h"
@@ -85,6 +89,10 @@ static void keep_watching(struct mirror *mirror, uint64_t revision)
     consens_request_destroy(&request);
 }
 
+/*
+ * Keeps the last copy in place of an empty listing, and warns at intervals. The store has lost its
+ * data, and delivering that would remove an application's configuration.
+ */
 static void hold_copy(struct mirror *mirror)
 {
     mirror->is_changed = false;
@@ -102,6 +110,7 @@ static void hold_copy(struct mirror *mirror)
         mirror->prefix, (unsigned long long)mirror->copy.revision);
 }
 
+/* Makes the finished listing the copy to deliver, and notes whether its content is new. */
 static void replace_copy(struct mirror *mirror)
 {
     if (mirror->warn_ms != 0) {
@@ -194,8 +203,11 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
     }
 }
 
-/* All keys are gone. A deletion raises the revision, but another store may have overtaken the
- * copy's too, so this asks whether the prefix had keys then. True: there is no need to ask. */
+/*
+ * Called when all keys are gone, to tell a deletion from a store that has lost its data. A deletion
+ * raises the revision, but a new store may have passed the copy's revision too. So this asks
+ * whether the prefix had keys at that revision. True: the loss is certain, and nothing was asked.
+ */
 static bool examine_loss(struct mirror *mirror)
 {
     if (mirror->next.revision <= mirror->copy.revision) {

@@ -1,3 +1,8 @@
+/*
+ * permissions.c - `consens sync` replaces its whole directory at each change. These functions carry
+ * the owner, group, mode and ACLs that an administrator has set over to the new directory, so that
+ * the same users can read it. An int result is 0 or an errno.
+ */
 #include "cli/deliver/permissions.h"
 
 #include "base/bytes.h"
@@ -43,6 +48,7 @@ static bool has_attribute(int directory, const char *name)
     return fgetxattr(directory, name, NULL, 0) >= 0;
 }
 
+/* Comparing two digests reveals that somebody has changed the permissions in between. */
 int permissions_digest(int directory, uint64_t *out_digest)
 {
     struct cs_buffer names = {0};
@@ -92,19 +98,26 @@ static int copy_attributes(int from, int to)
     return error;
 }
 
+/* Removes an ACL that `to` has inherited but `from` lacks, because it could admit more readers. */
 static int remove_unwanted(int from, int to, const char *name)
 {
     bool is_unwanted = has_attribute(to, name) && !has_attribute(from, name);
     return is_unwanted && fremovexattr(to, name) != 0 ? errno : 0;
 }
 
-/* The rights are the lowest three bits of `mode`. */
+/*
+ * Appends an ACL entry in the kernel's xattr format. The rights are the low three bits of `mode`.
+ */
 static void append_entry(struct cs_buffer *acl, uint32_t tag, mode_t mode, uid_t user)
 {
     store_u32(buffer_extend(acl, 4), tag | (mode & S_IRWXO) << 16);
     store_u32(buffer_extend(acl, 4), user);
 }
 
+/*
+ * Only root can give a directory away. For other users, this keeps the former owner's access by an
+ * ACL entry, if the file system has ACLs.
+ */
 static void admit_former_owner(int directory, const struct stat *former)
 {
     struct cs_buffer old = {0};
@@ -124,8 +137,11 @@ static void admit_former_owner(int directory, const struct stat *former)
     buffer_fini(&acl);
 }
 
-/* Another group will do if membership makes no difference to a reader. It then gets the rights of
- * the others in wanted->st_mode. */
+/*
+ * Gives `to` the wanted group. If this user may not, it fails with EPERM, unless membership makes
+ * no difference to a reader. The present group then stays, and wanted->st_mode gives it only the
+ * rights of all other users.
+ */
 static int copy_group(int from, int to, mode_t file_mode, struct stat *wanted)
 {
     mode_t mode = wanted->st_mode;
@@ -150,6 +166,7 @@ static bool has_mode(int directory, mode_t mode)
     return fstat(directory, &status) == 0 && (status.st_mode & MODE_BITS) == mode;
 }
 
+/* Fails with EPERM rather than change who can read the files. */
 int permissions_copy(int from, int to, mode_t file_mode)
 {
     struct stat wanted;
@@ -178,6 +195,7 @@ int permissions_copy(int from, int to, mode_t file_mode)
     return has_mode(to, mode) ? 0 : EPERM;
 }
 
+/* True if the owner, the group and the ACLs show no sign of a change by an administrator. */
 bool permissions_are_inherited(int directory, int parent)
 {
     struct stat own;
@@ -189,6 +207,7 @@ bool permissions_are_inherited(int directory, int parent)
            has_acl == has_attribute(parent, DEFAULT_ACL);
 }
 
+/* Opens the parent of all versions to everybody, so that each version's own permissions decide. */
 void permissions_admit_all(int directory)
 {
     const mode_t mode = 0755;

@@ -54,6 +54,7 @@ fail(struct sync *sync, struct retry *retry, int code, const struct error *error
     }
 }
 
+/* Reports that DIR could not be updated. The update is retried later, except with --once. */
 static void fail_to_write(struct sync *sync, const struct error *error)
 {
     sync->needs_reload = false; // until an update succeeds
@@ -82,7 +83,10 @@ static void update(struct sync *sync)
     }
 }
 
-/* `variable` may be NULL. */
+/*
+ * Starts the check or the reload, with a deadline, because one that hangs would block all updates.
+ * `variable` is a further NAME=VALUE for its environment, or NULL.
+ */
 static void
 start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *variable)
 {
@@ -102,6 +106,10 @@ start_job(struct sync *sync, char *const *argv, uint64_t revision, const char *v
     (void)close(child.input);
 }
 
+/*
+ * Writes the new files beside DIR and runs --check on them, so that invalid ones never reach the
+ * application. If DIR has these files already, no check is needed.
+ */
 static void start_check(struct sync *sync)
 {
     struct tree tree;
@@ -125,7 +133,10 @@ static void start_check(struct sync *sync)
     }
 }
 
-/* A check that has received a signal may exit with 0 without having done its work. */
+/*
+ * Delivers the files if the check has passed. A check that has received a signal may exit with 0
+ * without having done its work.
+ */
 static void finish_check(struct sync *sync)
 {
     const struct child_job *job = &sync->job;
@@ -166,6 +177,10 @@ static void finish_reload(struct sync *sync)
     }
 }
 
+/*
+ * Schedules an update when the mirror has a new copy. A change restarts the quiet period, so that a
+ * burst of writes causes one reload. It also hastens the retry of a check, which may now pass.
+ */
 static void step_mirror(struct sync *sync)
 {
     if (!mirror_step(&sync->mirror)) {
@@ -185,6 +200,9 @@ static void step_mirror(struct sync *sync)
     }
 }
 
+/*
+ * An update waits for both the pause after a failure and the quiet period. UINT64_MAX: none is due.
+ */
 static uint64_t next_update_ms(const struct sync *sync)
 {
     return sync->needs_update ? larger(sync->update.due_ms, sync->quiet_end_ms)
@@ -196,6 +214,7 @@ static uint64_t next_reload_ms(const struct sync *sync)
     return sync->needs_reload ? sync->reload.due_ms : UINT64_MAX;
 }
 
+/* How long the loop may sleep; -1 is no limit. The mirror's timers do not count during a check. */
 static int wait_ms_of(const struct sync *sync)
 {
     if (sync->state == IDLE) {

@@ -1,3 +1,7 @@
+/*
+ * target_dir.c - updates DIR for `consens sync`. DIR is a symbolic link to a numbered version in a
+ * hidden sibling directory, the store, so that one rename() switches all files at once.
+ */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
 
 #include "cli/deliver/target_dir.h"
@@ -138,7 +142,7 @@ find_current(struct target_dir *dir, uint64_t *out_number, struct error *out_err
                   out_error);
 }
 
-/* A lock of fcntl() is not inherited by the guard of a reload. */
+/* A lock of fcntl() is not inherited by the subreaper of a reload. */
 static bool lock_store(struct target_dir *dir, struct error *out_error)
 {
     const struct flock all = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
@@ -253,7 +257,11 @@ static int write_version(const struct target_dir *dir,
     return error;
 }
 
-/* EAGAIN: the switch would undo a change of permissions that was made meanwhile. */
+/*
+ * Makes the new version durable before the link points to it. Stamps the old version's manifest,
+ * from which its expiry counts, or removes an empty DIR, which a link cannot replace. EAGAIN: the
+ * switch would undo a change of permissions that was made meanwhile.
+ */
 static int prepare_switch(const struct target_dir *dir,
                           const struct version_store_present *present)
 {
@@ -378,7 +386,7 @@ static int make_equal(struct target_dir *dir,
     return error;
 }
 
-/* True: the disk was full, and the old versions are now removed. */
+/* If `error` means a full disk, removes the old versions before they expire. True: try again. */
 static bool make_room(struct target_dir *dir, uint64_t current, int error)
 {
     return (error == ENOSPC || error == EDQUOT) &&
@@ -403,7 +411,10 @@ bool target_dir_update(struct target_dir *dir,
     return error == 0 || fail(dir, error, out_error);
 }
 
-/* The copy shares no file with DIR, so a check that writes to it does no harm. */
+/*
+ * Writes a disposable copy of the tree for --check; `out_path` stays empty if DIR has these files.
+ * The copy shares no file with DIR, so a check that writes to it does no harm.
+ */
 static int write_check(const struct target_dir *dir,
                        uint64_t current,
                        const struct tree *tree,
@@ -428,6 +439,7 @@ static int write_check(const struct target_dir *dir,
     return error;
 }
 
+/* Lets the command of --check inspect the new files at `out_path` while DIR stays unchanged. */
 bool target_dir_begin_check(struct target_dir *dir,
                             const struct tree *tree,
                             char out_path[PATH_MAX],

@@ -1,3 +1,8 @@
+/*
+ * version_store.c - manages the numbered versions to which `consens sync` points its link DIR. A
+ * replaced version stays for a while, because a reader may still be in it. Beside the version v7,
+ * v7.manifest lists the files that were written, and v7.origin records its first permissions.
+ */
 #include "cli/deliver/version_store.h"
 
 #include "base/clock.h"
@@ -29,6 +34,7 @@ struct version_store_name version_store_name_of(uint64_t number, const char *suf
     return name;
 }
 
+/* Accepts only the exact names that this file generates, so that others are left alone. 0: none. */
 uint64_t version_store_number_of(const char *text, const char *suffix)
 {
     uint64_t number = 0;
@@ -73,6 +79,10 @@ read_manifest(const struct target_dir *dir, uint64_t number, struct cs_buffer *o
                               MANIFEST_BYTES_MAX, out);
 }
 
+/*
+ * A reader can keep a version with flock(). Only files that match the manifest are deleted, so
+ * local changes are never lost.
+ */
 void version_store_remove_version(const struct target_dir *dir, uint64_t number)
 {
     struct version_store_name name = version_store_name_of(number, "");
@@ -120,7 +130,10 @@ static void prune_name(void *context, const char *name)
     }
 }
 
-/* Until the link is durable, a crash could make it point to an older version again. */
+/*
+ * Removes the versions that were replaced `keep_s` ago, or are too many. It syncs the link first:
+ * otherwise a crash could make it point to a removed version.
+ */
 int version_store_prune(struct target_dir *dir, uint64_t current, int64_t keep_s)
 {
     struct pruning pruning = {.dir = dir, .current = current, .keep_s = keep_s};
@@ -137,6 +150,7 @@ int version_store_prune(struct target_dir *dir, uint64_t current, int64_t keep_s
 
 /* ---- the present version ------------------------------------------------------------ */
 
+/* Writes a bookkeeping file, such as a manifest, and syncs it: a restart depends on its content. */
 int version_store_write_note(const struct target_dir *dir,
                              const char *name,
                              struct cs_view content)
@@ -152,6 +166,9 @@ int version_store_write_note(const struct target_dir *dir,
     return error;
 }
 
+/*
+ * Records a version's first permissions, so that read_origin() can detect an administrator's edit.
+ */
 int version_store_write_origin(const struct target_dir *dir,
                                uint64_t number,
                                int root,
@@ -168,6 +185,10 @@ int version_store_write_origin(const struct target_dir *dir,
                                           view_of(origin, sizeof origin));
 }
 
+/*
+ * Gives an old version the present permissions, or else makes it private. It may hold the same
+ * secrets, so a reader who is excluded from DIR must be excluded here too.
+ */
 static void protect_name(void *context, const char *name)
 {
     const struct version_store_present *present = context;
@@ -181,7 +202,11 @@ static void protect_name(void *context, const char *name)
     (void)close(root);
 }
 
-/* Finds out who chose the permissions of base.root, which is the version `number` unless 0. */
+/*
+ * Finds out whether an administrator chose the permissions of base.root. If so, the next version
+ * copies them (`is_model`); otherwise they follow from --mode. `number` is the version of
+ * base.root, or 0 for a directory that the administrator has made.
+ */
 static void read_origin(struct version_store_present *present, uint64_t number)
 {
     const struct target_dir *dir = present->dir;
@@ -211,6 +236,10 @@ static void read_origin(struct version_store_present *present, uint64_t number)
     buffer_fini(&origin);
 }
 
+/*
+ * Compares DIR with the tree, so that the caller can decide whether a new version is needed, and
+ * opens the directory on which that version would be based.
+ */
 int version_store_open_present(const struct target_dir *dir,
                                uint64_t current,
                                const struct tree *tree,

@@ -145,6 +145,9 @@ static void skip(struct import *import, const consens_request_t *put)
     }
 }
 
+/*
+ * True if the key's owner or lease is gone. The key would have expired with it, so it is skipped.
+ */
 static bool lacks_holder(const struct consens_answer *answer)
 {
     return answer->code == CONSENS_NO_OWNER || answer->code == CONSENS_NO_LEASE;
@@ -184,7 +187,7 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
     return code;
 }
 
-/* False: an option is invalid, and an error was printed. */
+/* Sends the batch as one transaction, without waiting. False: an invalid option was reported. */
 static bool send_batch(struct import *import, const struct batch *batch)
 {
     consens_request_t *txn = consens_request_txn();
@@ -205,7 +208,10 @@ static bool send_batch(struct import *import, const struct batch *batch)
     return import->future != NULL;
 }
 
-/* True if the batch in flight has failed for keys that exist. They are removed from it. */
+/*
+ * For --if-absent: one existing key fails the whole transaction, so this removes those keys from
+ * the batch in flight. True: there were some, and the rest must be sent again.
+ */
 static bool drop_existing(struct import *import, struct batch *batch)
 {
     const struct consens_answer *answer = consens_future_get(import->future);
@@ -251,7 +257,11 @@ static int finish(struct import *import)
     return code;
 }
 
-/* Returns the exit code. */
+/*
+ * Writes a batch through etcd's API, for nodes without a native port. That API has no TTLs or
+ * owners. Keys of expired leases are skipped, because they would fail the batch. Returns the exit
+ * code.
+ */
 static int write_to_etcd(struct import *import, struct batch *batch)
 {
     consens_request_t *puts[PUTS_MAX];
@@ -512,8 +522,9 @@ static void print_summary(const struct import *import)
 }
 
 /*
- * A request to a client URL may be repeated, which only --if-absent makes safe. ETCDCTL_ENDPOINTS
- * does not count: in a move from etcd it names the source.
+ * Connects to a client URL of etcd's API, or else to the native port. A request to a client URL may
+ * be repeated, which only --if-absent makes safe. ETCDCTL_ENDPOINTS does not count: in a move from
+ * etcd it names the source.
  */
 static int open_cluster(struct import *import)
 {

@@ -1,3 +1,7 @@
+/*
+ * import_etcd.c - the requests of `consens import --if-absent` in etcd's JSON API. A node that was
+ * started as etcd may offer no other.
+ */
 #include "cli/import/import_etcd.h"
 
 #include "base/json.h"
@@ -5,6 +9,7 @@
 #include "client/request.h"
 #include "wire/in_json.h"
 
+/* A put with an expired lease would fail its whole batch. Each lease is looked up only once. */
 int import_etcd_find_lease(struct import_etcd *etcd, uint64_t lease, bool *out_is_live)
 {
     char body[48];
@@ -21,7 +26,10 @@ int import_etcd_find_lease(struct import_etcd *etcd, uint64_t lease, bool *out_i
     return code;
 }
 
-/* A nested txn. The defaults of a compare mean that the key's version is 0. */
+/*
+ * Appends a put-if-absent as a nested txn, so that an existing key does not fail the other puts. A
+ * compare with only a key tests that its version is 0.
+ */
 static void add_put(struct cs_buffer *out, const struct operation *put)
 {
     struct json compare = json_over(out);

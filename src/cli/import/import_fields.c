@@ -1,3 +1,4 @@
+/* import_fields.c - extracts a key from one JSON object of an export by consens, etcd or Consul. */
 #include "cli/import/import_fields.h"
 
 #include "base/digest.h"
@@ -254,7 +255,7 @@ static bool read_ttl(const struct object *object, uint64_t *out_ms)
                                     "milliseconds, like 30000 without quotes");
 }
 
-/* A signed number, with or without quotes. */
+/* Parses a lease ID, which is a signed 64-bit number, with or without quotes. */
 static bool parse_lease(struct cs_view packed, int64_t *out)
 {
     struct reader number = reader_over(packed, false);
@@ -271,7 +272,11 @@ static bool parse_lease(struct cs_view packed, int64_t *out)
     return is_number && size <= (uint64_t)INT64_MAX + is_negative;
 }
 
-/* "lease_id" wins, unless "lease" differs by more than rounding: then a script has replaced it. */
+/*
+ * Reads the lease for --keep-leases. JSON tools may round the number "lease" to a double, so an
+ * export repeats it as the string "lease_id". The string wins, unless the number differs by more
+ * than rounding: then a script has replaced it.
+ */
 static bool read_lease(const struct object *object, uint64_t *out)
 {
     const enum field field = has(object, FIELD_LEASE_ID) ? FIELD_LEASE_ID : FIELD_LEASE;

@@ -131,7 +131,7 @@ void job_wake(void)
     (void)kill(getpid(), SIGCHLD);
 }
 
-/* ---- the guard ---------------------------------------------------------------------- */
+/* ---- the subreaper ------------------------------------------------------------------ */
 
 void job_set_deadline(struct child_job *job, uint64_t term_ms, uint64_t kill_ms)
 {
@@ -141,14 +141,14 @@ void job_set_deadline(struct child_job *job, uint64_t term_ms, uint64_t kill_ms)
     send_request(job, &job->deadline);
 }
 
-/* Returns the guard's pid, or -1 with errno set. */
+/* Returns the subreaper's pid, or -1 with errno set. */
 static pid_t
 fork_guard(const struct child_job *job, const struct child *child, const int ends[2])
 {
     sigset_t all;
     sigset_t old_mask;
     (void)sigfillset(&all);
-    (void)fflush(NULL); // the guard would print buffered output again
+    (void)fflush(NULL); // the subreaper would print buffered output again
     (void)pthread_sigmask(SIG_SETMASK, &all, &old_mask);
     pid_t pid = fork();
     if (pid == 0) {
@@ -170,7 +170,7 @@ bool job_start(struct child_job *job, struct child *child)
                     child->argv[0], files_strerror(errno).text);
         (void)close(ends[0]);
     } else {
-        children_adopt(); // in case the guard is killed
+        children_adopt(); // in case the subreaper is killed
         job->socket = ends[0];
     }
     (void)close(ends[1]);
@@ -221,7 +221,7 @@ static void dismiss_guard(struct child_job *job)
     forget_guard(job);
 }
 
-/* If the guard was killed, the processes of the job have become our children. */
+/* If the subreaper was killed, the processes of the job have become our children. */
 static void reap_guard(struct child_job *job)
 {
     int code = child_wait(job->guard);
@@ -245,7 +245,7 @@ static void receive_report(struct child_job *job)
         reap_guard(job);
     }
     if (bytes <= 0) {
-        return; // includes ECONNRESET: the guard exited with a request unread
+        return; // includes ECONNRESET: the subreaper exited with a request unread
     }
     handle_signals(job); // a signal to the process group may have killed the command
     job->code = child_exit_code(report.status);

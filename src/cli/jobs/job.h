@@ -1,6 +1,6 @@
 /*
  * job.h - a job is the user's command, such as that of `lock`, with all its descendants. It runs
- * below a guard (subreaper.h), and receives the signals that it would receive if run directly.
+ * below a subreaper (subreaper.h), and receives the signals that it would receive if run directly.
  *
  * A command ends normally if it exits and no SIGTERM, SIGINT, SIGQUIT or SIGHUP has arrived. Its
  * daemons then keep running. In every other case the job lasts until all its processes have exited:
@@ -26,9 +26,9 @@ struct child_job {
     bool has_ended;    // the command has, although its descendants may still run
     sigset_t old_mask; // the signal mask before job_open()
     // Private:
-    int signals; // signalfd
-    int socket;  // to the guard; -1: no job runs
-    pid_t guard;
+    int signals;         // signalfd
+    int socket;          // to the subreaper; -1: no job runs
+    pid_t guard;         // the subreaper
     bool is_interrupted; // the command cannot end normally
     struct subreaper_request deadline;
 };

@@ -76,6 +76,7 @@ static void wake(consens_future_t *future, void *context)
     job_wake();
 }
 
+/* Sends and destroys the request. Its completion wakes job_wait(), which also handles signals. */
 static consens_future_t *submit(const struct lock *lock, consens_request_t **request)
 {
     consens_future_t *future = consens_send(lock->client, *request);
@@ -84,7 +85,7 @@ static consens_future_t *submit(const struct lock *lock, consens_request_t **req
     return future;
 }
 
-/* A signal before the acquisition cancels the request, as does the end of `rival`, if any. */
+/* Waits, but cancels the request at a signal before the lock is held, or once `rival` is done. */
 static consens_future_t *
 await(struct lock *lock, consens_future_t *future, consens_future_t *rival)
 {
@@ -477,7 +478,7 @@ static int hold(struct lock *lock)
     if (lock->state == HELD) {
         return job->code;
     }
-    if (lock->state != UNRENEWED) { // otherwise the guard's deadline has passed
+    if (lock->state != UNRENEWED) { // otherwise the subreaper's deadline has passed
         job_end(job, LOST_GRACE_MS);
     }
     if (lock->state == DENIED) {

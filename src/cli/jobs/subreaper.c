@@ -109,7 +109,7 @@ void subreaper_run(const struct child *child,
     (void)sigemptyset(&ended);
     (void)sigaddset(&ended, SIGCHLD);
     int signals = signalfd(-1, &ended, SFD_CLOEXEC | SFD_NONBLOCK);
-    // The command stays in the parent's process group, and so keeps the terminal. The subreaper leaves
+    // The command stays in the parent's process group to keep the terminal. The subreaper leaves
     // the group and renames itself, to survive a SIGKILL sent to the group or to every `consens`.
     struct child command = *child;
     command.detaches_parent = true;

@@ -44,6 +44,9 @@ static bool has_time(const struct consens_answer *answer)
     return answer->time_s != 0;
 }
 
+/*
+ * Builds a request for the key at this revision (0: the current one), with the command's options.
+ */
 static consens_request_t *
 request_key(const struct walk *walk, uint32_t operation, uint64_t revision)
 {
@@ -63,7 +66,10 @@ read_key(const struct walk *walk, uint32_t operation, uint64_t revision)
     return future;
 }
 
-/* The time of the key's last change up to that revision, from any node; 0: none knows it. */
+/*
+ * Returns the Unix time of the key's last change up to that revision, or 0. A node may lack a time
+ * that another has recorded, so the others are asked too.
+ */
 static uint64_t find_time(struct walk *walk, uint64_t revision)
 {
     consens_request_t *request = request_key(walk, OP_HEAD, revision);
@@ -94,7 +100,10 @@ static void take_event(const struct consens_event *event, void *context)
     atomic_store(&walk->is_replayed, event->revision >= walk->cursor);
 }
 
-/* Collects those from walk->oldest to the cursor. CLI_CONTINUE: the history has lost its start. */
+/*
+ * Collects the key's deletions from walk->oldest to the cursor, by a watch that starts in the past.
+ * CLI_CONTINUE: the node has dropped that start from its history meanwhile.
+ */
 static int replay(struct walk *walk)
 {
     consens_request_t *request = request_key(walk, OP_WATCH, 0);
@@ -123,7 +132,10 @@ static int replay(struct walk *walk)
     return code;
 }
 
-/* A busy node drops its oldest changes meanwhile, so each attempt skips more, and the last all. */
+/*
+ * Finds the deletions as far back as the history reaches. A busy node drops its oldest changes
+ * meanwhile, so the retries skip 1/64, 1/16, 1/4 and finally all of the range.
+ */
 static int collect_deletions(struct walk *walk)
 {
     int code = CLI_CONTINUE;
@@ -199,6 +211,7 @@ static int step(struct walk *walk, const struct consens_answer *read)
     return console_flush(CLI_OK);
 }
 
+/* Prints the newest change first, and says so if the node's history ends before the key's does. */
 static int print_changes(struct walk *walk, uint64_t limit)
 {
     uint64_t count = 0;

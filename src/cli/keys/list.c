@@ -70,6 +70,7 @@ static void put_name(struct list_output *listing, struct cs_view name)
     buffer_append(&listing->out, "\n", 1);
 }
 
+/* For --sizes: appends the totals of the current group, if there is one, and resets them. */
 static void end_group(struct list_output *listing)
 {
     if (listing->group_keys > 0 && listing->is_json) {
@@ -91,6 +92,10 @@ static void end_group(struct list_output *listing)
     listing->group.bytes = listing->group_keys = listing->group_bytes = 0;
 }
 
+/*
+ * For --sizes: counts the key under its name up to the first delimiter after the prefix. Keys
+ * arrive in order, so only one group is in memory at a time.
+ */
 static void add_to_group(struct list_output *listing, const struct response_item *item)
 {
     const char *given = listing->remote->values[OPTION_DELIMITER];
@@ -109,6 +114,7 @@ static void add_to_group(struct list_output *listing, const struct response_item
     listing->group_bytes += item->key.bytes + item->value.bytes;
 }
 
+/* Formats or counts one key. Keys from a cluster and from a backup thus give the same output. */
 static void put_item(struct list_output *listing, const struct response_item *item)
 {
     listing->keys++;
@@ -151,8 +157,10 @@ static void check_revision(struct list_output *listing, const struct consens_ans
     }
 }
 
-/* The page of a node before release 0.8.0 only says that some key has a lease, so each key is
- * asked. Returns the exit code. */
+/*
+ * Exports up to HEADS_AT_ONCE keys of the page, and requests the lease of each: a node before
+ * release 0.8.0 only says that some key of a page has one. Returns the exit code.
+ */
 static int put_with_leases(struct list_output *listing,
                            const struct consens_answer *page,
                            uint32_t from)
@@ -217,6 +225,7 @@ static int print_page(void *context, const struct consens_answer *page)
     return console_flush(code == CLI_OK ? CLI_CONTINUE : code);
 }
 
+/* Visits one key of a loaded backup. False ends the walk, at the end of the range. */
 static bool print_stored(void *context, const struct kv_item *item)
 {
     struct list_output *listing = context;
@@ -232,6 +241,10 @@ static bool print_stored(void *context, const struct kv_item *item)
     return true;
 }
 
+/*
+ * For --from: loads a backup into memory and lists its keys, without a cluster. It uses the highest
+ * limits, because the settings of the backup's cluster are unknown.
+ */
 static int print_backup(struct list_output *listing)
 {
     const struct remote *remote = listing->remote;
@@ -335,6 +348,7 @@ int cli_run_list(struct remote *remote)
     return print_keys(remote, &scan, &listing);
 }
 
+/* Exports to a file, for `rollback` and `undo`, which compare such exports. */
 int list_export(struct remote *remote, FILE *file)
 {
     struct key_scan scan = {.wants_leases = true};

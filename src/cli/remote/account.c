@@ -46,6 +46,10 @@ bool account_read(const char *option, struct account_text *out, struct error *ou
     return true;
 }
 
+/*
+ * True if CONSENS_USER has a name but no password is set. A script may use that variable for its
+ * own purposes, so it does not prove that a login is wanted.
+ */
 bool account_is_bare_variable(void)
 {
     const char *name = getenv("CONSENS_USER");

@@ -1,3 +1,7 @@
+/*
+ * at.c - turns --at TIME into a revision before the command runs, so that all its requests read the
+ * same state. Nodes differ in how much history they have, so several may be asked.
+ */
 #include "cli/remote/at.h"
 
 #include "base/clock.h"
@@ -9,7 +13,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* The smallest read that needs the same rights as the command. NULL: an error was printed. */
+/*
+ * Builds the read whose response names the revision at this time. It is the smallest one that needs
+ * the same rights as the command. NULL: an error was printed.
+ */
 static consens_request_t *request_at(const struct remote *remote, uint64_t time_s)
 {
     const char *key = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
@@ -31,6 +38,7 @@ static consens_request_t *request_at(const struct remote *remote, uint64_t time_
     return request;
 }
 
+/* The response for a missing key also names the revision. */
 static bool is_resolved(const struct consens_answer *answer)
 {
     return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
@@ -90,6 +98,7 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
     return code;
 }
 
+/* Rewrites --at as --revision, so that the rest of the command need not know about times. */
 int at_apply(struct remote *remote)
 {
     if (remote->values[OPTION_AT] == NULL) {

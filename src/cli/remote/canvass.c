@@ -1,3 +1,8 @@
+/*
+ * canvass.c - asks one node after another until a response suffices. `history` and --at need this,
+ * because each node keeps its own history, and libconsens does not fail over after a valid
+ * response.
+ */
 #include "cli/remote/canvass.h"
 
 #include "client/discovery.h"
@@ -6,6 +11,7 @@
 
 enum { PROBE_MS = 2000 }; // the delay for each node that is down
 
+/* Connects to any node. The others are contacted only if canvass_ask() needs them. */
 int canvass_open(const struct remote *remote, struct canvass *out)
 {
     *out = (struct canvass){0};
@@ -34,7 +40,10 @@ static void add_endpoint(struct endpoints *endpoints, const struct endpoint *end
     }
 }
 
-/* Returns the node's cluster, or 0. Adds the members' endpoints to `target`, unless it is NULL. */
+/*
+ * Returns the ID of the node's cluster, or 0. Adds the members' endpoints to `target`, unless it is
+ * NULL, so that nodes which the user has not named can be asked too.
+ */
 static uint64_t probe(consens_client_t *client, struct target *target)
 {
     consens_request_t *request = request_of(OP_ENDPOINTS, NULL, 0, NULL, 0);
@@ -65,7 +74,10 @@ uint64_t canvass_identify(consens_client_t *client)
     return probe(client, NULL);
 }
 
-/* An advertised address may lead to another cluster, whose revisions mean nothing here. */
+/*
+ * Returns a client for this endpoint alone, or NULL. Each endpoint is tried once. An advertised
+ * address may lead to another cluster, whose revisions mean nothing here.
+ */
 static consens_client_t *reach(struct canvass *canvass, uint32_t index)
 {
     consens_client_t **client = &canvass->clients[index];

@@ -1,3 +1,8 @@
+/*
+ * etcd_url.c - a node that was started as etcd may have no native port for libconsens. `top`,
+ * `brake`, `import` and `snapshot save` then reach it by HTTP on its client URL, with etcdctl's
+ * options and variables. An int result is an exit code, or CLI_CONTINUE for "use the native port".
+ */
 #include "cli/remote/etcd_url.h"
 
 #include "base/log.h"
@@ -29,7 +34,10 @@ static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
                : address_read("", endpoint->name, &endpoint->address, out_reason);
 }
 
-/* Tries each address of the endpoint's host. */
+/*
+ * Sends the request to the current endpoint. Its host may listen on only one of its addresses, so
+ * each is tried.
+ */
 static enum fetch_outcome
 fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_why)
 {
@@ -58,6 +66,7 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
     return outcome;
 }
 
+/* Fails over while endpoints are down. The one that responds stays selected for later requests. */
 static enum fetch_outcome
 fetch_any(struct etcd_url *url, struct fetch_response *out, struct error *out_why)
 {
@@ -93,6 +102,7 @@ static int refuse(const struct etcd_url *url, struct fetch_response *response)
     return fail(url, is_denied ? CLI_DENIED : CLI_NOT_APPLIED, &why);
 }
 
+/* Returns CLI_OK for any HTTP response. A POST without one may have been applied: CLI_UNKNOWN. */
 static int exchange(struct etcd_url *url,
                     const char *path,
                     const char *body,
@@ -109,6 +119,7 @@ static int exchange(struct etcd_url *url,
     return fail(url, outcome == FETCH_REFUSED ? CLI_DENIED : silent_code, &why);
 }
 
+/* Exchanges the password for a token. A cluster with authentication disabled needs none. */
 static int log_in(struct etcd_url *url)
 {
     struct fetch_response response;
@@ -178,7 +189,11 @@ static bool prepare(const struct remote *remote, const char *list, struct etcd_u
     return true;
 }
 
-/* `is_meant`: the native port is no alternative if no endpoint responds. */
+/*
+ * Finds out whether the endpoints serve etcd's API, whose error for this path has a gRPC code. The
+ * probe carries no credential, so only later requests verify the certificate. `is_meant`: the user
+ * clearly wants a client URL, so silence is an error, and no reason to try the native port.
+ */
 static int probe(struct etcd_url *url, bool is_meant)
 {
     struct fetch_response response;
@@ -194,6 +209,7 @@ static int probe(struct etcd_url *url, bool is_meant)
     return is_etcd ? CLI_OK : CLI_CONTINUE;
 }
 
+/* The endpoints given for consens, as opposed to etcdctl's. --config overrides the variable. */
 static const char *own_endpoints(const struct target_options *target, char *storage)
 {
     return target->config != NULL
@@ -201,6 +217,7 @@ static const char *own_endpoints(const struct target_options *target, char *stor
                : choose(target->endpoints, "CONSENS_ENDPOINTS", storage);
 }
 
+/* Probes and logs in. ETCDCTL_ENDPOINTS counts only without own endpoints or a config file. */
 int etcd_url_open(const struct remote *remote, struct etcd_url *out)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
@@ -217,6 +234,7 @@ int etcd_url_open(const struct remote *remote, struct etcd_url *out)
     return code == CLI_OK && out->account.name[0] != '\0' ? log_in(out) : code;
 }
 
+/* The request must be safe to repeat. A 401 causes one new login: the token may have expired. */
 int etcd_url_call(struct etcd_url *url,
                   const char *path,
                   const char *body,
@@ -245,6 +263,7 @@ int etcd_url_call(struct etcd_url *url,
 
 /* ---- one node at a time ---- */
 
+/* Probes without logging in, for `snapshot save`, which then selects a node itself. */
 int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd_url *out)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
@@ -259,6 +278,10 @@ int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd
     return code == CLI_OK ? find_credential(out) : code;
 }
 
+/*
+ * Turns failover off, because the caller must know which node it reads. A lost login has changed no
+ * data, so its outcome is not reported as unknown.
+ */
 int etcd_url_select(struct etcd_url *url,
                     const struct endpoint *endpoint,
                     uint32_t patience_ms)
@@ -273,6 +296,7 @@ int etcd_url_select(struct etcd_url *url,
     return code == CLI_UNKNOWN ? CLI_NOT_APPLIED : code;
 }
 
+/* Tells a busy node from a dead one. It works on a copy, because a download is using `url`. */
 bool etcd_url_is_live(const struct etcd_url *url)
 {
     struct etcd_url other = *url;
@@ -285,6 +309,7 @@ bool etcd_url_is_live(const struct etcd_url *url)
     return outcome == FETCH_OK;
 }
 
+/* Streams the body to the sink, so that a backup need not fit into memory. */
 int etcd_url_download(struct etcd_url *url,
                       const char *path,
                       const struct fetch_sink *sink)

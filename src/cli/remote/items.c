@@ -1,3 +1,6 @@
+/*
+ * items.c - passes the results of libconsens to the server's encoders, so both print the same JSON.
+ */
 #include "cli/remote/items.h"
 
 struct response_item items_convert(const struct consens_item *item)

@@ -1,3 +1,4 @@
+/* local_time.c - parses the times of --at, and prints times, in the user's time zone. */
 #define _DEFAULT_SOURCE 1 // NOLINT: tm_gmtoff
 #include "cli/remote/local_time.h"
 
@@ -8,6 +9,7 @@
 
 enum { DAY_S = 24 * 3600 };
 
+/* The zone's offset in seconds east of UTC. It depends on the time because of daylight saving. */
 static long offset_at(time_t time_s)
 {
     struct tm parts = {0};
@@ -21,6 +23,10 @@ struct timestamp local_time_format(uint64_t time_s)
     return timestamp_format(time_s, offset_at((time_t)time_s));
 }
 
+/*
+ * Parses an age such as 1h30m, with its units in descending order, into the Unix time that long
+ * ago.
+ */
 static bool parse_age(const char *text, uint64_t now_s, uint64_t *out_s)
 {
     static const char UNITS[] = "dhms";
@@ -39,7 +45,11 @@ static bool parse_age(const char *text, uint64_t now_s, uint64_t *out_s)
     return rest != text && *rest == '\0';
 }
 
-/* Tries the offsets of the day before and the day after, because mktime() would silently choose. */
+/*
+ * Converts a local time, given in seconds as if it were UTC, to Unix time. It tries the offsets of
+ * the day before and the day after, and refuses a time that daylight saving skips or repeats.
+ * mktime() would silently choose one.
+ */
 static bool apply_zone(int64_t shown_s, uint64_t *out_s, struct error *out_error)
 {
     int64_t first_s = shown_s - offset_at(shown_s - DAY_S);
@@ -57,6 +67,7 @@ static bool apply_zone(int64_t shown_s, uint64_t *out_s, struct error *out_error
                      "does not exist in this time zone, whose clocks skipped it");
 }
 
+/* Tries an age, then RFC 3339, then a local time. A time without a date means today. */
 bool local_time_parse(const char *text,
                       uint64_t now_s,
                       uint64_t *out_s,

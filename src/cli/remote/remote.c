@@ -195,6 +195,9 @@ int remote_check(const struct remote *remote, const struct consens_answer *answe
 
 /* ---- requests ---------------------------------------------------------------------- */
 
+/*
+ * With --wait, a silent command would seem to hang, so a terminal is soon told what it waits for.
+ */
 void remote_explain_wait(const struct remote *remote, consens_future_t *future)
 {
     const char *wait = remote->values[OPTION_WAIT];

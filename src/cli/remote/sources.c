@@ -1,9 +1,14 @@
+/*
+ * sources.c - collects the options and variables that name a command's cluster and credential. It
+ * also reads the server's settings, so that a command beside a node finds it without options.
+ */
 #include "cli/remote/sources.h"
 
 #include "base/log.h"
 
 #include <stdlib.h>
 
+/* Either of --endpoints and --config hides both variables, which may name another cluster. */
 void sources_read(const struct target_options *options, struct sources *out)
 {
     bool is_given = options->endpoints != NULL || options->config != NULL;
@@ -27,8 +32,9 @@ void sources_read(const struct target_options *options, struct sources *out)
 }
 
 /*
- * PORT and CLUSTER do not count: many applications have variables of these names. A script may use
- * the names of the server's other variables too, so invalid ones are skipped where that is safe.
+ * Loads the settings as a node in this environment would. PORT and CLUSTER do not count: many
+ * applications have variables of these names. A script may use the names of the server's other
+ * variables too, so invalid ones are skipped where that is safe.
  */
 static bool load_with_variables(const struct sources *sources,
                                 struct settings *out,
@@ -50,6 +56,10 @@ static bool load_with_variables(const struct sources *sources,
     return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
 }
 
+/*
+ * For a command whose nodes are already named: if the server's variables do not load, it does
+ * without them. The secret still counts, so that a mistake never turns encryption off.
+ */
 bool sources_load_settings(const struct sources *sources,
                            struct settings *out,
                            struct error *out_error)
@@ -66,6 +76,7 @@ bool sources_load_settings(const struct sources *sources,
            settings_load(&bare, out, ignored.text, sizeof ignored.text) == 0;
 }
 
+/* Here only the variables name the nodes. Falling back to defaults could reach another cluster. */
 bool sources_load_variables(const struct sources *sources,
                             struct settings *out,
                             struct error *out_error)

@@ -1,3 +1,4 @@
+/* target.c - decides which cluster a command reaches, and with which credential. */
 #include "cli/remote/target.h"
 
 #include "api/accounts.h"
@@ -98,6 +99,7 @@ static bool differs_from_variable(const char *option, const char *name)
     return option != NULL && (value == NULL || strcmp(option, value) != 0);
 }
 
+/* If so, the fencing tokens that a nested `consens lock` inherits may be of another cluster. */
 bool target_overrides_cluster(const struct target_options *options)
 {
     return differs_from_variable(options->endpoints, "CONSENS_ENDPOINTS") ||
@@ -405,6 +407,7 @@ find(const struct target_options *options, struct target *target, struct error *
     return find_credential(&sources, &settings, target, out_error) ? CLI_OK : CLI_DENIED;
 }
 
+/* Prints no error, because the caller is still choosing between the native port and etcd's API. */
 bool target_is_usable(const struct target_options *options)
 {
     struct target target = {0};
@@ -452,8 +455,9 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
 /* ---- the user ---------------------------------------------------------------------- */
 
 /*
- * Scripts also export CONSENS_USER for themselves, so a name without a password counts only if the
- * cluster has enabled its users. It then refuses a stranger, but root has to ask.
+ * True if the cluster has enabled its users. Only then does CONSENS_USER without a password count,
+ * because scripts also export that variable for themselves. An anonymous client finds out by being
+ * refused. Root is never refused, so it reads the status of authentication.
  */
 static bool asks_for_password(const char *command, struct target_options *options)
 {

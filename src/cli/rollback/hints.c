@@ -1,3 +1,7 @@
+/*
+ * hints.c - after `clear`, `rollback` or `undo`, prints the command that reverts or resumes it.
+ * Pasted into a shell, that command must reach exactly the same cluster and keys.
+ */
 #define _GNU_SOURCE // program_invocation_name
 
 #include "cli/rollback/hints.h"
@@ -12,7 +16,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Bypasses the log, which would truncate or mask a key. */
+/*
+ * Prints one shell word, quoted if necessary, and as $'...' if it has unprintable bytes. It
+ * bypasses the log, which would truncate or mask a key.
+ */
 static void print_word(const char *word)
 {
     const size_t bytes = strlen(word);
@@ -40,7 +47,10 @@ static void print_option(const char *name, const char *value)
     }
 }
 
-/* Variables become options, because they may have been set for one command only. */
+/*
+ * Prints a whole command line, without any token or password. Variables become options, because
+ * they may have been set for one command only.
+ */
 static void print_command(const struct remote *remote,
                           const char *command,
                           const char *argument,
@@ -85,6 +95,9 @@ void hints_print_resume(const struct remote *remote,
     print_command(remote, "rollback --resume", directory, fence);
 }
 
+/*
+ * Lists one key of the range, as a cheap test that the node can still read this revision (0: now).
+ */
 consens_future_t *hints_try_revision(const struct remote *remote,
                                      consens_client_t *client,
                                      uint64_t revision)
@@ -101,6 +114,7 @@ consens_future_t *hints_try_revision(const struct remote *remote,
     return future;
 }
 
+/* Tells a person how to undo a `clear`, after checking that the history still allows it. */
 void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,
                          const struct consens_answer *cleared)

@@ -1,3 +1,10 @@
+/*
+ * reverts.c - writes the changes of `rollback` or `undo`, one transaction at a time, without
+ * destroying the work of other clients. A key that has changed since it was compared is skipped. So
+ * is the deletion of a key that owns others, because it would cascade to them. A "guard" is a
+ * condition against keys that become owners at the last moment. A "confined" caller lacks the right
+ * to read all keys.
+ */
 #include "cli/rollback/reverts.h"
 
 #include "base/log.h"
@@ -15,6 +22,10 @@ static struct cs_view key_of(const struct revert *revert)
     return revert->write->base.command.op.key;
 }
 
+/*
+ * Queues the write that turns `now` into `wanted`; an empty key means that it is missing in that
+ * state. False: the transaction is full, and must be written first.
+ */
 bool reverts_add(struct reverts *reverts,
                  const struct import_key *wanted,
                  const struct import_key *now)
@@ -74,6 +85,7 @@ static consens_future_t *send_request(const struct reverts *reverts,
     return future;
 }
 
+/* Returns the exit code. It clears the progress line first, which would garble an error message. */
 static int check_answer(const struct reverts *reverts,
                         const struct consens_answer *answer)
 {
@@ -85,7 +97,10 @@ static int check_answer(const struct reverts *reverts,
 
 /* ---- owners ---- */
 
-/* Returns the keys that the caller is known to read. `end` is storage. */
+/*
+ * Returns the range to search for owned keys: all keys, or only the command's range if the caller
+ * is confined. `end` is storage for the result.
+ */
 static struct consens_range find_scope(const struct reverts *reverts,
                                        uint8_t end[LIMIT_KEY_BYTES])
 {
@@ -107,6 +122,7 @@ static struct consens_range find_scope(const struct reverts *reverts,
     return scope;
 }
 
+/* Adds a read that lists one key of this owner, which suffices to show that a deletion cascades. */
 static void add_owned_list(const struct reverts *reverts,
                            consens_request_t *txn,
                            struct cs_view owner)
@@ -151,7 +167,11 @@ static void add_trial(const struct reverts *reverts,
     buffer_fini(&owner);
 }
 
-/* CLI_CONTINUE: ask again, for fewer keys. */
+/*
+ * Marks those of the deletions as skipped whose keys own others. CLI_CONTINUE: ask again for fewer
+ * keys, because the refusal does not say which key caused it, or the caller has proved to be
+ * confined.
+ */
 static int
 ask_for_owners(struct reverts *reverts, struct revert *const *items, uint32_t count)
 {
@@ -187,6 +207,7 @@ ask_for_owners(struct reverts *reverts, struct revert *const *items, uint32_t co
     return code;
 }
 
+/* Checks all deletions, in groups: halving a refused group isolates an owner in few requests. */
 int reverts_skip_owners(struct reverts *reverts)
 {
     struct revert *items[REVERTS_PARTS_MAX];
@@ -213,6 +234,11 @@ struct attempt { // the conditions of the writes come first, and the guards' fol
     uint32_t guard_count;
 };
 
+/*
+ * Makes the writes conditional on each key's compared revision, on the guards and on the fencing
+ * tokens. A key keeps its revision when it becomes an owner, so the guards must scan the other
+ * keys.
+ */
 static consens_request_t *build_txn(const struct reverts *reverts,
                                     struct attempt *attempt)
 {
@@ -246,7 +272,11 @@ static consens_request_t *build_txn(const struct reverts *reverts,
     return txn;
 }
 
-/* Skips the keys whose conditions have failed, or takes the next guard. False: neither helps. */
+/*
+ * Prepares the retry of a refused transaction. It skips the keys whose conditions have failed, or
+ * changes the guard: from "no key has an owner" to one condition for each deletion, or to a mere
+ * report if the node refuses such scans. False: the response is final.
+ */
 static bool adapt(struct reverts *reverts,
                   const struct attempt *attempt,
                   const struct consens_answer *answer)
@@ -277,6 +307,7 @@ static bool adapt(struct reverts *reverts,
     return has_changed;
 }
 
+/* Without guards, a cascade can only be detected afterwards. This tells the user what was lost. */
 static void report_cascades(struct reverts *reverts, const struct consens_answer *answer)
 {
     for (uint32_t i = 0; i < answer->result_count; i++) {
@@ -293,7 +324,10 @@ static void report_cascades(struct reverts *reverts, const struct consens_answer
     }
 }
 
-/* Each further attempt has fewer keys or a later guard. */
+/*
+ * Retries until the transaction succeeds or fails for good. The loop ends, because each attempt has
+ * fewer keys or the next kind of guard.
+ */
 int reverts_write(struct reverts *reverts)
 {
     struct attempt attempt = {0};

@@ -62,6 +62,9 @@ struct rollback {
 
 /* ---- output ---- */
 
+/*
+ * Counts the key and prints its line. With --yes only skipped keys, which need attention, get one.
+ */
 static void
 report_key(struct rollback *rollback, struct cs_view key, const struct revert *revert)
 {
@@ -119,7 +122,10 @@ static void print_totals(const struct rollback *rollback)
     }
 }
 
-/* Says what was done, and what can follow. Returns the exit code. */
+/*
+ * Prints the totals, and how to resume or undo the command. Returns the exit code, which is
+ * CLI_CONFLICT if the written state is not exactly the wanted one.
+ */
 static int conclude(const struct rollback *rollback, int code)
 {
     const struct remote *remote = &rollback->remote;
@@ -157,6 +163,7 @@ static int conclude(const struct rollback *rollback, int code)
 
 /* ---- the comparison ---- */
 
+/* Compares two states of one key, apart from their revisions. A missing key has an empty name. */
 static bool is_same(const struct import_key *left, const struct import_key *right)
 {
     return left->key.bytes == right->key.bytes && left->ttl_ms == right->ttl_ms &&
@@ -164,6 +171,9 @@ static bool is_same(const struct import_key *left, const struct import_key *righ
            view_compare(left->value, right->value) == 0;
 }
 
+/*
+ * Such a key, like a lock, belongs to a running client, so it is neither revived nor overwritten.
+ */
 static bool is_expiring(const struct import_key *key)
 {
     return key->ttl_ms > 0 || key->owner.bytes > 0 || key->lease != 0;
@@ -185,7 +195,10 @@ static int flush(struct rollback *rollback)
                : code;
 }
 
-/* Precedes the first of several transactions, which may push both states out of the history. */
+/*
+ * Saves both states to disk before the first of several transactions. These may push the states out
+ * of the node's history, and an interrupted command could then not be resumed.
+ */
 static int maybe_save(struct rollback *rollback)
 {
     if (!rollback->remote.rollback.is_confirmed || rollback->states.progress != NULL) {
@@ -203,7 +216,10 @@ static int maybe_save(struct rollback *rollback)
     return code;
 }
 
-/* Returns the exit code. */
+/*
+ * Decides whether one key is left alone, skipped or reverted. A write that another client has made
+ * since the state `before` is never overwritten. Returns the exit code.
+ */
 static int compare_key(struct rollback *rollback, const struct import_key *keys)
 {
     const struct import_key *wanted = &keys[STATE_WANTED];
@@ -304,7 +320,10 @@ static int finish(struct rollback *rollback, int code)
     return code;
 }
 
-/* An unset variable or the wrong backup must not empty the store. Returns the exit code. */
+/*
+ * Demands --force for an empty prefix or an empty wanted state: an unset shell variable or the
+ * wrong backup must not empty the store. Returns the exit code.
+ */
 static int check_extent(const struct rollback *rollback)
 {
     const struct remote *remote = &rollback->remote;
@@ -319,7 +338,10 @@ static int check_extent(const struct rollback *rollback)
     return remote->rollback.is_confirmed ? CLI_USAGE : CLI_OK;
 }
 
-/* The current state comes first, so that all later writes count as concurrent. */
+/*
+ * Exports the current state before the wanted one, so that writes during the second export count as
+ * concurrent, and are kept.
+ */
 static int
 export_both(struct rollback *rollback, const struct remote *given, uint64_t revision)
 {

@@ -1,3 +1,8 @@
+/*
+ * states.c - holds the states of a key range that `rollback` and `undo` compare: the wanted one,
+ * the one that it replaces, and optionally the current one. Each is an export in a temporary file,
+ * so it may exceed memory. The first two can be saved with the progress, for --resume.
+ */
 #include "cli/rollback/states.h"
 
 #include "base/digest.h"
@@ -29,7 +34,7 @@ static int fail(const struct states *states, const char *name)
 
 /* ---- reading ---- */
 
-/* A NULL source has no keys. */
+/* Exports the source to a temporary file, and rewinds that. A NULL source gives an empty state. */
 static int export_from(struct states *states, enum state_id id, struct remote *source)
 {
     struct input *input = &states->readers[id].input;
@@ -49,6 +54,7 @@ int states_export(struct states *states, enum state_id id, const char *backup)
     return export_from(states, id, &source);
 }
 
+/* Revision 0, to which `undo 1` goes back, is the empty store, so no node is asked for it. */
 int states_export_past(struct states *states, enum state_id id, uint64_t revision)
 {
     struct remote source = *states->remote;
@@ -58,6 +64,7 @@ int states_export_past(struct states *states, enum state_id id, uint64_t revisio
     return export_from(states, id, revision > 0 ? &source : NULL);
 }
 
+/* Reads one key ahead for the merge, with the parser of `import`. At the end the key is empty. */
 static bool read_next(struct export_reader *reader, struct error *out_error)
 {
     reader->input.name = "an export";
@@ -74,6 +81,10 @@ static bool read_next(struct export_reader *reader, struct error *out_error)
             import_fields_read(&reader->fields, &reader->file, &reader->next, out_error));
 }
 
+/*
+ * One step of a merge of the sorted exports: yields the smallest remaining key as each state has
+ * it, or zeros where it is missing. Returns CLI_CONTINUE, or CLI_OK at the end.
+ */
 int states_take(struct states *states, struct import_key out_keys[STATE_COUNT])
 {
     const int count =
@@ -101,6 +112,7 @@ int states_take(struct states *states, struct import_key out_keys[STATE_COUNT])
     return least.bytes > 0 ? CLI_CONTINUE : CLI_OK;
 }
 
+/* For the progress line. It counts bytes, because the number of keys is not known in advance. */
 uint64_t states_percent_taken(const struct states *states)
 {
     const struct input *wanted = &states->readers[STATE_WANTED].input;
@@ -129,6 +141,7 @@ static bool sync_and_close(FILE *file)
     return file != NULL && fclose(file) == 0 && is_synced;
 }
 
+/* Seeds the digest of the saved files, so that --resume refuses another prefix or --end. */
 static uint64_t digest_range(const struct remote *remote)
 {
     const char *prefix = remote->arguments.values[0];
@@ -136,7 +149,10 @@ static uint64_t digest_range(const struct remote *remote)
     return digest_64(end.data, end.bytes, digest_64(prefix, strlen(prefix), 0));
 }
 
-/* Measures the file, and adds it to the digest and to `copy`, if any. Its position stays. */
+/*
+ * Adds the file to the digest by which --resume detects changes, measures it, and writes it to
+ * `copy`, if any. It uses pread(), because the merge may be in the middle of the file.
+ */
 static bool digest_file(struct input *input, uint64_t *digest, FILE *copy)
 {
     uint8_t chunk[CHUNK_BYTES];
@@ -148,7 +164,7 @@ static bool digest_file(struct input *input, uint64_t *digest, FILE *copy)
         *digest = digest_64(chunk, (size_t)bytes, *digest);
         input->file_bytes += (uint64_t)bytes;
     }
-    *digest += 1; // an empty file also has a place
+    *digest += 1; // marks the end of a file, even of an empty one
     return bytes == 0;
 }
 
@@ -167,6 +183,9 @@ static int fail_saving(struct states *states)
     return code;
 }
 
+/*
+ * Copies the states durably into a new directory, which is private because values may be secrets.
+ */
 int states_save(struct states *states)
 {
     char variable[ENVIRONMENT_TEXT_BYTES];
@@ -193,6 +212,10 @@ int states_save(struct states *states)
     return is_saved ? CLI_OK : fail_saving(states);
 }
 
+/*
+ * Refuses files that were changed, or saved for another range or cluster: resuming with them would
+ * write or delete the wrong keys.
+ */
 int states_load(struct states *states, const char *directory)
 {
     uint64_t digest = digest_range(states->remote);
@@ -227,6 +250,10 @@ int states_load(struct states *states, const char *directory)
     return CLI_OK;
 }
 
+/*
+ * Records durably how many keys are done, so that a resumed run does not create a key again that
+ * another client has deleted since.
+ */
 int states_note_progress(struct states *states, uint64_t done_count)
 {
     FILE *file = states->progress;

@@ -35,6 +35,9 @@ static void print_flags(const char *title, uint32_t treatments)
     (void)puts("\n");
 }
 
+/*
+ * For the help: groups etcd's flags by their treatment, so that users see which ones take effect.
+ */
 void cli_print_etcd_flags(void)
 {
     print_flags("Honored", 1u << AS_ETCD_HONORED | 1u << AS_ETCD_PROTECTS);

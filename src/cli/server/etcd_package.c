@@ -1,3 +1,7 @@
+/*
+ * etcd_package.c - a node that has replaced Debian's etcd may still use that package's directory or
+ * user. Purging the seemingly unused package would delete them, so the node warns at its start.
+ */
 #include "cli/server/etcd_package.h"
 
 #include "base/log.h"

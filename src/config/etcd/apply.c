@@ -1,3 +1,7 @@
+/*
+ * apply.c - translates etcd's settings, so that a node can start with etcd's unchanged command
+ * line.
+ */
 #include "config/etcd/apply.h"
 
 #include "base/limits.h"
@@ -215,6 +219,10 @@ static bool check_tls(const struct as_etcd_raw_settings *given,
                      as_etcd_label(given, checking).text);
 }
 
+/*
+ * With auto-tls and no given certificate, selects the paths at which etcd keeps its self-signed
+ * one. The node creates the files at its start if necessary.
+ */
 static bool take_auto_tls(const struct as_etcd_raw_settings *given,
                           struct settings *settings,
                           struct error *out_error)
@@ -283,7 +291,10 @@ static bool take_cluster(const struct as_etcd_raw_settings *given,
                         settings->as_etcd.cluster_token, out_error);
 }
 
-// Somebody has added our own setting on purpose, so it counts.
+/*
+ * Chooses between etcd's setting `name` and its equivalent in consens. Ours wins if it differs from
+ * its default, `preset`, because somebody has then added it on purpose. A conflict is logged.
+ */
 static uint64_t prefer_ours(const char *name,
                             const char *variable,
                             uint64_t theirs,
@@ -367,7 +378,10 @@ static void take_numbers(const struct as_etcd_raw_settings *given,
         (uint32_t)clamp(find_login_ttl_s(given), 0, INT32_MAX);
 }
 
-// A bad value only warns, because earlier releases started with any.
+/*
+ * Turns etcd's auto-compaction into the history to retain, in revisions or as a time; a bare number
+ * then means hours. A bad value only warns, because earlier releases started with any.
+ */
 static void take_retention(const struct as_etcd_raw_settings *given,
                            struct settings *settings)
 {
@@ -396,7 +410,11 @@ static void take_retention(const struct as_etcd_raw_settings *given,
     }
 }
 
-/* One and a half election timeouts, in whole heartbeats, rounded up. */
+/*
+ * The shortest TTL that etcd grants with these settings: 1.5 election timeouts in whole heartbeats,
+ * rounded up to seconds. The replay of etcd's log needs it to give each lease the same TTL as etcd
+ * did.
+ */
 static int64_t find_lease_min_s(const struct as_etcd_raw_settings *given)
 {
     int64_t beat_ms = clamp(as_etcd_number(given, "heartbeat-interval"), 0, INT32_MAX);

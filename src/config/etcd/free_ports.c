@@ -37,7 +37,10 @@ static uint32_t reserve_port(void)
     return is_bound ? address_of_socket((void *)&any).port : 0;
 }
 
-// The nth advertised URL gets the port of the nth listener, or else of the first.
+/*
+ * Replaces port 0 in the URLs of one setting. A listener gets a free port, which is noted in `own`.
+ * The nth advertised URL gets the port of the nth listener, or else of the first.
+ */
 static bool replace(struct as_etcd_raw_settings *given,
                     const char *name,
                     struct listening *own,
@@ -77,6 +80,7 @@ static bool replace(struct as_etcd_raw_settings *given,
     return is_stored;
 }
 
+/* Each listener precedes the URLs that advertise it, because those need its port. */
 bool as_etcd_choose_ports(struct as_etcd_raw_settings *given, struct error *out_error)
 {
     struct listening clients = {.ports = {CLIENT_PORT}};

@@ -80,6 +80,7 @@ add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *o
     return find_node(list, node.name) != NULL || add_node(list, &node, out_error);
 }
 
+/* True if peer traffic is encrypted: with a secret, or without authentication for peer-auto-tls. */
 static bool is_encrypted(const struct as_etcd *etcd)
 {
     return etcd->peer_secret[0] != '\0' || etcd->is_peer_anonymous;

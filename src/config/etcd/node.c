@@ -219,7 +219,10 @@ static bool advertise_peers(struct loading *loading)
     return true;
 }
 
-// A name that is too long for the cluster's formats ends with its digest instead.
+/*
+ * etcd allows longer names than the cluster's formats do. A digest replaces the end, so that names
+ * stay distinct and every node derives the same one.
+ */
 static void shorten(struct cs_view name, char out[SETTINGS_NAME_BYTES])
 {
     (void)snprintf(out, SETTINGS_NAME_BYTES, "%.54s-%08x", (const char *)name.data,

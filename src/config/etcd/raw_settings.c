@@ -352,7 +352,10 @@ static bool read_variables(char *const *at,
     return true;
 }
 
-// Bitnami's image reads these in its start script.
+/*
+ * Bitnami's image sets root's password from these variables in its start script. Here they have no
+ * effect, so their names are noted for a warning that they protect nothing.
+ */
 static void note_passwords(char *const *at, struct as_etcd_raw_settings *given)
 {
     for (; *at != NULL; at++) {
