@@ -13,24 +13,24 @@ static size_t bytes_of(size_t size)
     return size * STEP_BYTES + EXTRA_BYTES;
 }
 
-void block_cache_use(struct block_cache *recycler)
+void block_cache_use(struct block_cache *cache)
 {
-    own = recycler;
+    own = cache;
 }
 
-static void *take(struct block_cache *recycler, size_t size)
+static void *take(struct block_cache *cache, size_t size)
 {
-    void **block = recycler->blocks[size];
-    recycler->blocks[size] = *block;
-    recycler->bytes -= bytes_of(size);
+    void **block = cache->blocks[size];
+    cache->blocks[size] = *block;
+    cache->bytes -= bytes_of(size);
     return block;
 }
 
-void block_cache_empty(struct block_cache *recycler)
+void block_cache_empty(struct block_cache *cache)
 {
     for (size_t size = 0; size < BLOCK_CACHE_SIZES; size++) {
-        while (recycler->blocks[size] != NULL) {
-            free(take(recycler, size));
+        while (cache->blocks[size] != NULL) {
+            free(take(cache, size));
         }
     }
 }

@@ -20,9 +20,9 @@ struct block_cache {                 // all zero: empty
 };
 
 /* Gives the calling thread this recycler, or with NULL none. */
-void block_cache_use(struct block_cache *recycler);
+void block_cache_use(struct block_cache *cache);
 /* Frees its blocks. */
-void block_cache_empty(struct block_cache *recycler);
+void block_cache_empty(struct block_cache *cache);
 
 ALLOC_RESULT void *block_cache_alloc(size_t bytes);
 void block_cache_free(void *memory);

@@ -14,21 +14,20 @@ static const char *const FLAGS[CERT_EXPIRY_SUBJECTS] = {
     [CERT_EXPIRY_CLIENT_CA] = "--trusted-ca-file",
 };
 
-enum cert_expiry_state cert_expiry_find_state(struct cert_expiry validity, int64_t now_s)
+enum cert_expiry_state cert_expiry_find_state(struct cert_expiry expiry, int64_t now_s)
 {
-    if (validity.until_s == 0) {
+    if (expiry.until_s == 0) {
         return CERT_EXPIRY_GOOD;
     }
-    if (now_s > validity.until_s) {
+    if (now_s > expiry.until_s) {
         return CERT_EXPIRY_PAST;
     }
-    if (now_s < validity.from_s) {
+    if (now_s < expiry.from_s) {
         return CERT_EXPIRY_EARLY;
     }
-    int64_t notice_s = (validity.until_s - validity.from_s) / NOTICE_PART;
+    int64_t notice_s = (expiry.until_s - expiry.from_s) / NOTICE_PART;
     notice_s = notice_s < NOTICE_S_MAX ? notice_s : NOTICE_S_MAX;
-    return validity.until_s - now_s <= notice_s ? CERT_EXPIRY_ENDS_SOON
-                                                : CERT_EXPIRY_GOOD;
+    return expiry.until_s - now_s <= notice_s ? CERT_EXPIRY_ENDS_SOON : CERT_EXPIRY_GOOD;
 }
 
 const char *cert_expiry_setting(enum cert_expiry_subject subject, bool is_as_etcd)

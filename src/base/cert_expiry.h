@@ -38,7 +38,7 @@ struct cert_expiry_report {  // starts zeroed
 };
 
 /* Expiry is near in the last fifth of the validity, but for 30 days at most. */
-enum cert_expiry_state cert_expiry_find_state(struct cert_expiry validity, int64_t now_s);
+enum cert_expiry_state cert_expiry_find_state(struct cert_expiry expiry, int64_t now_s);
 
 /* The setting that names the subject's file. */
 const char *cert_expiry_setting(enum cert_expiry_subject subject, bool is_as_etcd);

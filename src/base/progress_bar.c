@@ -13,13 +13,13 @@ struct progress_bar progress_bar_of_stderr(void)
 }
 
 /* Spaces erase the old line, because not every terminal knows escape sequences. */
-void progress_bar_show(struct progress_bar *meter,
+void progress_bar_show(struct progress_bar *bar,
                        const char *step,
                        uint64_t done,
                        uint64_t total)
 {
-    if (meter == NULL || !meter->is_on ||
-        (step == meter->step && clock_now_ms() < meter->next_ms)) {
+    if (bar == NULL || !bar->is_on ||
+        (step == bar->step && clock_now_ms() < bar->next_ms)) {
         return;
     }
     char line[LINE_BYTES];
@@ -32,16 +32,16 @@ void progress_bar_show(struct progress_bar *meter,
                        (unsigned long long)((total + MEGABYTE - 1) / MEGABYTE));
     }
     (void)fprintf(stderr, "\r%-*s", LINE_COLUMNS, line);
-    meter->has_line = true;
-    meter->step = step;
-    meter->next_ms = clock_now_ms() + INTERVAL_MS;
+    bar->has_line = true;
+    bar->step = step;
+    bar->next_ms = clock_now_ms() + INTERVAL_MS;
 }
 
-void progress_bar_clear(struct progress_bar *meter)
+void progress_bar_clear(struct progress_bar *bar)
 {
-    if (meter->has_line) {
+    if (bar->has_line) {
         (void)fprintf(stderr, "\r%*s\r", LINE_COLUMNS, "");
     }
-    meter->has_line = false;
-    meter->step = NULL;
+    bar->has_line = false;
+    bar->step = NULL;
 }

@@ -23,11 +23,11 @@ struct progress_bar progress_bar_of_stderr(void);
  * Reports `done` of `total` bytes of a step, such as "reading". A total of 0 is unknown. The meter
  * may be NULL.
  */
-void progress_bar_show(struct progress_bar *meter,
+void progress_bar_show(struct progress_bar *bar,
                        const char *step,
                        uint64_t done,
                        uint64_t total);
 /* Erases the line. Call it before any other output. */
-void progress_bar_clear(struct progress_bar *meter);
+void progress_bar_clear(struct progress_bar *bar);
 
 #endif

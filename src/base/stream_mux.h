@@ -49,35 +49,35 @@ struct mux_socket {
     void *event_data;
     void *socket;        // opened for the first message
     bool may_have_input; // its owner sets this on an event; sending does too
-    struct lane_slot *slots;
+    struct mux_slot *slots;
     uint32_t slot_count;
     uint32_t first_free; // 0: none
-    LIST_HEAD(signaled_lanes, mux_stream) signaled;
+    LIST_HEAD(signaled_streams, mux_stream) signaled;
 };
 
 struct mux_stream { // zeroed while it is closed
-    struct mux_socket *trunk;
+    struct mux_socket *mux;
     uint32_t index;
     bool has_sent;
     void (*wake)(void *owner);
     void *owner;
-    STAILQ_HEAD(lane_messages, lane_message) messages;
-    struct lane_message *taken; // or NULL
+    STAILQ_HEAD(mux_messages, mux_message) messages;
+    struct mux_message *taken; // or NULL
     bool has_signal;
     int signal;
     LIST_ENTRY(mux_stream) signaled_links;
 };
 
 /* The trunk adds its socket to the epoll instance `poll`, with `event_data`. -1: to none. */
-void mux_socket_init(struct mux_socket *trunk, int poll, void *event_data);
+void mux_socket_init(struct mux_socket *mux, int poll, void *event_data);
 /* Its lanes must have been closed. */
-void mux_socket_fini(struct mux_socket *trunk);
+void mux_socket_fini(struct mux_socket *mux);
 /* Moves some messages into their lanes. Call it in each turn while `may_have_input` is true. */
-void mux_socket_receive(struct mux_socket *trunk);
+void mux_socket_receive(struct mux_socket *mux);
 
 /* The lane must not move. mux_socket_receive() calls `wake` when the empty lane gets a message. */
-void mux_stream_open(struct mux_stream *lane,
-                     struct mux_socket *trunk,
+void mux_stream_open(struct mux_stream *stream,
+                     struct mux_socket *mux,
                      void (*wake)(void *owner),
                      void *owner);
 /*
@@ -85,18 +85,18 @@ void mux_stream_open(struct mux_stream *lane,
  * which must not block. -1 ends that, and must precede the closing of both. False: epoll has
  * failed.
  */
-bool mux_stream_watch_signal(struct mux_stream *lane, int signal);
+bool mux_stream_watch_signal(struct mux_stream *stream, int signal);
 /* The engine cancels the lane's watches and blocking requests. Accepts a closed lane. */
-void mux_stream_close(struct mux_stream *lane);
+void mux_stream_close(struct mux_stream *stream);
 /*
  * All lanes of a trunk must name the same context and endpoint. False: the lane is closed, no
  * socket is available, or the context is terminating.
  */
-bool mux_stream_send(struct mux_stream *lane,
+bool mux_stream_send(struct mux_stream *stream,
                      void *zmq_context,
                      const char *endpoint,
                      struct cs_view bytes);
 /* The next message, valid until the next call; or nothing. *out_id is that of an event, or 0. */
-struct cs_view mux_stream_take(struct mux_stream *lane, uint64_t *out_id);
+struct cs_view mux_stream_take(struct mux_stream *stream, uint64_t *out_id);
 
 #endif

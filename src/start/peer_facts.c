@@ -6,10 +6,10 @@
 
 enum { SEEN_MS = 1500 }; // nodes send Hello at least once a second (G4)
 
-static struct paxos_id lost_id(const struct peer_facts *hearing)
+static struct paxos_id lost_id(const struct peer_facts *known)
 {
-    return (struct paxos_id){.high = hearing->recovery.id_high,
-                             .low = hearing->recovery.id_low};
+    return (struct paxos_id){.high = known->recovery.id_high,
+                             .low = known->recovery.id_low};
 }
 
 static bool is_listed(const struct settings *settings, uint64_t name)
@@ -23,12 +23,12 @@ static bool is_listed(const struct settings *settings, uint64_t name)
 
 /* ---- before the node runs ---- */
 
-void peer_facts_take_settings(struct peer_facts *hearing, const struct settings *settings)
+void peer_facts_take_settings(struct peer_facts *known, const struct settings *settings)
 {
-    bool *facts = hearing->start.facts;
-    const char *survivor = hearing->recovery.node;
+    bool *facts = known->start.facts;
+    const char *survivor = known->recovery.node;
     memset(facts, 0, WAS_RUN * sizeof *facts);
-    hearing->settings = settings;
+    known->settings = settings;
     facts[SET_ETCD] = settings->as_etcd.is_on;
     facts[SET_JOIN] = settings->is_join;
     facts[SET_URL] = settings->join_url[0] != '\0';
@@ -36,37 +36,37 @@ void peer_facts_take_settings(struct peer_facts *hearing, const struct settings 
     facts[SET_REJOIN] = settings->is_rejoin;
     facts[SET_ADOPT] = settings->is_adopt;
     facts[SET_RESTORE] = settings->restore[0] != '\0';
-    facts[SET_RECOVER] = recovery_parse(settings->recover, &hearing->recovery);
+    facts[SET_RECOVER] = recovery_parse(settings->recover, &known->recovery);
     facts[SET_FORCE] = settings->as_etcd.forces_new_cluster && !facts[SET_RECOVER];
     facts[SET_SURVIVOR] =
         strcmp(survivor, settings->nodes[settings->node_index].name) == 0;
     facts[SET_OUTSIDER] =
         facts[SET_RECOVER] && !is_listed(settings, card_name_digest(survivor));
-    facts[SET_EVIDENCE] = hearing->recovery.given_up != NULL;
+    facts[SET_EVIDENCE] = known->recovery.given_up != NULL;
 }
 
-void peer_facts_take_config(struct peer_facts *hearing,
+void peer_facts_take_config(struct peer_facts *known,
                             const struct paxos_config *config,
                             struct paxos_id origin)
 {
-    bool *facts = hearing->start.facts;
-    hearing->cluster_id = config->cluster_id;
+    bool *facts = known->start.facts;
+    known->cluster_id = config->cluster_id;
     facts[DISK_CONFIG] = config->member_count > 0;
     facts[DISK_STARTED] = config->started != 0;
     facts[DISK_RESTORED] = origin_is_one(origin);
     facts[DISK_LOST] =
-        facts[SET_RECOVER] && field_same_id(config->cluster_id, lost_id(hearing));
-    facts[DISK_RECOVERED] = origin_is_successor(config->cluster_id, lost_id(hearing));
+        facts[SET_RECOVER] && field_same_id(config->cluster_id, lost_id(known));
+    facts[DISK_RECOVERED] = origin_is_successor(config->cluster_id, lost_id(known));
     facts[DISK_GROWN] = config->generation > RECOVERY_GENERATION;
     facts[SEAT_LEARNER] = config->is_guest != 0;
 }
 
-void peer_facts_take_seating(struct peer_facts *hearing, const struct seating *seating)
+void peer_facts_take_seating(struct peer_facts *known, const struct seating *seating)
 {
-    bool *facts = hearing->start.facts;
+    bool *facts = known->start.facts;
     facts[SEAT_ALONE] = mask_count(seating->members) == 1;
     facts[SEAT_JOINED] = seating->book.cards[seating->book.own_seat].has_joined;
-    facts[SEAT_FOUNDER] = !hearing->settings->is_unlisted && !facts[SEAT_JOINED];
+    facts[SEAT_FOUNDER] = !known->settings->is_unlisted && !facts[SEAT_JOINED];
 }
 
 /* ---- survivors ---- */
@@ -99,11 +99,11 @@ static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
     return log;
 }
 
-static void hear_members(struct peer_facts *hearing,
+static void hear_members(struct peer_facts *known,
                          const struct replica *replica,
                          const struct paxos_sight *sights)
 {
-    bool *facts = hearing->start.facts;
+    bool *facts = known->start.facts;
     const struct paxos_core *core = replica_core(replica);
     const struct paxos_view *view = replica_view(replica);
     const struct address_book *book = replica_book(replica);
@@ -111,7 +111,7 @@ static void hear_members(struct peer_facts *hearing,
     uint32_t present = facts[SEAT_LEARNER] ? 0 : 1u << book->own_seat;
     uint32_t empty = 0;
     uint32_t proven = 1u << book->own_seat;
-    hearing->newer = 0;
+    known->newer = 0;
     facts[PEERS_SURVIVOR] = false;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const char *name = book->cards[seat].name;
@@ -121,19 +121,18 @@ static void hear_members(struct peer_facts *hearing,
         }
         const struct survivor_log other = log_of(core, seat);
         bool is_member = sights[seat].is_seen && !sights[seat].is_guest &&
-                         field_same_id(id, hearing->cluster_id);
+                         field_same_id(id, known->cluster_id);
         present |= (uint32_t)is_member << seat;
         empty |= (uint32_t)(sights[seat].is_seen && (id_is_none(id) || id_is_awaited(id)))
                  << seat;
-        proven |=
-            (uint32_t)(other.has_slots || recovery_gives_up(&hearing->recovery, name))
-            << seat;
-        hearing->newer |= (uint32_t)survivor_is_newer(&other, &own) << seat;
+        proven |= (uint32_t)(other.has_slots || recovery_gives_up(&known->recovery, name))
+                  << seat;
+        known->newer |= (uint32_t)survivor_is_newer(&other, &own) << seat;
         facts[PEERS_SURVIVOR] |=
-            mask_has(view->members, seat) && strcmp(name, hearing->recovery.node) == 0;
+            mask_has(view->members, seat) && strcmp(name, known->recovery.node) == 0;
     }
     uint32_t quorum = paxos_quorum_promise(mask_count(view->voters));
-    hearing->unproven = view->voters & ~(proven | empty);
+    known->unproven = view->voters & ~(proven | empty);
     facts[SEAT_FOLLOWS] = view->happy;
     facts[PEERS_LEADER] = (view->happy && view->leader_seat < PAXOS_MEMBERS_MAX) ||
                           paxos_news_of(core).has_leader;
@@ -141,16 +140,16 @@ static void hear_members(struct peer_facts *hearing,
         facts[PEERS_LEADER] || mask_count(present & view->voters) >= quorum;
     facts[PEERS_ALL] = (view->members & ~present) == 0;
     facts[PEERS_EMPTY] = mask_count(view->voters & ~empty) < quorum;
-    facts[PEERS_EVIDENCE] = hearing->unproven == 0;
-    facts[PEERS_NEWER] = hearing->newer != 0;
+    facts[PEERS_EVIDENCE] = known->unproven == 0;
+    facts[PEERS_NEWER] = known->newer != 0;
 }
 
 /* ---- other clusters ---- */
 
-bool peer_facts_has_stayed(const struct peer_facts *hearing, struct paxos_id successor)
+bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor)
 {
-    return hearing->stayed.text[0] != '\0' &&
-           strstr(hearing->stayed.text, field_format_id(successor).text) != NULL;
+    return known->stayed.text[0] != '\0' &&
+           strstr(known->stayed.text, field_format_id(successor).text) != NULL;
 }
 
 /* A drill's copy is called while its member is silent (Z9), and that member may be back. */
@@ -165,30 +164,30 @@ is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
     return is_back;
 }
 
-static void hear_clusters(struct peer_facts *hearing,
+static void hear_clusters(struct peer_facts *known,
                           const struct replica *replica,
                           const struct paxos_sight *sights,
                           uint64_t now_ms)
 {
-    bool *facts = hearing->start.facts;
+    bool *facts = known->start.facts;
     const struct paxos_news news = paxos_news_of(replica_core(replica));
-    const struct paxos_id own = hearing->cluster_id;
+    const struct paxos_id own = known->cluster_id;
     bool is_other = !id_is_none(news.foreign_id) && !field_same_id(news.foreign_id, own);
-    hearing->other = is_other ? news.foreign_id : hearing->other;
+    known->other = is_other ? news.foreign_id : known->other;
     facts[PEERS_SUCCESSOR] = origin_is_successor(news.foreign_id, own);
     facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply &&
                             !is_copy_of_member(replica, news.foreign_name, now_ms);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         // Of several successors, one that is not noted yet comes first.
         if (origin_is_successor(sights[seat].cluster_id, own) &&
-            (!facts[PEERS_REPLACED] || peer_facts_has_stayed(hearing, hearing->other))) {
-            hearing->other = sights[seat].cluster_id;
+            (!facts[PEERS_REPLACED] || peer_facts_has_stayed(known, known->other))) {
+            known->other = sights[seat].cluster_id;
             facts[PEERS_SUCCESSOR] = facts[PEERS_REPLACED] = true;
         }
     }
-    facts[DISK_STAYED] = peer_facts_has_stayed(hearing, hearing->other);
+    facts[DISK_STAYED] = peer_facts_has_stayed(known, known->other);
     facts[PEERS_SIBLING] =
-        is_other && origin_is_successor(news.foreign_id, lost_id(hearing));
+        is_other && origin_is_successor(news.foreign_id, lost_id(known));
     facts[PEERS_LARGER] =
         facts[PEERS_SIBLING] && news.foreign_members > 1; // so at most one yields
     facts[PEERS_OTHER] = is_other && news.is_reply;
@@ -198,57 +197,57 @@ static void hear_clusters(struct peer_facts *hearing,
     // The news is that of the last caller, and not every follower reports its leader.
     bool is_old = is_other && origin_is_successor(own, news.foreign_id);
     if (is_old && news.foreign_has_leader) {
-        hearing->old_leader_until_ms = now_ms + START_LISTEN_MS;
+        known->old_leader_until_ms = now_ms + START_LISTEN_MS;
     }
-    facts[PEERS_OLD_LEADER] = is_old && now_ms < hearing->old_leader_until_ms;
+    facts[PEERS_OLD_LEADER] = is_old && now_ms < known->old_leader_until_ms;
 }
 
 static void hear_returning(bool *facts, const struct replica *replica, uint64_t now_ms)
 {
-    const struct rejoin *returning = replica_rejoin(replica);
+    const struct rejoin *rejoin = replica_rejoin(replica);
     uint32_t voters = replica_view(replica)->voters;
     uint32_t replied = 1u << replica_book(replica)->own_seat;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        replied |= (uint32_t)(now_ms < returning->replied_until_ms[seat]) << seat;
+        replied |= (uint32_t)(now_ms < rejoin->replied_until_ms[seat]) << seat;
     }
-    facts[PEERS_STAY] = (replied & returning->staying) != 0;
+    facts[PEERS_STAY] = (replied & rejoin->staying) != 0;
     facts[PEERS_RETURNED] =
         !facts[PEERS_STAY] &&
         mask_count(replied & voters) >= paxos_quorum_promise(mask_count(voters));
-    facts[PEERS_SUPERSEDED] = rejoin_is_superseded(returning, now_ms);
+    facts[PEERS_SUPERSEDED] = rejoin_is_superseded(rejoin, now_ms);
 }
 
 /* ---- founders ---- */
 
 /* Such a member may have newer data than a backup, also once it has fallen silent. */
-static void note_later_members(struct peer_facts *hearing, const struct replica *replica)
+static void note_later_members(struct peer_facts *known, const struct replica *replica)
 {
     const struct paxos_config *heard = paxos_latest_of(replica_core(replica));
     uint32_t seats = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (mask_has(paxos_config_members(heard), seat) && heard->generation > 0 &&
-            !is_listed(hearing->settings, heard->name[seat])) {
+            !is_listed(known->settings, heard->name[seat])) {
             seats |= 1u << seat;
         }
     }
     if (seats != 0) {
-        hearing->later.text[0] = '\0';
-        member_index_add_names(replica_book(replica), seats, &hearing->later);
+        known->later.text[0] = '\0';
+        member_index_add_names(replica_book(replica), seats, &known->later);
     }
-    hearing->start.facts[PEERS_LATER] = hearing->later.text[0] != '\0';
+    known->start.facts[PEERS_LATER] = known->later.text[0] != '\0';
 }
 
-static void hear_founders(struct peer_facts *hearing,
+static void hear_founders(struct peer_facts *known,
                           const struct replica *replica,
                           const struct paxos_sight *sights,
                           uint32_t others)
 {
-    bool *facts = hearing->start.facts;
+    bool *facts = known->start.facts;
     const struct paxos_core *core = replica_core(replica);
     const struct paxos_config *config = paxos_config_of(core);
     uint32_t unseen = others;
     bool has_replaced = false;
-    hearing->unwilling = others;
+    known->unwilling = others;
     facts[PEERS_DATA] = paxos_latest_of(core) != config || paxos_news_of(core).is_called;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct paxos_id id = sights[seat].cluster_id;
@@ -256,43 +255,43 @@ static void hear_founders(struct peer_facts *hearing,
             continue;
         }
         unseen &= ~(1u << seat);
-        hearing->unwilling &= ~((uint32_t)origin_is_one(id) << seat);
+        known->unwilling &= ~((uint32_t)origin_is_one(id) << seat);
         has_replaced |=
             !field_same_id(sights[seat].incarnation, config->incarnation[seat]);
         facts[PEERS_DATA] |=
             !origin_is_one(id) && !id_is_none(id) && !sights[seat].names_us;
     }
-    facts[PEERS_WILLING] = hearing->unwilling == 0;
+    facts[PEERS_WILLING] = known->unwilling == 0;
     facts[PEERS_VOID] = unseen == 0 && has_replaced;
-    note_later_members(hearing, replica);
+    note_later_members(known, replica);
 }
 
-struct start_plan peer_facts_step(struct peer_facts *hearing,
+struct start_plan peer_facts_step(struct peer_facts *known,
                                   struct replica *replica,
                                   const struct seating *seating,
                                   uint64_t now_ms)
 {
     const struct paxos_core *core = replica_core(replica);
-    bool *facts = hearing->start.facts;
+    bool *facts = known->start.facts;
     struct paxos_sight sights[PAXOS_MEMBERS_MAX];
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const struct paxos_sight sight = paxos_sight_of(core, seat);
         sights[seat] =
             now_ms <= sight.seen_ms + SEEN_MS ? sight : (struct paxos_sight){0};
     }
-    peer_facts_take_config(hearing, paxos_config_of(core),
+    peer_facts_take_config(known, paxos_config_of(core),
                            replica_settings_of(replica)->core.origin);
-    hear_members(hearing, replica, sights);
-    hear_clusters(hearing, replica, sights, now_ms);
+    hear_members(known, replica, sights);
+    hear_clusters(known, replica, sights, now_ms);
     if (!facts[DISK_STARTED]) {
-        hear_founders(hearing, replica, sights,
+        hear_founders(known, replica, sights,
                       seating->members & ~(1u << seating->book.own_seat));
     }
     hear_returning(facts, replica, now_ms);
-    swap_hear(&hearing->swap, replica, now_ms, facts);
-    hearing->newer = facts[RANKS_NEWER] ? 1u << hearing->swap.best : hearing->newer;
-    const struct start_plan plan = start_step(&hearing->start, START_RUNNING, now_ms);
-    const struct wire_rank *best = &replica_ranks(replica)->heard[hearing->swap.best];
+    swap_hear(&known->swap, replica, now_ms, facts);
+    known->newer = facts[RANKS_NEWER] ? 1u << known->swap.best : known->newer;
+    const struct start_plan plan = start_step(&known->start, START_RUNNING, now_ms);
+    const struct wire_rank *best = &replica_ranks(replica)->heard[known->swap.best];
     replica_fetch_rank(replica, plan.action == DO_FETCH ? best : NULL);
     bool stays = facts[WAS_SERVING] || (facts[PEERS_REPLACED] && facts[DISK_STAYED]);
     replica_stay_until(replica, stays ? now_ms + START_LISTEN_MS : 0);

@@ -31,20 +31,19 @@ struct peer_facts { // begins as zero, and lasts as long as the process
 };
 
 /* Before each run. `settings` must outlive it. */
-void peer_facts_take_settings(struct peer_facts *hearing,
-                              const struct settings *settings);
+void peer_facts_take_settings(struct peer_facts *known, const struct settings *settings);
 /* Once the log is open. */
-void peer_facts_take_config(struct peer_facts *hearing,
+void peer_facts_take_config(struct peer_facts *known,
                             const struct paxos_config *config,
                             struct paxos_id origin);
-void peer_facts_take_seating(struct peer_facts *hearing, const struct seating *seating);
+void peer_facts_take_seating(struct peer_facts *known, const struct seating *seating);
 /* While the node runs: takes the facts of the peers, and then a step. */
-struct start_plan peer_facts_step(struct peer_facts *hearing,
+struct start_plan peer_facts_step(struct peer_facts *known,
                                   struct replica *replica,
                                   const struct seating *seating,
                                   uint64_t now_ms);
 
-bool peer_facts_has_stayed(const struct peer_facts *hearing, struct paxos_id successor);
+bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor);
 
 struct survivor_log {
     struct paxos_ballot accepted; // round 0: unknown

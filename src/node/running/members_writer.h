@@ -22,16 +22,16 @@ struct members_writer { // starts as zero
 };
 
 /* Leaves `out_book` zero if the file is missing or damaged; the latter is logged. */
-void members_writer_load(struct members_writer *store,
+void members_writer_load(struct members_writer *writer,
                          const struct files *files,
                          struct address_book *out_book);
-void members_writer_put(struct members_writer *store, const struct address_book *book);
+void members_writer_put(struct members_writer *writer, const struct address_book *book);
 /* Records that the run with this boot number ends with a clean stop. */
-void members_writer_note_stop(struct members_writer *store, uint64_t boot);
+void members_writer_note_stop(struct members_writer *writer, uint64_t boot);
 /* Starts and finishes writes without blocking. Call it after each turn. */
-void members_writer_tick(struct members_writer *store, uint64_t now_ms);
+void members_writer_tick(struct members_writer *writer, uint64_t now_ms);
 /* Waits until the newest book is written, or that has failed. Call it before closing the files. */
-void members_writer_fini(struct members_writer *store);
+void members_writer_fini(struct members_writer *writer);
 
 /* Only reads the file, like members_writer_load(). */
 void members_writer_read(const struct files *files, struct address_book *out_book);

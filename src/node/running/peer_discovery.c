@@ -89,9 +89,9 @@ static void inquire(void *data)
     }
 }
 
-void peer_discovery_fini(struct peer_discovery *finder)
+void peer_discovery_fini(struct peer_discovery *discovery)
 {
-    task_destroy(&finder->task);
+    task_destroy(&discovery->task);
 }
 
 static void take_listing(struct engine *engine, const struct inquiry *inquiry)
@@ -128,35 +128,35 @@ static void take_listing(struct engine *engine, const struct inquiry *inquiry)
 
 static void begin_round(struct engine *engine)
 {
-    struct peer_discovery *finder = &engine->finder;
-    if (finder->task == NULL) {
-        finder->task = task_new(inquire, sizeof(struct inquiry));
+    struct peer_discovery *discovery = &engine->finder;
+    if (discovery->task == NULL) {
+        discovery->task = task_new(inquire, sizeof(struct inquiry));
     }
-    struct inquiry *inquiry = task_data(finder->task);
+    struct inquiry *inquiry = task_data(discovery->task);
     join_round_init(&inquiry->round, engine->settings);
-    finder->is_asking = true;
-    task_start(finder->task);
+    discovery->is_asking = true;
+    task_start(discovery->task);
 }
 
 static void continue_round(struct engine *engine, uint64_t now_ms)
 {
-    struct peer_discovery *finder = &engine->finder;
+    struct peer_discovery *discovery = &engine->finder;
     int error = 0;
-    if (!task_take(finder->task, &error)) {
+    if (!task_take(discovery->task, &error)) {
         return;
     }
-    struct inquiry *inquiry = task_data(finder->task);
-    if (error != 0 || inquiry->is_over || finder->missed == 0) {
-        bool is_late = now_ms >= finder->missed_ms + EAGER_MS;
-        finder->ask_at_ms = now_ms + (is_late ? ASK_LATE_MS : ASK_MS);
-        finder->is_asking = false;
+    struct inquiry *inquiry = task_data(discovery->task);
+    if (error != 0 || inquiry->is_over || discovery->missed == 0) {
+        bool is_late = now_ms >= discovery->missed_ms + EAGER_MS;
+        discovery->ask_at_ms = now_ms + (is_late ? ASK_LATE_MS : ASK_MS);
+        discovery->is_asking = false;
         join_round_fini(&inquiry->round);
         return;
     }
     if (inquiry->outcome == FETCH_OK) {
         take_listing(engine, inquiry);
     }
-    task_start(finder->task);
+    task_start(discovery->task);
 }
 
 static void log_lossy_paths(struct engine *engine)
@@ -175,20 +175,20 @@ static void log_lossy_paths(struct engine *engine)
 
 void peer_discovery_tick(struct engine *engine, uint64_t now_ms)
 {
-    struct peer_discovery *finder = &engine->finder;
+    struct peer_discovery *discovery = &engine->finder;
     uint32_t missed = replica_missed_peers(engine->replica);
     log_lossy_paths(engine);
     peers_note_missed(engine->peers, missed);
     replica_note_roaming(engine->replica, peers_roaming(engine->peers));
     missed &= replica_view(engine->replica)->peers;
-    if ((missed & ~finder->missed) != 0) {
-        finder->missed_ms = now_ms;
-        finder->ask_at_ms = now_ms + ASK_MS;
+    if ((missed & ~discovery->missed) != 0) {
+        discovery->missed_ms = now_ms;
+        discovery->ask_at_ms = now_ms + ASK_MS;
     }
-    finder->missed = missed;
-    if (finder->is_asking) {
+    discovery->missed = missed;
+    if (discovery->is_asking) {
         continue_round(engine, now_ms);
-    } else if (missed != 0 && now_ms >= finder->ask_at_ms &&
+    } else if (missed != 0 && now_ms >= discovery->ask_at_ms &&
                engine->settings->join_url[0] != '\0') {
         begin_round(engine);
     }

@@ -23,7 +23,7 @@ struct peer_discovery { // all zero at first
     uint32_t lossy; // mask of the peers whose links are logged as lossy (E11)
 };
 
-void peer_discovery_fini(struct peer_discovery *finder);
+void peer_discovery_fini(struct peer_discovery *discovery);
 
 /* Pass the frame of peers_receive() or peers_receive_reply() to the replica, if the realm fits. */
 void peer_discovery_take_call(struct engine *engine,

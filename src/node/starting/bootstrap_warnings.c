@@ -30,14 +30,14 @@ static void explain_etcd(const struct settings *settings, struct error *out)
 /* ---- unused data ---- */
 
 static void resolve_paths(const struct settings *settings,
-                          struct bootstrap_warnings *founding)
+                          struct bootstrap_warnings *warnings)
 {
-    for (uint32_t i = 0; i < founding->neighbors.count; i++) {
+    for (uint32_t i = 0; i < warnings->neighbors.count; i++) {
         char path[sizeof settings->data_directory + NEARBY_DATA_PATH_BYTES];
         char absolute[PATH_MAX];
         (void)snprintf(path, sizeof path, "%s/%s", settings->data_directory,
-                       founding->neighbors.items[i].path);
-        (void)snprintf(founding->shown[i], sizeof founding->shown[i], "%.*s",
+                       warnings->neighbors.items[i].path);
+        (void)snprintf(warnings->shown[i], sizeof warnings->shown[i], "%.*s",
                        SETTINGS_PATH_BYTES - 1,
                        realpath(path, absolute) != NULL ? absolute : path);
     }
@@ -46,9 +46,9 @@ static void resolve_paths(const struct settings *settings,
 /* The file precedes the cluster, so that no crash can lose the warning. */
 static void note_neighbors(struct engine *engine)
 {
-    struct bootstrap_warnings *founding = &engine->founding;
-    int error = nearby_data_store(&engine->files, &founding->neighbors);
-    founding->is_stored = error == 0;
+    struct bootstrap_warnings *warnings = &engine->founding;
+    int error = nearby_data_store(&engine->files, &warnings->neighbors);
+    warnings->is_stored = error == 0;
     if (error != 0) {
         log_line(LOG_LEVEL_WARN,
                  "event=file_not_written file=" NEARBY_DATA_NAME " reason=\"%s\"",
@@ -59,17 +59,17 @@ static void note_neighbors(struct engine *engine)
 /* A fellow member that is stopped has the same cluster id. */
 static bool explain_neighbors(const struct engine *engine, struct error *out)
 {
-    const struct bootstrap_warnings *founding = &engine->founding;
+    const struct bootstrap_warnings *warnings = &engine->founding;
     const struct paxos_id *own =
         &paxos_config_of(replica_core(engine->replica))->cluster_id;
     uint32_t unused =
-        atomic_load(&founding->stage) == BOOTSTRAP_FOUNDED ? founding->unused_mask : 0;
+        atomic_load(&warnings->stage) == BOOTSTRAP_FOUNDED ? warnings->unused_mask : 0;
     struct error paths = {0};
-    for (uint32_t i = 0; i < founding->neighbors.count; i++) {
-        const struct nearby_directory *neighbor = &founding->neighbors.items[i];
+    for (uint32_t i = 0; i < warnings->neighbors.count; i++) {
+        const struct nearby_directory *neighbor = &warnings->neighbors.items[i];
         if (mask_has(unused, i) && memcmp(&neighbor->cluster_id, own, sizeof *own) != 0) {
             error_add(&paths, "%s%s%s", paths.text[0] != '\0' ? ", " : "",
-                      founding->shown[i], neighbor->is_etcd ? " (etcd's)" : "");
+                      warnings->shown[i], neighbor->is_etcd ? " (etcd's)" : "");
         }
     }
     if (paths.text[0] == '\0') {
@@ -135,22 +135,22 @@ void bootstrap_prepare(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     const struct address_book *book = &engine->membership.seating.book;
-    struct bootstrap_warnings *founding = &engine->founding;
+    struct bootstrap_warnings *warnings = &engine->founding;
     if (engine->recovery.core.config.member_count > 0) {
-        nearby_data_load(settings, &founding->neighbors);
-        founding->is_stored = true;
-        atomic_store(&founding->stage, BOOTSTRAP_FOUNDED); // or it has no such file
+        nearby_data_load(settings, &warnings->neighbors);
+        warnings->is_stored = true;
+        atomic_store(&warnings->stage, BOOTSTRAP_FOUNDED); // or it has no such file
     } else if (book->cards[book->own_seat].has_joined) {
         note_neighbors(engine); // an earlier attempt to found may have left the file
         remind_of_first_member(engine);
     } else if (!origin_is_one(engine->recovery.base.origin)) {
-        nearby_data_find(settings, &founding->neighbors);
+        nearby_data_find(settings, &warnings->neighbors);
         note_neighbors(engine);
     }
-    resolve_paths(settings, founding);
-    atomic_store(&founding->is_in_etcd, nearby_data_find_etcd(settings) != NULL);
+    resolve_paths(settings, warnings);
+    atomic_store(&warnings->is_in_etcd, nearby_data_find_etcd(settings) != NULL);
     bootstrap_refresh(engine);
-    if (atomic_load(&founding->is_in_etcd)) {
+    if (atomic_load(&warnings->is_in_etcd)) {
         struct error warning;
         explain_etcd(settings, &warning);
         log_line(LOG_LEVEL_WARN, "event=etcd_data_ignored meaning=\"%s\"", warning.text);
@@ -159,16 +159,16 @@ void bootstrap_prepare(struct engine *engine)
 
 void bootstrap_watch(struct engine *engine)
 {
-    struct bootstrap_warnings *founding = &engine->founding;
+    struct bootstrap_warnings *warnings = &engine->founding;
     const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
     struct error warning;
     if (config->member_count == 0) {
         return;
     }
-    if (!founding->has_logged_neighbors) {
-        founding->has_logged_neighbors = true;
-        if (atomic_load(&founding->stage) == BOOTSTRAP_OPEN) {
-            atomic_store(&founding->stage,
+    if (!warnings->has_logged_neighbors) {
+        warnings->has_logged_neighbors = true;
+        if (atomic_load(&warnings->stage) == BOOTSTRAP_OPEN) {
+            atomic_store(&warnings->stage,
                          config->is_guest != 0 ? BOOTSTRAP_JOINED : BOOTSTRAP_FOUNDED);
         }
         if (explain_neighbors(engine, &warning)) {
@@ -176,9 +176,9 @@ void bootstrap_watch(struct engine *engine)
                      warning.text);
         }
     }
-    if (!founding->has_logged_alone && config->member_count > 1 &&
+    if (!warnings->has_logged_alone && config->member_count > 1 &&
         explain_alone(engine, &warning)) {
-        founding->has_logged_alone = true;
+        warnings->has_logged_alone = true;
         log_line(LOG_LEVEL_WARN, "event=would_found_anew meaning=\"%s\"", warning.text);
     }
 }
@@ -195,22 +195,22 @@ void bootstrap_describe(const struct engine *engine, struct security_stats *out)
 void bootstrap_refresh(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    struct bootstrap_warnings *founding = &engine->founding;
-    if (atomic_load(&founding->is_in_etcd) && nearby_data_find_etcd(settings) == NULL) {
-        atomic_store(&founding->is_in_etcd, false);
+    struct bootstrap_warnings *warnings = &engine->founding;
+    if (atomic_load(&warnings->is_in_etcd) && nearby_data_find_etcd(settings) == NULL) {
+        atomic_store(&warnings->is_in_etcd, false);
     }
     uint32_t unused = 0;
-    if (founding->neighbors.count > 0 &&
-        (!founding->is_stored || nearby_data_are_stored(settings))) {
-        for (uint32_t i = 0; i < founding->neighbors.count; i++) {
-            unused |= nearby_data_is_unused(settings, &founding->neighbors.items[i])
+    if (warnings->neighbors.count > 0 &&
+        (!warnings->is_stored || nearby_data_are_stored(settings))) {
+        for (uint32_t i = 0; i < warnings->neighbors.count; i++) {
+            unused |= nearby_data_is_unused(settings, &warnings->neighbors.items[i])
                           ? 1u << i
                           : 0;
         }
-        if (atomic_load(&founding->stage) == BOOTSTRAP_JOINED) {
+        if (atomic_load(&warnings->stage) == BOOTSTRAP_JOINED) {
             // If this fails, the next refresh tries again.
             (void)nearby_data_store(&engine->files, &(const struct nearby_data){0});
         }
     }
-    atomic_store(&founding->unused_mask, unused);
+    atomic_store(&warnings->unused_mask, unused);
 }

@@ -291,15 +291,15 @@ void nearby_data_find(const struct settings *settings, struct nearby_data *out)
 
 /* ---- the file ---- */
 
-int nearby_data_store(const struct files *files, const struct nearby_data *neighbors)
+int nearby_data_store(const struct files *files, const struct nearby_data *nearby)
 {
-    if (neighbors->count == 0) {
+    if (nearby->count == 0) {
         int error = -files->remove_file(files->context, NEARBY_DATA_NAME);
         return error == ENOENT ? 0 : error;
     }
     struct cs_buffer text = {0};
-    for (uint32_t i = 0; i < neighbors->count; i++) {
-        text_append(&text, neighbors->items[i].path);
+    for (uint32_t i = 0; i < nearby->count; i++) {
+        text_append(&text, nearby->items[i].path);
         text_append(&text, "\n");
     }
     int error = small_file_replace(files, NEARBY_DATA_NAME, view_of_buffer(&text));

@@ -54,7 +54,7 @@ bool nearby_data_is_unused(const struct settings *settings,
                            const struct nearby_directory *neighbor);
 
 /* Replaces the file durably, or removes it if the list is empty. Returns 0 or an errno. */
-int nearby_data_store(const struct files *files, const struct nearby_data *neighbors);
+int nearby_data_store(const struct files *files, const struct nearby_data *nearby);
 /* The stored neighbors that still hold data. */
 void nearby_data_load(const struct settings *settings, struct nearby_data *out);
 /* False once the operator has deleted the file. */

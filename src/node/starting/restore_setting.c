@@ -132,7 +132,7 @@ static enum engine_exit write_backup(const struct settings *settings,
     return code;
 }
 
-enum engine_exit restore_setting_write(struct restore_setting *restoring,
+enum engine_exit restore_setting_write(struct restore_setting *restore,
                                        struct disk_facts *found,
                                        const struct files *files,
                                        struct error *out_error)
@@ -143,26 +143,26 @@ enum engine_exit restore_setting_write(struct restore_setting *restoring,
     enum engine_exit code = ENGINE_EXIT_OK;
     log_line(LOG_LEVEL_INFO, "event=restoring file=%s", settings->restore);
     found->failure.text[0] = '\0';
-    restoring->file_state = look_at_file(settings->restore, &found->failure);
-    if (restoring->file_state != 0 && read_backup(settings, &backup, &found->failure) &&
+    restore->file_state = look_at_file(settings->restore, &found->failure);
+    if (restore->file_state != 0 && read_backup(settings, &backup, &found->failure) &&
         restore_choose_jump(settings, &(struct restore_order){0}, &backup, &jump,
                             &found->failure) == ENGINE_EXIT_OK) {
         code = write_backup(settings, files, &backup, jump, out_error);
     }
-    restoring->retry_ms = clock_now_ms() + RETRY_MS;
+    restore->retry_ms = clock_now_ms() + RETRY_MS;
     backup_fini(&backup);
     return code;
 }
 
 /* A file that has failed is read again once it changes, or after RETRY_MS. */
-void restore_setting_look(const struct restore_setting *restoring,
+void restore_setting_look(const struct restore_setting *restore,
                           struct disk_facts *found,
                           uint64_t now_ms)
 {
     bool *facts = found->hearing.start.facts;
     uint64_t state = look_at_file(found->hearing.settings->restore, &found->failure);
-    facts[FILES_CHANGED] = state != restoring->file_state;
+    facts[FILES_CHANGED] = state != restore->file_state;
     facts[FILES_BAD] =
         state == 0 || (found->failure.text[0] != '\0' && !facts[FILES_CHANGED] &&
-                       now_ms < restoring->retry_ms);
+                       now_ms < restore->retry_ms);
 }

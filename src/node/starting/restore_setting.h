@@ -14,11 +14,11 @@ struct restore_setting {
 };
 
 /* Finds FILES_BAD and FILES_CHANGED. */
-void restore_setting_look(const struct restore_setting *restoring,
+void restore_setting_look(const struct restore_setting *restore,
                           struct disk_facts *found,
                           uint64_t now_ms);
 /* A file that cannot be used leaves the directory as it is, and the node running. */
-enum engine_exit restore_setting_write(struct restore_setting *restoring,
+enum engine_exit restore_setting_write(struct restore_setting *restore,
                                        struct disk_facts *found,
                                        const struct files *files,
                                        struct error *out_error);
