@@ -94,6 +94,10 @@ bool request_needs_client(const struct request *request)
            (command->condition == COMMAND_IF_ABSENT && operation_is_leased(&command->op));
 }
 
+/*
+ * True if a cancel or a disconnect must reach the engine, which then drops the waiting request.
+ * Otherwise it could be applied after a write that its client has sent later.
+ */
 bool request_may_be_dropped(const struct request *request)
 {
     uint32_t number = request->command.op.number;

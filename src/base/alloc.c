@@ -101,6 +101,7 @@ char *alloc_text(const char *text)
     return require(strdup(text));
 }
 
+/* Makes room for one more item. Doubling keeps the average cost of an append constant. */
 void *alloc_room(void *items, size_t count, size_t *capacity, size_t item_bytes)
 {
     enum { FIRST_CAPACITY = 16 };

@@ -3,9 +3,9 @@
  * size, whereas a turn with a thousand calls frees thousands at once.
  *
  * All blocks are ordinary heap memory, so either function pairs with alloc.h and free(). On a
- * thread without a recycler they are alloc_bytes() and free().
+ * thread without a cache they are alloc_bytes() and free().
  *
- * Thread: any; a recycler belongs to the thread that uses it.
+ * Thread: any; a cache belongs to the thread that uses it.
  */
 #ifndef CONSENS_BASE_BLOCK_CACHE_H
 #define CONSENS_BASE_BLOCK_CACHE_H
@@ -19,7 +19,7 @@ struct block_cache {                 // all zero: empty
     size_t bytes;
 };
 
-/* Gives the calling thread this recycler, or with NULL none. */
+/* Gives the calling thread this cache, or with NULL none. */
 void block_cache_use(struct block_cache *cache);
 /* Frees its blocks. */
 void block_cache_empty(struct block_cache *cache);

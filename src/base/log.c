@@ -84,6 +84,10 @@ void log_set_name(const char *name)
 
 /* ---- stderr ------------------------------------------------------------------------ */
 
+/*
+ * Only systemd's journal understands priority prefixes. JOURNAL_STREAM is inherited even where
+ * stderr is redirected, so its device and inode must be those of stderr.
+ */
 void log_detect_journal(void)
 {
     const char *stream = getenv("JOURNAL_STREAM"); // NOLINT(concurrency-mt-unsafe)
@@ -194,7 +198,10 @@ static void append_head(enum log_level level)
            name_now, name_now[0] == '\0' ? "" : " ");
 }
 
-/* Every line of a message gets one, so quoted text cannot choose its own (sd-daemon(3)). */
+/*
+ * Prefixes each line of the message with its syslog priority, for the journal (sd-daemon(3)).
+ * Quoted text could otherwise begin a line with a priority of its own.
+ */
 static void insert_priorities(void)
 {
     static const int PRIORITIES[] = {3, 4, 6, 7};
@@ -401,6 +408,7 @@ bool log_is_behind(void)
     return is_full && !is_stalled();
 }
 
+/* Logs prose instead of an event. It may quote untrusted text, so control characters are masked. */
 void log_text(enum log_level level, const char *format, ...)
 {
     va_list arguments;

@@ -1,3 +1,8 @@
+/*
+ * Keeps credentials out of the log. An error message may quote any argument, so the passwords of
+ * the command line and of the environment's URLs are remembered at the start. Tokens, cluster
+ * secrets and other URLs are recognized by their form.
+ */
 #include "base/masking.h"
 
 #include <ctype.h>
@@ -37,12 +42,13 @@ void masking_hide_tokens(char *text, size_t bytes)
     }
 }
 
-/* --user, as other programs and typing errors spell it. */
+/* True for -u, --user and their misspellings, whose value may be NAME:PASSWORD. */
 static bool is_user_option(const char *word)
 {
     return word[0] == '-' && tolower((unsigned char)word[strspn(word, "-")]) == 'u';
 }
 
+/* True if this colon of a URL begins "://" or a port, and therefore no password. */
 static bool is_scheme_or_port(const char *colon)
 {
     size_t digits = strspn(colon + 1, "0123456789");
@@ -50,7 +56,10 @@ static bool is_scheme_or_port(const char *colon)
                        : colon[digits + 1] == '/' || colon[digits + 1] == ',';
 }
 
-/* The password follows `mark`, which may be NULL, and ends at `end`. */
+/*
+ * Remembers the text from `start` to `end`, whose password follows `mark` (NULL: it has none). The
+ * part before the password lets hide_argument() recognize a quotation.
+ */
 static void note(const char *start, const char *mark, const char *end)
 {
     if (mark != NULL && mark < end && argument_count < ARGUMENTS_MAX) {
@@ -61,7 +70,10 @@ static void note(const char *start, const char *mark, const char *end)
     }
 }
 
-/* A message may have lost the @, if the password has a comma or a space. */
+/*
+ * Remembers the passwords of the URLs in `word`. Their form is not enough to find them later: a
+ * message that splits a password at a comma or a space has lost the @.
+ */
 static void note_urls(const char *word)
 {
     const char *end = strrchr(word, '@');
@@ -72,7 +84,10 @@ static void note_urls(const char *word)
     }
 }
 
-/* The character before the password in `word`, or NULL. */
+/*
+ * Returns the separator before the password in an argument such as --password=X, ETCD_PASSWORD=X or
+ * --user NAME:X, or NULL. `before` is the previous argument.
+ */
 static const char *find_password(const char *before, const char *word)
 {
     const char *name = strstr(word, word[0] == '-' ? "-pas" : "_PASSWORD");
@@ -96,7 +111,7 @@ void masking_note_arguments(int argc, char *const *argv)
     }
 }
 
-/* A message may quote only the beginning of the argument. */
+/* Masks the password wherever the text quotes the argument, or only its beginning. */
 static void hide_argument(char *text, const struct argument *argument)
 {
     for (char *at = text; *at != '\0'; at++) {
@@ -110,7 +125,10 @@ static void hide_argument(char *text, const struct argument *argument)
     }
 }
 
-/* SCHEME://NAME:PASSWORD@HOST and NAME:PASSWORD@HOST:PORT, but no key such as user:ann@site. */
+/*
+ * Masks the password in SCHEME://NAME:PASSWORD@HOST and NAME:PASSWORD@HOST:PORT. It requires a
+ * scheme or a port, so that a key such as user:ann@site stays readable.
+ */
 static void hide_in_address(char *word, size_t bytes)
 {
     char *host = word + bytes;

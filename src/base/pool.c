@@ -1,3 +1,7 @@
+/*
+ * Moves slow computations, such as bcrypt and TLS handshakes, off an event loop. The loop polls an
+ * eventfd, which is readable exactly while a finished job waits.
+ */
 #include "base/pool.h"
 
 #include "base/alloc.h"
@@ -29,7 +33,7 @@ struct pool {
     bool is_ending;
 };
 
-// With the lock, which it releases meanwhile.
+/* Runs the oldest job or waits for one. The caller holds the lock, which is released meanwhile. */
 static void run_or_wait(struct pool *pool)
 {
     struct pool_job *job = TAILQ_FIRST(&pool->given);
@@ -103,6 +107,7 @@ int pool_descriptor(const struct pool *pool)
     return pool->descriptor;
 }
 
+/* Threads start only when all are busy, so an unused pool has none. False: none could start. */
 bool pool_give(struct pool *pool, struct pool_job *job)
 {
     if (pool->thread_count <= pool->job_count && pool->thread_count < pool->threads_max &&
@@ -133,6 +138,7 @@ void *pool_take(struct pool *pool)
     return job->data;
 }
 
+/* Takes a job back, done or not, so that its owner may free it. Waits if the job is running. */
 void pool_recall(struct pool *pool, struct pool_job *job)
 {
     eventfd_t ignored = 0;

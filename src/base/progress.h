@@ -1,7 +1,7 @@
 /*
  * progress.h - startup progress, log size and cluster level of a node. The log's owner writes them;
  * the HTTP server, which listens from the beginning, reports them. The expiry of the HTTP server's
- * certificates and the gRPC thread's figures pass the other way.
+ * certificates and the sums over all gRPC threads pass the other way.
  *
  * Thread: any.
  */

@@ -16,11 +16,11 @@ struct progress_bar { // all zero: it shows nothing
     uint64_t next_ms; // of the next update
 };
 
-/* A meter that is on if stderr is a terminal. */
+/* A bar that is on if stderr is a terminal. */
 struct progress_bar progress_bar_of_stderr(void);
 
 /*
- * Reports `done` of `total` bytes of a step, such as "reading". A total of 0 is unknown. The meter
+ * Reports `done` of `total` bytes of a step, such as "reading". A total of 0 is unknown. The bar
  * may be NULL.
  */
 void progress_bar_show(struct progress_bar *bar,

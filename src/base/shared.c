@@ -46,6 +46,7 @@ struct shared *shared_take_buffer(struct cs_buffer *buffer)
     return shared_take_tail(buffer, 0);
 }
 
+/* Takes over the buffer's memory, so that unused room before `start` costs no copy. */
 struct shared *shared_take_tail(struct cs_buffer *buffer, size_t start)
 {
     size_t bytes = buffer->bytes;

@@ -56,7 +56,10 @@ void socket_dealer_close(void *socket, int poll)
     }
 }
 
-/* Runs on any thread. */
+/*
+ * libzmq calls this on the thread that closes the message. ThreadSanitizer cannot see that
+ * handover.
+ */
 static void free_sent(void *data, void *hint)
 {
     (void)hint;
@@ -64,6 +67,7 @@ static void free_sent(void *data, void *hint)
     free(data);
 }
 
+/* Gives the buffer's memory to libzmq to save a copy. It is gone even if the send fails. */
 bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
 {
     zmq_msg_t message;
@@ -189,6 +193,10 @@ bool has_hung_up(int descriptor)
     return descriptor > 0 && poll(&polled, 1, 0) > 0;
 }
 
+/*
+ * Identifies the socket behind a descriptor, whose number may have been closed and reused by
+ * another thread. 0: it is no socket.
+ */
 uint64_t socket_identity(int descriptor)
 {
     uint64_t cookie = 0;
@@ -199,12 +207,14 @@ uint64_t socket_identity(int descriptor)
     return has_none && fstat(descriptor, &status) == 0 ? status.st_ino : cookie;
 }
 
+/* With a linger time of 0, close() resets the connection and frees its unsent output at once. */
 void socket_discard_on_close(int descriptor)
 {
     const struct linger reset = {.l_onoff = 1};
     (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
 }
 
+/* Unmaps IPv4 addresses, so that a client has the same name on an IPv4 and an IPv6 port. */
 void socket_format_host(const struct sockaddr_storage *address,
                         char out[SOCKET_HOST_BYTES])
 {

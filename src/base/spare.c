@@ -110,6 +110,7 @@ void thread_error_format(const char *what, int error, char *out_text, size_t tex
             : "");
 }
 
+/* The name tells the threads apart in top, perf and debuggers. */
 void thread_set_name(const char *name)
 {
     (void)prctl(PR_SET_NAME, name);

@@ -1,3 +1,8 @@
+/*
+ * Multiplexes the long-lived streams of one front thread, such as watches, over one socket to the
+ * engine, so that a stream needs no ZeroMQ socket of its own. Each stream has its own queue, so a
+ * slow client does not hold up the others.
+ */
 #include "base/stream_mux.h"
 
 #include "base/alloc.h"
@@ -15,7 +20,7 @@ enum { SLOTS_MIN = 64, TURN_MESSAGES = 4096, INDEX_AT = 1, GENERATION_AT = 5 };
 
 struct mux_slot { // index 0 is not used
     struct mux_stream *stream;
-    uint32_t generation; // so that a late message reaches no later lane
+    uint32_t generation; // so that a late message reaches no later stream
     uint32_t next_free;
 };
 
@@ -42,6 +47,10 @@ void mux_socket_fini(struct mux_socket *mux)
 
 /* ---- events ---- */
 
+/*
+ * Releases an event that was read or dropped, and tells the engine, which counts each watcher's
+ * unread bytes for back-pressure. An event without bytes has moved to a stream's queue.
+ */
 static void end_event(struct mux_stream_event *event)
 {
     if (event->bytes != NULL) {
@@ -50,7 +59,7 @@ static void end_event(struct mux_stream_event *event)
     }
 }
 
-/* Ends the events of closed lanes, or all if the trunk has closed. */
+/* Frees a batch, and ends the events that no stream took, which would count as unread forever. */
 // cppcheck-suppress constParameter ; the type is zmq_free_fn
 static void free_events(void *first, void *end)
 {
@@ -61,6 +70,10 @@ static void free_events(void *first, void *end)
     free(first);
 }
 
+/*
+ * The engine sends the watch events for one front thread as a single message of pointers, so a
+ * change with many watchers needs neither a copy nor a message for each.
+ */
 void stream_mux_send_events(void *socket,
                             struct cs_view routing_id,
                             struct cs_buffer *events)
@@ -89,7 +102,7 @@ static bool receive_frame(const struct mux_socket *mux, zmq_msg_t *frame)
     return true;
 }
 
-// NULL: the lane has been closed.
+// NULL: the stream has been closed.
 static struct mux_stream *find_stream(const struct mux_socket *mux, struct cs_view tag)
 {
     CHECK(mux_stream_is_tag(tag));
@@ -108,6 +121,7 @@ static void deliver(struct mux_stream *stream, struct mux_message *message)
     }
 }
 
+/* Moves a batch's events to their streams. free_events() ends those of closed streams. */
 static size_t deliver_events(const struct mux_socket *mux, zmq_msg_t *frame)
 {
     struct mux_stream_event *events = zmq_msg_data(frame);
@@ -127,7 +141,7 @@ static size_t deliver_events(const struct mux_socket *mux, zmq_msg_t *frame)
     return count;
 }
 
-/* Returns the number of messages for lanes; 0: the trunk is empty. */
+/* Returns the number of messages for streams; 0: the socket is empty. */
 static size_t receive_message(const struct mux_socket *mux, zmq_msg_t *frame)
 {
     if (!receive_frame(mux, frame)) {
@@ -240,7 +254,7 @@ struct cs_view mux_stream_take(struct mux_stream *stream, uint64_t *out_id)
     return view_of(zmq_msg_data(&message->content), zmq_msg_size(&message->content));
 }
 
-/* ---- lanes ---- */
+/* ---- streams ---- */
 
 static void free_slot(struct mux_socket *mux, uint32_t index, uint32_t generation)
 {

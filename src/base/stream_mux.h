@@ -1,19 +1,19 @@
 /*
  * stream_mux.h - many streams share one inproc socket to the engine, and each keeps its own
- * back-pressure. The socket is the trunk, and a stream's part of it is a lane.
+ * back-pressure.
  *
- * In both directions, a frame with the lane's tag precedes each message:
+ * In both directions, a frame with the stream's tag precedes each message:
  *
  *   0xc1, index (4 bytes), generation (4 bytes)
  *
- * An empty message ends the lane. The engine treats each lane as a client of its own, whose events
- * count as unread until their messages are closed (front/zmq/clients.h). So the trunk is always
- * drained, and the messages of a slow stream wait in its lane.
+ * An empty message ends the stream. The engine treats each stream as a client of its own, whose
+ * events count as unread until their messages are closed (front/zmq/clients.h). So the socket is
+ * always drained, and the messages of a slow stream wait in its queue.
  *
  * Watch events come together instead: a message of one frame is an array of struct
  * mux_stream_event.
  *
- * Thread: a trunk and its lanes belong to one.
+ * Thread: a socket and its streams belong to one thread.
  */
 #ifndef CONSENS_BASE_STREAM_MUX_H
 #define CONSENS_BASE_STREAM_MUX_H
@@ -30,8 +30,9 @@ static inline bool mux_stream_is_tag(struct cs_view frame)
 }
 
 struct mux_stream_event {
-    struct shared *bytes; // a response, perhaps for many lanes; NULL: a lane has taken it
-    uint64_t id;          // replaces that of the response
+    struct shared
+        *bytes;  // a response, perhaps for many streams; NULL: a stream has taken it
+    uint64_t id; // replaces that of the response
     // Called once, on any thread, when the event has been read or dropped.
     void (*on_read)(void *account, uint64_t weight);
     void *account;
@@ -39,7 +40,7 @@ struct mux_stream_event {
     uint8_t tag[MUX_STREAM_TAG_BYTES];
 };
 
-/* For the engine's ROUTER. Takes the buffer, which holds the events of one trunk. */
+/* For the engine's ROUTER. Takes the buffer, which holds the events of one socket. */
 void stream_mux_send_events(void *socket,
                             struct cs_view routing_id,
                             struct cs_buffer *events);
@@ -68,14 +69,16 @@ struct mux_stream { // zeroed while it is closed
     LIST_ENTRY(mux_stream) signaled_links;
 };
 
-/* The trunk adds its socket to the epoll instance `poll`, with `event_data`. -1: to none. */
+/* The socket is added to the epoll instance `poll`, with `event_data`. -1: to none. */
 void mux_socket_init(struct mux_socket *mux, int poll, void *event_data);
-/* Its lanes must have been closed. */
+/* Its streams must have been closed. */
 void mux_socket_fini(struct mux_socket *mux);
-/* Moves some messages into their lanes. Call it in each turn while `may_have_input` is true. */
+/* Moves some messages into their streams. Call it in each turn while `may_have_input` is true. */
 void mux_socket_receive(struct mux_socket *mux);
 
-/* The lane must not move. mux_socket_receive() calls `wake` when the empty lane gets a message. */
+/*
+ * The stream must not move. mux_socket_receive() calls `wake` when the empty stream gets a message.
+ */
 void mux_stream_open(struct mux_stream *stream,
                      struct mux_socket *mux,
                      void (*wake)(void *owner),
@@ -86,10 +89,10 @@ void mux_stream_open(struct mux_stream *stream,
  * failed.
  */
 bool mux_stream_watch_signal(struct mux_stream *stream, int signal);
-/* The engine cancels the lane's watches and blocking requests. Accepts a closed lane. */
+/* The engine cancels the stream's watches and blocking requests. Accepts a closed stream. */
 void mux_stream_close(struct mux_stream *stream);
 /*
- * All lanes of a trunk must name the same context and endpoint. False: the lane is closed, no
+ * All streams of a socket must name the same context and endpoint. False: the stream is closed, no
  * socket is available, or the context is terminating.
  */
 bool mux_stream_send(struct mux_stream *stream,

@@ -156,6 +156,7 @@ void text_append_u64(struct cs_buffer *out, uint64_t value)
     buffer_append(out, digits + at, sizeof(digits) - at);
 }
 
+/* Untrusted text must not bring control characters into a log or a terminal. */
 void text_copy_printable(struct cs_view text, char *out, size_t capacity_bytes)
 {
     size_t i = 0;

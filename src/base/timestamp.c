@@ -1,3 +1,7 @@
+/*
+ * Parses and formats the times of RFC 3339. Each take_*() consumes its part from the front of the
+ * text, and returns false if that part is missing or out of range.
+ */
 #define _DEFAULT_SOURCE 1 // NOLINT: timegm
 #include "base/timestamp.h"
 
@@ -34,6 +38,7 @@ static bool take_hour_and_minute(struct cs_view *text, struct tm *out)
            take_number(text, 2, 59, &out->tm_min);
 }
 
+/* Accepts a fraction but discards it, because the result is in whole seconds. */
 static bool take_seconds(struct cs_view *text, int *out)
 {
     if (!take_number(text, 2, 60, out)) {
@@ -48,6 +53,7 @@ static bool take_seconds(struct cs_view *text, int *out)
     return has_point == has_digits;
 }
 
+/* Reads a date and a time as UTC, and leaves the zone, if any, to the caller. */
 bool timestamp_take(struct cs_view *text, int64_t *out_s)
 {
     struct tm parts = {0};

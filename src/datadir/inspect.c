@@ -27,6 +27,7 @@ static const char *const KEPT_PREFIXES[KEPT_KINDS] = {"before-recovery-",
 
 /* ---- names ---- */
 
+/* The name of a subdirectory with old files, such as before-recovery-2; "" for the number 0. */
 struct datadir_name datadir_kept_name(enum datadir_kept kind, uint32_t number)
 {
     struct datadir_name name = {0};
@@ -36,6 +37,7 @@ struct datadir_name datadir_kept_name(enum datadir_kept kind, uint32_t number)
     return name;
 }
 
+/* A replacement moves or deletes only these, so an operator's other files stay in place. */
 bool datadir_is_node_file(const char *name)
 {
     static const char *const NAMES[] = {
@@ -53,6 +55,7 @@ bool datadir_is_node_file(const char *name)
     return is_known;
 }
 
+/* Adds one entry to the listing. The highest number of each kind gives the next free name. */
 static void note_name(void *context, const char *name)
 {
     struct datadir_listing *listing = context;
@@ -79,12 +82,14 @@ int datadir_list(const struct files *files, struct datadir_listing *out)
     return -files->list(files->context, &(const struct files_listing){note_name, out});
 }
 
+/* True if no replacement of the files is unfinished. */
 bool datadir_is_settled(const struct datadir_listing *listing)
 {
     static const bool NONE[PARTS_UNSETTLED] = {false};
     return memcmp(listing->has, NONE, sizeof NONE) == 0;
 }
 
+/* Names the last subdirectory that a recovery has kept, or else a rejoin, for messages. */
 struct datadir_name datadir_find_kept(const struct files *files)
 {
     struct datadir_listing listing;
@@ -106,6 +111,7 @@ bool datadir_read_superblock(const struct files *files, struct superblock *out)
     return is_valid;
 }
 
+/* Opens the log only to inspect it, for callers that lack the node's settings. */
 enum wal_status datadir_open_log(struct wal **out_wal,
                                  const struct files *files,
                                  struct wal_recovery *out)
@@ -120,7 +126,11 @@ enum wal_status datadir_open_log(struct wal **out_wal,
     return wal_inspect(out_wal, files, &SETTINGS, out);
 }
 
-/* Member 0 writes START before all others, so its Config without START binds nobody (C8). */
+/*
+ * Finds out whether the directory has been part of a cluster, because only an unused one may be
+ * discarded. Founders vote only after the mark START, which member 0 writes first. So its Config
+ * without START binds nobody, while another member's may have started elsewhere (C8).
+ */
 enum datadir_usage datadir_find_usage(const struct files *files, struct wal_recovery *out)
 {
     struct superblock superblock;

@@ -1,3 +1,4 @@
+/* A note makes a decision of one start known to later starts, so every change is synced. */
 #include "datadir/notes.h"
 
 #include "wal/segment.h"

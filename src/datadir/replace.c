@@ -1,3 +1,7 @@
+/*
+ * Each step is durable before the next begins, so after a crash the names of the subdirectories
+ * tell settle() where to go on. A "place" is such a subdirectory.
+ */
 #include "datadir/replace.h"
 
 #include "datadir/notes.h"
@@ -30,6 +34,7 @@ static struct path path_of(const char *place, const char *name)
     return path;
 }
 
+/* Opens a place, which the caller closes. False: this step or an earlier one has failed. */
 static bool enter(struct work *work, const char *place, struct files *out)
 {
     if (work->error == 0) {
@@ -58,6 +63,7 @@ static struct datadir_listing list(struct work *work, const char *place)
     return listing;
 }
 
+/* The place may exist already, because settling repeats an interrupted step. */
 static void make_place(struct work *work, const char *place)
 {
     if (work->error == 0) {
@@ -92,6 +98,7 @@ struct sweep {
     const char *to;
 };
 
+/* Moves or deletes one entry. Foreign files stay, unless their subdirectory is being deleted. */
 static void sweep_file(void *context, const char *name)
 {
     const struct sweep *sweep = context;
@@ -128,6 +135,7 @@ static void delete_place(struct work *work, const char *place)
     sync_place(work, "");
 }
 
+/* Renames the place to the next free before-*-N, so that no files kept earlier are replaced. */
 static struct datadir_name
 keep_place(struct work *work, const char *place, enum datadir_kept kind)
 {
@@ -147,7 +155,10 @@ int datadir_stage(const struct files *files, struct files *out_stage)
     return work.error;
 }
 
-/* Without this, the files would count as a copy once they have moved up (M1). */
+/*
+ * Writes the identity of the data directory into the staged superblock. Otherwise the files would
+ * look like a copy once they have moved up, and a copy may not vote (M1).
+ */
 static int name_directory(const struct files *stage, const struct files *files)
 {
     struct superblock_file file;
@@ -163,6 +174,10 @@ static int name_directory(const struct files *stage, const struct files *files)
     return error;
 }
 
+/*
+ * The final rename makes the new files valid. The place for the old files and the mark of their
+ * fate come first, so that settling needs neither free space nor this process.
+ */
 int datadir_commit(const struct files *files, enum datadir_fate fate)
 {
     struct work work = {.files = files};
@@ -202,6 +217,7 @@ static bool is_superseded(struct work *work)
                        field_same_id(old.config.cluster_id, current.config.cluster_id));
 }
 
+/* Marks the replaced files for deletion, or keeps them if they may have a write's only copy. */
 static void end_old_files(struct work *work, struct datadir_name *out_kept)
 {
     const struct datadir_listing old = list(work, NAME(OLD));
@@ -218,7 +234,10 @@ static void end_old_files(struct work *work, struct datadir_name *out_kept)
     }
 }
 
-/* The superblock went in last. While it is there, the files outside are the unfinished new ones. */
+/*
+ * Brings back the old files of an earlier release's interrupted recovery. That release moved the
+ * superblock in last: while it is there, the files outside are the unfinished new ones.
+ */
 static void undo_recovering(struct work *work)
 {
     if (list(work, NAME(RECOVERING)).has[PART_SUPERBLOCK]) {
@@ -236,6 +255,7 @@ struct clash {
     bool is_found;
 };
 
+/* Notes whether moving this file back would overwrite one in the data directory. */
 static void note_clash(void *context, const char *name)
 {
     struct clash *clash = context;
@@ -251,7 +271,11 @@ static void note_clash(void *context, const char *name)
     }
 }
 
-/* If a name is in both places, a program that ignores the subdirectory has made new files since. */
+/*
+ * Moves back the files that 0.6.0 had begun to set aside, or keeps them if that would overwrite
+ * any. If a name is in both places, a program that ignores the subdirectory has made new files
+ * since.
+ */
 static void undo_aside(struct work *work, struct datadir_name *out_kept)
 {
     struct clash clash = {.work = work};
@@ -265,7 +289,8 @@ static void undo_aside(struct work *work, struct datadir_name *out_kept)
 }
 
 /*
- * A release that does not know the note may have used the directory since. A superblock that is
+ * Deletes the files of a restore that 0.6.0 left unfinished, but only if they have never started. A
+ * release that does not know the note may have used the directory since. A superblock that is
  * damaged or unreadable does not rule that out.
  */
 static void discard_restoring(struct work *work)
@@ -286,7 +311,7 @@ static void discard_restoring(struct work *work)
         work->error != 0 ? work->error : note_remove(work->files, NAME(RESTORING));
 }
 
-/* Ends the first of the unsettled parts. It may become a later one. */
+/* Takes one step of an unfinished replacement. A step may leave the subdirectory of the next. */
 static void settle_part(struct work *work,
                         const struct datadir_listing *listing,
                         struct datadir_name *out_kept)
@@ -336,11 +361,13 @@ int datadir_settle(const struct files *files, struct datadir_name *out_kept)
     return settle((struct work){.files = files}, out_kept);
 }
 
+/* Settles for a recovery or a restore. The cluster may be lost, so a rejoin's old files stay. */
 int datadir_salvage(const struct files *files, struct datadir_name *out_kept)
 {
     return settle((struct work){files, .keeps_superseded = true}, out_kept);
 }
 
+/* Settles after a failure too, which discards the stage and frees its space. */
 bool datadir_replace(const struct files *files,
                      struct datadir_change *change,
                      struct error *out_why)

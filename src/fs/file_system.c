@@ -156,6 +156,7 @@ int file_system_examine(int directory, struct file_system *out)
     return 0;
 }
 
+/* Large temporary files must avoid a tmpfs, where they count against their writer's memory. */
 bool file_system_is_memory(const char *path)
 {
     struct statfs status;

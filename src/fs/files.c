@@ -313,6 +313,7 @@ static bool is_direct(void *context)
 
 /* ---- subdirectories ---------------------------------------------------------------- */
 
+/* "" opens the directory itself. A symbolic link is refused, as it could lead out of it. */
 static int open_subdirectory(const struct real_disk *disk, const char *name)
 {
     int handle = openat(disk->directory, name[0] != '\0' ? name : ".",
@@ -348,6 +349,7 @@ static int remove_directory(void *context, const char *name)
     return unlinkat(disk_of(context)->directory, name, AT_REMOVEDIR) == 0 ? 0 : -errno;
 }
 
+/* Gives a subdirectory its own table, so that the same code can work on staged or old files. */
 static int open_inside(void *context, const char *name, struct files *out_files)
 {
     int handle = open_subdirectory(disk_of(context), name);

@@ -80,6 +80,10 @@ static bool use_certificate(SSL_CTX *context,
                      request->certificate, key);
 }
 
+/*
+ * Makes TLS verify the server's certificate for the requested name or IP address; OpenSSL checks
+ * neither by default. It trusts the request's CA file, even an intermediate, or else the system's.
+ */
 static bool require_host(SSL_CTX *context,
                          const struct fetch_request *request,
                          struct error *out_error)
@@ -214,7 +218,7 @@ static bool read_some(BIO *stream, struct cs_buffer *input)
     return bytes > 0;
 }
 
-/* False: the connection has closed, or the time is up. */
+/* Reads until the buffer is full. False: the connection has closed first, or the time is up. */
 static bool fill(BIO *stream, uint64_t until_ms, struct cs_buffer *input)
 {
     while (input->bytes < RESPONSE_BYTES_MAX) {

@@ -88,6 +88,7 @@ bool resources_try_threads(uint32_t threads, struct error *out_error)
     return true;
 }
 
+/* Each of glibc's heaps retains freed memory, so a small memory budget allows only a few. */
 void resources_limit_heaps(const struct settings *settings)
 {
     // Threads that share a heap wait for each other: each further one of gRPC and TLS adds a heap.
@@ -111,6 +112,10 @@ void resources_tune_allocator(void)
     }
 }
 
+/*
+ * A container's memory limit can change while the node runs. The budget follows it, so that clients
+ * are refused before the kernel kills the process.
+ */
 void resources_follow_limit(const struct settings *settings, uint64_t now_ms)
 {
     static uint64_t due_ms;

@@ -127,6 +127,9 @@ void snapshot_index_add(struct cs_buffer *index, struct cs_view piece)
     snapshot_index_set(buffer_extend(index, ENTRY_BYTES), 0, piece);
 }
 
+/*
+ * Writes the index entry of one piece. A backup that patches a piece must also replace its entry.
+ */
 void snapshot_index_set(uint8_t *index, uint64_t number, struct cs_view piece)
 {
     uint8_t *at = index + number * ENTRY_BYTES;

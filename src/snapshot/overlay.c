@@ -1,3 +1,8 @@
+/*
+ * A backup must not contain the cluster's login key. To avoid a second copy of the snapshot on
+ * disk, patches replace that record while the file is sent. Further patches keep the parity, the
+ * indexes and the headers valid.
+ */
 #include "snapshot/overlay.h"
 
 #include "base/check.h"
@@ -21,7 +26,10 @@ add_patch(struct overlay *overlay, uint64_t offset, const uint8_t *data, size_t 
     buffer_append(&patch->bytes, data, bytes);
 }
 
-/* XORs `change` into the piece at reader->data. A damaged one keeps a digest that it fails. */
+/*
+ * XORs `change` into the piece at reader->data, and records the patch and the new digest. A damaged
+ * piece gets zeros and keeps its old digest, so that readers still see the damage.
+ */
 static void change_piece(struct overlay *overlay,
                          struct snapshot_reader *reader,
                          uint64_t number,
@@ -40,7 +48,10 @@ static void change_piece(struct overlay *overlay,
     add_patch(overlay, piece->offset + at, reader->data + at, change.bytes);
 }
 
-/* The chunk is at reader->data. Consumes `records`. */
+/*
+ * Replaces the record at offset `at` of the chunk in reader->data with `records` of the same size.
+ * `records` becomes the XOR of old and new, which patches both the chunk and its parity.
+ */
 static void replace_record(struct overlay *overlay,
                            struct snapshot_reader *reader,
                            uint64_t chunk,
@@ -61,7 +72,9 @@ static void replace_record(struct overlay *overlay,
                  view_of_buffer(records));
 }
 
-/* Returns true if the search has ended. */
+/*
+ * Offers each record to `edit`, and patches the one that it replaces. True: the search has ended.
+ */
 static bool search_chunk(struct overlay *overlay,
                          struct snapshot_reader *reader,
                          uint64_t chunk,
@@ -83,6 +96,7 @@ static bool search_chunk(struct overlay *overlay,
     return has_ended;
 }
 
+/* Patches both copies of the index and of the header, whose digests cover the changed pieces. */
 static void replace_ends(struct overlay *overlay, struct snapshot_reader *reader)
 {
     struct snapshot_head *head = &reader->head;
@@ -97,6 +111,7 @@ static void replace_ends(struct overlay *overlay, struct snapshot_reader *reader
     add_patch(overlay, last, page, sizeof page);
 }
 
+/* Computes the patches once for each snapshot. One from before accounts existed needs none. */
 bool overlay_make(struct overlay *overlay,
                   const struct files *files,
                   cs_slot slot,

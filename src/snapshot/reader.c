@@ -300,6 +300,10 @@ struct cs_view snapshot_reader_chunk(struct snapshot_reader *reader, uint64_t ch
     return view_of(reader->data, reader->pieces[number].bytes);
 }
 
+/*
+ * Reads the parity of the chunk's group, intact or not, and returns its piece number. A backup that
+ * changes a chunk must change its parity too.
+ */
 uint64_t snapshot_reader_parity(struct snapshot_reader *reader, uint64_t chunk)
 {
     uint64_t count = snapshot_piece_count(reader->head.chunk_count);

@@ -227,7 +227,11 @@ static void read(struct snapshot_worker *worker,
     (void)files->close_file(files->context, handle);
 }
 
-/* Each order takes only a few chunks, so that other orders do not wait for a large file. */
+/*
+ * Looks for damage in a stored snapshot before a restart depends on it. The notice has the number
+ * of damaged places in `bytes`, and the next chunk in `offset` (0: done). Each order takes only a
+ * few chunks, so that other orders do not wait for a large file.
+ */
 static void verify(const struct snapshot_worker *worker,
                    const struct snapshot_order *order,
                    struct snapshot_notice *notice)

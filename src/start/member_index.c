@@ -1,3 +1,8 @@
+/*
+ * Chooses the node's seat and its peers' addresses from sources that may disagree: the Config, the
+ * stored address book, a book that a member has sent (`told`), and the settings. The data directory
+ * decides who is a member, so that an edit of the settings cannot change the quorum.
+ */
 #include "start/member_index.h"
 
 #include "config/members.h"
@@ -18,6 +23,7 @@ static void set_address(char *out, const char *address)
     memcpy(out, address, strlen(address) + 1);
 }
 
+/* Builds the name and addresses under which peers and clients reach a node of the settings. */
 static struct card make_card(const struct settings *settings,
                              const struct settings_node *node)
 {
@@ -47,11 +53,15 @@ static const char *own_name(const struct settings *settings)
     return settings->nodes[settings->node_index].name;
 }
 
+/* True if the book exists, and was made for a node of this name. */
 static bool is_own(const struct settings *settings, const struct address_book *book)
 {
     return strcmp(book->cards[book->own_seat].name, own_name(settings)) == 0;
 }
 
+/*
+ * Returns the seat whose card has this digest of a name, or NONE. The seat `hint` is tried first.
+ */
 static uint32_t find_card(const struct address_book *book, uint64_t name, uint32_t hint)
 {
     // A vacated seat keeps its card, so a name may occur twice.
@@ -99,7 +109,10 @@ static bool has_joined(const struct member_index_sources *sources)
            stored->cards[stored->own_seat].has_joined;
 }
 
-/* Its list is that of `etcdctl member add`, which stands in for a URL (Z15). */
+/*
+ * True for initial-cluster-state=existing. The settings then list the running members, as `etcdctl
+ * member add` printed them, and take the place of a URL to join (Z15).
+ */
 static bool joins_as_etcd(const struct settings *settings)
 {
     return settings->as_etcd.is_on && settings->is_join;
@@ -107,6 +120,7 @@ static bool joins_as_etcd(const struct settings *settings)
 
 /* ---- seats ---- */
 
+/* Counts up to the first empty seat, because founders have consecutive seats. */
 static uint32_t count_cards(const struct address_book *book)
 {
     uint32_t count = 0;
@@ -144,6 +158,9 @@ static uint32_t count_stored_founders(const struct member_index_sources *sources
     return is_usable && !lists_founders(sources, count) ? count : 0;
 }
 
+/*
+ * Opening the log needs this count and the node's seat, so it must work without the log's Config.
+ */
 uint32_t member_index_count_founders(const struct member_index_sources *sources,
                                      uint32_t *out_seat)
 {
@@ -152,6 +169,7 @@ uint32_t member_index_count_founders(const struct member_index_sources *sources,
     return count > 0 ? count : sources->settings->node_count;
 }
 
+/* Seats the members in the order of the settings' list, as founders are seated. */
 static void name_from_settings(const struct settings *settings, struct seating *out)
 {
     out->book.own_seat = settings->node_index;
@@ -160,6 +178,7 @@ static void name_from_settings(const struct settings *settings, struct seating *
     }
 }
 
+/* Seats the members as an address book has them, where the settings' list does not count. */
 static void
 name_from_book(const struct address_book *book, uint32_t count, struct seating *out)
 {
@@ -170,6 +189,10 @@ name_from_book(const struct address_book *book, uint32_t count, struct seating *
     }
 }
 
+/*
+ * Seats a node that is in no cluster yet: as a member has told it, as in its unfinished join, or
+ * else as a founder.
+ */
 static void name_without_config(const struct member_index_sources *sources,
                                 struct seating *out)
 {
@@ -184,6 +207,7 @@ static void name_without_config(const struct member_index_sources *sources,
     }
 }
 
+/* Until the members first change, their names come from the stored book or the settings. */
 static void name_founders(const struct member_index_sources *sources, struct seating *out)
 {
     uint32_t count = count_stored_founders(sources);
@@ -194,7 +218,10 @@ static void name_founders(const struct member_index_sources *sources, struct sea
     }
 }
 
-/* Only a learner may have another seat than its Config gives its name, or none there. */
+/*
+ * After a change of members, the Config names them. False: it has no seat for this node. Only a
+ * learner may have another seat than its Config gives its name, or none there.
+ */
 static bool name_from_config(const struct member_index_sources *sources,
                              struct seating *out)
 {
@@ -214,7 +241,10 @@ static bool name_from_config(const struct member_index_sources *sources,
 
 /* ---- addresses ---- */
 
-/* The address that was dialed last stays, unless the settings were edited since (Z9). */
+/*
+ * Chooses a peer's card and address. The peer may have moved since the settings were written. The
+ * address that was dialed last stays, unless the settings were edited since (Z9).
+ */
 static void
 fill_peer(const struct member_index_sources *sources, uint32_t seat, struct seating *out)
 {
@@ -238,6 +268,10 @@ fill_peer(const struct member_index_sources *sources, uint32_t seat, struct seat
     }
 }
 
+/*
+ * The node's own card always follows its present settings. It records a join, so that a restart
+ * before the admission does not found a new cluster.
+ */
 static void fill_own(const struct member_index_sources *sources, struct seating *out)
 {
     struct address_book *book = &out->book;
@@ -252,6 +286,7 @@ static void fill_own(const struct member_index_sources *sources, struct seating 
     out->names[book->own_seat] = card_name_digest(card->name);
 }
 
+/* False: the directory belongs to another node, with whose promises this one must not vote. */
 bool member_index_choose(const struct member_index_sources *sources, struct seating *out)
 {
     const struct paxos_config *config = &sources->config;
@@ -291,6 +326,9 @@ bool member_index_choose(const struct member_index_sources *sources, struct seat
     return is_seated && (config->member_count == 0 || paxos_config_fits(&start, config));
 }
 
+/*
+ * Builds the book with which a learner restarts at another seat, so that it still finds its peers.
+ */
 void member_index_move(const struct address_book *book,
                        const struct paxos_config *config,
                        uint32_t seat,
@@ -302,6 +340,7 @@ void member_index_move(const struct address_book *book,
     member_index_complete(book, config, out_book);
 }
 
+/* Fills the seats that lack a card from another book, by name, because its seats may differ. */
 void member_index_complete(const struct address_book *from,
                            const struct paxos_config *config,
                            struct address_book *book)
@@ -313,6 +352,7 @@ void member_index_complete(const struct address_book *from,
     }
 }
 
+/* Records the settings' addresses, so that the next start can tell whether they were edited. */
 void member_index_note_listed(const struct settings *settings, struct address_book *book)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -322,6 +362,7 @@ void member_index_note_listed(const struct settings *settings, struct address_bo
     }
 }
 
+/* Appends the names of a mask of seats to a message: "n1, n2 and n3". */
 void member_index_add_names(const struct address_book *book,
                             uint32_t seats,
                             struct error *out)

@@ -1,3 +1,7 @@
+/*
+ * Reduces the settings, the Config and the peers' recent messages to the true-or-false facts on
+ * which table.c decides. It also keeps the names and ids that the messages need.
+ */
 #include "start/peer_facts.h"
 
 #include "paxos/member.h"
@@ -6,6 +10,7 @@
 
 enum { SEEN_MS = 1500 }; // nodes send Hello at least once a second (G4)
 
+/* The id of the cluster that server/recover declares lost. */
 static struct paxos_id lost_id(const struct peer_facts *known)
 {
     return (struct paxos_id){.high = known->recovery.id_high,
@@ -23,6 +28,7 @@ static bool is_listed(const struct settings *settings, uint64_t name)
 
 /* ---- before the node runs ---- */
 
+/* Begins a run. It clears all facts but WAS_*, which must outlast a restart within the process. */
 void peer_facts_take_settings(struct peer_facts *known, const struct settings *settings)
 {
     bool *facts = known->start.facts;
@@ -71,6 +77,10 @@ void peer_facts_take_seating(struct peer_facts *known, const struct seating *sea
 
 /* ---- survivors ---- */
 
+/*
+ * True if the other log may have acknowledged writes that a recovery from this one would lose.
+ * Decided slots count first, then the accepted ballot if it is known, and then the length.
+ */
 bool survivor_is_newer(const struct survivor_log *other, const struct survivor_log *own)
 {
     if (other->decided > own->length) {
@@ -86,7 +96,10 @@ bool survivor_is_newer(const struct survivor_log *other, const struct survivor_l
     return other->length > own->length;
 }
 
-/* Heartbeats carry the slots, and ROSTERs the ballot. A file copy sends neither. */
+/*
+ * The known position of a peer's log. Heartbeats carry the slots, and ROSTERs the ballot. A node on
+ * a copied directory sends neither.
+ */
 static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
 {
     const struct paxos_member member = paxos_member_of(core, seat);
@@ -99,6 +112,10 @@ static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
     return log;
 }
 
+/*
+ * Finds out whether the node's own cluster has a quorum, and who may have a newer log. A recovery
+ * must wait in both cases. A voter is `proven` if its log is known or the operator has given it up.
+ */
 static void hear_members(struct peer_facts *known,
                          const struct replica *replica,
                          const struct paxos_sight *sights)
@@ -146,13 +163,20 @@ static void hear_members(struct peer_facts *known,
 
 /* ---- other clusters ---- */
 
+/*
+ * True if this cluster has served beside that successor. Both may then have writes of their own, so
+ * the node does not give way by itself.
+ */
 bool peer_facts_has_stayed(const struct peer_facts *known, struct paxos_id successor)
 {
     return known->stayed.text[0] != '\0' &&
            strstr(known->stayed.text, field_format_id(successor).text) != NULL;
 }
 
-/* A drill's copy is called while its member is silent (Z9), and that member may be back. */
+/*
+ * True if the real member of this name replies too. The successor is then a recovery drill on a
+ * copy, which was dialed while that member was silent (Z9), and must not stop this cluster.
+ */
 static bool
 is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
 {
@@ -164,6 +188,10 @@ is_copy_of_member(const struct replica *replica, uint64_t name, uint64_t now_ms)
     return is_back;
 }
 
+/*
+ * Finds out how another cluster that is heard relates to this one: as its successor, its
+ * predecessor, a second recovery or a copy. The table then stops one side, or warns.
+ */
 static void hear_clusters(struct peer_facts *known,
                           const struct replica *replica,
                           const struct paxos_sight *sights,
@@ -202,6 +230,10 @@ static void hear_clusters(struct peer_facts *known,
     facts[PEERS_OLD_LEADER] = is_old && now_ms < known->old_leader_until_ms;
 }
 
+/*
+ * Tells a cluster that has been serving from one that has only just returned after an outage. Only
+ * the latter may give way to its successor, because it has taken no new writes.
+ */
 static void hear_returning(bool *facts, const struct replica *replica, uint64_t now_ms)
 {
     const struct rejoin *rejoin = replica_rejoin(replica);
@@ -219,7 +251,10 @@ static void hear_returning(bool *facts, const struct replica *replica, uint64_t 
 
 /* ---- founders ---- */
 
-/* Such a member may have newer data than a backup, also once it has fallen silent. */
+/*
+ * Remembers members that joined after the founding. They prevent a restore even once they fall
+ * silent, because they may have newer data than the backup.
+ */
 static void note_later_members(struct peer_facts *known, const struct replica *replica)
 {
     const struct paxos_config *heard = paxos_latest_of(replica_core(replica));
@@ -237,6 +272,10 @@ static void note_later_members(struct peer_facts *known, const struct replica *r
     known->start.facts[PEERS_LATER] = known->later.text[0] != '\0';
 }
 
+/*
+ * Before the cluster has started: finds out whether all founders agree to restore, whether a node
+ * has data that a backup must not replace, and whether the Config names a directory that is gone.
+ */
 static void hear_founders(struct peer_facts *known,
                           const struct replica *replica,
                           const struct paxos_sight *sights,
@@ -266,6 +305,11 @@ static void hear_founders(struct peer_facts *known,
     note_later_members(known, replica);
 }
 
+/*
+ * Refreshes the facts from the peers that were heard recently, and asks the table. It tells the
+ * replica whose data to fetch in a takeover, and whether to report that the cluster has been
+ * serving.
+ */
 struct start_plan peer_facts_step(struct peer_facts *known,
                                   struct replica *replica,
                                   const struct seating *seating,

@@ -260,6 +260,7 @@ static const struct {
 };
 // clang-format on
 
+/* Replaces each {name} with its word, so that messages can be constants. An unknown name stays. */
 void start_format(const char *text, const struct start_word *words, struct error *out)
 {
     out->text[0] = '\0';

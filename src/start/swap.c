@@ -1,3 +1,8 @@
+/*
+ * In a swap, consens replaces etcd on all members, whose logs may end at different entries. This
+ * file finds the best log, which has every acknowledged write, and the reasons why the new cluster
+ * cannot form yet.
+ */
 #include "start/swap.h"
 
 #include "paxos/member.h"
@@ -7,12 +12,16 @@
 
 /* ---- ranks ---- */
 
+/* Compares two logs as a Raft election does: by the last term, then by the last index. */
 static bool is_newer(const struct wire_rank *left, const struct wire_rank *right)
 {
     return left->term != right->term ? left->term > right->term
                                      : left->index > right->index;
 }
 
+/*
+ * Among equal logs a fully replayed one wins, and then the lowest seat, so all nodes choose alike.
+ */
 static const struct wire_rank *find_best(const struct wire_rank *all, uint32_t heard)
 {
     const struct wire_rank *best = all + __builtin_ctz(heard);
@@ -26,6 +35,10 @@ static const struct wire_rank *find_best(const struct wire_rank *all, uint32_t h
     return best;
 }
 
+/*
+ * True if the founders differ by more than a lagging log explains, so that taking the best one's
+ * state could destroy data. Its term is credible only if half of the founders have reached it.
+ */
 static bool
 has_conflict(const struct wire_rank *all, uint32_t count, const struct wire_rank *best)
 {
@@ -45,6 +58,7 @@ has_conflict(const struct wire_rank *all, uint32_t count, const struct wire_rank
     return false;
 }
 
+/* Sets the facts RANKS_* from the ranks in the mask `heard`, and returns the best log's seat. */
 uint32_t swap_compare(const struct wire_rank *all,
                       uint32_t count,
                       uint32_t heard,
@@ -62,6 +76,9 @@ uint32_t swap_compare(const struct wire_rank *all,
     return (uint32_t)(best - all);
 }
 
+/*
+ * Compares the ranks that have not expired. A node without a rank of its own has none to compare.
+ */
 static void
 hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bool *facts)
 {
@@ -81,6 +98,7 @@ hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bo
 
 /* ---- directories ---- */
 
+/* Appends how a peer's imported data differs, so that the operator can find the odd member. */
 static void describe_import(const struct replica *replica,
                             uint32_t seat,
                             struct paxos_id origin,
@@ -99,6 +117,10 @@ static void describe_import(const struct replica *replica,
                                   : "");
 }
 
+/*
+ * Classifies a peer: silent, forming with this node, waiting with etcd's data, empty, or in a
+ * cluster already. Each case needs different advice.
+ */
 static void
 hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool *facts)
 {
@@ -126,6 +148,7 @@ hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool 
     }
 }
 
+/* Recomputes the facts SWAP_* and RANKS_*. All are false while the node follows a leader. */
 void swap_hear(struct swap *swap,
                const struct replica *replica,
                uint64_t now_ms,

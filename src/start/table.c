@@ -359,7 +359,7 @@ static bool holds(const struct row *row, const bool *facts)
     return true;
 }
 
-/* Without an answer it returns the head, which does nothing. */
+/* Returns the question's first row that holds, or else its head, which does nothing. */
 static const struct row *answer(const struct row *head, const bool *facts)
 {
     for (const struct row *row = head + 1; row < END && row->phase == 0; row++) {
@@ -370,7 +370,10 @@ static const struct row *answer(const struct row *head, const bool *facts)
     return head;
 }
 
-/* A weaker ground for the same action keeps the time that has passed. */
+/*
+ * True once the row has been the answer for its `wait`. A change to a row with the same effect and
+ * no shorter wait keeps the elapsed time, because the stronger evidence covered that time too.
+ */
 static bool is_due(struct start_timer *timer, const struct row *row, uint64_t now_ms)
 {
     const struct row *last = timer->row;

@@ -94,6 +94,10 @@ int restored_format_member(const struct files *files,
     return error;
 }
 
+/*
+ * Records that a takeover has replaced the imported snapshot with a peer's. The new incarnation
+ * voids any Config that names the former data. A directory that has a Config is refused.
+ */
 int restored_change_origin(const struct files *files,
                            struct paxos_id origin,
                            struct paxos_id incarnation)

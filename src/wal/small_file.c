@@ -20,6 +20,7 @@ static int write_pages(const struct files *files, int handle, struct cs_view con
     return files_write_error(written, bytes);
 }
 
+/* For a file that may be lost or torn: it is not synced, because that would delay a stop. */
 int small_file_overwrite(const struct files *files,
                          const char *name,
                          struct cs_view content)
@@ -61,6 +62,7 @@ int small_file_replace(const struct files *files,
     return error == 0 ? -files->sync_directory(files->context) : error;
 }
 
+/* Direct I/O needs an aligned buffer, and `bytes_max` in whole pages. */
 int small_file_read(const struct files *files,
                     const char *name,
                     size_t bytes_max,

@@ -418,7 +418,7 @@ _Static_assert(RESPONSE_HEAD_BYTES >= 1 + 5 * WRITER_U64_BYTES_MAX +
                                           1,
                "all before the value");
 
-/* Up to the value. */
+/* Stores the array's header and the fields that precede the value, and returns their end. */
 __attribute__((always_inline)) static inline uint8_t *
 store_head(uint8_t *to, const struct response *response)
 {
@@ -433,6 +433,10 @@ store_head(uint8_t *to, const struct response *response)
     return writer_store_u64(to, result->version);
 }
 
+/*
+ * Builds a response around items that are packed already, which saves copying a large list. The
+ * head varies in size, so it moves to the end of the room before the items. Returns its offset.
+ */
 size_t response_pack_around(struct cs_buffer *items, const struct response *response)
 {
     uint8_t *to = store_head(items->data, response);

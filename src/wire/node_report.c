@@ -1,3 +1,4 @@
+/* Nodes send each other these reports, so that each can show the health of the whole cluster. */
 #include "wire/node_report.h"
 
 #include "wire/fields.h"
@@ -37,6 +38,7 @@ static void take_text(struct reader *reader, char *out, size_t capacity_bytes)
     }
 }
 
+/* Trailing bytes are accepted, so that later releases can append fields. */
 bool node_report_unpack(struct cs_view bytes, struct node_report *out)
 {
     struct reader reader = reader_over(bytes, true);

@@ -242,6 +242,10 @@ void wire_pack_forward(struct cs_buffer *out, const struct wire_forward *forward
     pack_fields(out, WIRE_FORWARD, FORWARD_FIELDS, forward, &forward->batch);
 }
 
+/*
+ * With boot 0, a RENEWED frame carries no renewal but a question between nodes (branch 0) or its
+ * answer, such as a report for `consens top`. Only answers may be large.
+ */
 static size_t result_bytes_max(const struct wire_renewed *renewed)
 {
     return renewed->boot == 0 && renewed->branch != 0 ? WIRE_ANSWER_BYTES_MAX
@@ -254,6 +258,7 @@ void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed
     pack_fields(out, WIRE_RENEWED, RENEWED_FIELDS, renewed, &renewed->result);
 }
 
+/* In a takeover from etcd, founders exchange the positions of their logs to find the best one. */
 void wire_pack_rank(struct cs_buffer *out, const struct wire_rank *rank)
 {
     pack_fields(out, WIRE_RANK, RANK_FIELDS, rank, NULL);

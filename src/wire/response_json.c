@@ -58,6 +58,7 @@ void response_json_put_item(struct cs_buffer *out, const struct response_item *i
     put_item(&json, item);
 }
 
+/* For `consens export`. The lease is repeated as a string, because jq rounds 64-bit numbers. */
 void response_json_put_exported(struct cs_buffer *out, const struct response_item *item)
 {
     struct json json = json_over(out);

@@ -1,3 +1,7 @@
+/*
+ * `consens top` shows the callers that load the cluster most, so the reports of all nodes are
+ * merged here. A brake is an operator's temporary limit on the request rate of one caller.
+ */
 #include "wire/top_json.h"
 
 #include "base/alloc.h"
@@ -16,7 +20,10 @@ static bool read_count(const json_t *value, uint64_t max, uint64_t *out)
     return json_is_integer(value) && *out <= max;
 }
 
-/* False: it is a network, or has a port. */
+/*
+ * Rewrites an IPv6 address as the ports spell it, because brakes match callers by text. False: it
+ * is a network or has a port, and would never match.
+ */
 static bool respell_address(char caller[BRAKE_CALLER_BYTES])
 {
     char *at = strrchr(caller, '@');

@@ -103,12 +103,14 @@ static bool can_send(void *context, uint64_t client)
     return router_has_drained(engine->routers[router_number_of(client)], client);
 }
 
+/* True while the client's front is behind with large responses, so that further ones wait. */
 static bool is_congested(void *context, uint64_t client)
 {
     const struct engine *engine = context;
     return router_is_congested(engine->routers[router_number_of(client)], client);
 }
 
+/* True if the client has disconnected, so that the service can drop its waiting request. */
 static bool has_left(void *context, uint64_t client)
 {
     const struct engine *engine = context;

@@ -238,6 +238,9 @@ void halt_message_clone(const struct engine *engine, struct error *out)
         engine->settings->data_directory, own, stored->cards[stored->own_seat].peer, own);
 }
 
+/*
+ * Replaces the {placeholders} of a message, so that its remedy names this node's paths and peers.
+ */
 static void fill_in(const struct engine *engine, const char *text, struct error *out)
 {
     const struct settings *settings = engine->settings;

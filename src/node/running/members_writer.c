@@ -40,6 +40,7 @@ void members_writer_load(struct members_writer *writer,
     buffer_fini(&content);
 }
 
+/* Writes the file `members` at once and durably, for a directory on which no node runs yet. */
 int members_writer_write(const struct files *files, const struct address_book *book)
 {
     struct cs_buffer packed = {0};
@@ -129,6 +130,7 @@ void members_writer_fini(struct members_writer *writer)
     buffer_fini(&writer->newest);
 }
 
+/* Reads the file `members` for a caller that needs no background writer. */
 void members_writer_read(const struct files *files, struct address_book *out_book)
 {
     struct members_writer writer = {0};

@@ -217,7 +217,10 @@ log_warnings(struct operator_log *logged, const struct replica *replica, uint64_
     logged->warnings_next_ms = now_ms + ADVICE_EVERY_MS;
 }
 
-// Only a retention that somebody has set counts; history_misses.h watches over the default.
+/*
+ * Warns, at most hourly, that the history's size limit drops changes before their retention ends.
+ * Only a retention that the operator has set counts; history_misses.h covers the default.
+ */
 static void log_history_cut(struct operator_log *logged,
                             const struct replica *replica,
                             const struct settings *settings,

@@ -64,6 +64,7 @@ void peer_discovery_take_reply(struct engine *engine,
     }
 }
 
+/* The connection to a peer has closed. A wrong MTU can cause that, so the link may be tested. */
 void peer_discovery_note_lost(struct engine *engine, uint32_t seat, uint64_t now_ms)
 {
     replica_on_peer_lost(engine->replica, seat, now_ms);
@@ -159,6 +160,7 @@ static void continue_round(struct engine *engine, uint64_t now_ms)
     task_start(discovery->task);
 }
 
+/* Warns once of each link that begins to lose large frames, which its heartbeats would hide. */
 static void log_lossy_paths(struct engine *engine)
 {
     uint32_t lossy = mtu_probe_find_lossy(engine->replica);

@@ -1,3 +1,7 @@
+/*
+ * The status shows only present warnings, so the log records when each began and ended. Both lines
+ * are delayed, so that a flapping warning cannot flood the log.
+ */
 #include "node/running/warning_log.h"
 
 #include "base/check.h"
@@ -6,6 +10,7 @@
 
 enum { EVERY_MS = 1000, GONE_MS = 5000 };
 
+/* Also names the caller that likely causes it. A double quote would end the field `text`. */
 static void log_beginning(const struct service *service, const char *name, char *text)
 {
     struct cs_buffer caller = {0};
@@ -19,6 +24,7 @@ static void log_beginning(const struct service *service, const char *name, char 
     buffer_fini(&caller);
 }
 
+/* Finds or adds the warning's entry, and records that it is still present. */
 static struct seen_warning *
 note(struct warning_log *logged, const char *name, uint64_t now_ms)
 {

@@ -1,3 +1,7 @@
+/*
+ * etcd's --auto-tls serves clients with a self-signed certificate. The files have etcd's paths, so
+ * a node that replaces etcd keeps the certificate that its clients know.
+ */
 #include "node/starting/auto_tls.h"
 
 #include "base/clock.h"

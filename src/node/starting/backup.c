@@ -110,6 +110,7 @@ static bool open_etcd(const struct backup_source *source,
            (survey->has_hash || accept_database(source, bolt));
 }
 
+/* Says why a snapshot of etcd cannot be restored. It names an oversized key, for its removal. */
 static void
 explain_unfit(const char *path, const struct survey *survey, struct error *out)
 {
@@ -151,6 +152,7 @@ static int close_etcd(const char *path,
     return ENGINE_EXIT_OK;
 }
 
+/* The limits that data from etcd must fit, so that this node can hold and serve it. */
 struct etcd_limits backup_limits_of(const struct settings *settings)
 {
     return (struct etcd_limits){.key_bytes = settings->limit_key_bytes,

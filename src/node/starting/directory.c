@@ -1,3 +1,7 @@
+/*
+ * Wraps src/datadir for the server and the offline commands, so that all of them finish an
+ * interrupted replacement of the files ("settle") and report failures alike.
+ */
 #include "node/starting/directory.h"
 
 #include "base/entropy.h"
@@ -9,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* A random id for a new cluster, or for an incarnation, which tells a node's directories apart. */
 struct paxos_id directory_draw_id(void)
 {
     struct paxos_id id = {.high = entropy_draw_u64(), .low = entropy_draw_u64()};
@@ -28,6 +33,10 @@ static void warn_default_directory(const struct settings *settings)
         settings->data_directory + strlen("./"));
 }
 
+/*
+ * Creates DATA of DATA/NAME durably, but not its parents, so that a mistyped path is an error. A
+ * node that starts as etcd creates them all, as etcd does.
+ */
 enum engine_exit directory_make_parent(const struct settings *settings,
                                        struct error *out_error)
 {
@@ -83,6 +92,7 @@ void directory_log_kept(const char *path, const struct datadir_name *kept)
              path, kept->text);
 }
 
+/* Locks and settles the directory. A rescue keeps old files that may be the last copy. */
 enum engine_exit directory_open(struct files *out,
                                 const char *path,
                                 enum directory_user user,
@@ -103,6 +113,10 @@ enum engine_exit directory_open(struct files *out,
     return directory_check(path, error, out_error);
 }
 
+/*
+ * For a caller that only reads. It locks and settles only if the node's files are out of place,
+ * because a rejoining node may be running in the stage, which settling would delete.
+ */
 enum engine_exit
 directory_settle(const char *path, enum directory_user user, struct error *out_error)
 {
@@ -134,6 +148,7 @@ enum engine_exit directory_replace(const struct files *files,
                                                 : fail(path, why.text, out_error);
 }
 
+/* Deletes the node's files atomically, by replacing them with none. */
 enum engine_exit
 directory_drop(const struct files *files, const char *path, struct error *out_error)
 {

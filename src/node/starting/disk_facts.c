@@ -1,3 +1,7 @@
+/*
+ * The table in src/start decides a start but does no I/O. This file reads its facts from the disk,
+ * writes the notes that carry a decision to later starts, and fills in its messages.
+ */
 #include "node/starting/disk_facts.h"
 
 #include "datadir/notes.h"
@@ -14,6 +18,7 @@
 
 /* ---- the node's directory ---- */
 
+/* A failed read sets *error, so that an unreadable note is not taken for a missing one. */
 static bool
 has_note(const struct files *files, const char *name, struct error *out, int *error)
 {
@@ -22,7 +27,10 @@ has_note(const struct files *files, const char *name, struct error *out, int *er
     return result == 0;
 }
 
-/* This may read the whole log, so it is left out where no row asks. */
+/*
+ * Finds out whether the directory has been part of a cluster. That may read the whole log, so it is
+ * done only for a restore or a start as etcd, whose decisions depend on it.
+ */
 static void take_usage(bool *facts, const struct files *files)
 {
     struct wal_recovery log = {0};
@@ -37,7 +45,11 @@ static void take_usage(bool *facts, const struct files *files)
     facts[DISK_RESTORED] = origin_is_one(log.base.origin);
 }
 
-/* Release 0.7.0 leaves the note behind when it replaces the files, so the cluster must match. */
+/*
+ * Reads the note "OWN_ID SUCCESSOR_ID": a recovered cluster has replaced this node's. True if it
+ * applies. Release 0.7.0 leaves the note behind when it replaces the files, so the cluster must
+ * match.
+ */
 static bool take_successor(struct disk_facts *found, const char *note)
 {
     const struct id_text own = field_format_id(found->stored_id);
@@ -78,6 +90,10 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     return error;
 }
 
+/*
+ * Records a decision that a restart must not undo: the node has given way to another cluster, has
+ * served beside its successor, or has had a quorum, which spends a recovery setting.
+ */
 int disk_facts_note(struct disk_facts *found,
                     const struct files *files,
                     const struct start_plan *plan)
@@ -104,6 +120,7 @@ int disk_facts_note(struct disk_facts *found,
     return note_write(files, NOTE_STAYED, note.text);
 }
 
+/* Forgets that a recovery setting was spent once it is removed or changed, so it can act again. */
 int disk_facts_drop_outlived(const struct disk_facts *found, const struct files *files)
 {
     const bool *facts = found->hearing.start.facts;
@@ -113,7 +130,10 @@ int disk_facts_drop_outlived(const struct disk_facts *found, const struct files 
 
 /* ---- the files around it ---- */
 
-/* Variables that are added or changed must not replace a single node by an empty cluster. */
+/*
+ * True if a single node's data is there under another name. A change of the environment variables
+ * can rename the node, which would then found an empty cluster beside its data.
+ */
 static bool find_renamed(struct disk_facts *found)
 {
     const struct settings *settings = found->hearing.settings;
@@ -133,6 +153,7 @@ static bool find_renamed(struct disk_facts *found)
            (is_hidden || nearby_data_is_node(settings->data));
 }
 
+/* Looks before the directory is created, so that a refused start leaves no new one behind. */
 enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *out_error)
 {
     const struct settings *settings = found->hearing.settings;
@@ -159,6 +180,7 @@ enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *o
 
 /* ---- messages ---- */
 
+/* Appends the advice on how an empty node joins, which differs for one that starts as etcd. */
 void disk_facts_add_way_in(const struct settings *settings, struct error *out)
 {
     if (!settings->as_etcd.is_on) {
@@ -172,6 +194,7 @@ void disk_facts_add_way_in(const struct settings *settings, struct error *out)
         settings->nodes[settings->node_index].name, settings->as_etcd.peer_urls);
 }
 
+/* Lists the members of a mask for a message. Before the node runs, there is no book of names. */
 static const char *
 format_names(const struct address_book *book, uint32_t seats, struct error *out)
 {

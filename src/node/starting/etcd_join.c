@@ -74,7 +74,10 @@ static void follow_own_entry(struct engine *engine, const struct member_entry *e
     }
 }
 
-/* MemberUpdate needs a quorum. Without one, initial-cluster may have the new addresses. */
+/*
+ * Tries the address that initial-cluster gives for this member, while there is no quorum. Members
+ * that have moved cannot announce that with MemberUpdate, which needs one.
+ */
 static void try_listed(struct engine *engine, const char *name)
 {
     struct cs_view list = view_of_text(engine->settings->as_etcd.initial_cluster);
@@ -113,6 +116,10 @@ static void follow_updates(struct engine *engine)
 
 /* ---- a turn ---- */
 
+/*
+ * Gives a node that started as etcd the behavior of etcd: the cluster token separates only
+ * founders, changed peer URLs take effect, and a refused join ends the process.
+ */
 void etcd_join_watch(struct engine *engine, uint64_t now_ms)
 {
     if (!engine->settings->as_etcd.is_on || now_ms < engine->etcd_join.look_ms) {

@@ -27,7 +27,11 @@ uint32_t engine_count_members(const struct engine *engine)
 
 /* ---- at a start ---- */
 
-/* The book of an earlier attempt does not replace the URL: it may be that of another cluster. */
+/*
+ * Asks the URL of --join for the members and a seat, and retries while that cluster may still be
+ * starting. Addresses stored by an earlier attempt are no substitute: they may be another
+ * cluster's.
+ */
 enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
                                         struct error *out_error)
 {
@@ -111,6 +115,10 @@ static bool is_wiped_member(const struct paxos_config *config,
            paxos_config_find(config, card_name_digest(cards[0].name)) < PAXOS_MEMBERS_MAX;
 }
 
+/*
+ * For a node that has data: finds out whether the URL of --join leads to its own cluster, so that
+ * the start can refuse a mistake. Silence is no error, because a member does not need the URL.
+ */
 void membership_ask_url(struct member_index_sources *sources, struct peer_facts *hearing)
 {
     const struct paxos_config *config = &sources->config;
@@ -136,7 +144,10 @@ void membership_ask_url(struct member_index_sources *sources, struct peer_facts 
     }
 }
 
-/* A node that was started with only its own address, or that others have joined, lists itself. */
+/*
+ * Editing the list of nodes changes no membership, which an operator may not expect. A list of only
+ * this node is normal after a join, and causes no warning.
+ */
 void membership_warn_of_other_list(const struct settings *settings,
                                    const struct seating *seating)
 {

@@ -80,6 +80,7 @@ static bool has_etcd_log(const char *directory)
     return has_log;
 }
 
+/* True for the folder `member` of etcd's data-dir, before or after a takeover. */
 bool nearby_data_is_member(const char *directory)
 {
     return has(directory, "snap/db") ||
@@ -104,7 +105,7 @@ bool nearby_data_is_node(const char *directory)
     return has(directory, SUPERBLOCK_NAME);
 }
 
-/* Its superblock may be in a subdirectory. */
+/* Subdirectories count too: a replacement of the files may have moved the superblock there. */
 static bool has_node_files(const char *directory)
 {
     struct files files;
@@ -118,6 +119,7 @@ static bool has_node_files(const char *directory)
            listing.kept[KEPT_RECOVERY] > 0 || listing.kept[KEPT_REJOIN] > 0;
 }
 
+/* Also looks one level down, because `consens server` keeps a node's files in DATA/NAME. */
 bool nearby_data_has_node(const char *directory)
 {
     uint32_t budget = NAMES_MAX;
@@ -131,6 +133,7 @@ bool nearby_data_has_node(const char *directory)
     return has_node;
 }
 
+/* Returns the path if `consens server` was given etcd's data, beside which it would start empty. */
 const char *nearby_data_find_etcd(const struct settings *settings)
 {
     return settings->as_etcd.is_on                         ? NULL

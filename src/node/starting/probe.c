@@ -1,10 +1,17 @@
+/*
+ * A node must not form a cluster alone while other members run. They may be etcd or consens, so the
+ * probe uses plain TCP: any connection to or from a peer port counts.
+ */
 #include "node/starting/probe.h"
 
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Returns -1 on failure. A port that is busy is reported later. */
+/*
+ * Listens on the peer port, to notice members that dial it. -1: it cannot; a busy port is reported
+ * later.
+ */
 static int open_port(const struct settings *settings)
 {
     const int yes = 1;
@@ -27,6 +34,7 @@ static int open_port(const struct settings *settings)
     return port;
 }
 
+/* Dials all peers at once, and waits one round. True if any has accepted. */
 static bool call_round(const struct address *peers, uint32_t count)
 {
     int calls[PROBE_PEERS_MAX];
@@ -46,6 +54,7 @@ static bool call_round(const struct address *peers, uint32_t count)
     return is_accepted;
 }
 
+/* Waits the whole time even after a success, so that other nodes which probe find this one. */
 bool probe_finds_peer(const struct settings *settings,
                       const struct address *peers,
                       uint32_t count,

@@ -17,6 +17,7 @@ enum { VOTE_WAIT_MS = 30 * 1000 };
 static uint64_t give_up_ms; // 0: READY does not wait for a vote
 static bool owes_line;
 
+/* Tells systemd that the node is ready, or that it still waits for its peers or its vote. */
 void readiness_begin(const struct engine *engine)
 {
     bool waits = takeover_is_pending(engine->settings) ||
@@ -36,6 +37,9 @@ void readiness_begin(const struct engine *engine)
                                       : NOTIFY_READY);
 }
 
+/*
+ * Sends a postponed READY once the node serves or the wait is over, and prints etcd's ready line.
+ */
 void readiness_watch(const struct engine *engine)
 {
     if (engine->exit_code != ENGINE_EXIT_OK) {

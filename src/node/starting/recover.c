@@ -1,3 +1,7 @@
+/*
+ * After the loss of a majority, this makes one surviving node a new cluster of one. The cluster
+ * gets a new id, because the lost members may return and decide under the old one.
+ */
 #include "node/starting/recover.h"
 
 #include "base/clock.h"
@@ -65,7 +69,10 @@ static bool write_cluster(const struct files *stage, void *context, struct error
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
 
-/* A second recovery would lose the mark of the lost cluster (Z13). */
+/*
+ * True if a recovery wrote these files and no node has run on them. A second one would lose the
+ * mark in the cluster id by which old members recognize their successor (Z13).
+ */
 static bool is_just_recovered(const struct recover_job *job)
 {
     const struct settings *settings = job->settings;
@@ -78,12 +85,17 @@ static bool is_just_recovered(const struct recover_job *job)
 
 /* ---- the steps ---- */
 
+/* Randomness and time are passed into a recovery, so that a test can repeat it. */
 struct recover_chance recover_draw_chance(void)
 {
     return (struct recover_chance){directory_draw_id(), directory_draw_id(),
                                    clock_wall_us()};
 }
 
+/*
+ * Replays the old log and writes nothing. It also chooses how far the revision jumps, because
+ * clients may have seen later revisions from the lost members.
+ */
 int recover_read(struct recover_job *job, struct error *out_error)
 {
     const struct settings *settings = job->settings;
@@ -110,6 +122,9 @@ int recover_read(struct recover_job *job, struct error *out_error)
                                out_error);
 }
 
+/*
+ * Replaces the files with the new cluster's and keeps the old ones. A repetition changes nothing.
+ */
 int recover_write(struct recover_job *job, struct error *out_error)
 {
     struct datadir_change change = {FATE_RECOVERY, write_cluster, job,

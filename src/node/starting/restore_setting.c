@@ -94,6 +94,9 @@ struct noted_backup {
     struct error note;
 };
 
+/*
+ * The note tells later starts that the setting made these files, so unused ones may be discarded.
+ */
 static bool fill_stage(const struct files *stage, void *context, struct error *out_why)
 {
     const struct noted_backup *noted = context;
@@ -132,6 +135,10 @@ static enum engine_exit write_backup(const struct settings *settings,
     return code;
 }
 
+/*
+ * Restores the backup of server/restore. An unusable file only sets found->failure: the node runs
+ * on and warns, so that the operator can correct the file without a restart.
+ */
 enum engine_exit restore_setting_write(struct restore_setting *restore,
                                        struct disk_facts *found,
                                        const struct files *files,
@@ -154,7 +161,10 @@ enum engine_exit restore_setting_write(struct restore_setting *restore,
     return code;
 }
 
-/* A file that has failed is read again once it changes, or after RETRY_MS. */
+/*
+ * Tells the start's table whether the backup has changed or is unusable. A file that has failed is
+ * read again once it changes, or after RETRY_MS.
+ */
 void restore_setting_look(const struct restore_setting *restore,
                           struct disk_facts *found,
                           uint64_t now_ms)

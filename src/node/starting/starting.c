@@ -1,3 +1,8 @@
+/*
+ * Does the I/O for the pure decision table in src/start: each phase gathers facts, takes a step and
+ * carries out the plan. Files are replaced only while the log is closed, so a running node stores
+ * the action in `next` and restarts within its process, which begins a new "run".
+ */
 #include "node/starting/starting.h"
 
 #include "base/clock.h"
@@ -18,7 +23,10 @@ static bool *facts_of(struct starting *starting)
     return starting->found.hearing.start.facts;
 }
 
-/* Takes a step before the node runs, unless *code is a failure. A refusal makes it one. */
+/*
+ * Asks the table what to do in this phase, unless *code is a failure already. A refusal sets *code
+ * and the message.
+ */
 static enum start_action step(struct starting *starting,
                               enum start_phase phase,
                               enum engine_exit *code,
@@ -56,6 +64,10 @@ static int pass_on_book(const struct settings *settings,
     return members_writer_write(stage, &book);
 }
 
+/*
+ * Prepares a removed node to join again from an empty subdirectory, the stage. It must return
+ * without its old promises, but keeps its old files until the cluster has admitted it.
+ */
 static enum engine_exit enter_stage(struct starting *starting,
                                     const struct settings *settings,
                                     struct error *out_error)
@@ -93,6 +105,7 @@ static enum engine_exit enter_stage(struct starting *starting,
                : ENGINE_EXIT_DIRECTORY;
 }
 
+/* True if the stage names a cluster, which proves that the node's admission is on disk. */
 static bool has_staged_config(const struct files *files)
 {
     struct files stage;
@@ -105,7 +118,10 @@ static bool has_staged_config(const struct files *files)
     return is_read && !id_is_none(superblock.config.cluster_id);
 }
 
-/* If the admission has not reached the disk, the node applies again. */
+/*
+ * Makes the stage's files the node's own. If the admission has not reached the disk, the node
+ * applies again.
+ */
 static enum engine_exit
 commit_stage(struct starting *starting, const char *path, struct error *out_error)
 {
@@ -128,6 +144,7 @@ commit_stage(struct starting *starting, const char *path, struct error *out_erro
 
 /* ---- before the log is opened ---- */
 
+/* Begins a run: chooses its name, and whether it uses the data directory or a rejoin's stage. */
 enum engine_exit starting_look(struct starting *starting,
                                const struct settings *settings,
                                struct error *out_error)
@@ -162,6 +179,7 @@ static enum engine_exit read_disk(struct engine *engine, struct error *out_error
     return directory_check(engine->settings->data_directory, error, out_error);
 }
 
+/* Reads the facts again under the directory's lock, and decides whether its files may be opened. */
 enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
@@ -253,6 +271,7 @@ replace_files(struct engine *engine, enum start_action action, struct error *out
                                   : ENGINE_EXIT_OK;
 }
 
+/* Replaces the files if an earlier step asked for it, now that the log is still closed. */
 enum engine_exit starting_prepare(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
@@ -276,7 +295,10 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
 
 /* ---- once it is open ---- */
 
-/* A note blocks for two syncs, once for each value. */
+/*
+ * Records the plan's decision on disk, if it has one for later starts. That blocks the engine for
+ * two syncs, but only once for each decision.
+ */
 static void note(struct engine *engine, const struct start_plan *plan)
 {
     int error = disk_facts_note(&engine->starting->found, &engine->files, plan);
@@ -286,6 +308,10 @@ static void note(struct engine *engine, const struct start_plan *plan)
     }
 }
 
+/*
+ * Chooses the node's index among the members, and decides whether it may found a cluster. The table
+ * may first ask for more facts, from the URL of --join or from the peer port.
+ */
 enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
@@ -355,6 +381,7 @@ static void notify(struct engine *engine, const struct start_plan *plan, uint64_
     }
 }
 
+/* Carries out a plan while the node runs: an exit, or a restart so that files can be replaced. */
 static void act(struct engine *engine, const struct start_plan *plan)
 {
     struct starting *starting = engine->starting;
@@ -372,6 +399,7 @@ static void act(struct engine *engine, const struct start_plan *plan)
     }
 }
 
+/* The start's decision goes on while the node runs, because only then do its peers respond. */
 void starting_watch(struct engine *engine, uint64_t now_ms)
 {
     struct starting *starting = engine->starting;
@@ -399,12 +427,14 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
     act(engine, &plan);
 }
 
+/* The node has learned of its removal. True: server/rejoin makes it restart instead of exiting. */
 bool starting_rejoins(struct starting *starting)
 {
     return start_step(&starting->found.hearing.start, START_REMOVED, 0).action ==
            DO_RESTART;
 }
 
+/* Ends a run. A learner that must take another seat carries its peers' addresses into the next. */
 void starting_end(struct engine *engine)
 {
     struct starting *starting = engine->starting;

@@ -1,3 +1,7 @@
+/*
+ * Saves the table from wall-clock times to revisions at a stop, so that reads at an earlier time
+ * still work after a restart. It holds no user data, so a failure is only a warning.
+ */
 #include "node/starting/times_file.h"
 
 #include "datadir/inspect.h"
@@ -9,6 +13,7 @@
 
 _Static_assert(TIMELINE_PACKED_BYTES_MAX % FILES_ALIGN_BYTES == 0, "whole pages");
 
+/* Seeds the file's digest, so that the revisions of another cluster are never loaded. */
 static uint64_t cluster_of(const struct engine *engine)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
@@ -38,6 +43,7 @@ void times_file_load(struct engine *engine)
     buffer_fini(&content);
 }
 
+/* Saves only after an orderly run, and never into the disk space that the node holds in reserve. */
 void times_file_save(struct engine *engine)
 {
     if (engine->service == NULL || engine->exit_code != ENGINE_EXIT_OK ||

@@ -2,7 +2,7 @@
  * times_file.h - carries the timeline (service/times/timeline.h) over a restart. The file is
  * optional: a failure only leaves a gap, and a warning in the log.
  *
- * Thread: main, while the engine does not run.
+ * Thread: the engine's loads the file; main saves it once the engine has ended.
  */
 #ifndef CONSENS_NODE_STARTING_TIMES_FILE_H
 #define CONSENS_NODE_STARTING_TIMES_FILE_H

@@ -44,12 +44,13 @@ static void set_name(struct settings *settings, const char *name)
     }
 }
 
-/* An operator who omits the setting in an emergency wants no other name. */
+/* "default" is etcd's name without --name. An operator who omits that flag wants no renaming. */
 static bool is_name_given(const struct takeover *takeover)
 {
     return takeover != NULL && strcmp(takeover->given_name, "default") != 0;
 }
 
+/* True if --name differs from the stored name, which only force-new-cluster can change. */
 bool takeover_has_other_name(const struct settings *settings)
 {
     return is_name_given(settings->takeover) &&
@@ -57,6 +58,7 @@ bool takeover_has_other_name(const struct settings *settings)
                   settings->nodes[settings->node_index].name) != 0;
 }
 
+/* Adopts --name between two runs, for the cluster that force-new-cluster is about to make. */
 void takeover_rename(struct settings *settings)
 {
     set_name(settings, settings->takeover->given_name);
@@ -217,6 +219,10 @@ static bool list_founders(struct settings *settings, struct error *out_error)
                      why.text);
 }
 
+/*
+ * True if another of etcd's members seems to run. force-new-cluster must not drop the others then,
+ * because they may have a quorum.
+ */
 static bool finds_member(const struct settings *settings)
 {
     const struct etcd_directory *etcd = &settings->takeover->etcd;
@@ -236,6 +242,7 @@ static bool finds_member(const struct settings *settings)
            probe_finds_peer(settings, peers, count, START_LISTEN_MS);
 }
 
+/* For force-new-cluster: leaves this member as the only voter, so that it waits for no other. */
 static void drop_other_members(struct etcd_directory *etcd)
 {
     const struct etcd_member *own =

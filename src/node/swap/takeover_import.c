@@ -64,6 +64,7 @@ static enum engine_exit read_database(const struct settings *settings,
     return ENGINE_EXIT_OK;
 }
 
+/* Applies the end of etcd's WAL, whose acknowledged writes the database may still lack. */
 static bool execute_log(const struct settings *settings,
                         const struct backup *backup,
                         struct error *out_why)
@@ -151,6 +152,7 @@ struct staged_import {
     uint64_t spare_bytes;
 };
 
+/* Writes the imported state, and fails now if the log's first segment would not fit beside it. */
 static bool fill_stage(const struct files *stage, void *context, struct error *out_why)
 {
     const struct staged_import *staged = context;
@@ -223,6 +225,7 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
     return code;
 }
 
+/* Converts etcd's data into the node's files. It only reads etcd's, and each error says so. */
 enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
 {
     struct backup backup = {0};
@@ -234,6 +237,10 @@ enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
     return code;
 }
 
+/*
+ * Switches to the snapshot fetched from the member with etcd's best log, because all founders must
+ * begin with the same state. The note lets a later start keep that snapshot.
+ */
 bool takeover_import_adopt(struct engine *engine)
 {
     const struct paxos_id origin = replica_received(engine->replica)->origin;

@@ -1,3 +1,11 @@
+/*
+ * etcd's database lags behind its WAL, so a takeover replays the rest to keep every acknowledged
+ * write. The WAL also holds requests that etcd refused when it applied them, so the replay repeats
+ * etcd's checks of rights and alarms.
+ *
+ * A function that returns text returns NULL if the entry was applied or skipped as in etcd, and
+ * otherwise why its outcome cannot be reproduced. The replay then stops rather than guess.
+ */
 #include "node/swap/takeover_log.h"
 
 #include "etcd/api/plan.h"
@@ -58,7 +66,7 @@ struct execution {
 
 /* ---- alarms ---- */
 
-/* Returns true if that has ended the alarm for its last member. */
+/* Raises or clears one member's alarm. True if that has cleared the last one of its kind. */
 static bool change_alarm(struct takeover_alarm *alarm, uint64_t member, bool is_on)
 {
     uint32_t at = 0;
@@ -74,7 +82,10 @@ static bool change_alarm(struct takeover_alarm *alarm, uint64_t member, bool is_
     return false;
 }
 
-/* etcd lifts both kinds with the last alarm of either, but still lists the other. */
+/*
+ * Tracks both the alarms that etcd obeys and the CORRUPT alarms that it lists. They differ: etcd
+ * stops obeying both kinds when the last alarm of either is cleared.
+ */
 static void set_alarm(struct execution *run, uint64_t member, uint64_t kind, bool is_on)
 {
     if (kind == ALARM_CORRUPT) {
@@ -85,6 +96,7 @@ static void set_alarm(struct execution *run, uint64_t member, uint64_t kind, boo
     }
 }
 
+/* Loads the database's alarms, because they decide which of the following writes etcd refused. */
 static void read_alarms(struct execution *run)
 {
     struct bolt_cursor cursor;
@@ -99,6 +111,7 @@ static void read_alarms(struct execution *run)
 
 /* ---- keys ---- */
 
+/* The command runs as the entry's user, so that the state machine checks that user's rights. */
 static struct command command_of(const struct account *account,
                                  struct operation operation)
 {
@@ -114,12 +127,16 @@ static enum cs_status apply(struct kv *kv, const struct command *command)
     return response.result.status;
 }
 
+/* Indexes the steps of both branches as one list. */
 static Pb__Step *step_at(const Pb__TxnRequest *txn, size_t i)
 {
     return i < txn->n_success ? txn->success[i] : txn->failure[i - txn->n_success];
 }
 
-/* Makes the checks of a front. Nobody waits for the reads, so they only count. */
+/*
+ * Checks the sizes, as a front would, and finds txns whose outcome the imported state cannot tell.
+ * Nobody waits for the results of reads, so they become cheap counts.
+ */
 // NOLINTNEXTLINE(misc-no-recursion): message_unpack() has bounded the depth
 static const char *prepare(const struct execution *run, const Pb__TxnRequest *txn)
 {
@@ -152,7 +169,10 @@ static const char *prepare(const struct execution *run, const Pb__TxnRequest *tx
     return why;
 }
 
-/* Only late releases of etcd check the rights for nested txns, and the options of their puts. */
+/*
+ * Strips the parts whose rights only late releases of etcd check: nested txns, and the options of
+ * puts. If the rest is still forbidden, every release has refused the txn.
+ */
 static void keep_what_all_check(const Pb__TxnRequest *txn)
 {
     for (size_t i = 0; i < txn->n_success + txn->n_failure; i++) {
@@ -166,6 +186,7 @@ static void keep_what_all_check(const Pb__TxnRequest *txn)
     }
 }
 
+/* Translates the txn with the code that serves live clients, so that it has the same effect. */
 static enum cs_status apply_txn(struct execution *run, const Pb__TxnRequest *txn)
 {
     const struct plan_terms terms = {LEVEL_IMPORTS, DEFERRED_ALL_POSSIBLE,
@@ -206,6 +227,7 @@ static Pb__TxnRequest *unpack_txn(struct message_field request, struct arena *ar
     return txn;
 }
 
+/* Replays a Put, DeleteRange or Txn. etcd refused unknown callers, and puts under NOSPACE. */
 static const char *write_keys(struct execution *run, struct message_field request)
 {
     const Pb__TxnRequest *txn = unpack_txn(request, &run->arena);
@@ -230,7 +252,7 @@ static const char *write_keys(struct execution *run, struct message_field reques
 
 /* ---- leases ---- */
 
-/* A grant needs no right. etcd refuses the same TTLs. */
+/* Replays a LeaseGrant, which needs no right, unless etcd refused its TTL or id or had no space. */
 static void grant(const struct execution *run, struct cs_view request)
 {
     int64_t ttl_s = (int64_t)message_get(request, 1).value;
@@ -244,6 +266,7 @@ static void grant(const struct execution *run, struct cs_view request)
     }
 }
 
+/* Ends the walk at the first key: revoke() only asks whether the lease has any. */
 static bool note_item(void *context, const struct kv_item *item)
 {
     (void)item;
@@ -271,7 +294,10 @@ static const char *revoke(const struct execution *run, uint64_t id)
 
 /* ---- users and roles ---- */
 
-/* Installers repeat these calls, and ignore their errors. */
+/*
+ * True if this request on users or roles failed or had no effect in etcd. Installers repeat such
+ * calls and ignore the errors, which must not prevent a takeover.
+ */
 static bool changes_no_account(const struct kv *kv, struct message_field request)
 {
     struct cs_view root = view_of_text("root");
@@ -306,6 +332,7 @@ static bool changes_no_account(const struct kv *kv, struct message_field request
     }
 }
 
+/* Changes of users and roles are not replayed, so only one without an effect may be skipped. */
 static const char *check_account_change(const struct execution *run,
                                         struct message_field request)
 {
@@ -320,6 +347,7 @@ static const char *check_account_change(const struct execution *run,
 
 /* ---- entries ---- */
 
+/* Replays one field of an entry. Under the alarm CORRUPT, etcd refused those on keys and leases. */
 static const char *execute_request(struct execution *run, struct message_field request)
 {
     enum { ALARM_ACTIVATE = 1, ALARM_DISARM };
@@ -367,6 +395,10 @@ static const char *execute_request(struct execution *run, struct message_field r
     }
 }
 
+/*
+ * Replays an entry as the user in its header. A login from before the last change of the accounts
+ * counts as unknown, as in etcd.
+ */
 static const char *execute_entry(struct execution *run, struct cs_view rest)
 {
     enum { USER = 2, AUTH_REVISION };

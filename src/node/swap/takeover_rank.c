@@ -1,3 +1,7 @@
+/*
+ * etcd's members stop at different points of their log. Each node therefore tells its peers its
+ * rank, the term and index of its last entry, and all take the state of the best log.
+ */
 #include "node/swap/takeover_rank.h"
 
 #include "datadir/inspect.h"
@@ -5,6 +9,9 @@
 #include "kv/records/import.h"
 #include "start/facts.h"
 
+/*
+ * Digests etcd's cluster id and members, in any order. Ranks are comparable only if this is equal.
+ */
 static struct cs_digest digest_group(const struct etcd_directory *etcd)
 {
     struct cs_digest sum = digest_words(&etcd->log.cluster_id, 1);
@@ -17,6 +24,7 @@ static struct cs_digest digest_group(const struct etcd_directory *etcd)
     return sum;
 }
 
+/* Sets the rank, and the digest by which founders see whether they have the same data. */
 void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_whole)
 {
     const struct raft_log *log = &takeover->etcd.log;
@@ -32,7 +40,10 @@ void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_wh
                is_whole ? kv_import_digest_data(kv) : digest_words(own, 3));
 }
 
-/* Own data stays valid while it is the same, and a peer's while the own log is. */
+/*
+ * The text of the note by which a later start sees whether etcd has run since the import. Imported
+ * data stays valid while its digest is the same; data fetched from a peer also needs the same rank.
+ */
 struct error takeover_rank_format_note(const struct takeover *takeover, bool is_fetched)
 {
     struct error note;
@@ -48,6 +59,10 @@ struct error takeover_rank_format_note(const struct takeover *takeover, bool is_
     return note;
 }
 
+/*
+ * Tells the start's table whether an earlier import still holds, and whether etcd's data is
+ * incomplete or marked as corrupt.
+ */
 void takeover_rank_take_facts(const struct takeover *takeover,
                               const struct files *files,
                               bool *facts)
