@@ -1,3 +1,8 @@
+/*
+ * memory.c - divides the process's memory budget, so that a node refuses clients before the kernel
+ * kills it. Data and history come first. Of the rest, watches and connections may take three
+ * quarters; transfers (requests, responses and events in transit) get all that they leave.
+ */
 #include "limits/memory.h"
 
 #include "base/check.h"

@@ -1,3 +1,11 @@
+/*
+ * socket_memory.c - keeps the kernel's buffers for client sockets within the memory budget. A
+ * cgroup charges them to the process, so clients that do not read could get the node killed.
+ *
+ * A thread measures all sockets in periodic reviews. The pool is the budget's memory for transfers.
+ * The buffers should stay within a quarter of it; beyond that, windows shrink and connections may
+ * be reset.
+ */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): SO_MEMINFO
 #include "limits/socket_memory.h"
 
@@ -102,6 +110,10 @@ static void unlock_entry(int descriptor)
     CHECK(pthread_mutex_unlock(&locks[descriptor % LOCKS]) == 0);
 }
 
+/*
+ * Resets the entry for another socket, or for none (0), and keeps the totals right. Descriptors are
+ * reused, so only the identity tells one socket from its successor.
+ */
 static void set_identity(struct entry *entry, uint64_t identity)
 {
     atomic_fetch_add(&entry_count, (unsigned)((identity != 0) - (entry->identity != 0)));
@@ -109,7 +121,10 @@ static void set_identity(struct entry *entry, uint64_t identity)
     *entry = (struct entry){.identity = identity};
 }
 
-/* The allowance stays above the queue, or the owner would take a slow reader for stalled. */
+/*
+ * Limits the socket's unsent bytes to about an equal share of the free room. The limit does not
+ * fall below the bytes already queued, or the owner would take a slow reader for stalled.
+ */
 static void limit_output(struct entry *entry, int descriptor, uint64_t queued_bytes)
 {
     int needed_bytes = (int)smaller(queued_bytes, (uint64_t)entry->allowance_bytes);
@@ -126,12 +141,16 @@ static void limit_output(struct entry *entry, int descriptor, uint64_t queued_by
     }
 }
 
+/* Stops the kernel's automatic growth of the buffers in `which`; 0 allows it again. */
 static bool lock_buffers(int descriptor, int which)
 {
     return setsockopt(descriptor, SOL_SOCKET, SO_BUF_LOCK, &which, sizeof which) == 0;
 }
 
-/* Leaves the buffer unlocked, so the kernel scales and tunes the window. False: it is too old. */
+/*
+ * Sets the size of the receive buffer, and undoes the lock that SO_RCVBUF implies, so that the
+ * kernel still tunes the window. False: the kernel lacks SO_BUF_LOCK, and nothing has changed.
+ */
 static bool resize_input(int descriptor, int bytes)
 {
     int half = bytes / 2; // the kernel doubles it
@@ -140,7 +159,10 @@ static bool resize_input(int descriptor, int bytes)
            lock_buffers(descriptor, 0);
 }
 
-/* The kernel grows a buffer only when more arrives than before, which a full window prevents. */
+/*
+ * Raises the receive buffer and window to at least `bytes`. The kernel grows a buffer only when
+ * more arrives than before, which a full window prevents.
+ */
 static void widen(int descriptor, int bytes)
 {
     int old_bytes = 0;
@@ -151,7 +173,10 @@ static void widen(int descriptor, int bytes)
     }
 }
 
-/* The permission lasts until the socket closes, because TCP cannot take a window back. */
+/*
+ * Lets the receive buffer grow if the pool can afford another large one, and otherwise locks its
+ * size. The permission lasts until the socket closes, because TCP cannot take a window back.
+ */
 static void
 maybe_let_grow(struct entry *entry, int descriptor, uint64_t pool_bytes, int first_bytes)
 {
@@ -163,7 +188,11 @@ maybe_let_grow(struct entry *entry, int descriptor, uint64_t pool_bytes, int fir
     }
 }
 
-/* Unlike SO_RCVBUF, this can be undone. The kernel may widen the window, so it is repeated. */
+/*
+ * While memory is tight, clamps the receive window of a socket with much unread input, to slow its
+ * sender. Unlike SO_RCVBUF, a clamp can be undone. The kernel may lift it, so each review repeats
+ * it.
+ */
 static void
 limit_input(struct entry *entry, int descriptor, const uint32_t *memory, bool is_tight)
 {
@@ -177,7 +206,7 @@ limit_input(struct entry *entry, int descriptor, const uint32_t *memory, bool is
     }
 }
 
-/* Only TCP can say so. The FIN counts as one byte. */
+/* True if a TCP socket has data that it could not send yet. The FIN counts as one byte. */
 static bool has_unsent(int descriptor)
 {
     int bytes = 0;
@@ -194,6 +223,7 @@ static void reset(int descriptor)
     }
 }
 
+/* The kernel's TCP statistics; all zero for another kind of socket. */
 static struct tcp_info read_info(int descriptor)
 {
     struct tcp_info info = {0};
@@ -202,6 +232,10 @@ static struct tcp_info read_info(int descriptor)
     return info;
 }
 
+/*
+ * Returns the socket's buffered bytes and the time since its data last moved, which decide whether
+ * it is reset. Also adapts the socket's limits to the memory that is left.
+ */
 static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
 {
     struct holder holder = {.descriptor = descriptor, .identity = entry->identity};
@@ -232,6 +266,7 @@ static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
     return holder;
 }
 
+/* Closes a socket from keep_until_sent() once its output is sent or its client has stalled. */
 static void maybe_finish_closing(struct entry *entry, const struct holder *holder)
 {
     if (holder->stalled_ms >= LIMIT_HTTP_STREAM_UNREAD_MS) {
@@ -246,6 +281,7 @@ static void maybe_finish_closing(struct entry *entry, const struct holder *holde
 
 /* ---- all sockets ---- */
 
+/* Adds one socket to the review, and lists it as a candidate for a reset if it holds memory. */
 static void visit(struct review *review, int descriptor)
 {
     struct entry *entry = lock_entry(descriptor);
@@ -265,7 +301,10 @@ static void visit(struct review *review, int descriptor)
     unlock_entry(descriptor);
 }
 
-/* It works on a duplicate, because libzmq may close the descriptor at any time. */
+/*
+ * Resets a connection to free its buffers. It works on a duplicate of the descriptor, because
+ * libzmq may close the original at any time, and another socket may then get its number.
+ */
 static void evict(struct review *review, const struct holder *holder)
 {
     bool is_same = lock_entry(holder->descriptor)->identity == holder->identity;
@@ -289,6 +328,7 @@ static void evict(struct review *review, const struct holder *holder)
     }
 }
 
+/* Ranks the candidates for a reset: large buffers that have long stood still go first. */
 static uint64_t cost_of(const struct holder *holder)
 {
     return holder->bytes * (holder->stalled_ms + TICK_MS);
@@ -299,13 +339,17 @@ static int compare_costs(const void *left, const void *right)
     return (cost_of(left) < cost_of(right)) - (cost_of(left) > cost_of(right));
 }
 
-/* Returns the bytes that the sockets may keep before the budget is exceeded. */
+/* The bytes that the sockets may keep: all that other transfers leave, and at least a quarter. */
 static uint64_t count_affordable(const struct review *review, uint64_t pool_bytes)
 {
     uint64_t others = memory_used(MEMORY_TRANSFERS) - review->counted_bytes;
     return larger(pool_bytes - smaller(others, pool_bytes), pool_bytes / 4);
 }
 
+/*
+ * Resets connections, the costliest first: any while the budget is exceeded, and stalled ones while
+ * the sockets hold more than half of the pool.
+ */
 static void shed(struct review *review, uint64_t pool_bytes)
 {
     struct holder *holders = (void *)review->holders.data;
@@ -320,6 +364,7 @@ static void shed(struct review *review, uint64_t pool_bytes)
     }
 }
 
+/* Measures all sockets, resets some if memory is short, and charges the rest to the budget. */
 static void review_all(struct review *review)
 {
     uint64_t seen_bytes = atomic_load(&added_bytes);
@@ -338,7 +383,10 @@ static void review_all(struct review *review)
     atomic_fetch_sub(&added_bytes, seen_bytes);
 }
 
-/* The buffers of all TCP sockets of the machine, at the cost of one call; -1: unknown. */
+/*
+ * The buffers of all TCP sockets of the machine; -1: unknown. This takes one call, whereas a review
+ * takes several for each socket, so the thread uses it to see whether a review is needed early.
+ */
 static int64_t read_machine_bytes(int sockstat)
 {
     char text[256] = "";
@@ -372,6 +420,7 @@ __attribute__((noreturn)) static void *run(void *unused)
 
 /* ---- the owners' threads ---- */
 
+/* The thread starts with all signals blocked, so that it takes none that is meant for the node. */
 int socket_memory_start(void)
 {
     sigset_t all;
@@ -388,6 +437,10 @@ int socket_memory_start(void)
     return error == 0 ? pthread_detach(thread) : error;
 }
 
+/*
+ * Connections inherit the listener's receive buffer, and can fill it before they are accepted. So
+ * under a small budget they must start with a small one.
+ */
 void socket_memory_limit_listener(int descriptor)
 {
     uint64_t bytes =
@@ -397,16 +450,25 @@ void socket_memory_limit_listener(int descriptor)
     }
 }
 
+/* Gives the usual buffer back to a connection that is not limited here, such as a peer's. */
 void socket_memory_exempt(int descriptor)
 {
     widen(descriptor, USUAL_BUFFER_BYTES);
 }
 
+/*
+ * Each accept() brings in the input that the connection received in the backlog. False: too much of
+ * that is still unmeasured, so the listener must wait for the next review.
+ */
 bool socket_memory_may_accept(void)
 {
     return atomic_load(&added_bytes) < larger(atomic_load(&room_bytes), ADDED_BYTES_MAX);
 }
 
+/*
+ * Starts to track a client's socket. New sockets get only half of the large receive buffers; the
+ * rest are kept for connections that prove to send much.
+ */
 void socket_memory_add(int descriptor)
 {
     if (!has_entry(descriptor)) {
@@ -434,7 +496,11 @@ void socket_memory_remove(int descriptor)
     }
 }
 
-/* False: the caller closes the descriptor. */
+/*
+ * After close(), unsent output would stay in the kernel, where it cannot be measured or freed. So
+ * this takes over such a socket, or discards its output if too many are closing. False: the caller
+ * closes the descriptor.
+ */
 static bool keep_until_sent(struct entry *entry, int descriptor)
 {
     if (entry->identity != 0 && has_unsent(descriptor)) {
@@ -462,6 +528,7 @@ void socket_memory_close(int descriptor)
     }
 }
 
+/* libzmq closes its own sockets, so their unsent output is discarded rather than left uncounted. */
 void socket_memory_abandon(int descriptor)
 {
     if (has_unsent(descriptor)) {

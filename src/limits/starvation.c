@@ -1,3 +1,7 @@
+/*
+ * starvation.c - the engine signals here that unread events hold the memory that other watchers
+ * need. The signal is a counter, not a flag, so that every front's thread sees each report.
+ */
 #include "limits/starvation.h"
 
 #include "base/clock.h"

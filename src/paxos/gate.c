@@ -349,6 +349,11 @@ static void hear_of_twin(struct paxos_core *core, const struct paxos_hello_reply
     }
 }
 
+/*
+ * Records which data directory has replied to a Hello, for the advice to operators and the search
+ * for peers. After startup a relayed reply does not make its author count as heard, because it
+ * proves no direct link.
+ */
 static void note_author(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;

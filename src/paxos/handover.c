@@ -3,8 +3,9 @@
 /* When a leader resigns (E6), and how it hands over to its successor (E8). */
 
 /*
- * A handover failed: no node took over, or this node leads again. In a star topology only the hub
- * can lead. If it retried immediately, the cluster would rarely have a leader (E8).
+ * Delays the next handover, twice as long each time, after one has failed: no node took over, or
+ * this node leads again. In a star topology only the center can lead. If it retried immediately,
+ * the cluster would rarely have a leader (E8).
  */
 void handover_pause(struct paxos_core *core)
 {
@@ -70,12 +71,16 @@ bool leader_is_stalled(const struct paxos_core *core)
     return has_waited(core, core->settings.stall_ms);
 }
 
+/* How often this node has resigned over a stall since the last slot was decided, up to a limit. */
 static uint32_t count_stall_doublings(const struct paxos_core *core)
 {
     const struct election *election = &core->election;
     return election->stalled_decided == core->log.decided ? election->stall_doublings : 0;
 }
 
+/*
+ * Counts a resignation, so that should_give_up() waits twice as long if the same slot stalls again.
+ */
 static void note_given_up(struct paxos_core *core)
 {
     struct election *election = &core->election;
@@ -85,8 +90,10 @@ static void note_given_up(struct paxos_core *core)
 }
 
 /*
- * Each new ballot makes a voter begin its adoption of the log again (A2). If the quorum needs that
- * voter and its link is slow, two leaders would hand over to each other forever (E6).
+ * True if nothing was decided for so long that the leader should resign. Each new ballot makes a
+ * voter begin its adoption of the log again (A2), so with a slow link two leaders could hand over
+ * to each other forever. While a voter is adopting, the wait therefore doubles with each
+ * resignation (E6).
  */
 static bool should_give_up(const struct paxos_core *core)
 {

@@ -293,6 +293,7 @@ waiting_seats_between(const struct paxos_core *core, cs_slot from, cs_slot to)
     return mask;
 }
 
+/* Sends the decided slot and the read round to these members now, ahead of the next entry. */
 void leader_send_decide_to(struct paxos_core *core, uint32_t mask)
 {
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {

@@ -57,6 +57,11 @@ void reads_receive(struct paxos_core *core, const struct paxos_message *message)
     remote->counter = message->read.counter;
 }
 
+/*
+ * To save messages, a read round first goes only to the members that confirmed the last one.
+ * Returns when the others get it too, so that a stalled member delays reads only briefly (R6);
+ * UINT64_MAX: never.
+ */
 uint64_t reads_widen_ms(const struct paxos_core *core)
 {
     const struct reads *reads = &core->reads;
@@ -91,6 +96,7 @@ static void launch(struct paxos_core *core)
     leader_send_decide_to(core, ~reads->spare_seats); // empty Accepts carry the round
 }
 
+/* The mask of the members that have confirmed the round in flight, including the leader. */
 static uint32_t find_confirming(const struct paxos_core *core)
 {
     uint32_t confirmed = 1u << core->settings.seat;

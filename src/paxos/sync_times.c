@@ -234,6 +234,10 @@ bool sync_times_is_outrun(const struct paxos_core *core, uint32_t heir)
            reply->durable > sample_of(disk, SLOW_SYNCS - 1)->durable_before;
 }
 
+/*
+ * The disks' part in the expected time of a commit. The quorum's recent peak counts only by its
+ * excess over the warning threshold, so ordinary jitter leaves this node's median.
+ */
 uint64_t paxos_usual_sync_ms(const struct paxos_core *core)
 {
     uint64_t peak_ms = quorum_peak_us(core, UINT32_MAX) / 1000;

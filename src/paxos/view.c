@@ -92,6 +92,10 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
     return view;
 }
 
+/*
+ * The leader that a recently heard peer follows, or NO_SEAT. It tells a node without a leader
+ * whether the cluster has none, or only this node is cut off from it.
+ */
 uint32_t paxos_leader_of_peers(const struct paxos_core *core)
 {
     uint32_t heard = election_heard(core) & known_members_peers(core);

@@ -32,6 +32,9 @@ static bool may_forward(const struct replica *replica)
            view->leader_seat != replica->settings.core.seat && !is_held;
 }
 
+/*
+ * Sends a new or repeated FORWARD frame to the leader, and restarts the wait before a repetition.
+ */
 static void send_frame(struct replica *replica, uint64_t sequence, struct cs_view batch)
 {
     struct forwarding *forwarding = &replica->forwarding;
@@ -66,8 +69,9 @@ static void send_forward(struct replica *replica)
 }
 
 /*
- * A large write would not arrive, and would block the connection for the small ones (E11). Lost
- * writes return together, so they would make a large frame too.
+ * Refuses the large queued writes while the link to the leader loses large frames: they would not
+ * arrive, and would block the connection for the small ones (E11). Writes that were lost before are
+ * refused too, because together they would make a large frame.
  */
 static void refuse_large(struct replica *replica)
 {
@@ -94,6 +98,10 @@ void forward_queue(struct replica *replica)
     }
 }
 
+/*
+ * Sends the last unanswered frame again, because no later frame will reveal its loss. It keeps its
+ * number, so a leader that already has it ignores it.
+ */
 static void repeat_last(struct replica *replica)
 {
     const struct forwarding *forwarding = &replica->forwarding;
@@ -109,6 +117,11 @@ static void repeat_last(struct replica *replica)
     }
 }
 
+/*
+ * Since when the connection that carries writes to the leader has been in doubt: it closed, and no
+ * marker has returned over it. UINT64_MAX: it works. Heartbeats have another connection, so they
+ * cannot show this.
+ */
 uint64_t forward_disconnected_ms(const struct replica *replica)
 {
     const struct forwarding *forwarding = &replica->forwarding;
@@ -119,7 +132,11 @@ uint64_t forward_disconnected_ms(const struct replica *replica)
     return is_probed ? forwarding->probed_ms : UINT64_MAX;
 }
 
-/* A marker must return before a frame is repeated (A11): the link may be slow, or still down. */
+/*
+ * Probes the connection to the leader, and repeats a lost frame so that its writes do not time out.
+ * A marker, a heartbeat that queues behind the frames, must return first (A11): until then the link
+ * may only be slow, or still down.
+ */
 void forward_check_link(struct replica *replica)
 {
     struct forwarding *forwarding = &replica->forwarding;

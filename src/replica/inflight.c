@@ -110,6 +110,7 @@ void inflight_note_step(struct inflight *settling,
     }
 }
 
+/* If the applied write skips a frame number, the writes of the skipped frames are lost. */
 void inflight_note_applied(struct inflight *settling, uint64_t request_id)
 {
     const struct write_item *item = inflight_find(settling, request_id);
@@ -129,6 +130,7 @@ static bool is_sent_under(const struct write_item *item, struct paxos_ballot bal
     return item->state == WRITE_SENT && ballot_is(item->ballot, ballot);
 }
 
+/* True if a write of a later frame was applied, so that this one never will be. */
 static bool is_overtaken(const struct inflight *settling, const struct write_item *item)
 {
     return is_sent_under(item, settling->gap_ballot) &&
@@ -202,6 +204,10 @@ static uint32_t keep_if_last(struct write_item *item,
     return count + 1;
 }
 
+/*
+ * Rebuilds the last unanswered frame for a repetition, without its cancelled writes. The writes of
+ * a large frame are marked, so that a second loss refuses them.
+ */
 struct repetition inflight_pack_last(struct inflight *settling,
                                      struct paxos_ballot ballot,
                                      struct batch_builder *out_batch)

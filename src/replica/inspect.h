@@ -159,7 +159,7 @@ struct state_limit {
 /* The smallest limit among the voters that are heard (S9). */
 struct state_limit replica_state_limit(const struct replica *replica);
 
-/* ---- figures ---- */
+/* ---- statistics ---- */
 
 struct peer_stats {
     uint64_t received_bytes;

@@ -265,8 +265,8 @@ struct sender {
 };
 
 void sender_take_ask(struct replica *replica, const struct wire_snapshot_ask *ask);
-/* Takes a range that the snapshot worker has read. */
 void sender_take_verdict(struct replica *replica, const struct snapshot_notice *notice);
+/* Takes a range that the snapshot worker has read. */
 void sender_take_bytes(struct replica *replica, const struct snapshot_notice *notice);
 
 /* ---- saves.c: snapshots of this node's state ---- */

@@ -29,9 +29,10 @@ bool replica_lacks_quorum(const struct replica *replica)
 }
 
 /*
- * TCP's third retransmission comes after 1.4 s, and the heartbeats miss a leader 0.15 s after the
- * loss at the earliest. So clients notice no outage that TCP bridges. Longer heartbeats also
- * lengthen the time in which peers still follow a dead leader.
+ * True if a leader has served others but not this node for `patience_ms` and a margin. The margin
+ * keeps clients from noticing an outage that TCP bridges: its third retransmission comes after 1.4
+ * s, and the heartbeats miss a leader after 0.15 s at the earliest. The wait is at least the stall
+ * time, because with slow heartbeats peers follow a dead leader for longer.
  */
 static bool has_missed_leader(const struct replica *replica, uint64_t patience_ms)
 {
@@ -46,6 +47,10 @@ bool replica_is_cut_off(const struct replica *replica)
     return has_missed_leader(replica, QUORUM_PATIENCE_MS);
 }
 
+/*
+ * The status with which to refuse requests that need the leader, so that clients try another node
+ * instead of waiting for their deadlines. CS_OK: the requests may wait.
+ */
 enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_ms)
 {
     if (has_missed_leader(replica, patience_ms)) {
@@ -65,7 +70,10 @@ static bool awaits_entries(const struct replica *replica)
            view->lost_first == 0 && replica->has_space && !replica_is_receiving(replica);
 }
 
-/* Heartbeats have a connection of their own, so they may pass where other frames do not. */
+/*
+ * The seat of a leader that works but does not serve this follower, or NO_SEAT. Hearing it is not
+ * enough: heartbeats have their own connection, and may pass while entries or writes do not.
+ */
 static uint32_t find_missed_leader(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
@@ -82,6 +90,7 @@ static uint32_t find_missed_leader(const struct replica *replica)
                                                                       : NO_SEAT;
 }
 
+/* After each step of the core, updates the times from which outages and stalls are measured. */
 void liveness_note_step(struct replica *replica,
                         cs_slot decided_before,
                         cs_slot length_before)
@@ -136,6 +145,10 @@ uint64_t replica_lag_ms(const struct replica *replica)
     return fresh->is_known ? replica->now_ms - fresh->fresh_ms : UINT64_MAX;
 }
 
+/*
+ * False while a new member still replays old entries. Its state may then have users and rights that
+ * were revoked long ago, so it must not authorize requests (U13).
+ */
 bool replica_has_caught_up(const struct replica *replica)
 {
     const struct freshness *fresh = &replica->freshness;

@@ -1,5 +1,6 @@
 /*
- * mtu_probe.c - the test of a link (E11).
+ * mtu_probe.c - tests whether a link passes heartbeats but loses large frames, as with a wrong MTU
+ * (E11). A marker is a heartbeat that the peer only echoes; a padded one follows a large frame.
  *
  * TCP closes a connection whose packets are lost, but not one that is slow. So only a closed
  * connection starts a test. A large frame and a marker (A11) go on the heartbeats' connection,
@@ -42,6 +43,10 @@ bool mtu_probe_is_marker(const struct paxos_message *message)
     return (round_of(message) & ROUND_OF_TEST) == ROUND_OF_TEST;
 }
 
+/*
+ * Starts to test the link, unless a test is running. Small markers go first, so that a peer that is
+ * down does not count as a lossy link. `spreads`: the peer is asked to test its own links too.
+ */
 static void begin_test(struct replica *replica, uint32_t seat, bool spreads)
 {
     struct mtu_path *path = &replica->paths[seat];
@@ -113,7 +118,10 @@ static bool is_stuck_towards(const struct replica *replica, uint32_t seat)
     return bytes > MTU_PROBE_SMALL_BYTES;
 }
 
-/* A link that loses large frames is cut if sound links still connect this node to a quorum. */
+/*
+ * True if the core should treat a lossy link as down, so that elections avoid it. That helps only
+ * if sound links still connect this node to a quorum, or if the link holds up all decisions.
+ */
 static bool is_cut(const struct replica *replica, uint32_t seat)
 {
     if (replica->paths[seat].losses == 0) {
@@ -124,7 +132,10 @@ static bool is_cut(const struct replica *replica, uint32_t seat)
     return is_quorum(replica, sound) || is_stuck_towards(replica, seat);
 }
 
-/* A link that stays in use is tested only until it is reported, and while others carry a quorum. */
+/*
+ * True if the large frame may be sent now, although its loss would block the link's heartbeats. A
+ * link that stays in use is tested only until it is reported, and while others carry a quorum.
+ */
 static bool may_pad(const struct replica *replica, uint32_t seat)
 {
     if (is_cut(replica, seat) || is_stuck_towards(replica, seat)) {
@@ -138,7 +149,7 @@ static bool may_pad(const struct replica *replica, uint32_t seat)
 
 /* ---- sending ---- */
 
-/* Every release ignores a refusal for boot 0, which no process has. */
+/* Sends the test's large frame. It is a refusal for boot 0, which every release ignores. */
 static void send_padding(struct replica *replica, uint32_t seat)
 {
     struct wire_refused *refused = &replica->forwarding.refused;
@@ -155,6 +166,10 @@ static void send_padding(struct replica *replica, uint32_t seat)
                                    view_of_buffer(&replica->output.frame));
 }
 
+/*
+ * Sends the next marker, after the large frame if that is due. The peer echoes the round number,
+ * which therefore carries the attempt and the flags.
+ */
 static void send_marker(struct replica *replica, uint32_t seat)
 {
     struct mtu_path *path = &replica->paths[seat];
@@ -171,6 +186,7 @@ static void send_marker(struct replica *replica, uint32_t seat)
     path->next_ms = replica->now_ms + MARKER_MS;
 }
 
+/* Sends the markers that are due. Ends a test at its deadline, or if the peer left or restarted. */
 void mtu_probe_tick(struct replica *replica)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -191,8 +207,9 @@ void mtu_probe_tick(struct replica *replica)
 /* ---- receiving ---- */
 
 /*
- * Either end may be at fault, and idle links show nothing. So all nodes test theirs, unless a
- * leader serves this node without the failed link: the tests would only disturb it.
+ * Counts a lost large frame. Either end may be at fault, and idle links show nothing. So all nodes
+ * test theirs, unless a leader serves this node without the failed link: the tests would only
+ * disturb it.
  */
 static void note_loss(struct replica *replica, uint32_t seat)
 {
@@ -209,6 +226,10 @@ static void note_loss(struct replica *replica, uint32_t seat)
     }
 }
 
+/*
+ * Handles the echo of a marker. That of the padded marker proves the link sound. Any other shows
+ * that the peer is up, and that a large frame sent before it was lost; a new attempt follows.
+ */
 static void take_response(struct replica *replica, uint32_t seat, uint64_t round)
 {
     struct mtu_path *path = &replica->paths[seat];
@@ -231,6 +252,11 @@ static void take_response(struct replica *replica, uint32_t seat, uint64_t round
     path->attempt++;
 }
 
+/*
+ * Filters each incoming message; false hides it from the core. Echoes of markers are consumed here.
+ * Other messages over a cut link are dropped, because its heartbeats would make the election rely
+ * on a link that cannot carry entries.
+ */
 bool mtu_probe_admit(struct replica *replica, const struct paxos_message *message)
 {
     if (message->from >= PAXOS_MEMBERS_MAX) {
@@ -253,6 +279,7 @@ bool mtu_probe_admit(struct replica *replica, const struct paxos_message *messag
     return false;
 }
 
+/* True if a large frame would probably be lost now, so that large writes are better refused. */
 bool mtu_probe_is_losing(const struct replica *replica, uint32_t seat)
 {
     const struct mtu_path *path = &replica->paths[seat];
@@ -260,6 +287,7 @@ bool mtu_probe_is_losing(const struct replica *replica, uint32_t seat)
            replica->now_ms < path->closed_ms + LOSING_MS;
 }
 
+/* The mask of the peers whose links have lately lost several large frames; operators are warned. */
 uint32_t mtu_probe_find_lossy(const struct replica *replica)
 {
     uint32_t mask = 0;

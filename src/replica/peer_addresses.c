@@ -1,3 +1,7 @@
+/*
+ * peer_addresses.c - decides at which addresses a silent peer is looked for, because a member may
+ * have moved. A card holds the addresses that a member states for itself.
+ */
 #include "replica/peer_addresses.h"
 
 #include "replica/internal.h"
@@ -104,7 +108,10 @@ void peer_addresses_note_message(struct replica *replica,
 
 /* ---- the stated address as a fallback for the one in the settings (Z9) ---- */
 
-/* Changes to the other address if a whole turn brought no response. Returns true if it did. */
+/*
+ * Switches between the address from the settings and that of the member's card (the fallback) after
+ * TURN_MS without a response, since either may be the wrong one. Returns true if it did.
+ */
 static bool maybe_alternate(struct contact *contact, uint64_t now_ms)
 {
     if (now_ms < contact->answered_ms + TURN_MS || now_ms < contact->turn_ms + TURN_MS) {
@@ -115,6 +122,10 @@ static bool maybe_alternate(struct contact *contact, uint64_t now_ms)
     return true;
 }
 
+/*
+ * The member has sent its card, so it is running. If it still does not respond at the dialed
+ * address, that address is suspect, and the other one gets a turn.
+ */
 void peer_addresses_note_call(struct replica *replica, uint32_t seat)
 {
     const struct address_book *book = &replica->members.book;
@@ -129,6 +140,7 @@ void peer_addresses_note_call(struct replica *replica, uint32_t seat)
     }
 }
 
+/* Returns to the address from the settings if the card's stays silent too. True if it did. */
 bool peer_addresses_maybe_end_fallback(struct replica *replica, uint32_t seat)
 {
     struct contact *contact = &replica->members.contacts[seat];

@@ -87,6 +87,10 @@ uint32_t replica_count_pending(const struct replica *replica)
     return replica->writes.own_count + replica->settling.count;
 }
 
+/*
+ * Estimates the time of a commit: a sync plus a round trip to the farthest voter. The service keeps
+ * that much more work in flight. Each peer's fastest trip counts, so that load cannot inflate it.
+ */
 uint64_t replica_commit_ms(const struct replica *replica)
 {
     uint64_t trip_us = 0;

@@ -1,3 +1,8 @@
+/*
+ * rejoin.c - handles the meeting of a cluster with its successor, which was restored or recovered
+ * from it. The old cluster gives way, unless it has been serving clients: they may have writes that
+ * the successor lacks.
+ */
 #include "replica/rejoin.h"
 
 #include "paxos/member.h"
@@ -60,11 +65,16 @@ static void observe_as_member(struct rejoin *returning,
     }
 }
 
+/* True for the replies in which a node says whether its cluster has been serving. */
 bool rejoin_carries_mark(const struct paxos_message *message)
 {
     return message->type == PAXOS_HELLO_REPLY || message->type == PAXOS_HEARTBEAT_REPLY;
 }
 
+/*
+ * Says in an outgoing reply whether this cluster has been serving, so that a member that restarts
+ * learns it. Earlier releases ignore the ballot of these replies.
+ */
 void rejoin_mark(const struct rejoin *returning,
                  struct paxos_message *message,
                  uint64_t now_ms)

@@ -54,12 +54,17 @@ void renewal_results_maybe_send(struct replica *replica, const struct slot_run *
     buffer_fini(&result);
 }
 
+/* A peer of an earlier release may not know the frame that carries notes. */
 bool replica_can_send_note(const struct replica *replica, uint32_t seat)
 {
     return replica->halt == PAXOS_HALT_NONE && mask_has(replica->view.peers, seat) &&
            paxos_member_of(replica->core, seat).level >= LEVEL_RENEWED;
 }
 
+/*
+ * Sends a message from this node's service to a peer's, such as a health report or a query of
+ * `consens top`. It bypasses the log, so it needs no quorum, and may be lost. False: not sent.
+ */
 bool replica_send_note(struct replica *replica, const struct peer_note *note)
 {
     if (!replica_can_send_note(replica, note->seat)) {

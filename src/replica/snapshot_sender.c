@@ -11,7 +11,10 @@
 
 /* ---- damage (S7) ---- */
 
-/* Ranges are sent unchecked, and a reader that finds damage does not tell this node. */
+/*
+ * Has the worker verify the current snapshot from this chunk on. Ranges are sent unchecked, and a
+ * reader that finds damage does not report it, so this node would keep serving a damaged file.
+ */
 static void verify_from(struct replica *replica, uint64_t chunk)
 {
     const struct snapshot_order order = {.kind = ORDER_VERIFY,
@@ -23,6 +26,10 @@ static void verify_from(struct replica *replica, uint64_t chunk)
     }
 }
 
+/*
+ * Takes the result of verify_from(). Any damage (`bytes` counts the places) marks the snapshot for
+ * replacement. The check goes on at chunk `offset`, which is 0 at the end of the file.
+ */
 void sender_take_verdict(struct replica *replica, const struct snapshot_notice *notice)
 {
     struct saving *saving = &replica->saving;

@@ -1,3 +1,9 @@
+/*
+ * takeover_order.c - when a cluster replaces etcd, each founder imports its own member's log, and
+ * these logs may differ. A log's rank is the term and index of its last entry; only the highest is
+ * sure to have every committed write. So the founders exchange ranks, and fetch the best one's
+ * snapshot before the cluster forms. An origin identifies an imported state.
+ */
 #include "replica/takeover_order.h"
 
 #include "replica/internal.h"
@@ -10,12 +16,14 @@ const struct takeover_order *replica_ranks(const struct replica *replica)
     return &replica->ranks;
 }
 
+/* Chooses the founder whose snapshot is fetched from the next tick on; NULL: none. */
 void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank)
 {
     replica->ranks.best = rank != NULL ? rank->from : replica->ranks.best;
     replica->ranks.chosen = rank != NULL ? rank->origin : (struct paxos_id){0};
 }
 
+/* A rank expires, so that a founder that has stopped no longer counts as heard. */
 void takeover_order_receive(struct replica *replica, const struct wire_rank *rank)
 {
     if (rank->to == replica->settings.core.seat) {
@@ -24,6 +32,7 @@ void takeover_order_receive(struct replica *replica, const struct wire_rank *ran
     }
 }
 
+/* Sends this node's rank to all founders, and enters it in its own table for the comparison. */
 static void send_own(struct replica *replica)
 {
     const struct paxos_settings *core = &replica->settings.core;
@@ -40,6 +49,7 @@ static void send_own(struct replica *replica)
     }
 }
 
+/* Until the cluster starts, repeats this node's rank, and tells the receiver what to fetch. */
 void takeover_order_tick(struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica->core);
@@ -58,6 +68,10 @@ void takeover_order_tick(struct replica *replica)
     ranks->has_fetched |= fetches;
 }
 
+/*
+ * Once a fetch has begun, this node's state is about to be replaced, so it must not found a cluster
+ * with it. False hides a message that would let the core do so.
+ */
 bool takeover_order_admit(const struct replica *replica,
                           const struct paxos_message *message)
 {

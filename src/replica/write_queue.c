@@ -65,6 +65,9 @@ bool write_item_is_in_flight(const struct write_item *item)
     return item->state == WRITE_SENT || item->state == WRITE_PROPOSED;
 }
 
+/*
+ * A write in flight cannot be recalled. This only keeps it from being resent if its frame is lost.
+ */
 void write_item_cancel(struct write_item *item)
 {
     item->is_cancelled = true;

@@ -94,8 +94,9 @@ static bool passes_limit(struct replica *replica, const struct command *command)
 }
 
 /*
- * The rest is too small for the largest value, which all nodes can tell. Under a limit of a few
- * such values that would always hold, so there the leader also goes by its last refusal.
+ * Decides the alarm NOSPACE: true if the largest value no longer fits, which every node can tell. A
+ * very small limit would always raise it, so there a fraction of the limit counts instead, or the
+ * size of the write that the leader last refused.
  */
 bool replica_lacks_room(const struct replica *replica)
 {

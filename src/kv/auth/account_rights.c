@@ -82,7 +82,10 @@ bool account_covers_lease(const struct account *account,
 
 /* ---- commands ---- */
 
-/* The right to write does not include reading. No key is empty, so that name needs no right. */
+/*
+ * Checks one use of a key or range against the roles of an etcd account. Unlike a token's, its
+ * right to write does not include reading. The empty key cannot exist, so it needs no right.
+ */
 static bool account_allows(const void *account, const struct key_use *use)
 {
     bool is_write = use->access == ACCESS_WRITE;

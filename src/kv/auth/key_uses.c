@@ -1,5 +1,10 @@
+/*
+ * key_uses.c - checks every key and range that a command names against a policy. Tokens and
+ * accounts share this walk, so that neither check can overlook an option that names a key.
+ */
 #include "kv/auth/key_uses.h"
 
+/* Asks the policy, and records a refused use so that the error can name the missing right. */
 static bool may_use(const struct key_policy *policy, const struct key_use *use)
 {
     if (policy->allows(policy->holder, use)) {
@@ -11,7 +16,7 @@ static bool may_use(const struct key_policy *policy, const struct key_use *use)
     return false;
 }
 
-/* An empty key is an option that is not given. */
+/* Checks a single key, such as an owner or a fence. An empty key means that none was given. */
 static bool may_name(const struct key_policy *policy,
                      enum key_access access,
                      struct cs_view key,
@@ -21,6 +26,10 @@ static bool may_name(const struct key_policy *policy,
            may_use(policy, &(struct key_use){access, false, role, {.key = key}});
 }
 
+/*
+ * Checks the key or range that the operation works on. A sequential key has no name yet, so
+ * creating one needs the right on its whole prefix.
+ */
 static bool may_reach(const struct key_policy *policy,
                       enum key_access access,
                       const struct operation *operation)
@@ -46,6 +55,7 @@ static bool may_apply(const struct key_policy *policy, const struct operation *o
            may_name(policy, ACCESS_WRITE, operation->owner, "owner");
 }
 
+/* The outcome of a condition reveals stored data, so it needs the right to read. */
 static bool may_test(const struct key_policy *policy, const struct condition *condition)
 {
     bool is_range = condition->what == CONDITION_COUNT || condition->end.bytes > 0;

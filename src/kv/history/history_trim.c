@@ -135,7 +135,10 @@ static inline uint64_t age_at(const struct header *header, uint64_t time_ms)
     return time_ms > header->time_ms ? time_ms - header->time_ms : 0;
 }
 
-/* Call it before the floor or lost_revision rises to the revision. */
+/*
+ * Records how far back the history reached when a limit made it drop this revision, so that
+ * operators can see whether it is too short. Call it before `floor` or `lost_revision` rises.
+ */
 static void note_cut(struct history *history, uint64_t revision, uint64_t age_ms)
 {
     if (revision > history_oldest_readable(history)) {

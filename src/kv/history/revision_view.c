@@ -142,7 +142,9 @@ static void finish_run(struct run *run, const struct history *history)
     key_sort_fini(&run->sort);
 }
 
-/* Takes one step, and returns its work. */
+/*
+ * Continues to sort a run, in a bounded step so that the engine is not blocked. Returns the work.
+ */
 static uint64_t build_run(struct run *run, const struct history *history)
 {
     uint64_t work = 0;
@@ -349,7 +351,10 @@ static uint32_t shortest_run(const struct history *history)
     return count;
 }
 
-/* The length of the longest run at the walk's position. Less than `shortest`: there is none. */
+/*
+ * The length of the longest aligned run that starts at the walk's position and ends within the
+ * walk. Longer runs leave less to merge. A result below `shortest` means that none fits.
+ */
 static uint32_t next_run(const struct revision_view_walk *walk, uint32_t shortest)
 {
     uint32_t count = shortest * RUN_FACTOR * RUN_FACTOR;
@@ -426,6 +431,10 @@ void revision_view_walk_advance(struct revision_view_walk *walk)
     replace_first(walk, cursor);
 }
 
+/*
+ * Lets a watcher that is catching up skip the changes of other keys without reading each. Returns
+ * the position of the range's next record, or an earlier one: a call covers at most one run.
+ */
 uint64_t revision_view_skip(const struct history *history,
                             uint64_t position,
                             struct revision_view_range range,

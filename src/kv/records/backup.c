@@ -1,3 +1,8 @@
+/*
+ * backup.c - edits the records of a snapshot as it becomes a backup. The key that signs login
+ * tokens must not leave the cluster, and a lower cluster level lets an earlier release restore the
+ * file. No edit may change the size of the file.
+ */
 #include "kv/records/backup.h"
 
 #include "kv/auth/account_records.h"
@@ -9,6 +14,7 @@ enum { LEVEL_RECORD_BYTES = STATE_RECORD_HEAD_BYTES + sizeof(uint64_t) };
 _Static_assert(LOGIN_KEY_BYTES % LEVEL_RECORD_BYTES == 0, "levels fill the key's place");
 _Static_assert(LEVEL_OWN == 6, "kv_backup_level() knows the records of each level");
 
+/* The level that a backup states: that of release 0.5.0, unless the state needs newer records. */
 uint32_t kv_backup_level(const struct kv *kv)
 {
     bool is_newer = accounts_exist(&kv->accounts) ||
@@ -17,7 +23,10 @@ uint32_t kv_backup_level(const struct kv *kv)
     return is_newer ? LEVEL_OWN : LEVEL_MEMBERS;
 }
 
-/* A repeated LEVEL record changes nothing, in any release that knows accounts. */
+/*
+ * Writes the AUTH record without the login key, and fills the key's space with LEVEL records. A
+ * repeated LEVEL record changes nothing in any release that knows accounts.
+ */
 static void drop_key(struct cs_view fields, struct cs_buffer *out)
 {
     const uint64_t level = LEVEL_ACCOUNTS;
@@ -33,6 +42,10 @@ static void drop_key(struct cs_view fields, struct cs_buffer *out)
     }
 }
 
+/*
+ * Sees each record in turn, and returns true to end the search: either `out` holds the replacement
+ * of this record, or no later record can need one.
+ */
 bool kv_backup_edit(const struct state_record *record,
                     uint32_t level,
                     struct cs_buffer *out)

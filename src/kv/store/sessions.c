@@ -106,6 +106,7 @@ static struct cs_digest digest_session(const struct session *session)
     return digest_words(words, session->user != 0 ? WORDS_MAX : WORDS_MAX - 1);
 }
 
+/* The sessions' part of the state's digest. The stored sum lacks the session that changed last. */
 struct cs_digest sessions_sum(const struct sessions *sessions)
 {
     struct cs_digest sum = sessions->sum;
@@ -115,7 +116,10 @@ struct cs_digest sessions_sum(const struct sessions *sessions)
     return sum;
 }
 
-/* Hashing a session's 800 bytes is costly, so a run of its writes shares two digests. */
+/*
+ * Takes the session out of the sum of digests before it changes. Hashing its 800 bytes is costly,
+ * so it stays out until another session changes: consecutive writes then need only two hashes.
+ */
 static void begin_change(struct sessions *sessions, struct session *session)
 {
     if (sessions->changing != session) {

@@ -225,6 +225,10 @@ enum kv_reason reads_check(const struct kv *kv,
 
 /* ---- estimates, which affect no result -------------------------------------------------- */
 
+/*
+ * Estimates the work of returning a range from a few evenly spaced keys, because visiting all would
+ * cost as much as the read itself.
+ */
 static uint64_t estimate_range(const struct items *items, const struct operation *read)
 {
     const struct key_range range = operation_range(read);
@@ -242,6 +246,10 @@ static uint64_t estimate_range(const struct items *items, const struct operation
            smaller(bytes / SAMPLED_KEYS * count, LIMIT_READ_BYTES) / WORK_RESULT_BYTES;
 }
 
+/*
+ * The service uses this estimate to let other writes pass a costly transaction. All branches count,
+ * because the one that runs is known only when the command is applied.
+ */
 uint64_t kv_estimate_reads(const struct kv *kv, const struct command *command)
 {
     struct branches branches;

@@ -59,6 +59,10 @@ bool kv_only_renews(const struct kv *kv, const struct command *command)
     return branches.total.operation_count > 0;
 }
 
+/*
+ * Recognizes the release of a lock: it deletes only keys with a TTL, a lease or an owner. A rate
+ * limit lets such a write pass, because refusing it would keep the lock held.
+ */
 bool kv_only_releases(const struct kv *kv, const struct command *command)
 {
     struct branches branches;

@@ -1,3 +1,7 @@
+/*
+ * audit.c - logs who changed, deleted or was refused what, without values or credentials. Lines
+ * about refusals and deletions are limited in each period, so that clients cannot flood the log.
+ */
 #include "service/access/audit.h"
 
 #include "base/alloc.h"
@@ -127,7 +131,7 @@ describe(struct cs_buffer *out, const char *event, const struct audit_subject *s
     add_arguments(out, &subject->request->command.op);
 }
 
-/* Takes the step's result, and returns the number of keys that it deleted itself. */
+/* Takes the step's result off `results`, and returns the number of keys that the step deleted. */
 static uint64_t take_count(const struct operation *step, struct cs_view *results)
 {
     struct key_result result;
@@ -140,11 +144,16 @@ static uint64_t take_count(const struct operation *step, struct cs_view *results
                : result.status == CS_DELETED;
 }
 
+/*
+ * True if the next step might overflow a line of the log. A range also needs room for its end, of
+ * which each byte may take four when escaped.
+ */
 static bool is_line_full(size_t bytes, const struct operation *next)
 {
     return bytes + (next->end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0) >= LINE_FULL_BYTES;
 }
 
+/* Appends one operation, such as put="a". The revocation of a lease has no key. */
 static void add_step(struct cs_buffer *out, const struct operation *step)
 {
     if (step->number != OP_LEASE_REVOKE) {
@@ -156,7 +165,10 @@ static void add_step(struct cs_buffer *out, const struct operation *step)
     add_arguments(out, step);
 }
 
-/* Continues the line in `out`. Further lines repeat its head. `results` may be empty. */
+/*
+ * Appends the writes of a transaction to the line in `out`. Further lines repeat its head, so that
+ * each names the caller. `results` is empty if the transaction has not run.
+ */
 static void add_steps(struct cs_buffer *out,
                       const struct operation *steps,
                       uint32_t count,
@@ -185,6 +197,7 @@ static void add_steps(struct cs_buffer *out,
     }
 }
 
+/* Appends the result. A revision is named only if this write created it. */
 static void add_outcome(struct cs_buffer *out, const struct response *response)
 {
     const struct write_effect *effect = response->effect;
@@ -206,6 +219,7 @@ static void add_outcome(struct cs_buffer *out, const struct response *response)
     }
 }
 
+/* Logs a line that another module has built, and frees it. */
 void audit_log_event(const struct service_callbacks *callbacks, struct cs_buffer *line)
 {
     buffer_append(line, "", 1);
@@ -305,6 +319,7 @@ void audit_finish(struct audit *audit,
     buffer_fini(&ran);
 }
 
+/* Logs how many lines the rate limit has suppressed, so that the gap is visible. */
 static void emit_skipped(struct audit *audit, const char *event, uint64_t count)
 {
     if (count > 0) {
@@ -325,6 +340,7 @@ void audit_flush(struct audit *audit, uint64_t now_ms)
     }
 }
 
+/* Returns the counters of the rate limit's current period, and starts one if none is running. */
 static struct audit_period *enter_period(struct audit *audit, uint64_t now_ms)
 {
     audit_flush(audit, now_ms);
@@ -334,7 +350,10 @@ static struct audit_period *enter_period(struct audit *audit, uint64_t now_ms)
     return &audit->period;
 }
 
-/* A much larger deletion passes the limit, so that routine ones cannot hide it. */
+/*
+ * True if the deletion gets a line: it removed a range or many keys, and the rate limit allows it.
+ * One that is twice the period's largest always passes, so that routine ones cannot hide it.
+ */
 bool audit_admit_deletion(struct audit *audit,
                           const struct write_effect *effect,
                           uint64_t now_ms)
@@ -357,6 +376,7 @@ bool audit_admit_deletion(struct audit *audit,
     return true;
 }
 
+/* Logs who deleted which keys, with the revision that an operator needs to restore them. */
 void audit_deletion(struct audit *audit,
                     const struct user *user,
                     const struct caller *caller,

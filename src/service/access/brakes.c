@@ -1,3 +1,7 @@
+/*
+ * brakes.c - a brake is a temporary rate limit that an operator puts on a caller who overloads the
+ * cluster (`consens brake`). It must end no lease, prolong no lock, and always be removable.
+ */
 #include "service/access/brakes.h"
 
 #include "base/extremes.h"
@@ -32,6 +36,7 @@ static void end(struct brakes *brakes, struct brake *brake)
     *brake = brakes->items[--brakes->count];
 }
 
+/* Replaces the caller's brake; an order of 0 seconds only removes it. False: the table is full. */
 bool brakes_set(struct brakes *brakes, const struct brake_order *order)
 {
     uint64_t now_ms = replica_now_ms(brakes->replica);
@@ -61,7 +66,10 @@ void brakes_flush(struct brakes *brakes)
     }
 }
 
-/* A user's name may contain @, so the text is compared, and not split. */
+/*
+ * A brake names USER, ADDRESS or USER@ADDRESS. A user's name may contain @, so the text is not
+ * split.
+ */
 bool brake_matches(const struct brake *brake, struct cs_view name, struct cs_view address)
 {
     const char *caller = brake->order.caller;
@@ -70,7 +78,10 @@ bool brake_matches(const struct brake *brake, struct cs_view name, struct cs_vie
             view_is_text(address, caller + name.bytes + 1));
 }
 
-/* A client may also keep a key alive by writing it again. That passes ten times in a TTL. */
+/*
+ * True if the write keeps a key or lease alive. Writing a key again does so too, but counts only
+ * once a tenth of its TTL has passed, or any write with a TTL would escape the brake.
+ */
 static bool is_renewal(const struct replica *replica, const struct command *command)
 {
     if (!kv_may_renew(&command->op)) {
@@ -116,6 +127,7 @@ static bool is_exempt(const struct replica *replica, const struct request *reque
            kv_only_releases(replica_state(replica), &request->command);
 }
 
+/* Charges the request to the token bucket of the strictest matching brake. False: refuse it. */
 bool brakes_admit(struct brakes *brakes,
                   const struct identity *identity,
                   const struct request *request,

@@ -51,6 +51,10 @@ void callers_set_account(const struct callers *callers,
     identity->checked = (uint32_t)kv_auth_changes(replica_state(callers->replica));
 }
 
+/*
+ * The first bytes of the key that signs login tokens, or 0. An identity keeps them, so that a new
+ * key ends the watches and waiting requests of the old one.
+ */
 static uint32_t login_key_of(const struct kv *kv)
 {
     const uint8_t *key = kv_login_key(kv);

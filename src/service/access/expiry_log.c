@@ -1,3 +1,7 @@
+/*
+ * expiry_log.c - no request stands behind an expiry, so the audit log would not show where the keys
+ * went. This logs each large one with its revision, from which an operator can restore them.
+ */
 #include "service/access/expiry_log.h"
 
 #include "base/extremes.h"
@@ -6,6 +10,10 @@
 
 enum { KEYS_MIN = 10, QUIET_MS = 10 * 1000 };
 
+/*
+ * Logs the counted revision if many keys expired in it, unless the node is only replaying its log.
+ * For QUIET_MS after a line, only an expiry of twice the size gets another.
+ */
 void expiry_log_flush(struct expiry_log *log)
 {
     const uint64_t count = log->count;
@@ -27,6 +35,7 @@ void expiry_log_flush(struct expiry_log *log)
     audit_log_event(log->callbacks, &line);
 }
 
+/* Counts a key that expired or went with its owner or lease. A revision's first is the example. */
 void expiry_log_add(struct expiry_log *log, const struct kv_change *change)
 {
     if (change->revision != log->revision) {
@@ -38,6 +47,7 @@ void expiry_log_add(struct expiry_log *log, const struct kv_change *change)
     log->count++;
 }
 
+/* Marks a revision in which a command deleted keys, so that they are not logged as expired. */
 void expiry_log_skip(struct expiry_log *log, uint64_t revision)
 {
     if (revision != log->revision) {

@@ -90,6 +90,7 @@ static void explain_permission(uint32_t operation,
     buffer_fini(&key);
 }
 
+/* Words a refusal: the missing right, and how to get it, which differs for accounts and tokens. */
 void rights_explain(const struct user *user,
                     uint32_t operation,
                     const struct missing_right *missing,

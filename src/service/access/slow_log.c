@@ -1,9 +1,16 @@
+/*
+ * slow_log.c - sums up slow requests in one line a second, so that an overload cannot flood the
+ * log. The slowest request often only waited for others, so the busiest caller is named too.
+ */
 #include "service/access/slow_log.h"
 
 #include "base/extremes.h"
 #include "base/text.h"
 #include "service/access/audit.h"
 
+/*
+ * Counts a slow request. True: it is the period's slowest, and the caller must store its details.
+ */
 bool slow_log_add(struct slow_log *slow, uint64_t took_ms, uint64_t now_ms)
 {
     bool is_slowest = took_ms > slow->took_ms;
@@ -12,6 +19,7 @@ bool slow_log_add(struct slow_log *slow, uint64_t took_ms, uint64_t now_ms)
     return is_slowest;
 }
 
+/* Appends a caller and its request. `prefix` keeps the fields of a line's two requests apart. */
 static void add_request(struct cs_buffer *line,
                         const char *prefix,
                         const struct usage_row *row,

@@ -1,3 +1,7 @@
+/*
+ * usage.c - a bounded hash table with a row for each caller, from which `consens top` and the log
+ * tell who loads the node. Callers that find it full share the row "others".
+ */
 #include "service/access/usage.h"
 
 #include "api/token.h"
@@ -16,6 +20,7 @@ enum {
     NOTABLE_BYTES = 1024 * 1024,  // a caller that holds this much keeps its idle row
 };
 
+/* Copies as much as fits into a row's fixed field, and returns that length. */
 static uint8_t keep(uint8_t *to, size_t capacity_bytes, struct cs_view from)
 {
     from.bytes = smaller(from.bytes, capacity_bytes);
@@ -111,6 +116,10 @@ static void release(struct caller_usage *usage, uint16_t index)
     usage->count--;
 }
 
+/*
+ * Starts a new period when one is due, so that rates show only recent load. Frees idle rows, except
+ * those that a watch or a waiting request still refers to, or that hold much memory.
+ */
 void usage_flush(struct caller_usage *usage, uint64_t now_ms)
 {
     if (now_ms < usage->period_ms + USAGE_PERIOD_MS) {
@@ -162,6 +171,7 @@ uint16_t usage_add_request(struct caller_usage *usage,
     return usage->last;
 }
 
+/* Counts a request that failed authorization, so that a caller who is only refused shows up too. */
 void usage_add_denial(struct caller_usage *usage,
                       const struct identity *identity,
                       const struct request *request)
@@ -171,6 +181,7 @@ void usage_add_denial(struct caller_usage *usage,
     usage_add_response(&usage->rows[index], &response);
 }
 
+/* The key that stands for a transaction in reports. A range is preferred, as the likely cost. */
 static struct cs_view key_of_txn(const struct branches *branches)
 {
     const struct branch_size total = branches->total;
@@ -189,6 +200,9 @@ static struct cs_view key_of_txn(const struct branches *branches)
     return total.operation_count > 0 ? branches->operations[0].key : view_of(NULL, 0);
 }
 
+/*
+ * Describes a request for reports and the log. It has no value, and a token in its key is cut off.
+ */
 struct usage_sample usage_sample_of(const struct caller_usage *usage,
                                     const struct command *command,
                                     uint64_t work)
@@ -214,6 +228,7 @@ struct usage_sample usage_sample_of(const struct caller_usage *usage,
     return sample;
 }
 
+/* Keeps the request if it is the caller's costliest of this period, as an example of its load. */
 void usage_offer(struct caller_usage *usage,
                  const struct identity *identity,
                  const struct command *command,
@@ -227,11 +242,13 @@ void usage_offer(struct caller_usage *usage,
 
 /* ---- reports ---- */
 
+/* Rounds up, so that a rare caller does not show as idle. */
 static uint64_t per_second(uint64_t count, uint64_t span_ms)
 {
     return (count * 1000 + span_ms - 1) / span_ms;
 }
 
+/* The rates per second over both periods, because the current one may have only just begun. */
 struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
 {
     const struct usage_period *now = &row->now;

@@ -1,3 +1,8 @@
+/*
+ * top_and_brake.c - serves `consens top` and `consens brake`. Each node counts and limits its
+ * callers in its own memory, so the request goes to all peers, and their reports are merged. It
+ * bypasses the log, so it also works without a quorum.
+ */
 #include "service/admin/top_and_brake.h"
 
 #include "base/extremes.h"
@@ -38,6 +43,10 @@ set_brake(struct brakes *brakes, struct cs_view json, struct error *out_why)
     return brakes_set(brakes, &order) ? CS_OK : CS_TOO_MANY;
 }
 
+/*
+ * Sets the brake, if the request has one, and asks the peers. It waits for at most half of the
+ * request's timeout, so that a silent peer leads to a partial result rather than to none.
+ */
 void top_and_brake_add(struct top_and_brake *inquiries,
                        const struct requester *from,
                        const struct request *request)
@@ -78,7 +87,10 @@ void top_and_brake_add(struct top_and_brake *inquiries,
     }
 }
 
-/* A node that cannot set the brake is silent, and so counts as not reached. */
+/*
+ * Serves a peer's query. A node that cannot set the brake stays silent, so it is listed as
+ * unreached.
+ */
 static void answer(struct top_and_brake *inquiries, struct peer_note note)
 {
     struct error ignored;
@@ -94,6 +106,10 @@ static void answer(struct top_and_brake *inquiries, struct peer_note note)
     buffer_fini(&report);
 }
 
+/*
+ * Takes a peer's query, or its report for one of this node's. Late and repeated reports are
+ * dropped.
+ */
 void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_note *note)
 {
     struct top_query *inquiry = &inquiries->items[note->id % TOP_AND_BRAKE_MAX];

@@ -229,7 +229,10 @@ static void add_forming_steps(const struct replica *replica,
     }
 }
 
-/* Only seat 0 creates a Config (C8), and it does not while it is a learner. */
+/*
+ * Explains why empty nodes form no cluster if the first member was started to join one: only that
+ * member founds a cluster (C8). False: that is not the cause.
+ */
 static bool add_waiting_founder(const struct replica *replica, struct error *out)
 {
     uint64_t learner_ms = advice_see(replica, 0).learner_ms;
@@ -292,6 +295,7 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
               replica_own_name(replica), field_format_id(config->cluster_id).text);
 }
 
+/* If some voters were restored from a backup, offers to finish that restore as a way out. */
 static void add_restore_step(const struct survey *survey, struct error *out)
 {
     if (survey->seats[RESTORED] != 0) {
@@ -378,6 +382,7 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
     return true;
 }
 
+/* Appends the reason why a takeover from etcd is waiting. False: none is waiting. */
 static bool add_swap(const struct replica *replica, struct error *out)
 {
     const char *text = replica_settings_of(replica)->swap_advice;

@@ -119,6 +119,9 @@ uint32_t unavailability_find(const struct replica *replica, uint32_t among)
     return find(replica, among);
 }
 
+/*
+ * Why this node is not ready, in words for its status and its reports to peers; "" if it is ready.
+ */
 const char *unavailability_describe(const struct replica *replica)
 {
     // A learner's own state comes first here, and a silent quorum counts at once.

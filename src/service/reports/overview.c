@@ -1,3 +1,8 @@
+/*
+ * overview.c - combines this node's view with its peers' reports, so that one node's status shows
+ * the faults of the whole cluster. Sets of members are masks of seats; `cuts[seat]` has the members
+ * to which that seat's link fails.
+ */
 #include "service/reports/overview.h"
 
 #include "paxos/member.h"
@@ -17,8 +22,9 @@ static bool are_all_linked(uint32_t seats, const uint32_t *cuts)
 }
 
 /*
- * A leader needs only its own links. But an election may never find the one node that has them, as
- * when the failed links still pass heartbeats. So only a fully linked quorum counts.
+ * True if these voters are sure to elect a leader. A leader needs only its own links. But an
+ * election may never find the one node that has them, as when the failed links still pass
+ * heartbeats. So only a fully linked quorum counts.
  */
 static bool can_elect(uint32_t voters, uint32_t quorum, const uint32_t *cuts)
 {
@@ -30,7 +36,10 @@ static bool can_elect(uint32_t voters, uint32_t quorum, const uint32_t *cuts)
     return false;
 }
 
-/* One less than the size of the smallest set of voters whose loss may end all writes (H6). */
+/*
+ * How many more voters can fail: one less than the smallest set whose loss may end all writes (H6).
+ * With failed links it matters which ones fail, so every set is tried.
+ */
 static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unready)
 {
     const struct paxos_view *view = replica_view(reports->replica);
@@ -57,6 +66,10 @@ static uint32_t count_tolerated(const struct peer_reports *reports, uint32_t unr
     return fatal_count > 0 ? fatal_count - 1 : 0;
 }
 
+/*
+ * Lists each link that has failed for some seconds. Nodes notice a peer's stop or return at
+ * different times, which briefly looks like a failed link. The reports of `hidden` are ignored.
+ */
 static void find_lasting_cuts(const struct peer_reports *reports,
                               uint32_t hidden,
                               struct overview *out)
@@ -82,7 +95,7 @@ overview_clock_gap_ms(const struct overview *overview, uint32_t seat, uint32_t o
                            overview->clock_offset_ms[other]);
 }
 
-/* No node knows the true time, so the majority counts as right. Without one, all are named. */
+/* True unless the member's clock agrees with a majority, which stands in for the true time. */
 static bool is_out_of_sync(const struct overview *overview, uint32_t seat)
 {
     uint32_t agreeing_count = 0;
@@ -94,6 +107,10 @@ static bool is_out_of_sync(const struct overview *overview, uint32_t seat)
     return 2 * agreeing_count <= mask_count(overview->known);
 }
 
+/*
+ * Builds the overview for one caller. Without a credential, that caller learns only the readiness
+ * of a peer that would demand one, so that an open node does not leak a secure node's state.
+ */
 void overview_take(const struct peer_reports *reports,
                    struct cs_view warnings,
                    bool has_credential,
@@ -136,6 +153,7 @@ void overview_take(const struct peer_reports *reports,
     find_lasting_cuts(reports, has_credential ? 0 : guarded & ~out->known, out);
 }
 
+/* Why an unready member cannot serve; a general text if the caller may not see its report. */
 const char *overview_obstacle(const struct overview *overview, uint32_t seat)
 {
     return mask_has(overview->known, seat) ? overview->reports[seat].obstacle

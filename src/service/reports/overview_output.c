@@ -30,6 +30,7 @@ static uint32_t find_reference(const struct overview *overview, uint32_t seat)
 
 /* ---- /-/status ---- */
 
+/* Words one warning about all clocks that are out of sync. False: there are none; ignore `out`. */
 bool overview_explain_clocks(const struct overview *overview, struct error *out)
 {
     out->text[0] = '\0';
@@ -50,7 +51,10 @@ bool overview_explain_clocks(const struct overview *overview, struct error *out)
     return overview->out_of_sync != 0;
 }
 
-/* A report has only the kinds, so the advice is to ask that node. */
+/*
+ * Describes a peer that cannot serve or has warnings. Its report has only the kinds of the
+ * warnings, so the text sends the operator to that node for the details.
+ */
 static void
 explain_trouble(const struct overview *overview, uint32_t seat, struct error *out)
 {
@@ -71,6 +75,7 @@ explain_trouble(const struct overview *overview, uint32_t seat, struct error *ou
     }
 }
 
+/* Adds the findings about one peer: its faults or its unknown state, and a differing release. */
 static void write_peer(const struct overview *overview, uint32_t seat, struct json *json)
 {
     const struct replica *replica = overview->replica;
@@ -178,6 +183,7 @@ static void write_warning_metric(const struct overview *overview, struct cs_buff
     }
 }
 
+/* One sample for each pair of members. A link that neither end has reported on is left out. */
 static void write_link_metric(const struct overview *overview, struct cs_buffer *out)
 {
     const struct replica *replica = overview->replica;
@@ -198,6 +204,7 @@ static void write_link_metric(const struct overview *overview, struct cs_buffer 
     }
 }
 
+/* etcd's /metrics has these too, because a node that replaces etcd may have no other port. */
 void overview_write_backup_metrics(const struct overview *overview, struct cs_buffer *out)
 {
     struct metric age =

@@ -1,3 +1,8 @@
+/*
+ * peer_reports.c - each node sends its health to its peers, periodically and when it changes, so
+ * that any node can describe the cluster without waiting for another. A lead is the time by which a
+ * peer's wall clock is at least ahead; a cut is a failed link between two running members.
+ */
 #include "service/reports/peer_reports.h"
 
 #include "base/extremes.h"
@@ -35,6 +40,10 @@ static uint32_t find_responding(const struct replica *replica)
 
 /* ---- the last backup ---- */
 
+/*
+ * Records that this node has served a whole backup, for the backup age that all nodes show. The id
+ * lets peers tell a new backup from a known one; it is odd because 0 means none.
+ */
 void peer_reports_note_backup(struct peer_reports *reports)
 {
     uint64_t nonce = replica_settings_of(reports->replica)->core.nonce;
@@ -43,8 +52,9 @@ void peer_reports_note_backup(struct peer_reports *reports)
 }
 
 /*
- * Nodes pass the age on, so that it outlasts a rolling restart and needs no wall clock. A delay
- * makes a backup look younger, so the age of a known one is never taken again.
+ * Adopts a later backup that a peer knows of. Nodes pass the age on, so that it outlasts a rolling
+ * restart and needs no wall clock. A delay makes a backup look younger, so the age of a known one
+ * is never taken again.
  */
 static void learn_backup(struct peer_reports *reports, const struct node_report *report)
 {
@@ -59,7 +69,10 @@ static void learn_backup(struct peer_reports *reports, const struct node_report 
 
 /* ---- the peers' reports ---- */
 
-/* Leads from before and after a step of this node's clock would set the peers apart. */
+/*
+ * Detects a step of this node's wall clock, and suspends the comparison of clocks until all peers
+ * have reported again. A mix of earlier and later leads would blame the peers' clocks.
+ */
 static void note_own_clock(struct peer_reports *reports, uint64_t now_wall_ms)
 {
     uint64_t now_ms = replica_now_ms(reports->replica);
@@ -71,6 +84,7 @@ static void note_own_clock(struct peer_reports *reports, uint64_t now_wall_ms)
     reports->clock_zero_ms = zero_ms;
 }
 
+/* Keeps a peer's report, unless it is malformed or comes from an earlier run of that peer. */
 void peer_reports_receive(struct peer_reports *reports, const struct peer_note *note)
 {
     struct kept_report *kept = &reports->kept[note->seat];
@@ -120,8 +134,9 @@ uint32_t peer_reports_find_current(const struct peer_reports *reports)
 /* ---- links ---- */
 
 /*
- * Heartbeats have a connection of their own, while reports share that of the log's entries. So a
- * link also fails if the reports of a peer are missing, unless its release may send none.
+ * The mask of the peers to which this node's links work. Heartbeats have a connection of their own,
+ * while reports share that of the log's entries. So a link also fails if the reports of a peer are
+ * missing, unless its release may send none.
  */
 static uint32_t find_links(const struct peer_reports *reports)
 {
@@ -135,7 +150,10 @@ static uint32_t find_links(const struct peer_reports *reports)
            (current | ~expected);
 }
 
-/* An earlier release sends no report, but its ROSTERs say who responds to its heartbeats. */
+/*
+ * The mask of the peers that this member reaches; 0 if unknown. An earlier release sends no report,
+ * but its ROSTER messages say which peers respond to its heartbeats.
+ */
 static uint32_t links_of(const struct peer_reports *reports, uint32_t seat)
 {
     const struct replica *replica = reports->replica;
@@ -150,6 +168,10 @@ static uint32_t links_of(const struct peer_reports *reports, uint32_t seat)
                : 0;
 }
 
+/*
+ * Combines all members' links, except those reported by `hidden`. A missing link is a cut only if
+ * both ends are known to run, which tells a network fault from a stopped node.
+ */
 struct link_map peer_reports_map_links(const struct peer_reports *reports,
                                        uint32_t hidden)
 {
@@ -176,6 +198,7 @@ struct link_map peer_reports_map_links(const struct peer_reports *reports,
     return map;
 }
 
+/* Records since when each link has been cut, so that the status can leave out brief failures. */
 static void time_cuts(struct peer_reports *reports)
 {
     const struct link_map map = peer_reports_map_links(reports, 0);
@@ -193,7 +216,10 @@ static void time_cuts(struct peer_reports *reports)
 
 /* ---- this node's report ---- */
 
-/* Kinds that do not fit are left out; the report still shows that the node warns. */
+/*
+ * Copies the kinds from `warnings`, which has pairs of strings: a kind and its text. Kinds that do
+ * not fit are left out; the report still shows that the node warns.
+ */
 static void list_kinds(struct cs_view warnings, struct node_report *out)
 {
     size_t used = 0;
@@ -207,6 +233,7 @@ static void list_kinds(struct cs_view warnings, struct node_report *out)
     }
 }
 
+/* This node's report, for its peers and its own status. tell() adds the clock for each peer. */
 struct node_report peer_reports_describe(const struct peer_reports *reports,
                                          struct cs_view warnings)
 {
@@ -245,8 +272,9 @@ static uint32_t find_untold(const struct peer_reports *reports)
 }
 
 /*
- * A recovery is reported in its own turn. Otherwise a script that has waited for all nodes to be
- * ready could still read that one of them cannot serve. A sound cluster skips that work.
+ * True if the report should be rebuilt: every LOOK_MS, and at once when the node or a link
+ * recovers. Otherwise a script that has waited for all nodes to be ready could still read that one
+ * cannot serve. A healthy cluster skips the second check.
  */
 bool peer_reports_is_due(const struct peer_reports *reports)
 {
@@ -265,6 +293,7 @@ bool peer_reports_is_due(const struct peer_reports *reports)
            find_links(reports) != sent->links || find_untold(reports) != 0;
 }
 
+/* True for a change that peers should learn at once. Times always change, so they do not count. */
 static bool differ(const struct node_report *one, const struct node_report *other)
 {
     return one->backup_id != other->backup_id || one->links != other->links ||
@@ -274,6 +303,7 @@ static bool differ(const struct node_report *one, const struct node_report *othe
            strcmp(one->warnings, other->warnings) != 0;
 }
 
+/* Sends the report to one peer, with that peer's lead: a clock's offset needs both sides' leads. */
 static void tell(struct peer_reports *reports, uint32_t seat)
 {
     struct node_report report = reports->sent;
@@ -289,6 +319,10 @@ static void tell(struct peer_reports *reports, uint32_t seat)
     buffer_fini(&body);
 }
 
+/*
+ * Sends the report to all peers if it has changed or the period is over, else to those that lack
+ * it.
+ */
 void peer_reports_send(struct peer_reports *reports, struct cs_view warnings)
 {
     uint64_t now_ms = replica_now_ms(reports->replica);
@@ -314,6 +348,7 @@ void peer_reports_send(struct peer_reports *reports, struct cs_view warnings)
     }
 }
 
+/* When an idle engine must wake for the periodic report; never on a single node. */
 uint64_t peer_reports_next_ms(const struct peer_reports *reports)
 {
     return replica_view(reports->replica)->peers != 0 ? reports->repeat_ms : UINT64_MAX;

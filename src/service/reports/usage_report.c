@@ -1,3 +1,7 @@
+/*
+ * usage_report.c - writes this node's heaviest callers and its brakes (rate limits) as one line of
+ * JSON. The lines of all nodes are merged for /-/callers and `consens top`.
+ */
 #include "service/reports/usage_report.h"
 
 #include "base/alloc.h"
@@ -19,6 +23,7 @@ static int compare_loads(const void *left, const void *right)
     return (one->load < other->load) - (one->load > other->load);
 }
 
+/* Names this node in an array, to which the merge adds the other nodes with the same entry. */
 static void put_node(const struct replica *replica, struct json *json)
 {
     json_open_array(json, "nodes");
@@ -26,6 +31,7 @@ static void put_node(const struct replica *replica, struct json *json)
     json_close_array(json);
 }
 
+/* A caller's costliest recent request. Keys may hold any bytes, so the key is escaped. */
 static void put_costliest(const struct usage_sample *sample, struct json *json)
 {
     struct cs_buffer key = {0};
@@ -61,6 +67,9 @@ put_caller(const struct replica *replica, const struct usage_row *row, struct js
     json_close_object(json);
 }
 
+/*
+ * Lists only the heaviest callers, in falling order, which bounds the report that a peer is sent.
+ */
 static void put_callers(const struct brakes *brakes, struct json *json)
 {
     const struct caller_usage *usage = brakes->usage;
@@ -83,6 +92,7 @@ static void put_callers(const struct brakes *brakes, struct json *json)
     free(ranked);
 }
 
+/* `matches` counts the recent callers that the brake applies to; 0 reveals a mistyped name. */
 static void
 put_brake(const struct brakes *brakes, const struct brake *brake, struct json *json)
 {

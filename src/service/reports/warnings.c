@@ -33,7 +33,10 @@ static bool is_any_heard_elsewhere(const struct replica *replica)
     return (heard & unheard) != 0;
 }
 
-/* A cluster whose nodes were shut down without being removed stops at the next restart. */
+/*
+ * Advises removing members that are gone for good. They still count for the quorum, so a cluster
+ * that was shrunk by only shutting nodes down may stop when one more restarts.
+ */
 static void add_removal_advice(const struct replica *replica, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);

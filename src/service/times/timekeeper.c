@@ -1,3 +1,8 @@
+/*
+ * timekeeper.c - lets a read name a time instead of a revision. It records this node's revision for
+ * each second, but only while the node is known to be caught up: a lagging node would map a time to
+ * too old a state. Heartbeats usually prove that; otherwise a read barrier does.
+ */
 #include "service/times/timekeeper.h"
 
 #include "base/extremes.h"
@@ -6,6 +11,7 @@
 
 enum { CONFIRM_MS = 600 }; // above two idle rounds of the default heartbeat
 
+/* When to ask for a read barrier, because the last proof of being caught up is getting old. */
 uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
 {
     if (keeper->wall_us == NULL ||
@@ -16,6 +22,7 @@ uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
                   keeper->barrier_id != 0 ? keeper->asked_ms + TIMELINE_LAG_MS : 0);
 }
 
+/* Runs in each turn. A sample is confirmed only by a proof from after the clock's last jump. */
 void timekeeper_sample(struct timekeeper *keeper)
 {
     if (keeper->wall_us == NULL) {
@@ -48,6 +55,7 @@ void timekeeper_sample(struct timekeeper *keeper)
     }
 }
 
+/* Replaces the time of a read by its revision. An uncertain time is refused, never approximated. */
 enum cs_status
 timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *out_why)
 {

@@ -1,3 +1,9 @@
+/*
+ * timeline.c - maps seconds of the wall clock to revisions and back, for reads at a time. A span is
+ * a series of seconds that began with the same revision, which is its `value`. Clocks can step, so
+ * spans are grouped in runs, within which time only advances; a run's `value` is the index of its
+ * first span.
+ */
 #include "service/times/timeline.h"
 
 #include "base/digest.h"
@@ -23,6 +29,7 @@ void timeline_fini(struct timeline *timeline)
 
 /* ---- recording ---- */
 
+/* Drops the oldest `count` spans, and adjusts the runs' indexes. */
 static void drop_spans(struct timeline *timeline, size_t count)
 {
     if (count == 0) {
@@ -35,6 +42,9 @@ static void drop_spans(struct timeline *timeline, size_t count)
     }
 }
 
+/*
+ * Starts an empty run after a restart or a clock step, since seconds may then repeat or be missing.
+ */
 static void begin_run(struct timeline *timeline, uint32_t now_s)
 {
     struct period *runs = timeline->runs;
@@ -49,7 +59,7 @@ static void begin_run(struct timeline *timeline, uint32_t now_s)
         (struct period){now_s + 1, now_s, count_spans(timeline)};
 }
 
-/* NULL: the present run has none. */
+/* The last span of the current run, or NULL if that run has none. */
 static struct period *find_last_span(const struct timeline *timeline)
 {
     size_t count = count_spans(timeline);
@@ -58,6 +68,10 @@ static struct period *find_last_span(const struct timeline *timeline)
                : NULL;
 }
 
+/*
+ * Appends a span, or extends the last one. Old spans go when the table is full or the history has
+ * dropped their revisions: an eighth at a time, because that moves all the others.
+ */
 static void add_span(struct timeline *timeline, struct period span)
 {
     struct period *last = find_last_span(timeline);
@@ -78,12 +92,14 @@ static void add_span(struct timeline *timeline, struct period span)
     buffer_append(&timeline->spans, &span, sizeof span);
 }
 
+/* True if the node was proven caught up shortly before `wall_ms`, so the sample may be recorded. */
 static bool is_current(const struct timeline_sample *sample, uint64_t wall_ms)
 {
     return sample->confirmed_ms != 0 && sample->confirmed_ms <= wall_ms &&
            wall_ms - sample->confirmed_ms <= TIMELINE_LAG_MS;
 }
 
+/* True if the wall clock has outrun the monotonic one: it was set ahead, or the machine slept. */
 bool timeline_is_jump(const struct timeline *timeline,
                       const struct timeline_sample *sample)
 {
@@ -92,6 +108,7 @@ bool timeline_is_jump(const struct timeline *timeline,
     return last->wall_ms != 0 && sample->wall_ms > expected_ms + TIMELINE_LAG_MS;
 }
 
+/* Records the revision with which a new second began. Seconds in which the node lags stay gaps. */
 void timeline_add(struct timeline *timeline, const struct timeline_sample *sample)
 {
     const struct timeline_sample *last = &timeline->last;
@@ -134,6 +151,10 @@ find_span(const struct timeline *timeline, uint32_t run, uint64_t time_s)
     return found;
 }
 
+/*
+ * The revision at the start of that second. If two runs cover it, the clock was set back and it is
+ * ambiguous. For a gap, the result has the last recorded second before it, as a suggestion.
+ */
 struct timeline_match timeline_find_revision(const struct timeline *timeline,
                                              uint64_t time_s)
 {
@@ -157,6 +178,7 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
                           : match;
 }
 
+/* The second in which this node applied the revision; 0 if that fell into a gap. */
 uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
 {
     const struct period *spans = spans_of(timeline);
@@ -182,6 +204,10 @@ uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
 
 /* ---- bytes ---- */
 
+/*
+ * Packs the table so that it survives a restart. The cluster's id seeds the checksum, because the
+ * revisions mean nothing in another cluster.
+ */
 void timeline_pack(const struct timeline *timeline,
                    uint64_t cluster,
                    struct cs_buffer *out)
@@ -201,6 +227,7 @@ void timeline_pack(const struct timeline *timeline,
               digest_64(head + WORD_BYTES, WORD_BYTES + count * ROW_BYTES, cluster));
 }
 
+/* Loads a packed table into an empty one. False: it is damaged, or from another cluster. */
 bool timeline_unpack(struct timeline *timeline, uint64_t cluster, struct cs_view bytes)
 {
     const uint8_t *head = bytes.data;

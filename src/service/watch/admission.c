@@ -122,7 +122,10 @@ static struct limit_claim claim_of(const struct watch_admission *admission)
                                 .node = replica_own_name(admission->replica)};
 }
 
-/* The newest watch of the largest holder. */
+/*
+ * Chooses the watch to end when memory is short: that of the caller who holds the most, so that
+ * modest callers keep theirs. Only the newest watches are compared, which bounds the work.
+ */
 static struct watcher *find_victim(const struct watches *watches)
 {
     struct watcher *victim = NULL;
@@ -217,7 +220,10 @@ void admission_add(struct watch_admission *admission,
     }
 }
 
-/* Some of etcd's clients retry without a pause, also if they know no other node. */
+/*
+ * True if a waiting watch should fail now for lack of a leader or a quorum. On a node that is cut
+ * off, a watch of etcd's API first waits RETRY_MS, because some clients retry without a pause.
+ */
 static bool is_refused(const struct watch_admission *admission,
                        const struct watcher *watcher)
 {

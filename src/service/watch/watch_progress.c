@@ -19,7 +19,10 @@ static enum standing standing_of(const struct watcher *watcher, uint64_t revisio
     return is_current ? STANDING_CURRENT : STANDING_BEHIND;
 }
 
-/* Such a watch is not in the table yet, but its client would resume it from the response too. */
+/*
+ * True if a watch of this connection still waits before dispatch. Its client would apply the
+ * reported revision to that watch too, and miss events when it resumes from there.
+ */
 static bool has_postponed_watch(struct watches *watches, uint64_t connection)
 {
     const struct postponed_request *copy = postponed_first(watches->postponed);

@@ -374,6 +374,7 @@ void watches_clear_message(struct watches *watches)
     watches->is_message_full = false;
 }
 
+/* Charges an event to the watcher's caller, so that `consens top` shows the load of watches too. */
 static void count_event(struct caller_usage *usage,
                         const struct watcher *watcher,
                         const struct response *event)

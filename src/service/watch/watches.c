@@ -155,6 +155,7 @@ static bool take_revision(struct watches *watches, struct watcher *watcher)
     return true;
 }
 
+/* For searches of the history's index: -1 before the watched range, 0 within it, 1 after it. */
 static int place_key(const void *watcher, struct cs_view key)
 {
     return view_compare(key, watcher_range(watcher).key) < 0
@@ -162,7 +163,10 @@ static int place_key(const void *watcher, struct cs_view key)
                : !watcher_has_key(watcher, key);
 }
 
-/* A watcher without links passes the changes of other keys by the history's index (Q8). */
+/*
+ * A watcher that catches up has no links to its changes, so it skips those of other keys with the
+ * history's index instead of reading each (Q8). False: the caller handles the next record.
+ */
 static bool maybe_skip(struct watches *watches, struct watcher *watcher)
 {
     const struct history *history = history_of(watches);
