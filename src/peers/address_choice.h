@@ -64,16 +64,16 @@ struct address_choice { // all zero at first
 };
 
 /* Replaces the addresses of ADDRESS_CHOICE_NAME or ADDRESS_CHOICE_NAME_REST. */
-void address_choice_set(struct address_choice *search,
+void address_choice_set(struct address_choice *choice,
                         enum address_choice_source source,
                         const struct address_list *list);
 /* The peer may be at this address. The hint expires unless it is repeated. */
-void address_choice_hint(struct address_choice *search,
+void address_choice_hint(struct address_choice *choice,
                          struct in6_addr ip,
                          uint64_t now_ms);
 
 /* Call it often. Returns true if the caller must dial `out_ip` instead. */
-bool address_choice_step(struct address_choice *search,
+bool address_choice_step(struct address_choice *choice,
                          enum address_choice_sign sign,
                          uint64_t now_ms,
                          struct in6_addr *out_ip);
@@ -81,10 +81,10 @@ bool address_choice_step(struct address_choice *search,
 /* These concern the address that is dialed. */
 
 /* True if nothing but a hint speaks for it. */
-bool address_choice_is_guess(const struct address_choice *search);
+bool address_choice_is_guess(const struct address_choice *choice);
 /* Returns true if this description of a stranger there is news. */
-bool address_choice_note_stranger(struct address_choice *search, const char *description);
+bool address_choice_note_stranger(struct address_choice *choice, const char *description);
 /* True if a stranger was there since the peer was last heard there. */
-bool address_choice_had_stranger(const struct address_choice *search);
+bool address_choice_had_stranger(const struct address_choice *choice);
 
 #endif

@@ -72,7 +72,7 @@ void lookup_start(struct lookup *lookup)
 }
 
 static void
-take_preferred(struct lookup *lookup, int error, struct address_choice *search)
+take_preferred(struct lookup *lookup, int error, struct address_choice *choice)
 {
     struct query *query = task_data(lookup->preferred);
     if (error != 0) {
@@ -81,7 +81,7 @@ take_preferred(struct lookup *lookup, int error, struct address_choice *search)
                             sizeof query->why.text);
     }
     if (query->is_found) {
-        address_choice_set(search, ADDRESS_CHOICE_NAME, &query->list);
+        address_choice_set(choice, ADDRESS_CHOICE_NAME, &query->list);
     } else if (!lookup->is_failure_logged) {
         log_line(LOG_LEVEL_WARN, "event=peer_unknown peer=%s reason=\"%s\"", lookup->peer,
                  query->why.text);
@@ -89,17 +89,17 @@ take_preferred(struct lookup *lookup, int error, struct address_choice *search)
     lookup->is_failure_logged = !query->is_found;
 }
 
-bool lookup_take(struct lookup *lookup, struct address_choice *search)
+bool lookup_take(struct lookup *lookup, struct address_choice *choice)
 {
     int error = 0;
     bool has_preferred = task_take(lookup->preferred, &error);
     if (has_preferred) {
-        take_preferred(lookup, error, search);
+        take_preferred(lookup, error, choice);
     }
     bool has_rest = task_take(lookup->rest, &error);
     if (has_rest && error == 0) {
         const struct query *query = task_data(lookup->rest);
-        address_choice_set(search, ADDRESS_CHOICE_NAME_REST, &query->list);
+        address_choice_set(choice, ADDRESS_CHOICE_NAME_REST, &query->list);
     }
     return has_preferred || has_rest;
 }

@@ -22,6 +22,6 @@ void lookup_start(struct lookup *lookup);
  * Gives the search the results that have arrived, and returns true if there were any. A failure
  * is logged once, and leaves the last addresses in use.
  */
-bool lookup_take(struct lookup *lookup, struct address_choice *search);
+bool lookup_take(struct lookup *lookup, struct address_choice *choice);
 
 #endif

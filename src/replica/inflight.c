@@ -33,51 +33,51 @@
 
 #include <stdlib.h>
 
-void inflight_init(struct inflight *settling, const struct paxos_recovered *recovered)
+void inflight_init(struct inflight *inflight, const struct paxos_recovered *recovered)
 {
-    *settling = (struct inflight){.accepted = recovered->accepted,
+    *inflight = (struct inflight){.accepted = recovered->accepted,
                                   .accepted_length = recovered->length};
 }
 
-void inflight_add(struct inflight *settling,
+void inflight_add(struct inflight *inflight,
                   struct write_item *item,
                   enum write_state state,
                   struct paxos_ballot ballot)
 {
     item->state = state;
     item->ballot = ballot;
-    LIST_INSERT_HEAD(&settling->buckets[item->origin.request_id % INFLIGHT_BUCKETS], item,
+    LIST_INSERT_HEAD(&inflight->buckets[item->origin.request_id % INFLIGHT_BUCKETS], item,
                      in_flight);
-    settling->count++;
-    if (!ballot_is(ballot, settling->leader)) {
-        settling->open_count++;
+    inflight->count++;
+    if (!ballot_is(ballot, inflight->leader)) {
+        inflight->open_count++;
     }
 }
 
-struct write_item *inflight_find(const struct inflight *settling, uint64_t request_id)
+struct write_item *inflight_find(const struct inflight *inflight, uint64_t request_id)
 {
     struct write_item *item =
-        LIST_FIRST(&settling->buckets[request_id % INFLIGHT_BUCKETS]);
+        LIST_FIRST(&inflight->buckets[request_id % INFLIGHT_BUCKETS]);
     while (item != NULL && item->origin.request_id != request_id) {
         item = LIST_NEXT(item, in_flight);
     }
     return item;
 }
 
-void inflight_forget(struct inflight *settling, struct write_item *item)
+void inflight_forget(struct inflight *inflight, struct write_item *item)
 {
     CHECK(write_item_is_in_flight(item));
     item->state = WRITE_IDLE;
     LIST_REMOVE(item, in_flight);
-    settling->count--;
-    if (!ballot_is(item->ballot, settling->leader)) {
-        CHECK(settling->open_count > 0);
-        settling->open_count--;
+    inflight->count--;
+    if (!ballot_is(item->ballot, inflight->leader)) {
+        CHECK(inflight->open_count > 0);
+        inflight->open_count--;
     }
 }
 
 /* True if this step decided a slot that was proposed under view->accepted. */
-static bool decides_own_slot(const struct inflight *settling,
+static bool decides_own_slot(const struct inflight *inflight,
                              const struct paxos_view *view,
                              const struct paxos_event *event,
                              cs_slot decided_before)
@@ -90,39 +90,39 @@ static bool decides_own_slot(const struct inflight *settling,
     }
     return event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_ACCEPT &&
            ballot_is(event->message->ballot, view->accepted) &&
-           view->decided > settling->accepted_length;
+           view->decided > inflight->accepted_length;
 }
 
-void inflight_note_step(struct inflight *settling,
+void inflight_note_step(struct inflight *inflight,
                         const struct paxos_view *view,
                         const struct paxos_event *event,
                         cs_slot decided_before)
 {
-    if (!ballot_is(settling->accepted, view->accepted)) {
-        settling->accepted = view->accepted;
-        settling->accepted_length = view->length;
-        settling->has_risen = false;
+    if (!ballot_is(inflight->accepted, view->accepted)) {
+        inflight->accepted = view->accepted;
+        inflight->accepted_length = view->length;
+        inflight->has_risen = false;
     }
-    if (decides_own_slot(settling, view, event, decided_before) &&
-        paxos_ballot_compare(view->accepted, settling->settled) > 0) {
-        settling->settled = view->accepted;
-        settling->has_risen = true;
+    if (decides_own_slot(inflight, view, event, decided_before) &&
+        paxos_ballot_compare(view->accepted, inflight->settled) > 0) {
+        inflight->settled = view->accepted;
+        inflight->has_risen = true;
     }
 }
 
 /* If the applied write skips a frame number, the writes of the skipped frames are lost. */
-void inflight_note_applied(struct inflight *settling, uint64_t request_id)
+void inflight_note_applied(struct inflight *inflight, uint64_t request_id)
 {
-    const struct write_item *item = inflight_find(settling, request_id);
+    const struct write_item *item = inflight_find(inflight, request_id);
     if (item == NULL || item->state != WRITE_SENT) {
         return;
     }
-    if (item->sequence > settling->applied_sequence + 1) {
-        settling->gap_ballot = item->ballot;
-        settling->gap_sequence = item->sequence;
-        settling->has_risen = true;
+    if (item->sequence > inflight->applied_sequence + 1) {
+        inflight->gap_ballot = item->ballot;
+        inflight->gap_sequence = item->sequence;
+        inflight->has_risen = true;
     }
-    settling->applied_sequence = item->sequence;
+    inflight->applied_sequence = item->sequence;
 }
 
 static bool is_sent_under(const struct write_item *item, struct paxos_ballot ballot)
@@ -131,10 +131,10 @@ static bool is_sent_under(const struct write_item *item, struct paxos_ballot bal
 }
 
 /* True if a write of a later frame was applied, so that this one never will be. */
-static bool is_overtaken(const struct inflight *settling, const struct write_item *item)
+static bool is_overtaken(const struct inflight *inflight, const struct write_item *item)
 {
-    return is_sent_under(item, settling->gap_ballot) &&
-           item->sequence < settling->gap_sequence;
+    return is_sent_under(item, inflight->gap_ballot) &&
+           item->sequence < inflight->gap_sequence;
 }
 
 static int compare_ids(const void *left, const void *right)
@@ -144,13 +144,13 @@ static int compare_ids(const void *left, const void *right)
     return (left_id > right_id) - (left_id < right_id);
 }
 
-static void requeue(struct inflight *settling,
+static void requeue(struct inflight *inflight,
                     struct write_item *item,
                     struct write_queue *queue,
                     const struct replica_observer *observer)
 {
-    bool is_frame_lost = is_overtaken(settling, item);
-    inflight_forget(settling, item);
+    bool is_frame_lost = is_overtaken(inflight, item);
+    inflight_forget(inflight, item);
     if (is_frame_lost && (item->is_repeated || item->is_cancelled)) {
         observer->write_refused(observer->context, item->origin.request_id, CS_NO_LEADER);
     } else {
@@ -159,32 +159,32 @@ static void requeue(struct inflight *settling,
     }
 }
 
-void inflight_requeue(struct inflight *settling,
+void inflight_requeue(struct inflight *inflight,
                       struct write_queue *queue,
                       const struct replica_observer *observer)
 {
-    bool has_work = settling->has_risen && settling->count > 0;
-    settling->has_risen = false;
+    bool has_work = inflight->has_risen && inflight->count > 0;
+    inflight->has_risen = false;
     if (!has_work) {
         return;
     }
-    uint64_t *lost_ids = alloc_zeroed(settling->count, sizeof *lost_ids);
+    uint64_t *lost_ids = alloc_zeroed(inflight->count, sizeof *lost_ids);
     size_t count = 0;
     for (uint32_t i = 0; i < INFLIGHT_BUCKETS; i++) {
         const struct write_item *item = NULL;
-        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        LIST_FOREACH(item, &inflight->buckets[i], in_flight)
         {
-            if (paxos_ballot_compare(item->ballot, settling->settled) < 0 ||
-                is_overtaken(settling, item)) {
+            if (paxos_ballot_compare(item->ballot, inflight->settled) < 0 ||
+                is_overtaken(inflight, item)) {
                 lost_ids[count++] = item->origin.request_id;
             }
         }
     }
     qsort(lost_ids, count, sizeof *lost_ids, compare_ids);
     for (size_t i = 0; i < count; i++) {
-        struct write_item *item = inflight_find(settling, lost_ids[i]);
+        struct write_item *item = inflight_find(inflight, lost_ids[i]);
         if (item != NULL) { // the observer may have withdrawn it
-            requeue(settling, item, queue, observer);
+            requeue(inflight, item, queue, observer);
         }
     }
     free(lost_ids);
@@ -208,7 +208,7 @@ static uint32_t keep_if_last(struct write_item *item,
  * Rebuilds the last unanswered frame for a repetition, without its cancelled writes. The writes of
  * a large frame are marked, so that a second loss refuses them.
  */
-struct repetition inflight_pack_last(struct inflight *settling,
+struct repetition inflight_pack_last(struct inflight *inflight,
                                      struct paxos_ballot ballot,
                                      struct batch_builder *out_batch)
 {
@@ -216,7 +216,7 @@ struct repetition inflight_pack_last(struct inflight *settling,
     uint32_t count = 0;
     for (uint32_t i = 0; i < INFLIGHT_BUCKETS; i++) {
         struct write_item *item = NULL;
-        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        LIST_FOREACH(item, &inflight->buckets[i], in_flight)
         {
             if (is_sent_under(item, ballot) && !item->is_cancelled) {
                 count = keep_if_last(item, items, count);
@@ -237,27 +237,27 @@ struct repetition inflight_pack_last(struct inflight *settling,
     return last;
 }
 
-static void count_open(struct inflight *settling)
+static void count_open(struct inflight *inflight)
 {
-    settling->open_count = 0;
-    for (uint32_t i = 0; i < INFLIGHT_BUCKETS && settling->count > 0; i++) {
+    inflight->open_count = 0;
+    for (uint32_t i = 0; i < INFLIGHT_BUCKETS && inflight->count > 0; i++) {
         const struct write_item *item = NULL;
-        LIST_FOREACH(item, &settling->buckets[i], in_flight)
+        LIST_FOREACH(item, &inflight->buckets[i], in_flight)
         {
-            settling->open_count += !ballot_is(item->ballot, settling->leader);
+            inflight->open_count += !ballot_is(item->ballot, inflight->leader);
         }
     }
 }
 
-bool inflight_needs_slot(struct inflight *settling,
+bool inflight_needs_slot(struct inflight *inflight,
 
                          struct paxos_ballot leader,
                          uint64_t now_ms)
 {
-    if (!ballot_is(settling->leader, leader)) {
-        settling->leader = leader;
-        settling->ask_at_ms = now_ms;
-        count_open(settling);
+    if (!ballot_is(inflight->leader, leader)) {
+        inflight->leader = leader;
+        inflight->ask_at_ms = now_ms;
+        count_open(inflight);
     }
-    return settling->open_count > 0 && now_ms >= settling->ask_at_ms;
+    return inflight->open_count > 0 && now_ms >= inflight->ask_at_ms;
 }

@@ -30,30 +30,30 @@ struct inflight {
     uint32_t slot_seats;        // on a leader: mask of the nodes that want an empty slot
 };
 
-void inflight_init(struct inflight *settling, const struct paxos_recovered *recovered);
+void inflight_init(struct inflight *inflight, const struct paxos_recovered *recovered);
 
 /* The write is now in flight under this ballot; `state` says how. */
-void inflight_add(struct inflight *settling,
+void inflight_add(struct inflight *inflight,
                   struct write_item *item,
                   enum write_state state,
                   struct paxos_ballot ballot);
 /* NULL: no write with this id is in flight. */
-struct write_item *inflight_find(const struct inflight *settling, uint64_t request_id);
+struct write_item *inflight_find(const struct inflight *inflight, uint64_t request_id);
 /* Makes a write in flight idle. */
-void inflight_forget(struct inflight *settling, struct write_item *item);
+void inflight_forget(struct inflight *inflight, struct write_item *item);
 
 /* Call after each step of the core. `decided_before`: view.decided before the step. */
-void inflight_note_step(struct inflight *settling,
+void inflight_note_step(struct inflight *inflight,
                         const struct paxos_view *view,
                         const struct paxos_event *event,
                         cs_slot decided_before);
 /* Call when a write of this process is applied, before it is withdrawn. */
-void inflight_note_applied(struct inflight *settling, uint64_t request_id);
+void inflight_note_applied(struct inflight *inflight, uint64_t request_id);
 /*
  * Call once all decided slots are applied. Requeues the writes that are certainly not applied, or
  * refuses them to the observer if their frame was lost, and they are cancelled or were lost before.
  */
-void inflight_requeue(struct inflight *settling,
+void inflight_requeue(struct inflight *inflight,
                       struct write_queue *queue,
                       const struct replica_observer *observer);
 
@@ -64,11 +64,11 @@ struct repetition {    // of a FORWARD frame
 };
 
 /* Packs the writes of the last frame that is unanswered under this ballot. */
-struct repetition inflight_pack_last(struct inflight *settling,
+struct repetition inflight_pack_last(struct inflight *inflight,
                                      struct paxos_ballot ballot,
                                      struct batch_builder *out_batch);
 /* True if only a new slot can settle some writes, and it is time to ask for one. */
-bool inflight_needs_slot(struct inflight *settling,
+bool inflight_needs_slot(struct inflight *inflight,
                          struct paxos_ballot leader,
                          uint64_t now_ms);
 

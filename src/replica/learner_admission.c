@@ -115,25 +115,25 @@ struct ticket_claim learner_admission_take_claim(struct replica *replica)
 
 static void hear_refusal(struct replica *replica, const struct paxos_roster *roster)
 {
-    struct learner_admission *tickets = &replica->tickets;
+    struct learner_admission *admission = &replica->tickets;
     struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
     if (!field_same_id(own, roster->config.cluster_id)) {
         return;
     }
-    if (tickets->refusal == PAXOS_TICKET_NONE ||
-        replica->now_ms > tickets->last_refused_ms + BREAK_MS) {
-        tickets->first_refused_ms = replica->now_ms;
+    if (admission->refusal == PAXOS_TICKET_NONE ||
+        replica->now_ms > admission->last_refused_ms + BREAK_MS) {
+        admission->first_refused_ms = replica->now_ms;
     }
-    tickets->refusal = roster->ticket;
-    tickets->last_refused_ms = replica->now_ms;
+    admission->refusal = roster->ticket;
+    admission->last_refused_ms = replica->now_ms;
 }
 
 uint32_t learner_admission_refusal(const struct replica *replica)
 {
-    const struct learner_admission *tickets = &replica->tickets;
-    return tickets->last_refused_ms >=
-                   tickets->first_refused_ms + LEARNER_ADMISSION_PATIENCE_MS
-               ? tickets->refusal
+    const struct learner_admission *admission = &replica->tickets;
+    return admission->last_refused_ms >=
+                   admission->first_refused_ms + LEARNER_ADMISSION_PATIENCE_MS
+               ? admission->refusal
                : PAXOS_TICKET_NONE;
 }
 

@@ -11,21 +11,21 @@
 
 enum { HEARD_MS = 3000 }; // a cluster responds to the calls of each second
 
-static bool may_join(const struct rejoin *returning, struct paxos_id id)
+static bool may_join(const struct rejoin *rejoin, struct paxos_id id)
 {
-    return id_is_none(returning->former) || field_same_id(id, returning->former) ||
+    return id_is_none(rejoin->former) || field_same_id(id, rejoin->former) ||
            origin_is_restored_cluster(id);
 }
 
 /* Only these two admit a node (Z6). All others could make it a founder (C8). */
-static bool admits_to_applicant(struct rejoin *returning,
+static bool admits_to_applicant(struct rejoin *rejoin,
                                 const struct paxos_message *message,
                                 uint64_t now_ms)
 {
     struct paxos_id id = message->cluster_id;
-    if (!id_is_none(id) && !may_join(returning, id)) {
-        returning->foreign = id;
-        returning->foreign_until_ms = now_ms + HEARD_MS;
+    if (!id_is_none(id) && !may_join(rejoin, id)) {
+        rejoin->foreign = id;
+        rejoin->foreign_until_ms = now_ms + HEARD_MS;
         return false;
     }
     return message->type == PAXOS_ROSTER || message->type == PAXOS_MEMBERS;
@@ -45,7 +45,7 @@ static bool leaves_no_quorum(const struct paxos_core *core,
 }
 
 /* Only a reply counts: it comes from an address at which this node expects a member. */
-static void observe_as_member(struct rejoin *returning,
+static void observe_as_member(struct rejoin *rejoin,
                               const struct paxos_core *core,
                               const struct paxos_roster *roster,
                               uint64_t now_ms)
@@ -55,13 +55,13 @@ static void observe_as_member(struct rejoin *returning,
         return;
     }
     if (field_same_id(id, paxos_config_of(core)->cluster_id)) {
-        returning->superseded_until_ms = 0;
+        rejoin->superseded_until_ms = 0;
     } else if (roster->is_reply != 0 && origin_is_restored_cluster(id) &&
                leaves_no_quorum(core, &roster->config)) {
-        if (now_ms >= returning->superseded_until_ms) {
-            returning->superseded_since_ms = now_ms;
+        if (now_ms >= rejoin->superseded_until_ms) {
+            rejoin->superseded_since_ms = now_ms;
         }
-        returning->superseded_until_ms = now_ms + HEARD_MS;
+        rejoin->superseded_until_ms = now_ms + HEARD_MS;
     }
 }
 
@@ -75,47 +75,46 @@ bool rejoin_carries_mark(const struct paxos_message *message)
  * Says in an outgoing reply whether this cluster has been serving, so that a member that restarts
  * learns it. Earlier releases ignore the ballot of these replies.
  */
-void rejoin_mark(const struct rejoin *returning,
+void rejoin_mark(const struct rejoin *rejoin,
                  struct paxos_message *message,
                  uint64_t now_ms)
 {
-    message->ballot.node = now_ms < returning->stays_until_ms;
+    message->ballot.node = now_ms < rejoin->stays_until_ms;
 }
 
-bool rejoin_admits(struct rejoin *returning,
+bool rejoin_admits(struct rejoin *rejoin,
                    const struct paxos_core *core,
                    const struct paxos_message *message,
                    uint64_t now_ms)
 {
-    if (returning->is_applying) {
-        return admits_to_applicant(returning, message, now_ms);
+    if (rejoin->is_applying) {
+        return admits_to_applicant(rejoin, message, now_ms);
     }
-    if (returning->is_replaced && message->type != PAXOS_ROSTER &&
+    if (rejoin->is_replaced && message->type != PAXOS_ROSTER &&
         message->type != PAXOS_HELLO && message->type != PAXOS_HELLO_REPLY) {
         return false;
     }
     if (message->type == PAXOS_ROSTER && paxos_config_of(core)->member_count > 0) {
-        observe_as_member(returning, core, &message->roster, now_ms);
+        observe_as_member(rejoin, core, &message->roster, now_ms);
     }
     if (rejoin_carries_mark(message) &&
         field_same_id(message->cluster_id, paxos_config_of(core)->cluster_id)) {
-        returning->staying &= ~(1u << message->from);
-        returning->staying |= (uint32_t)(message->ballot.node != 0) << message->from;
-        returning->replied_until_ms[message->from] = now_ms + HEARD_MS / 2;
+        rejoin->staying &= ~(1u << message->from);
+        rejoin->staying |= (uint32_t)(message->ballot.node != 0) << message->from;
+        rejoin->replied_until_ms[message->from] = now_ms + HEARD_MS / 2;
     }
     return true;
 }
 
-struct paxos_id rejoin_foreign(const struct rejoin *returning, uint64_t now_ms)
+struct paxos_id rejoin_foreign(const struct rejoin *rejoin, uint64_t now_ms)
 {
-    return now_ms < returning->foreign_until_ms ? returning->foreign
-                                                : (struct paxos_id){0};
+    return now_ms < rejoin->foreign_until_ms ? rejoin->foreign : (struct paxos_id){0};
 }
 
-bool rejoin_is_superseded(const struct rejoin *returning, uint64_t now_ms)
+bool rejoin_is_superseded(const struct rejoin *rejoin, uint64_t now_ms)
 {
     // The second condition needs a reply that came HEARD_MS after the first.
-    return now_ms < returning->superseded_until_ms &&
-           returning->superseded_until_ms >=
-               returning->superseded_since_ms + (uint64_t)2 * HEARD_MS;
+    return now_ms < rejoin->superseded_until_ms &&
+           rejoin->superseded_until_ms >=
+               rejoin->superseded_since_ms + (uint64_t)2 * HEARD_MS;
 }

@@ -28,7 +28,7 @@ struct rejoin {       // starts as zero, except for the first three fields
 };
 
 /* False: the core must not get the message. */
-bool rejoin_admits(struct rejoin *returning,
+bool rejoin_admits(struct rejoin *rejoin,
                    const struct paxos_core *core,
                    const struct paxos_message *message,
                    uint64_t now_ms);
@@ -36,17 +36,17 @@ bool rejoin_admits(struct rejoin *returning,
 /* True for a reply to a Hello or a heartbeat. */
 bool rejoin_carries_mark(const struct paxos_message *message);
 /* Marks such an outgoing reply, in a field that earlier releases ignore. */
-void rejoin_mark(const struct rejoin *returning,
+void rejoin_mark(const struct rejoin *rejoin,
                  struct paxos_message *message,
                  uint64_t now_ms);
 
 /* The cluster that responds at the members' addresses, but may not be joined; or none. */
-struct paxos_id rejoin_foreign(const struct rejoin *returning, uint64_t now_ms);
+struct paxos_id rejoin_foreign(const struct rejoin *rejoin, uint64_t now_ms);
 
 /*
  * True if, for 3 s, a restored cluster with a leader has had the names of so many voters that the
  * rest are no quorum.
  */
-bool rejoin_is_superseded(const struct rejoin *returning, uint64_t now_ms);
+bool rejoin_is_superseded(const struct rejoin *rejoin, uint64_t now_ms);
 
 #endif

@@ -53,7 +53,7 @@ static void send_own(struct replica *replica)
 void takeover_order_tick(struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica->core);
-    struct takeover_order *ranks = &replica->ranks;
+    struct takeover_order *order = &replica->ranks;
     if (replica->settings.rank == NULL || config->started != 0 ||
         replica->receiver.stage == RECEIVE_DONE) {
         return;
@@ -62,10 +62,10 @@ void takeover_order_tick(struct replica *replica)
     // A Config may have arrived since the choice. A tick without a wanted origin cancels the
     // transfer of another one.
     bool fetches =
-        !id_is_none(ranks->chosen) && config->member_count == 0 &&
-        (id_is_none(ranks->wanted) || field_same_id(ranks->chosen, ranks->wanted));
-    ranks->wanted = fetches ? ranks->chosen : (struct paxos_id){0};
-    ranks->has_fetched |= fetches;
+        !id_is_none(order->chosen) && config->member_count == 0 &&
+        (id_is_none(order->wanted) || field_same_id(order->chosen, order->wanted));
+    order->wanted = fetches ? order->chosen : (struct paxos_id){0};
+    order->has_fetched |= fetches;
 }
 
 /*

@@ -12,26 +12,25 @@ static uint16_t counter_of(struct cs_view text, uint64_t seed)
     return (uint16_t)(digest_64(text.data, text.bytes, seed) % PASSWORD_ATTEMPT_COUNTERS);
 }
 
-struct password_sender password_sender_of(const struct password_cache *guesses,
+struct password_sender password_sender_of(const struct password_cache *cache,
                                           const struct caller *caller,
                                           struct cs_view name)
 {
-    uint64_t seed = guesses->salt[0];
+    uint64_t seed = cache->salt[0];
     return (struct password_sender){
         {counter_of(caller->address, seed),
          counter_of(caller->address, seed + 2 + caller->source),
          counter_of(name, seed + 1)}};
 }
 
-uint64_t password_cache_count(const struct password_cache *guesses,
+uint64_t password_cache_count(const struct password_cache *cache,
                               struct password_sender guesser)
 {
-    return (uint64_t)guesses->counters[guesser.counters[0]] +
-           guesses->counters[guesser.counters[1]] +
-           guesses->counters[guesser.counters[2]];
+    return (uint64_t)cache->counters[guesser.counters[0]] +
+           cache->counters[guesser.counters[1]] + cache->counters[guesser.counters[2]];
 }
 
-struct password_attempt password_attempt_of(const struct password_cache *guesses,
+struct password_attempt password_attempt_of(const struct password_cache *cache,
                                             struct cs_view name,
                                             const char *password,
                                             struct cs_view hash)
@@ -47,17 +46,17 @@ struct password_attempt password_attempt_of(const struct password_cache *guesses
         bytes += sizeof(uint32_t) + parts[i].bytes;
     }
     struct password_attempt guess;
-    CHECK(HMAC(EVP_sha256(), guesses->salt, sizeof guesses->salt, input, bytes,
-               guess.digest, NULL) != NULL);
+    CHECK(HMAC(EVP_sha256(), cache->salt, sizeof cache->salt, input, bytes, guess.digest,
+               NULL) != NULL);
     OPENSSL_cleanse(input, bytes);
     return guess;
 }
 
-uint64_t password_cache_next_ms(const struct password_cache *guesses)
+uint64_t password_cache_next_ms(const struct password_cache *cache)
 {
     const uint64_t burst_ms =
         (uint64_t)(PASSWORD_CACHE_BURST - 1) * PASSWORD_ATTEMPT_INTERVAL_MS;
-    return guesses->spent_until_ms > burst_ms ? guesses->spent_until_ms - burst_ms : 0;
+    return cache->spent_until_ms > burst_ms ? cache->spent_until_ms - burst_ms : 0;
 }
 
 static size_t place_of(const struct password_attempt *guess)
@@ -66,47 +65,47 @@ static size_t place_of(const struct password_attempt *guess)
 }
 
 static void
-charge(struct password_cache *guesses, struct password_sender guesser, uint64_t now_ms)
+charge(struct password_cache *cache, struct password_sender guesser, uint64_t now_ms)
 {
-    uint64_t halvings = (now_ms - guesses->halved_ms) / PASSWORD_ATTEMPT_HALF_LIFE_MS;
+    uint64_t halvings = (now_ms - cache->halved_ms) / PASSWORD_ATTEMPT_HALF_LIFE_MS;
     for (size_t i = 0; halvings > 0 && i < PASSWORD_ATTEMPT_COUNTERS; i++) {
-        guesses->counters[i] = halvings < 32 ? guesses->counters[i] >> halvings : 0;
+        cache->counters[i] = halvings < 32 ? cache->counters[i] >> halvings : 0;
     }
-    guesses->halved_ms += halvings * PASSWORD_ATTEMPT_HALF_LIFE_MS;
+    cache->halved_ms += halvings * PASSWORD_ATTEMPT_HALF_LIFE_MS;
     for (size_t i = 0; i < sizeof guesser.counters / sizeof *guesser.counters; i++) {
-        guesses->counters[guesser.counters[i]]++;
+        cache->counters[guesser.counters[i]]++;
     }
-    guesses->spent_until_ms =
-        (guesses->spent_until_ms > now_ms ? guesses->spent_until_ms : now_ms) +
+    cache->spent_until_ms =
+        (cache->spent_until_ms > now_ms ? cache->spent_until_ms : now_ms) +
         PASSWORD_ATTEMPT_INTERVAL_MS;
 }
 
-enum password_attempt_result password_cache_try(struct password_cache *guesses,
+enum password_attempt_result password_cache_try(struct password_cache *cache,
                                                 const struct password_attempt *guess,
                                                 struct password_sender guesser,
                                                 uint64_t now_ms)
 {
     size_t place = place_of(guess);
-    if (memcmp(&guesses->right[place], guess, sizeof *guess) == 0) {
+    if (memcmp(&cache->right[place], guess, sizeof *guess) == 0) {
         return PASSWORD_ATTEMPT_RIGHT;
     }
-    if (memcmp(&guesses->others[place], guess, sizeof *guess) != 0) {
-        charge(guesses, guesser, now_ms);
-        guesses->others[place] = *guess;
-        guesses->is_wrong[place] = false;
+    if (memcmp(&cache->others[place], guess, sizeof *guess) != 0) {
+        charge(cache, guesser, now_ms);
+        cache->others[place] = *guess;
+        cache->is_wrong[place] = false;
     }
-    return guesses->is_wrong[place] ? PASSWORD_ATTEMPT_WRONG : PASSWORD_ATTEMPT_OPEN;
+    return cache->is_wrong[place] ? PASSWORD_ATTEMPT_WRONG : PASSWORD_ATTEMPT_OPEN;
 }
 
-void password_cache_store(struct password_cache *guesses,
+void password_cache_store(struct password_cache *cache,
                           const struct password_attempt *guess,
                           bool is_right)
 {
     size_t place = place_of(guess);
     if (is_right) {
-        guesses->right[place] = *guess;
+        cache->right[place] = *guess;
     } else {
-        guesses->others[place] = *guess;
-        guesses->is_wrong[place] = true;
+        cache->others[place] = *guess;
+        cache->is_wrong[place] = true;
     }
 }

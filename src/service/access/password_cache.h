@@ -51,24 +51,24 @@ struct password_cache { // all zero but the salt: empty
     bool is_wrong[PASSWORD_CACHE_KEPT]; // otherwise that one is being checked
 };
 
-struct password_sender password_sender_of(const struct password_cache *guesses,
+struct password_sender password_sender_of(const struct password_cache *cache,
                                           const struct caller *caller,
                                           struct cs_view name);
 /* The recent new guesses of that address, that connection and that name, added up. */
-uint64_t password_cache_count(const struct password_cache *guesses,
+uint64_t password_cache_count(const struct password_cache *cache,
                               struct password_sender guesser);
 
-struct password_attempt password_attempt_of(const struct password_cache *guesses,
+struct password_attempt password_attempt_of(const struct password_cache *cache,
                                             struct cs_view name,
                                             const char *password,
                                             struct cs_view hash);
 /* The time from which password_cache_try() may be called for a guess that has not been tried. */
-uint64_t password_cache_next_ms(const struct password_cache *guesses);
-enum password_attempt_result password_cache_try(struct password_cache *guesses,
+uint64_t password_cache_next_ms(const struct password_cache *cache);
+enum password_attempt_result password_cache_try(struct password_cache *cache,
                                                 const struct password_attempt *guess,
                                                 struct password_sender guesser,
                                                 uint64_t now_ms);
-void password_cache_store(struct password_cache *guesses,
+void password_cache_store(struct password_cache *cache,
                           const struct password_attempt *guess,
                           bool is_right);
 

@@ -2,7 +2,7 @@
 
 #include "wire/exposition.h"
 
-void node_stats_write_status(const struct security_stats *figures,
+void node_stats_write_status(const struct security_stats *stats,
                              uint32_t security,
                              struct json *json)
 {
@@ -13,8 +13,8 @@ void node_stats_write_status(const struct security_stats *figures,
     };
     json_put_text(json, "security", WORDS[security]);
     json_open_array(json, "secrets");
-    for (uint32_t i = 0; i < figures->secret_count; i++) {
-        json_put_text(json, NULL, figures->fingerprints[i]);
+    for (uint32_t i = 0; i < stats->secret_count; i++) {
+        json_put_text(json, NULL, stats->fingerprints[i]);
     }
     json_close_array(json);
 }
@@ -35,7 +35,7 @@ static void write_denials(const struct callers *callers, struct cs_buffer *out)
     }
 }
 
-void node_stats_write_metrics(const struct security_stats *figures,
+void node_stats_write_metrics(const struct security_stats *stats,
                               const struct callers *callers,
                               struct cs_buffer *out)
 {
@@ -49,16 +49,16 @@ void node_stats_write_metrics(const struct security_stats *figures,
                   "CURVE handshakes that this node has refused.");
     write_denials(callers, out);
     metric_add(&anonymous, NULL, callers->anonymous_count);
-    metric_add(&handshakes, client, figures->client_handshakes_refused);
-    metric_add(&handshakes, peer, figures->peer_handshakes_refused);
-    if (figures->certificate_expiry_s != 0) {
+    metric_add(&handshakes, client, stats->client_handshakes_refused);
+    metric_add(&handshakes, peer, stats->peer_handshakes_refused);
+    if (stats->certificate_expiry_s != 0) {
         metric_write_gauge(out, "consens_certificate_expiry_timestamp_seconds",
                            "Unix time at which this node's certificate expires.",
-                           figures->certificate_expiry_s);
+                           stats->certificate_expiry_s);
     }
-    if (figures->client_ca_expiry_s != 0) {
+    if (stats->client_ca_expiry_s != 0) {
         metric_write_gauge(out, "consens_client_ca_expiry_timestamp_seconds",
                            "Unix time at which the CA of client certificates expires.",
-                           figures->client_ca_expiry_s);
+                           stats->client_ca_expiry_s);
     }
 }

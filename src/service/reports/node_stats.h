@@ -45,10 +45,10 @@ struct security_stats { // all 0 before the node fills it in
 };
 
 /* `security` is an enum service_security. */
-void node_stats_write_status(const struct security_stats *figures,
+void node_stats_write_status(const struct security_stats *stats,
                              uint32_t security,
                              struct json *json);
-void node_stats_write_metrics(const struct security_stats *figures,
+void node_stats_write_metrics(const struct security_stats *stats,
                               const struct callers *callers,
                               struct cs_buffer *out);
 
