@@ -89,7 +89,6 @@ bool datadir_is_settled(const struct datadir_listing *listing)
     return memcmp(listing->has, NONE, sizeof NONE) == 0;
 }
 
-/* Names the last subdirectory that a recovery has kept, or else a rejoin, for messages. */
 struct datadir_name datadir_find_kept(const struct files *files)
 {
     struct datadir_listing listing;

@@ -46,7 +46,7 @@ struct datadir_listing {
 
 int datadir_list(const struct files *files, struct datadir_listing *out);
 bool datadir_is_settled(const struct datadir_listing *listing);
-/* The newest subdirectory with old files, or "". */
+/* The last subdirectory of old files that a recovery has kept, or else a rejoin, or "". */
 struct datadir_name datadir_find_kept(const struct files *files);
 
 /* True if a node creates files of this name. */

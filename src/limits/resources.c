@@ -145,8 +145,8 @@ bool limit_allows(const struct limit_claim *claim)
     const uint64_t capacity = capacity_of(claim);
     struct holdings held = holdings_of(claim);
     uint64_t unit = 1; // of the holdings, in bytes
-    if (kind_of(claim->resource) ==
-        RESOURCE_CONNECTIONS) { // judged before they have a user
+    // Connections are judged before they have a user.
+    if (kind_of(claim->resource) == RESOURCE_CONNECTIONS) {
         held.user = held.connection = held.address;
         unit = larger(claim->amount, 1);
     }
@@ -177,8 +177,8 @@ struct share limit_hold(const struct limit_claim *claim)
 
 bool limit_take(const struct limit_claim *claim, struct share *out_share)
 {
-    static pthread_mutex_t lock =
-        PTHREAD_MUTEX_INITIALIZER; // only one gets the last place
+    // Only one thread may get the last place.
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
     CHECK(pthread_mutex_lock(&lock) == 0);
     *out_share = limit_allows(claim) ? limit_hold(claim) : (struct share){0};
     CHECK(pthread_mutex_unlock(&lock) == 0);

@@ -21,8 +21,8 @@ struct share_counter {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct share_counter *chains[CHAINS];
-static _Atomic uint64_t
-    assigned_users[LIMIT_OPEN_FILES]; // by descriptor; it only saves work
+// By descriptor. It spares a request the lock while its connection keeps its user.
+static _Atomic uint64_t assigned_users[LIMIT_OPEN_FILES];
 
 uint64_t caller_user_of(struct cs_view name)
 {
