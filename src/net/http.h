@@ -147,7 +147,8 @@ struct http_stream {
     enum http_flow (*read)(struct http_stream *stream, struct cs_buffer *out);
     void (*destroy)(struct http_stream *stream);
     struct mux_stream
-        lane; // to the engine; the server opens it before begin(); destroy() closes it
+        // to the engine; the server opens it before begin(); destroy() closes it
+        mux_stream;
     size_t bytes;  // the memory that the front holds for it
     uint64_t user; // as in struct caller_key
     // Each stream of HTTP/1.1 has a connection of its own. For their shares, those of a user count

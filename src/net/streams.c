@@ -52,7 +52,7 @@ struct streams {
     // Private to the thread:
     struct stream_list running;
     struct stream_list ended; // kept until no epoll event can refer to them
-    struct mux_socket trunk;
+    struct mux_socket mux;
     uint64_t unsent_bytes; // of all streams, in MEMORY_TRANSFERS
     uint64_t held_bytes;   // their other memory
     uint64_t starvation;   // a cursor
@@ -265,7 +265,7 @@ static void wake(void *owner)
 static void begin(struct stream *stream)
 {
     stream->all->held_bytes += stream->held_bytes;
-    mux_stream_open(&stream->source->lane, &stream->all->trunk, wake, stream);
+    mux_stream_open(&stream->source->mux_stream, &stream->all->mux, wake, stream);
     connection_keep_alive(stream->connection, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
     LIST_INSERT_HEAD(&stream->all->running, stream, links);
@@ -345,7 +345,7 @@ static void tick(struct streams *all, uint64_t now_ms)
         if (is_silent) {
             put_chunk(stream, view_of_text(heartbeat));
         }
-        if (is_silent || !stream->has_head || !stream->source->lane.has_sent) {
+        if (is_silent || !stream->has_head || !stream->source->mux_stream.has_sent) {
             advance(stream);
         }
     }
@@ -438,19 +438,19 @@ static void *run(void *context)
     uint64_t ticked_ms = 0;
     while (!atomic_load(&all->is_ending)) {
         int wait_ms = LIST_EMPTY(&all->running) ? -1 : TICK_MS;
-        bool has_work = all->trunk.may_have_input || memory_must_shed(all->held_bytes);
+        bool has_work = all->mux.may_have_input || memory_must_shed(all->held_bytes);
         int count = epoll_wait(all->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
         for (int i = 0; i < count; i++) {
             struct stream *stream = events[i].data.ptr;
             if (stream == NULL) {
                 begin_arrived(all);
-            } else if (events[i].data.ptr == &all->trunk) {
-                all->trunk.may_have_input = true;
+            } else if (events[i].data.ptr == &all->mux) {
+                all->mux.may_have_input = true;
             } else if (!stream->has_ended) { // an earlier event may have ended it
                 take_event(stream, events[i].events);
             }
         }
-        mux_socket_receive(&all->trunk);
+        mux_socket_receive(&all->mux);
         maybe_shed(all);
         uint64_t now_ms = clock_now_ms();
         if (now_ms >= ticked_ms + TICK_MS) {
@@ -460,7 +460,7 @@ static void *run(void *context)
         destroy_ended(all);
     }
     end_all(all);
-    mux_socket_fini(&all->trunk);
+    mux_socket_fini(&all->mux);
     return NULL;
 }
 
@@ -470,7 +470,7 @@ struct streams *streams_start(void)
 {
     struct streams *all = alloc_zeroed(1, sizeof *all);
     all->poll = epoll_create1(EPOLL_CLOEXEC);
-    mux_socket_init(&all->trunk, all->poll, &all->trunk);
+    mux_socket_init(&all->mux, all->poll, &all->mux);
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     CHECK(pthread_mutex_init(&all->lock, NULL) == 0);
     struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL

@@ -84,7 +84,7 @@ static void note_command(struct replica *replica, struct slot_run *run)
     replica->backlog.work_before += run->response.work;
     bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
     if (is_own) {
-        inflight_note_applied(&replica->settling, run->origin->request_id);
+        inflight_note_applied(&replica->inflight, run->origin->request_id);
     } else {
         renewal_results_maybe_send(replica, run);
     }
@@ -183,7 +183,7 @@ void apply_decided(struct replica *replica)
         take_step(replica);
     }
     if (replica->applied == replica->view.decided) {
-        inflight_requeue(&replica->settling, &replica->writes, &replica->observer);
+        inflight_requeue(&replica->inflight, &replica->writes, &replica->observer);
     }
 }
 

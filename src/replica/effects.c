@@ -128,7 +128,7 @@ void effects_step(struct replica *replica,
         replica->callbacks.stepped(replica->callbacks.context, replica->core, event,
                                    effects, &replica->view);
     }
-    inflight_note_step(&replica->settling, &replica->view, event, decided_before);
+    inflight_note_step(&replica->inflight, &replica->view, event, decided_before);
     keep_payloads(replica, event, payloads);
     note_replaced(replica, length_before);
     persist(replica);

@@ -63,7 +63,7 @@ static void send_forward(struct replica *replica)
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
         item->sequence = forwarding->sequence;
-        inflight_add(&replica->settling, item, WRITE_SENT, forwarding->ballot);
+        inflight_add(&replica->inflight, item, WRITE_SENT, forwarding->ballot);
     }
     send_frame(replica, forwarding->sequence, pack.payload);
 }
@@ -108,7 +108,7 @@ static void repeat_last(struct replica *replica)
     uint32_t leader = replica->view.leader_seat;
     struct batch_builder *batch = &replica->writes.builder;
     struct repetition last =
-        inflight_pack_last(&replica->settling, replica->view.leader, batch);
+        inflight_pack_last(&replica->inflight, replica->view.leader, batch);
     // Behind a wrong MTU each try would block the connection, also for this node's votes (E11).
     bool is_futile = last.is_large && last.was_repeated &&
                      replica->paths[leader].passed_ms < forwarding->overdue_ms;
@@ -154,7 +154,7 @@ void forward_check_link(struct replica *replica)
         return;
     }
     forwarding->probed = (struct paxos_ballot){0};
-    if (replica->settling.count > 0 &&
+    if (replica->inflight.count > 0 &&
         output_is_overdue(replica, leader, forwarding->overdue_ms)) {
         repeat_last(replica);
     }
@@ -184,12 +184,12 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
     }
     for (uint32_t i = 0; i < refused->request_count; i++) {
         struct write_item *item =
-            inflight_find(&replica->settling, refused->request_ids[i]);
+            inflight_find(&replica->inflight, refused->request_ids[i]);
         if (item == NULL || item->state != WRITE_SENT ||
             item->sequence != refused->sequence) {
             continue;
         }
-        inflight_forget(&replica->settling, item);
+        inflight_forget(&replica->inflight, item);
         if (refused->status == CS_OVERLOADED || refused->status == CS_DISK_FULL ||
             refused->status == CS_MEMORY_FULL) {
             replica->observer.write_refused(replica->observer.context,
@@ -299,7 +299,7 @@ static void take_commands(struct replica *replica, const struct wire_forward *fo
     CHECK(batch_open(forward->batch, &reader, &count));
     forwarding->taken_ballot = forward->ballot;
     if (count == 0) {
-        replica->settling.slot_seats |= 1u << forward->from;
+        replica->inflight.slot_seats |= 1u << forward->from;
     }
     start_refusal(replica, forward->from, forward->boot, forward->sequence);
     for (uint32_t i = 0; i < count; i++) {

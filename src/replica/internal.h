@@ -464,7 +464,7 @@ struct trial {
     uint64_t until_ms; // of the trial, then of the pause after it
 };
 
-struct replica_refusal { // of the address that a process has stated for a silent member
+struct address_refusal { // of the address that a process has stated for a silent member
     char address[CARD_ADDRESS_BYTES];
     uint64_t since_ms;
     uint64_t until_ms;
@@ -482,7 +482,7 @@ struct contact {
     struct card applicant;     // of the last one for this seat
     uint64_t farewell_ms;      // the route of a vacated seat is closed then; 0: it is not
     struct trial trial;
-    struct replica_refusal refusal;
+    struct address_refusal refusal;
     struct told told;
     bool uses_fallback;   // the card's address is dialed in place of the settings' one
     uint64_t turn_ms;     // when the turn of the dialed one began
@@ -562,7 +562,7 @@ struct replica {
     uint64_t gather_until_ms; // a small batch may wait until then (A7)
     struct renewals renewals;
     struct forwarding forwarding;
-    struct inflight settling;
+    struct inflight inflight;
     struct log_repair repair;
     struct log_reads log_reads;
     struct saving saving;

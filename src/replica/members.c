@@ -209,7 +209,7 @@ static bool maybe_try_told(struct replica *replica, uint32_t seat)
 }
 
 static void
-note_refusal(struct replica_refusal *refusal, const struct card *card, uint64_t now_ms)
+note_refusal(struct address_refusal *refusal, const struct card *card, uint64_t now_ms)
 {
     refusal->since_ms = now_ms >= refusal->until_ms ? now_ms : refusal->since_ms;
     refusal->until_ms = now_ms + REFUSAL_MS;
@@ -243,7 +243,7 @@ static void hear_claim(struct replica *replica, uint32_t seat, const struct clai
 
 const char *replica_refused_address(const struct replica *replica, uint32_t seat)
 {
-    const struct replica_refusal *refusal = &replica->members.contacts[seat].refusal;
+    const struct address_refusal *refusal = &replica->members.contacts[seat].refusal;
     bool lasts = replica->now_ms < refusal->until_ms &&
                  refusal->until_ms > refusal->since_ms + REFUSAL_MS + TRIAL_PAUSE_MS;
     return lasts && paxos_move_of(replica->core, seat).is_silent ? refusal->address

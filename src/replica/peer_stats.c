@@ -84,7 +84,7 @@ void peer_stats_note_leader(struct replica *replica)
 
 uint32_t replica_count_pending(const struct replica *replica)
 {
-    return replica->writes.own_count + replica->settling.count;
+    return replica->writes.own_count + replica->inflight.count;
 }
 
 /*

@@ -37,7 +37,7 @@ void replica_withdraw(struct replica *replica, struct write_item *item)
     if (item->state == WRITE_QUEUED) {
         write_queue_remove(&replica->writes, item);
     } else if (item->state != WRITE_IDLE) {
-        inflight_forget(&replica->settling, item);
+        inflight_forget(&replica->inflight, item);
     }
 }
 
@@ -63,7 +63,7 @@ static void note_proposed(struct replica *replica, uint32_t count)
         if (item->is_foreign) {
             write_item_destroy(&replica->writes, &item);
         } else {
-            inflight_add(&replica->settling, item, WRITE_PROPOSED,
+            inflight_add(&replica->inflight, item, WRITE_PROPOSED,
                          replica->view.promised);
         }
     }
@@ -82,7 +82,7 @@ static bool propose_batch(struct replica *replica)
 {
     struct write_pack pack = write_queue_pack(&replica->writes, &replica->settings);
     cs_slot slot = effects_propose(replica, &replica->writes.builder.bytes,
-                                   pack.seats_mask | replica->settling.slot_seats);
+                                   pack.seats_mask | replica->inflight.slot_seats);
     if (slot == 0) {
         return false;
     }
@@ -90,7 +90,7 @@ static bool propose_batch(struct replica *replica)
     renewals_note_proposed(replica, slot, pack.count);
     note_proposed(replica, pack.count);
     write_quota_note_proposed(replica, pack.count, pack.payload.bytes);
-    replica->settling.slot_seats = 0;
+    replica->inflight.slot_seats = 0;
     replica->gather_until_ms = replica->now_ms + find_gather_ms(replica);
     return true;
 }
@@ -117,7 +117,7 @@ uint64_t proposals_next_batch_ms(const struct replica *replica)
 
 static void propose_queue(struct replica *replica)
 {
-    while ((!TAILQ_EMPTY(&replica->writes.items) || replica->settling.slot_seats != 0) &&
+    while ((!TAILQ_EMPTY(&replica->writes.items) || replica->inflight.slot_seats != 0) &&
            replica->view.can_propose && replica->backlog.count == 0) {
         if (is_gathering(replica) || !propose_batch(replica)) {
             return;
@@ -220,7 +220,7 @@ static void advance_log_time(struct replica *replica)
     bool is_log_old = is_idle_with_ttls(replica) && !space_is_for_deletes(replica) &&
                       paxos_unlogged_ms(replica->core) >= UNLOGGED_MS;
     if (is_log_old || proposals_next_expiry_ms(replica) <= replica->now_ms) {
-        replica->settling.slot_seats |= 1u << replica->settings.core.seat;
+        replica->inflight.slot_seats |= 1u << replica->settings.core.seat;
     }
 }
 
@@ -254,24 +254,24 @@ uint64_t proposals_next_expiry_ms(const struct replica *replica)
  */
 static void ask_for_slot(struct replica *replica)
 {
-    struct inflight *settling = &replica->settling;
-    bool is_needed = inflight_needs_slot(settling, replica->view.leader, replica->now_ms);
+    struct inflight *inflight = &replica->inflight;
+    bool is_needed = inflight_needs_slot(inflight, replica->view.leader, replica->now_ms);
     cs_slot begin = has_restored_base(replica) ? replica->saving.base.slot : 0;
     // Elections and restarts fill the log without adding a slot, and only a newer snapshot compacts
     // it.
     bool is_empty = (replica->applied == begin && replica->saving.is_wanted) ||
                     (replica->applied == replica->saving.base.slot &&
                      (replica->space.budget.wants_snapshot || replica->saving.is_flawed));
-    is_empty = is_empty && replica->now_ms >= settling->ask_at_ms;
+    is_empty = is_empty && replica->now_ms >= inflight->ask_at_ms;
     if (!is_needed && !is_empty) {
         return;
     }
     if (replica->view.role == PAXOS_LEADER) {
-        settling->slot_seats |= 1u << replica->settings.core.seat;
+        inflight->slot_seats |= 1u << replica->settings.core.seat;
     } else if (!forward_ask_slot(replica)) {
         return;
     }
-    settling->ask_at_ms =
+    inflight->ask_at_ms =
         replica->now_ms + (uint64_t)ASK_AGAIN_BEATS * replica->settings.core.heartbeat_ms;
 }
 
@@ -283,7 +283,7 @@ void replica_flush_writes(struct replica *replica)
     enum cs_status refusal = replica_refusal(replica, QUORUM_PATIENCE_MS);
     if (refusal != CS_OK) {
         forward_refuse_all(replica);
-        replica->settling.slot_seats = 0;
+        replica->inflight.slot_seats = 0;
         refuse_queue(replica, refusal);
         return;
     }
@@ -293,7 +293,7 @@ void replica_flush_writes(struct replica *replica)
     ask_for_slot(replica);
     advance_log_time(replica);
     if (replica->view.wants_entry) {
-        replica->settling.slot_seats |= 1u << replica->settings.core.seat;
+        replica->inflight.slot_seats |= 1u << replica->settings.core.seat;
     }
     if (replica_is_candidate(replica)) {
         renewals_note_queued(replica);
@@ -301,7 +301,7 @@ void replica_flush_writes(struct replica *replica)
         propose_queue(replica);
         renewals_note_left(replica);
     } else {
-        replica->settling.slot_seats = 0;
+        replica->inflight.slot_seats = 0;
         forward_queue(replica);
     }
 }

@@ -103,7 +103,7 @@ void renewal_results_receive(struct replica *replica, const struct wire_renewed 
         return;
     }
     const struct write_item *item =
-        inflight_find(&replica->settling, renewed->request_id);
+        inflight_find(&replica->inflight, renewed->request_id);
     if (renewed->boot != replica->settings.core.boot || item == NULL) {
         return; // meant for an earlier run, or the request has ended
     }

@@ -89,7 +89,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->liveness.quorum_ms = settings->core.now_ms;
     replica->liveness.missed_leader = NO_SEAT;
     replica->forwarding.promised_at_start = recovered->promised;
-    inflight_init(&replica->settling, recovered);
+    inflight_init(&replica->inflight, recovered);
     output_init(&replica->output, &settings->core);
     payloads_init(&replica->payloads, settings->core.ring_entries, recovered->base);
     write_queue_init(&replica->writes);
@@ -117,7 +117,7 @@ void replica_destroy(struct replica **replica_slot)
     if (replica == NULL) {
         return;
     }
-    CHECK(replica->writes.own_count + replica->settling.count == 0);
+    CHECK(replica->writes.own_count + replica->inflight.count == 0);
     write_queue_fini(&replica->writes);
     apply_fini(replica);
     payloads_fini(&replica->payloads);

@@ -180,7 +180,7 @@ static void dispatch(struct service *service,
             serve_cluster(service, from);
         } else if (request->command.op.number == OP_CALLERS ||
                    request->command.op.number == OP_BRAKE) {
-            top_and_brake_add(&service->inquiries, from, request);
+            top_and_brake_add(&service->queries, from, request);
         } else {
             serve_local(service, from, request);
         }

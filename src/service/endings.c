@@ -55,7 +55,7 @@ void endings_end(struct service *service, struct wait_entry *entry, enum ending 
     } else if (entry->place == WAIT_LOGIN) {
         logins_refuse(&service->logins, record, status);
     } else if (entry->place == WAIT_TOP_QUERY) {
-        top_and_brake_finish(&service->inquiries, record);
+        top_and_brake_finish(&service->queries, record);
     } else if (why == ENDING_CANCEL) { // the normal end of a watch
         watches_end(&service->watches, record, CS_OK, "");
     } else {

@@ -152,7 +152,7 @@ static void note_received(void *context, const struct peer_note *note)
     if (note->is_answer && note->id == PEER_REPORTS_NOTE_ID) {
         peer_reports_receive(&service->peer_reports, note);
     } else {
-        top_and_brake_receive(&service->inquiries, note);
+        top_and_brake_receive(&service->queries, note);
     }
 }
 
@@ -272,9 +272,9 @@ struct service *service_new(struct replica *replica,
     service->brakes.replica = replica;
     service->brakes.usage = &service->responder.usage;
     service->brakes.callbacks = &service->responder.callbacks;
-    service->inquiries.responder = &service->responder;
-    service->inquiries.brakes = &service->brakes;
-    service->inquiries.last_id = service->responder.waiters.last_id;
+    service->queries.responder = &service->responder;
+    service->queries.brakes = &service->brakes;
+    service->queries.last_id = service->responder.waiters.last_id;
     service->peer_reports.replica = replica;
     service->peer_reports.settings = &service->settings;
     service->peer_reports.wall_us = callbacks->wall_us;

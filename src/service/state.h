@@ -40,7 +40,7 @@ struct service {
     struct member_changes changes;
     struct backups backups;
     struct brakes brakes;
-    struct top_and_brake inquiries;
+    struct top_and_brake queries;
     struct peer_reports peer_reports;
     struct watches watches;
     struct watch_admission admission;

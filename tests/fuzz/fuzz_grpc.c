@@ -26,7 +26,7 @@ static void check_frames(struct cs_view out)
 
 static void check_bounds(const struct grpc_session *session)
 {
-    const struct thread_state *hub = session->hub;
+    const struct thread_state *thread_state = session->thread_state;
     const struct stream *stream = NULL;
     size_t reserved_bytes = 0;
     TAILQ_FOREACH(stream, &session->streams, siblings)
@@ -35,7 +35,7 @@ static void check_bounds(const struct grpc_session *session)
               stream->input.bytes <= stream->reserved_bytes);
         reserved_bytes += stream->reserved_bytes;
     }
-    CHECK(reserved_bytes == hub->taken[QUOTA_RESERVED] &&
+    CHECK(reserved_bytes == thread_state->taken[QUOTA_RESERVED] &&
           reserved_bytes <= LIMIT_GRPC_CONNECTION_INPUT_BYTES);
     CHECK(fake.link_count <= 1 + session->open_ended_count);
     CHECK(session->is_trusted || (fake.link_count == 1 && reserved_bytes == 0));
@@ -50,7 +50,7 @@ take_step(struct grpc_session *session, struct input *input, struct cs_buffer *o
     fake.is_held = fake_json.is_held = (step & STEP_HELD) != 0;
     session_receive(session, bytes);
     if ((step & STEP_TICK) != 0) {
-        session->hub->now_ms += LIMIT_GRPC_REQUEST_MS / 2;
+        session->thread_state->now_ms += LIMIT_GRPC_REQUEST_MS / 2;
         session_tick(session);
     }
     switch (step >> STEP_RARE_SHIFT) {
@@ -77,12 +77,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
     struct cs_buffer out = {0};
-    struct thread_state hub;
+    struct thread_state thread_state;
     log_set_level(LOG_LEVEL_ERROR);
     fake.is_secure = fake_json.is_secure = (input_take_byte(&input) & 1) != 0;
-    CHECK(rig_init(&hub));
-    hub.now_ms = 1;
-    struct grpc_session session = {.hub = &hub,
+    CHECK(rig_init(&thread_state));
+    thread_state.now_ms = 1;
+    struct grpc_session session = {.thread_state = &thread_state,
                                    .address = "::1",
                                    .is_trusted = !fake.is_secure};
     session_init(&session);

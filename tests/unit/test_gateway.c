@@ -114,9 +114,9 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
     return &only_link;
 }
 
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane)
+struct etcd_link *etcd_link_open_stream(struct etcd *etcd, struct mux_stream *mux_stream)
 {
-    return etcd_link_open(etcd, -1, lane);
+    return etcd_link_open(etcd, -1, mux_stream);
 }
 
 void etcd_link_close(struct etcd_link **link)

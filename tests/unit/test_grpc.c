@@ -29,7 +29,7 @@ static void a_call_has_header_message_and_trailers(void **state)
     assert_true(fake_caller.needs_leader);
     assert_int_equal(fake_caller.timeout_ms, 1501);
     assert_int_equal(fake_caller.token.bytes, 3);
-    assert_int_equal(hub.stream_count, 0);
+    assert_int_equal(thread_state.stream_count, 0);
 }
 
 static void a_bad_request_gets_only_trailers(void **state)
@@ -89,7 +89,7 @@ static void large_requests_take_turns_with_their_memory(void **state)
     assert_string_equal(talk(), "1 fields 200;31 window 983052;1 data 8;1 fields 0;");
     pass_time(LIMIT_GRPC_REQUEST_MS);
     assert_non_null(strstr(talk(), "3 fields 200 4 the request has not arrived"));
-    assert_int_equal(hub.taken[QUOTA_RESERVED], 0);
+    assert_int_equal(thread_state.taken[QUOTA_RESERVED], 0);
 }
 
 static void a_stream_of_requests_pauses_while_its_call_is_busy(void **state)
@@ -145,12 +145,12 @@ static void unread_output_holds_back_new_calls_but_no_watch(void **state)
     send_unread();
     assert_int_equal(fake.request_count, LIMIT_GRPC_UNSENT_BYTES / MIB + 1);
     fake.echo_count = 0;
-    hub.lasting_bytes += state_share_bytes(); // of other connections
+    thread_state.lasting_bytes += state_share_bytes(); // of other connections
     put_header(id, "/Watch", "");
     put_data(id, 0, message_of(1, 1));
     send_unread();
     assert_int_equal(fake.echo_count, 1);
-    hub.lasting_bytes -= state_share_bytes();
+    thread_state.lasting_bytes -= state_share_bytes();
 }
 
 static void a_stranger_gets_no_link_and_no_window_until_it_is_known(void **state)
@@ -169,11 +169,11 @@ static void a_stranger_gets_no_link_and_no_window_until_it_is_known(void **state
     put_header(5, "/Login", "");
     put_data(5, 0, start_of_large);
     assert_non_null(strstr(talk(), "5 fields 200 3 etcdserver: request is too large;"));
-    assert_int_equal(hub.strangers_bytes, hub.memory_bytes);
+    assert_int_equal(thread_state.strangers_bytes, thread_state.memory_bytes);
     put_header(7, "/Watch", "authorization=good");
     assert_string_equal(talk(), "");
     assert_int_equal(fake.link_count, 2);
-    assert_int_equal(hub.strangers_bytes, 0);
+    assert_int_equal(thread_state.strangers_bytes, 0);
     pass_time((uint64_t)2 * LIMIT_GRPC_STRANGER_MS);
     assert_string_equal(talk(), "");
 }
@@ -503,7 +503,7 @@ a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway(void **state)
     put_header(3, "/Renew", "");
     assert_string_equal(talk(), "");
     struct etcd_call *call = NULL;
-    TAILQ_FOREACH(call, &hub.link->calls, links)
+    TAILQ_FOREACH(call, &thread_state.link->calls, links)
     {
         fake_end(call, ETCD_UNAVAILABLE, "etcdserver: server stopped");
     }

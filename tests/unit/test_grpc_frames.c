@@ -81,7 +81,7 @@ static void a_known_client_may_cancel_at_any_rate(void **state)
     }
     fake.is_held = false;
     check_watch();
-    assert_int_equal(hub.stream_count, 1);
+    assert_int_equal(thread_state.stream_count, 1);
 }
 
 static void a_call_beyond_the_limit_is_refused_alone(void **state)
@@ -205,7 +205,9 @@ static void responses_share_the_windows_and_an_error_needs_none(void **state)
 static void reconnect(void)
 {
     session_fini(&session);
-    session = (struct grpc_session){.hub = &hub, .address = "::1", .is_trusted = true};
+    session = (struct grpc_session){.thread_state = &thread_state,
+                                    .address = "::1",
+                                    .is_trusted = true};
     session_init(&session);
     session_receive(&session, BYTES(PREFACE));
 }
@@ -240,7 +242,7 @@ static void a_broken_connection_is_told_why_and_logged(void **state)
     start(false);
     for (size_t i = 0; i <= (size_t)3 * COUNT; i++) {
         const char *reason = CASES[i % COUNT].reason;
-        hub.now_ms += i == (size_t)3 * COUNT ? 10000 : 0;
+        thread_state.now_ms += i == (size_t)3 * COUNT ? 10000 : 0;
         reconnect();
         rig_settle(&session, &output);
         output.bytes = 0;

@@ -23,7 +23,7 @@ static void a_request_gets_its_reply_beside_grpc(void **state)
     put_request(5, "/parts", ":method=HEAD", 0);
     assert_string_equal(talk(), "1 fields 200;5 fields 200;3 fields 200;"
                                 "1 data 3;3 data 8;3 fields 0;");
-    assert_int_equal(hub.stream_count, 0);
+    assert_int_equal(thread_state.stream_count, 0);
 }
 
 static void a_body_of_the_wrong_size_is_refused(void **state)
@@ -42,7 +42,7 @@ static void a_body_of_the_wrong_size_is_refused(void **state)
     assert_string_equal(talk(), "9 reset 0;11 fields 400;11 window 1073741824;");
     put_data(11, END, view_of(body, sizeof body));
     assert_string_equal(talk(), "");
-    assert_int_equal(hub.stream_count, 0);
+    assert_int_equal(thread_state.stream_count, 0);
     assert_int_equal(fake_json.served_count, 0);
 }
 
@@ -53,10 +53,10 @@ static void a_large_body_gets_its_window_with_its_memory(void **state)
     put_header(1, "/echo", "content-type=a");
     put_data(1, 0, view_of(body, STREAM_WINDOW_BYTES));
     assert_string_equal(talk(), "1 window 34466;");
-    assert_int_equal(hub.taken[QUOTA_RESERVED], sizeof body);
+    assert_int_equal(thread_state.taken[QUOTA_RESERVED], sizeof body);
     put_data(1, 0, view_of(body, sizeof body - STREAM_WINDOW_BYTES));
     assert_string_equal(talk(), "1 fields 413;1 window 1073741824;");
-    assert_int_equal(hub.taken[QUOTA_RESERVED], 0);
+    assert_int_equal(thread_state.taken[QUOTA_RESERVED], 0);
 }
 
 static void a_wanted_body_is_asked_for_once(void **state)
@@ -110,7 +110,7 @@ static void an_unread_response_is_cut_off_but_none_that_waits(void **state)
         pass_time(SESSION_TICK_MS);
     }
     assert_string_equal(talk(), "");
-    assert_int_equal(hub.stream_count, 2);
+    assert_int_equal(thread_state.stream_count, 2);
 }
 
 static void health_checks_do_not_keep_a_stranger_connected(void **state)
@@ -176,7 +176,7 @@ static void parts_follow_the_reader_and_a_failure_resets(void **state)
     put_control(NGHTTP2_WINDOW_UPDATE, 0, MIB);
     put_control(NGHTTP2_WINDOW_UPDATE, 3, MIB);
     (void)talk();
-    assert_int_equal(hub.stream_count, 0);
+    assert_int_equal(thread_state.stream_count, 0);
     assert_int_equal(nghttp2_session_get_remote_window_size(session.http2),
                      STREAM_WINDOW_BYTES + MIB - 3 * JSON_PART_BYTES);
 }

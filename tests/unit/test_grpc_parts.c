@@ -30,7 +30,7 @@ static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
     sink->end(sink, ETCD_UNAVAILABLE, "");
     assert_null(sink->extend(sink));
     rig_settle(&session, &output);
-    assert_int_equal(hub.stream_count, 0);
+    assert_int_equal(thread_state.stream_count, 0);
 
     take_data(&data);
     assert_int_equal(data.bytes, PREFIX_BYTES + MESSAGE_BYTES);
@@ -71,8 +71,8 @@ static void a_turn_takes_few_parts_however_fast_the_engine_is(void **state)
     sink->announce(sink, MESSAGE_BYTES);
     fake.is_held = false;
     fake.part_count = PARTS;
-    assert_true(thread_state_has_work(&hub));
-    thread_state_advance(&hub);
+    assert_true(thread_state_has_work(&thread_state));
+    thread_state_advance(&thread_state);
     assert_in_range(PARTS - fake.part_count, 1, 8);
     rig_settle(&session, NULL);
     assert_int_equal(fake.part_count, 0);
@@ -134,7 +134,7 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
     assert_int_equal(fake.call_count, 3);
     read_for(20000); // the largest goes although nobody waits
     assert_int_equal(fake.call_count, 2);
-    hub.is_starved = true;
+    thread_state.is_starved = true;
     put_control(NGHTTP2_WINDOW_UPDATE, 5, MIB / 4);
     read_for(1000); // the one that was read stays
     assert_int_equal(fake.call_count, 1);
@@ -143,10 +143,10 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
         rig_settle(&session, NULL);
     }
     assert_int_equal(fake.call_count, 0);
-    assert_in_range(hub.memory_bytes, 0, STREAM_WINDOW_BYTES);
+    assert_in_range(thread_state.memory_bytes, 0, STREAM_WINDOW_BYTES);
     assert_int_equal(TAILQ_FIRST(&session.streams)->code, ETCD_UNAVAILABLE);
     read_for(0);
-    assert_int_equal(hub.stream_count, 0); // a status needs no window
+    assert_int_equal(thread_state.stream_count, 0); // a status needs no window
 }
 
 int main(void)

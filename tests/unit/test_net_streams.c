@@ -33,7 +33,7 @@ static const struct http_reply *refuse_at_once(struct http_stream *stream,
 
 static void note_destroyed(struct http_stream *stream)
 {
-    mux_stream_close(&stream->lane);
+    mux_stream_close(&stream->mux_stream);
     (void)eventfd_write(destroyed, 1);
 }
 

@@ -64,7 +64,7 @@ static enum http_flow read_stream(struct http_stream *stream, struct cs_buffer *
 
 static void destroy_stream(struct http_stream *stream)
 {
-    mux_stream_close(&stream->lane);
+    mux_stream_close(&stream->mux_stream);
     free(stream);
     open_count--;
 }

@@ -66,26 +66,26 @@ static int tear_down(void **state)
 }
 
 /* `item` is one digit, which is also a number in msgpack. */
-static void add(int lane, uint64_t revision, const char *item)
+static void add(int mux_stream, uint64_t revision, const char *item)
 {
-    const struct response event = {.id = 100 + (uint64_t)lane,
+    const struct response event = {.id = 100 + (uint64_t)mux_stream,
                                    .revision = revision,
                                    .event = WATCH_EVENT_CHANGES,
                                    .is_list = true,
                                    .list_count = 1,
                                    .result.value = view_of_text(item)};
-    assert_true(clients_may_send_event(&rig.clients, rig.senders[lane], 1));
-    fanout_add(&rig.fanout, rig.router, rig.senders[lane], &event);
+    assert_true(clients_may_send_event(&rig.clients, rig.senders[mux_stream], 1));
+    fanout_add(&rig.fanout, rig.router, rig.senders[mux_stream], &event);
 }
 
-static const void *expect(int lane, uint64_t revision, const char *item)
+static const void *expect(int mux_stream, uint64_t revision, const char *item)
 {
     uint64_t id = 0;
     struct response event;
-    mux_socket_receive(&rig.trunks[lane % 2]);
-    struct cs_view bytes = mux_stream_take(&rig.lanes[lane], &id);
+    mux_socket_receive(&rig.trunks[mux_stream % 2]);
+    struct cs_view bytes = mux_stream_take(&rig.lanes[mux_stream], &id);
     assert_true(response_unpack(bytes, &event));
-    assert_int_equal(id, 100 + lane);
+    assert_int_equal(id, 100 + mux_stream);
     assert_int_equal(event.revision, revision);
     assert_true(view_is_text(event.result.value, item));
     return bytes.data;

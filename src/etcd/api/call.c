@@ -26,7 +26,7 @@ enum {
 struct etcd_link {
     struct etcd *etcd;
     struct inproc *inproc;
-    struct mux_stream *lane; // or NULL
+    struct mux_stream *mux; // or NULL
     struct etcd_call
         *last_call; // of the last response, until the link is drained; or NULL
 };
@@ -59,12 +59,12 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
     return link;
 }
 
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane)
+struct etcd_link *etcd_link_open_stream(struct etcd *etcd, struct mux_stream *stream)
 {
     struct etcd_link *link = alloc_bytes(sizeof *link);
     *link = (struct etcd_link){.etcd = etcd,
-                               .inproc = inproc_open_lane(etcd->zmq_context, lane),
-                               .lane = lane};
+                               .inproc = inproc_open_stream(etcd->zmq_context, stream),
+                               .mux = stream};
     return link;
 }
 
@@ -81,7 +81,7 @@ void etcd_link_close(struct etcd_link **link)
 // at once, so that its call learns of a failure. False: the engine has stopped.
 static bool maybe_flush(struct etcd_link *link)
 {
-    return (link->lane == NULL && !etcd_is_ending(link->etcd)) ||
+    return (link->mux == NULL && !etcd_is_ending(link->etcd)) ||
            inproc_flush(link->inproc);
 }
 
@@ -98,7 +98,7 @@ static void abandon(struct etcd_call *call)
     link->last_call = link->last_call == call ? NULL : link->last_call;
     while (call->first_ticket != 0) {
         // The end of a mux stream cancels all its watches with one message.
-        if (link->lane == NULL ||
+        if (link->mux == NULL ||
             inproc_find(link->inproc, call->first_ticket)->operation != OP_WATCH) {
             cancel(link, call->first_ticket);
         }
@@ -239,7 +239,7 @@ void call_pause(struct etcd_call *call,
 // Lets another thread resume the call through the eventfd `signal`; -1 ends that.
 bool call_watch_signal(struct etcd_call *call, int signal)
 {
-    return call->link->lane != NULL && mux_stream_watch_signal(call->link->lane, signal);
+    return call->link->mux != NULL && mux_stream_watch_signal(call->link->mux, signal);
 }
 
 void call_count(struct etcd_call *call, uint64_t bytes)

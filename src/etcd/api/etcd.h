@@ -114,7 +114,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data);
 /*
  * The mux stream must be open before a call gets its first request, and is closed after the link.
  */
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane);
+struct etcd_link *etcd_link_open_stream(struct etcd *etcd, struct mux_stream *mux_stream);
 /* Its calls must have been closed. Accepts NULL. */
 void etcd_link_close(struct etcd_link **link);
 /* Sends the queued requests, and passes one response to its call. False: the link is drained. */

@@ -121,14 +121,14 @@ static enum etcd_opening fail_to_read(const char *path, struct error *out_error)
         error == EACCES ? "Run this program as etcd's user, or give this user "
                           "the whole data directory with chown -R"
                         : "Check the disk");
-    return ETCD_UNAVAILABLE;
+    return ETCD_INACCESSIBLE;
 }
 
 static enum etcd_opening fail_in_use(const char *path, struct error *out_error)
 {
     (void)error_set(out_error, "%s is in use: etcd is still running. Stop it first",
                     path);
-    return ETCD_UNAVAILABLE;
+    return ETCD_INACCESSIBLE;
 }
 
 /* ---- the database ---- */

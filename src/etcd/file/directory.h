@@ -13,8 +13,8 @@ enum { ETCD_PATH_BYTES = 2048 };
 
 enum etcd_opening {
     ETCD_OPENED,
-    ETCD_UNAVAILABLE, // etcd runs, or this user cannot read the files
-    ETCD_INCOMPLETE,  // they are damaged, or may lack acknowledged writes
+    ETCD_INACCESSIBLE, // etcd runs, or this user cannot read the files
+    ETCD_INCOMPLETE,   // they are damaged, or may lack acknowledged writes
 };
 
 struct etcd_directory { // starts zeroed, but for the two paths

@@ -50,7 +50,7 @@ size_t sorter_put_key(const struct row *row, uint8_t out[ROW_KEY_BYTES_MAX])
 
 // These functions return the size of a value, and write it unless `out` is NULL.
 
-static size_t put_pair(const struct backup_totals *census,
+static size_t put_pair(const struct backup_totals *backup_totals,
                        const struct backup_reader_record *record,
                        uint8_t *out)
 {
@@ -59,7 +59,7 @@ static size_t put_pair(const struct backup_totals *census,
     if (backup_totals_take_deletion(&record->parsed, &deletion)) {
         item.key = deletion.key;
     } else if (kv_record_take_item(&record->parsed, &item)) {
-        item.lease = backup_totals_lease_of(census, &item, record->place);
+        item.lease = backup_totals_lease_of(backup_totals, &item, record->place);
     }
     return etcd_pack_item(&item, out);
 }
@@ -74,7 +74,7 @@ static int64_t seconds_of(uint64_t ms)
  * A real lease starts again with its whole TTL: etcd would give every renewal only the remaining
  * one. Nobody renews the lease of a native TTL.
  */
-static size_t put_lease(const struct backup_totals *census,
+static size_t put_lease(const struct backup_totals *backup_totals,
                         uint64_t id,
                         const struct backup_reader_record *record,
                         uint8_t *out)
@@ -82,7 +82,7 @@ static size_t put_lease(const struct backup_totals *census,
     struct etcd_lease stored = {.id = id};
     struct kv_lease lease;
     struct kv_item item;
-    uint64_t now_ms = census->source->reader->head.time_ms;
+    uint64_t now_ms = backup_totals->source->reader->head.time_ms;
     if (backup_totals_is_lease(&record->parsed)) {
         (void)kv_record_take_lease(record->parsed.fields, &lease);
         stored.ttl_s = seconds_of(lease.ttl_ms);
@@ -130,16 +130,16 @@ static size_t put_record(const struct backup_reader_record *record, uint8_t *out
     return bytes.bytes;
 }
 
-static size_t put_value(const struct backup_totals *census,
+static size_t put_value(const struct backup_totals *backup_totals,
                         const struct row *row,
                         const struct backup_reader_record *record,
                         uint8_t *out)
 {
     switch ((enum row_section)row->section) {
     case ROWS_OF_KEYS:
-        return put_pair(census, record, out);
+        return put_pair(backup_totals, record, out);
     case ROWS_OF_LEASES:
-        return put_lease(census, row->order, record, out);
+        return put_lease(backup_totals, row->order, record, out);
     case ROWS_OF_TERMS:
         return put_terms(record, out);
     case ROWS_OF_RECORDS:
@@ -151,17 +151,17 @@ static size_t put_value(const struct backup_totals *census,
 /* Fetches the row's record, and encodes it. `out` has room only for the size that was measured. */
 bool sorter_put_value(const struct sorter *sorter, const struct row *row, uint8_t *out)
 {
-    struct backup_reader *source = sorter->census->source;
+    struct backup_reader *source = sorter->backup_totals->source;
     struct backup_reader_record record = {.place = place_of(row),
                                           .bytes.bytes = row->place_and_bytes -
                                                          (place_of(row) << SIZE_BITS)};
     if (!backup_reader_fetch(source, row->checksum, &record)) {
         return false;
     }
-    if (put_value(sorter->census, row, &record, NULL) != row->value_bytes) {
+    if (put_value(sorter->backup_totals, row, &record, NULL) != row->value_bytes) {
         return backup_reader_refuse(source);
     }
-    (void)put_value(sorter->census, row, &record, out);
+    (void)put_value(sorter->backup_totals, row, &record, out);
     return true;
 }
 
@@ -251,7 +251,7 @@ static void offer(struct sorter *sorter,
         return;
     }
     row.checksum = backup_reader_checksum(record->bytes);
-    row.value_bytes = put_value(sorter->census, &row, record, NULL) & 0xffffff;
+    row.value_bytes = put_value(sorter->backup_totals, &row, record, NULL) & 0xffffff;
     sorter->index[sorter->count++] = row;
     if (sorter->count == sorter->capacity) {
         lower_ceiling(sorter);
@@ -262,7 +262,7 @@ static void offer(struct sorter *sorter,
 static bool offer_record(void *context, const struct backup_reader_record *record)
 {
     struct sorter *sorter = context;
-    const struct backup_totals *census = sorter->census;
+    const struct backup_totals *backup_totals = sorter->backup_totals;
     struct kv_item item;
     struct kv_lease lease;
     struct kv_deletion deletion;
@@ -271,9 +271,10 @@ static bool offer_record(void *context, const struct backup_reader_record *recor
         CHECK(kv_record_take_item(&record->parsed, &item));
         offer(sorter, ROWS_OF_KEYS, item.modified_revision, record);
         if (record->parsed.type == KV_RECORD_EXPIRING) {
-            uint64_t own_lease = census->first_lease + record->place;
+            uint64_t own_lease = backup_totals->first_lease + record->place;
             offer(sorter, ROWS_OF_TERMS, item.modified_revision, record);
-            if (backup_totals_lease_of(census, &item, record->place) == own_lease) {
+            if (backup_totals_lease_of(backup_totals, &item, record->place) ==
+                own_lease) {
                 offer(sorter, ROWS_OF_LEASES, own_lease, record);
             }
         }
@@ -284,7 +285,8 @@ static bool offer_record(void *context, const struct backup_reader_record *recor
         kv_record_take_lease(record->parsed.fields, &lease)) {
         offer(sorter, ROWS_OF_LEASES, lease.id, record);
     } else if (backup_totals_take_deletion(&record->parsed, &deletion) &&
-               deletion.revision == census->revision) { // for a watch from that revision
+               deletion.revision ==
+                   backup_totals->revision) { // for a watch from that revision
         offer(sorter, ROWS_OF_KEYS, deletion.revision, record);
     }
     return true;
@@ -296,7 +298,7 @@ static bool fill(struct sorter *sorter)
     sorter->next = 0;
     sorter->has_ceiling = false;
     sorter->has_failed =
-        !backup_reader_scan(sorter->census->source, offer_record, sorter);
+        !backup_reader_scan(sorter->backup_totals->source, offer_record, sorter);
     if (!sorter->has_failed) {
         sort(sorter->index, sorter->count);
     }
@@ -304,13 +306,16 @@ static bool fill(struct sorter *sorter)
 }
 
 bool sorter_init(struct sorter *sorter,
-                 const struct backup_totals *census,
+                 const struct backup_totals *backup_totals,
                  uint64_t bytes_max)
 {
     uint64_t capacity = bytes_max / sizeof(struct row);
-    capacity = capacity < census->row_count_max ? capacity : census->row_count_max;
-    *sorter = (struct sorter){.census = census, .capacity = capacity + CAPACITY_MIN};
-    if (!backup_reader_hold(census->source, sorter->capacity * sizeof(struct row))) {
+    capacity =
+        capacity < backup_totals->row_count_max ? capacity : backup_totals->row_count_max;
+    *sorter = (struct sorter){.backup_totals = backup_totals,
+                              .capacity = capacity + CAPACITY_MIN};
+    if (!backup_reader_hold(backup_totals->source,
+                            sorter->capacity * sizeof(struct row))) {
         return false;
     }
     sorter->index = alloc_bytes(sorter->capacity * sizeof(struct row));

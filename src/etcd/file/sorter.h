@@ -30,7 +30,7 @@ struct row {
 };
 
 struct sorter {
-    const struct backup_totals *census;
+    const struct backup_totals *backup_totals;
     struct row *index;
     size_t capacity;
     size_t count;
@@ -44,7 +44,7 @@ struct sorter {
 
 /* The index takes at most about `bytes_max`. Call sorter_fini() even after a failure. */
 bool sorter_init(struct sorter *sorter,
-                 const struct backup_totals *census,
+                 const struct backup_totals *backup_totals,
                  uint64_t bytes_max);
 void sorter_fini(struct sorter *sorter);
 

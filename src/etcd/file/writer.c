@@ -30,7 +30,7 @@ static const char *const BUCKETS[BUCKET_COUNT] = {
 struct writer {
     struct etcd_output *output;
     struct backup_reader source;
-    struct backup_totals census;
+    struct backup_totals backup_totals;
     struct sorter sorter;
     struct builder builder;
     EVP_MD_CTX *hash;
@@ -82,8 +82,8 @@ static uint64_t add_section(struct writer *writer, enum row_section section)
  */
 static void add_keys(struct writer *writer)
 {
-    if (add_section(writer, ROWS_OF_KEYS) != writer->census.revision) {
-        const struct row deletion = {.order = writer->census.revision,
+    if (add_section(writer, ROWS_OF_KEYS) != writer->backup_totals.revision) {
+        const struct row deletion = {.order = writer->backup_totals.revision,
                                      .section = ROWS_OF_KEYS,
                                      .is_deletion = true};
         uint8_t key[ROW_KEY_BYTES_MAX];
@@ -107,7 +107,7 @@ static void add_native_rows(struct writer *writer)
 static void add_compaction(struct writer *writer)
 {
     uint8_t mark[ETCD_REVISION_BYTES];
-    etcd_pack_revision(mark, writer->census.revision, 0);
+    etcd_pack_revision(mark, writer->backup_totals.revision, 0);
     add_row(writer, view_of_text("finishedCompactRev"), view_of(mark, sizeof mark));
     add_row(writer, view_of_text("scheduledCompactRev"), view_of(mark, sizeof mark));
 }
@@ -115,7 +115,7 @@ static void add_compaction(struct writer *writer)
 static void build(struct writer *writer)
 {
     struct builder *builder = &writer->builder;
-    const struct auth_rows *auth = &writer->census.auth;
+    const struct auth_rows *auth = &writer->backup_totals.auth;
     uint64_t roots[BUCKET_COUNT] = {0};
     add_keys(writer);
     roots[KEY] = builder_end_bucket(builder);
@@ -150,8 +150,9 @@ static uint64_t choose_index_bytes(const struct etcd_output *output)
 static bool write_file(struct writer *writer)
 {
     struct etcd_output *output = writer->output;
-    if (!backup_totals_take(&writer->census, &writer->source) ||
-        !sorter_init(&writer->sorter, &writer->census, choose_index_bytes(output))) {
+    if (!backup_totals_take(&writer->backup_totals, &writer->source) ||
+        !sorter_init(&writer->sorter, &writer->backup_totals,
+                     choose_index_bytes(output))) {
         return false;
     }
     builder_begin(&writer->builder, 0, NULL, NULL);
@@ -160,9 +161,9 @@ static bool write_file(struct writer *writer)
         return false;
     }
     uint64_t page_count = writer->builder.page_count;
-    output->has_tokens = writer->census.has_tokens;
-    output->has_auth = writer->census.auth.is_enabled;
-    output->revision = writer->census.revision;
+    output->has_tokens = writer->backup_totals.has_tokens;
+    output->has_auth = writer->backup_totals.auth.is_enabled;
+    output->revision = writer->backup_totals.revision;
     output->bytes = page_count * BUILDER_PAGE_BYTES;
     writer->source.meter = NULL; // the caller shows the bytes written
     builder_begin(&writer->builder, page_count, write_bytes, writer);
@@ -188,7 +189,7 @@ bool etcd_write(struct snapshot_reader *reader,
     EVP_MD_CTX_free(writer.hash);
     builder_fini(&writer.builder);
     sorter_fini(&writer.sorter);
-    backup_totals_fini(&writer.census);
+    backup_totals_fini(&writer.backup_totals);
     backup_reader_close(&writer.source);
     return is_written;
 }

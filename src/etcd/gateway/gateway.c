@@ -55,7 +55,7 @@ struct exchange { // one request
     struct gateway_target target;
     struct etcd_caller caller;
     struct cs_buffer password; // holds its token, if that came as Basic credentials
-    struct json_call relay;
+    struct json_call json_call;
     struct line *line;    // of the JSON call
     uint64_t deadline_ms; // of the current wait; 0: none has begun
     bool is_running;      // the JSON call belongs to the current step
@@ -128,7 +128,7 @@ static void close_call(struct exchange *exchange)
     if (exchange->line != NULL) {
         exchange->line->may_have_input = true; // a cancellation may consume the edge
     }
-    json_call_close(&exchange->relay);
+    json_call_close(&exchange->json_call);
 }
 
 static bool open_call(struct exchange *exchange, struct line *line, uint64_t timeout_ms)
@@ -148,10 +148,10 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
         return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
     }
     close_call(exchange);
-    json_call_open(&exchange->relay, session->gateway->etcd, line->link,
+    json_call_open(&exchange->json_call, session->gateway->etcd, line->link,
                    exchange->is_identifying ? &etcd_local_probe : exchange->target.method,
                    &caller);
-    exchange->relay.client = exchange->request->client;
+    exchange->json_call.client = exchange->request->client;
     exchange->line = line;
     exchange->is_running = true;
     return true;
@@ -182,56 +182,56 @@ static bool open_unpooled_call(struct exchange *exchange)
     return open_call(exchange, &exchange->session->unpooled, timeout_ms);
 }
 
-static bool has_ended(const struct json_call *relay)
+static bool has_ended(const struct json_call *json_call)
 {
-    return relay->has_ended;
+    return json_call->has_ended;
 }
 
-static bool has_output(const struct json_call *relay)
+static bool has_output(const struct json_call *json_call)
 {
-    return relay->has_ended || relay->is_full;
+    return json_call->has_ended || json_call->is_full;
 }
 
 // True once the engine has accepted or refused the credential.
-static bool is_judged(const struct json_call *relay)
+static bool is_judged(const struct json_call *json_call)
 {
-    return relay->has_ended || etcd_call_is_trusted(relay->call);
+    return json_call->has_ended || etcd_call_is_trusted(json_call->call);
 }
 
 // True if the client has left, the server stops, or the engine has been silent for CALL_MS.
 static bool must_give_up(struct exchange *exchange)
 {
-    struct json_call *relay = &exchange->relay;
+    struct json_call *json_call = &exchange->json_call;
     uint64_t now_ms = clock_now_ms();
     bool is_new = exchange->deadline_ms == 0;
-    if (is_new || relay->is_noticed) {
+    if (is_new || json_call->is_noticed) {
         exchange->deadline_ms = now_ms + CALL_MS;
-        relay->is_noticed = false;
+        json_call->is_noticed = false;
     }
     // The engine has sent its last response before the server stops.
     if (now_ms >= exchange->deadline_ms || atomic_load(exchange->request->is_stopping)) {
-        return !receive_some(exchange->line, true) && !relay->is_noticed;
+        return !receive_some(exchange->line, true) && !json_call->is_noticed;
     }
-    return !is_new && relay->sink.has_left(&relay->sink);
+    return !is_new && json_call->sink.has_left(&json_call->sink);
 }
 
 // Advances the call without blocking. False: `is_done` does not hold yet, so call it again.
 static bool run_until(struct exchange *exchange,
                       bool (*is_done)(const struct json_call *))
 {
-    struct json_call *relay = &exchange->relay;
-    while (!is_done(relay) && json_call_step(relay)) {
-        relay->is_noticed = true;
+    struct json_call *json_call = &exchange->json_call;
+    while (!is_done(json_call) && json_call_step(json_call)) {
+        json_call->is_noticed = true;
     }
     exchange->line->may_have_input = true; // sending may consume the edge
-    if (!is_done(relay) && must_give_up(exchange)) {
-        json_call_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
+    if (!is_done(json_call) && must_give_up(exchange)) {
+        json_call_fail(json_call, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
     }
-    json_call_count(relay);
-    if (!is_done(relay)) {
+    json_call_count(json_call);
+    if (!is_done(json_call)) {
         return false;
     }
-    exchange->is_trusted = exchange->is_trusted || etcd_call_is_trusted(relay->call);
+    exchange->is_trusted = exchange->is_trusted || etcd_call_is_trusted(json_call->call);
     exchange->is_running = false;
     exchange->deadline_ms = 0;
     return true;
@@ -266,7 +266,7 @@ static bool is_ordinary(const struct exchange *exchange)
 static enum http_step verify(struct exchange *exchange)
 {
     if (!exchange->is_running && open_unpooled_call(exchange)) {
-        etcd_call_authenticate(exchange->relay.call);
+        etcd_call_authenticate(exchange->json_call.call);
     }
     if (exchange->is_running && !run_until(exchange, is_judged)) {
         return HTTP_STEP_LATER;
@@ -337,31 +337,31 @@ static enum http_step plan(void *state, struct http_plan *out)
 
 static void put_output(struct exchange *exchange)
 {
-    exchange->reply = json_call_head(&exchange->relay);
-    exchange->reply.body = view_of_buffer(&exchange->relay.output);
-    exchange->reply.is_read = exchange->relay.sink.is_read;
-    if (exchange->target.is_backup && exchange->relay.has_response) {
+    exchange->reply = json_call_head(&exchange->json_call);
+    exchange->reply.body = view_of_buffer(&exchange->json_call.output);
+    exchange->reply.is_read = exchange->json_call.sink.is_read;
+    if (exchange->target.is_backup && exchange->json_call.has_response) {
         exchange->reply.content_fields = "Content-Type: application/octet-stream\r\n"
                                          "Cache-Control: no-store\r\n";
     }
-    if (exchange->relay.announced_bytes > 0) {
+    if (exchange->json_call.announced_bytes > 0) {
         exchange->reply.more_bytes =
-            exchange->relay.announced_bytes - exchange->reply.body.bytes;
+            exchange->json_call.announced_bytes - exchange->reply.body.bytes;
     }
 }
 
 // Checking a password is slow, so logins have a limit of their own, shared fairly by user name.
 static bool begin_login(struct exchange *exchange)
 {
-    struct json_call *relay = &exchange->relay;
+    struct json_call *json_call = &exchange->json_call;
     if (!open_call(exchange, &exchange->session->unpooled, 0)) {
         return false;
     }
-    json_call_read_body(relay, exchange->request->body);
-    const Pb__AuthenticateRequest *login = (const void *)relay->request;
+    json_call_read_body(json_call, exchange->request->body);
+    const Pb__AuthenticateRequest *login = (const void *)json_call->request;
     if (login != NULL &&
         !http_begin_login(exchange->request, view_of_text(login->name))) {
-        json_call_fail(relay, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
+        json_call_fail(json_call, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
     }
     return true;
 }
@@ -376,7 +376,7 @@ static bool begin_call(struct exchange *exchange)
                       : open_call(exchange, &exchange->session->pooled, 0))) {
         return false;
     }
-    json_call_read_body(&exchange->relay, exchange->request->body);
+    json_call_read_body(&exchange->json_call, exchange->request->body);
     return true;
 }
 
@@ -396,10 +396,10 @@ static enum http_step serve_call(struct exchange *exchange)
 static void put_probe(struct exchange *exchange)
 {
     const struct health_probe *probe = &exchange->target.probe;
-    const struct json_call *relay = &exchange->relay;
-    bool has_result = relay->has_ended && relay->code == ETCD_OK;
+    const struct json_call *json_call = &exchange->json_call;
+    bool has_result = json_call->has_ended && json_call->code == ETCD_OK;
     uint32_t troubles =
-        has_result ? relay->output.data[0] : TROUBLE_UNREADABLE | TROUBLE_UNREADY;
+        has_result ? json_call->output.data[0] : TROUBLE_UNREADABLE | TROUBLE_UNREADY;
     exchange->reply = probes_reply(probe, troubles, &exchange->body);
     if (probe->is_json) {
         etcd_count_health(exchange->session->gateway->etcd,
@@ -417,7 +417,7 @@ static void read_page_body(struct exchange *exchange)
         json_put_base64(&json, "value", exchange->request->body);
         json_close_object(&json);
     }
-    json_call_read_body(&exchange->relay, view_of_buffer(&message));
+    json_call_read_body(&exchange->json_call, view_of_buffer(&message));
     buffer_fini(&message);
 }
 
@@ -437,7 +437,7 @@ static enum http_step serve_page(struct exchange *exchange)
     if (target->page == PAGE_PROBE) {
         put_probe(exchange);
     } else if (target->page == PAGE_METRICS) {
-        exchange->reply = scrape_reply(&exchange->relay);
+        exchange->reply = scrape_reply(&exchange->json_call);
     } else if (target->page == PAGE_CALLERS) {
         put_output(exchange);
     } else {
@@ -458,10 +458,10 @@ static bool needs_stream(const struct etcd_method *method, struct cs_view body)
     return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
 }
 
-static bool is_identified(const struct json_call *relay)
+static bool is_identified(const struct json_call *json_call)
 {
     uint64_t user = 0;
-    return relay->has_ended || etcd_call_identify(relay->call, &user);
+    return json_call->has_ended || etcd_call_identify(json_call->call, &user);
 }
 
 // The server admits a stream before it has a link, so a call of the session asks for its user. If
@@ -474,7 +474,7 @@ static bool identify(struct exchange *exchange, uint64_t *out_user)
         (void)open_call(exchange, &exchange->session->pooled, 0);
     }
     if (exchange->is_running && run_until(exchange, is_identified)) {
-        (void)etcd_call_identify(exchange->relay.call, out_user);
+        (void)etcd_call_identify(exchange->json_call.call, out_user);
     }
     return !exchange->is_running;
 }
@@ -535,7 +535,7 @@ static const struct http_reply *respond(void *state)
     enum http_step step = HTTP_STEP_DONE;
     if (exchange->request->refusal != NULL) {
         put_refusal(exchange, exchange->request->refusal);
-    } else if (exchange->is_refused && exchange->relay.has_ended) {
+    } else if (exchange->is_refused && exchange->json_call.has_ended) {
         put_output(exchange);
     } else {
         step = exchange->is_refused ? HTTP_STEP_FAILED : serve(exchange);
@@ -564,13 +564,13 @@ static enum http_step read_more(void *state, struct cs_view *out_part)
     struct exchange *exchange = state;
     if (!exchange->is_running) {
         exchange->is_running = true;
-        json_call_clear_output(&exchange->relay);
+        json_call_clear_output(&exchange->json_call);
     }
     if (!run_until(exchange, has_output)) {
         return HTTP_STEP_LATER;
     }
-    *out_part = view_of_buffer(&exchange->relay.output);
-    return exchange->relay.code == ETCD_OK ? HTTP_STEP_DONE : HTTP_STEP_FAILED;
+    *out_part = view_of_buffer(&exchange->json_call.output);
+    return exchange->json_call.code == ETCD_OK ? HTTP_STEP_DONE : HTTP_STEP_FAILED;
 }
 
 static void finish(void *state)

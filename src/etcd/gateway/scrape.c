@@ -18,15 +18,15 @@ struct cs_view scrape_token_of(struct cs_view field, struct cs_buffer *storage)
     return rest;
 }
 
-struct http_reply scrape_reply(const struct json_call *relay)
+struct http_reply scrape_reply(const struct json_call *json_call)
 {
-    struct http_reply reply = json_call_head(relay);
-    reply.body = view_of_buffer(&relay->output);
-    if (relay->code == ETCD_OK) {
+    struct http_reply reply = json_call_head(json_call);
+    reply.body = view_of_buffer(&json_call->output);
+    if (json_call->code == ETCD_OK) {
         reply.content_fields =
             "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
-    } else if (relay->code == ETCD_INVALID_ARGUMENT ||
-               relay->code == ETCD_UNAUTHENTICATED) {
+    } else if (json_call->code == ETCD_INVALID_ARGUMENT ||
+               json_call->code == ETCD_UNAUTHENTICATED) {
         reply.status = 401; // the first is etcd's code for a missing credential
         reply.fields = view_of_text("WWW-Authenticate: Bearer realm=\"consens\"\r\n");
     }

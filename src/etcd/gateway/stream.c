@@ -23,7 +23,7 @@ enum {
 struct stream {
     struct http_stream http; // must come first
     struct etcd_link *link;
-    struct json_call relay;
+    struct json_call json_call;
     size_t taken_bytes; // of the JSON call's output
     struct http_reply reply;
     struct cs_buffer fields; // of the reply
@@ -31,33 +31,34 @@ struct stream {
     const atomic_bool *is_stopping;
 };
 
-static bool is_ready(const struct json_call *relay)
+static bool is_ready(const struct json_call *json_call)
 {
-    return relay->has_ended || (relay->method->gives_stream && relay->output.bytes > 0);
+    return json_call->has_ended ||
+           (json_call->method->gives_stream && json_call->output.bytes > 0);
 }
 
 // Returns the head once the first response or an error has decided its status; until then NULL.
 static const struct http_reply *begin(struct http_stream *http, uint64_t waited_ms)
 {
     struct stream *stream = (struct stream *)http;
-    struct json_call *relay = &stream->relay;
+    struct json_call *json_call = &stream->json_call;
     bool may_advance = true;
-    while (may_advance && !is_ready(relay)) {
-        may_advance = json_call_advance(relay);
+    while (may_advance && !is_ready(json_call)) {
+        may_advance = json_call_advance(json_call);
     }
-    bool is_delayed = relay->code == ETCD_UNAVAILABLE && !relay->has_response &&
+    bool is_delayed = json_call->code == ETCD_UNAVAILABLE && !json_call->has_response &&
                       !stream->needs_leader && waited_ms < UNAVAILABLE_MS;
     if (atomic_load(stream->is_stopping)) {
-        json_call_fail(relay, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
-    } else if (!is_ready(relay) || is_delayed) {
+        json_call_fail(json_call, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
+    } else if (!is_ready(json_call) || is_delayed) {
         return NULL;
     }
-    stream->reply = json_call_head(relay);
-    if (relay->method->gives_stream && relay->has_response) {
+    stream->reply = json_call_head(json_call);
+    if (json_call->method->gives_stream && json_call->has_response) {
         stream->reply.stream = http;
         text_append(&stream->fields, "X-Accel-Buffering: no\r\n"); // for nginx
     } else {
-        stream->reply.body = view_of_buffer(&relay->output);
+        stream->reply.body = view_of_buffer(&json_call->output);
     }
     stream->reply.fields = view_of_buffer(&stream->fields);
     return &stream->reply;
@@ -67,7 +68,7 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
 // becomes one chunk.
 static void take_object(struct stream *stream, struct cs_buffer *out)
 {
-    struct cs_buffer *output = &stream->relay.output;
+    struct cs_buffer *output = &stream->json_call.output;
     const uint8_t *from = output->data + stream->taken_bytes;
     size_t left_bytes = output->bytes - stream->taken_bytes;
     const uint8_t *newline = memchr(from, '\n', left_bytes);
@@ -78,22 +79,23 @@ static void take_object(struct stream *stream, struct cs_buffer *out)
         stream->taken_bytes = 0;
         buffer_fini(output);
     }
-    memory_count(MEMORY_TRANSFERS, &stream->relay.counted_bytes, output->bytes);
+    memory_count(MEMORY_TRANSFERS, &stream->json_call.counted_bytes, output->bytes);
 }
 
 static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)
 {
     struct stream *stream = (struct stream *)http;
-    struct json_call *relay = &stream->relay;
-    for (int i = 0; i < STEPS_MAX && !is_ready(relay); i++) {
-        if (!json_call_advance(relay)) {
+    struct json_call *json_call = &stream->json_call;
+    for (int i = 0; i < STEPS_MAX && !is_ready(json_call); i++) {
+        if (!json_call_advance(json_call)) {
             return HTTP_FLOW_IDLE;
         }
     }
-    if (relay->output.bytes > 0) {
+    if (json_call->output.bytes > 0) {
         take_object(stream, out);
     }
-    return relay->has_ended && relay->output.bytes == 0 ? HTTP_FLOW_END : HTTP_FLOW_MORE;
+    return json_call->has_ended && json_call->output.bytes == 0 ? HTTP_FLOW_END
+                                                                : HTTP_FLOW_MORE;
 }
 
 // Replaces the unread responses by the error, because the client has lost its right to them.
@@ -101,17 +103,17 @@ static void refuse_stream(struct http_stream *http, const struct refusal *refusa
 {
     struct stream *stream = (struct stream *)http;
     stream->taken_bytes = 0;
-    stream->relay.output.bytes = 0;
-    stream->relay.has_ended = false;
-    json_call_fail(&stream->relay, errors_code_of(refusal), refusal_detail(refusal));
+    stream->json_call.output.bytes = 0;
+    stream->json_call.has_ended = false;
+    json_call_fail(&stream->json_call, errors_code_of(refusal), refusal_detail(refusal));
 }
 
 static void destroy(struct http_stream *http)
 {
     struct stream *stream = (struct stream *)http;
-    json_call_close(&stream->relay);
+    json_call_close(&stream->json_call);
     etcd_link_close(&stream->link);
-    mux_stream_close(&http->lane);
+    mux_stream_close(&http->mux_stream);
     buffer_fini(&stream->fields);
     free(stream);
 }
@@ -137,14 +139,14 @@ struct http_stream *stream_open(struct etcd *etcd,
 
                               .needs_leader = caller->needs_leader,
                               .is_stopping = request->is_stopping};
-    stream->link = etcd_link_open_lane(etcd, &stream->http.lane);
+    stream->link = etcd_link_open_stream(etcd, &stream->http.mux_stream);
     stream->http.is_large = request->body.bytes > LIMIT_SHORT_KEY_BYTES;
     struct etcd_caller holder = *caller;
     if (request->client->descriptor >=
         0) { // the server closes that descriptor, and reuses it
         holder.descriptor = stream->http.is_large;
     }
-    json_call_open(&stream->relay, etcd, stream->link, method, &holder);
-    json_call_read_body(&stream->relay, request->body);
+    json_call_open(&stream->json_call, etcd, stream->link, method, &holder);
+    json_call_read_body(&stream->json_call, request->body);
     return &stream->http;
 }

@@ -86,9 +86,9 @@ void goaway_complete(struct grpc_session *session, struct cs_buffer *out, size_t
 /* The rate is limited for all threads together, so that clients cannot flood the log. */
 void goaway_log(struct grpc_session *session, uint32_t code, const char *reason)
 {
-    struct node_quotas *totals = session->hub->totals;
-    if (session->hub->now_ms >= totals->log_period_end_ms) {
-        totals->log_period_end_ms = session->hub->now_ms + LOG_PERIOD_MS;
+    struct node_quotas *totals = session->thread_state->totals;
+    if (session->thread_state->now_ms >= totals->log_period_end_ms) {
+        totals->log_period_end_ms = session->thread_state->now_ms + LOG_PERIOD_MS;
         totals->goaway_count = 0;
     }
     if (totals->goaway_count++ >= LOG_PERIOD_LINES) {

@@ -93,7 +93,7 @@ static void limit_memory(struct grpc *grpc)
         struct grpc_session *largest =
             &eviction_find_largest(&grpc->clients, victims_weigh_transfers)->session;
         if (response_shed_reads(largest, memory_excess() + 1)) {
-            node_quotas_publish(largest->hub);
+            node_quotas_publish(largest->thread_state);
         } else {
             close_largest(grpc, victims_weigh_transfers,
                           "gRPC clients use too much memory, and this one uses the most");
@@ -147,12 +147,12 @@ static void adopt_taken(struct loop *loop, bool is_paused)
     struct grpc *grpc = loop->all;
     while (!STAILQ_EMPTY(&loop->taken)) {
         struct h2_connection *channel = STAILQ_FIRST(&loop->taken);
-        node_quotas_publish(&loop->hub);
+        node_quotas_publish(&loop->thread_state);
         enum resource shortage =
             loop->phase == SERVING ? find_shortage(grpc, channel) : RESOURCES;
         // A search visits all connections, and refused clients come again and again.
-        bool may_find =
-            grpc->totals.sums[SUM_STRANGERS] > 0 || loop->hub.now_ms >= grpc->search_ms;
+        bool may_find = grpc->totals.sums[SUM_STRANGERS] > 0 ||
+                        loop->thread_state.now_ms >= grpc->search_ms;
         if (shortage != RESOURCES && may_find && !is_paused) {
             return;
         }
@@ -188,7 +188,7 @@ static void stop_running(struct grpc *grpc)
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     for (uint32_t i = 0; i < grpc->totals.thread_count; i++) {
         adopt_taken(&grpc->loops[i], true);
-        node_quotas_publish(&grpc->loops[i].hub);
+        node_quotas_publish(&grpc->loops[i].thread_state);
     }
     limit_memory(grpc);
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
@@ -225,7 +225,7 @@ static void *run(void *context)
     block_cache_use(&loop->recycler);
 #endif
     while (loop->phase != STOPPING ||
-           (!TAILQ_EMPTY(&loop->clients) && loop->hub.now_ms < loop->stop_ms)) {
+           (!TAILQ_EMPTY(&loop->clients) && loop->thread_state.now_ms < loop->stop_ms)) {
         loop_receive(loop);
         // Only now is a client whose first response has just come no longer a stranger.
         adopt_taken(loop, false);
@@ -234,11 +234,12 @@ static void *run(void *context)
             has_large_strangers(grpc) || must_shed(grpc) || has_excess(grpc)) {
             pause_all(grpc);
         }
-        if (grpc->totals.thread_count > 1 && node_quotas_must_wake(&loop->hub)) {
+        if (grpc->totals.thread_count > 1 && node_quotas_must_wake(&loop->thread_state)) {
             wake_all(grpc);
         }
-        grpc->setup.progress->grpc_streams += loop->hub.stream_count - stream_count;
-        stream_count = loop->hub.stream_count;
+        grpc->setup.progress->grpc_streams +=
+            loop->thread_state.stream_count - stream_count;
+        stream_count = loop->thread_state.stream_count;
     }
     while (!TAILQ_EMPTY(&loop->clients)) {
         loop_close(TAILQ_FIRST(&loop->clients));
@@ -261,9 +262,9 @@ static bool init_loop(struct grpc *grpc, struct loop *loop)
     STAILQ_INIT(&loop->taken);
     TAILQ_INIT(&loop->clients);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &loop->polled};
-    return thread_state_init(&loop->hub, &grpc->setup, &grpc->totals) &&
+    return thread_state_init(&loop->thread_state, &grpc->setup, &grpc->totals) &&
            loop->waker >= 0 &&
-           epoll_ctl(loop->hub.poll, EPOLL_CTL_ADD, loop->waker, &event) == 0;
+           epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, loop->waker, &event) == 0;
 }
 
 struct grpc *grpc_start(const struct grpc_setup *setup)
@@ -354,7 +355,7 @@ void grpc_destroy(struct grpc **grpc)
     for (uint32_t i = 0; i < ending->totals.thread_count; i++) {
         struct loop *loop = &ending->loops[i];
         CHECK(STAILQ_EMPTY(&loop->arrived) && STAILQ_EMPTY(&loop->taken));
-        thread_state_fini(&loop->hub);
+        thread_state_fini(&loop->thread_state);
         if (loop->waker >= 0) {
             (void)close(loop->waker);
         }

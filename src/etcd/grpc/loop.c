@@ -39,8 +39,9 @@ void loop_drop(struct loop *loop, struct h2_connection *channel)
 static void close_client(struct loop *loop, struct grpc_client *client)
 {
     session_fini(&client->session);
-    node_quotas_publish(&loop->hub);
-    node_quotas_withdraw(&loop->hub); // without clients, the thread has no further turn
+    node_quotas_publish(&loop->thread_state);
+    node_quotas_withdraw(
+        &loop->thread_state); // without clients, the thread has no further turn
     CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
     TAILQ_REMOVE(&loop->all->clients, client, links);
     CHECK(pthread_mutex_unlock(&loop->all->lock) == 0);
@@ -48,9 +49,10 @@ static void close_client(struct loop *loop, struct grpc_client *client)
     // The analyzer cannot follow the lists' back links.
     CHECK(TAILQ_FIRST(&loop->clients) != client &&
           TAILQ_LAST(&loop->clients, client_list) != client &&
-          TAILQ_FIRST(&loop->hub.dirty) != &client->session);
+          TAILQ_FIRST(&loop->thread_state.dirty) != &client->session);
     loop->all->setup.progress->grpc_connections--;
-    (void)epoll_ctl(loop->hub.poll, EPOLL_CTL_DEL, client->channel->descriptor, NULL);
+    (void)epoll_ctl(loop->thread_state.poll, EPOLL_CTL_DEL, client->channel->descriptor,
+                    NULL);
     loop_drop(loop, client->channel);
     buffer_fini(&client->unsent);
     free(client);
@@ -89,7 +91,7 @@ static bool update_poll(const struct loop *loop, struct grpc_client *client)
                                 .data.ptr = &client->polled};
     bool is_same = event.events == client->events;
     client->events = event.events;
-    return is_same || epoll_ctl(loop->hub.poll, EPOLL_CTL_MOD,
+    return is_same || epoll_ctl(loop->thread_state.poll, EPOLL_CTL_MOD,
                                 client->channel->descriptor, &event) == 0;
 }
 
@@ -130,7 +132,7 @@ static void flush(struct loop *loop, struct grpc_client *client)
     // The socket stays open for a while, because a reset could destroy the last responses.
     if (is_open && client->closing_ms == 0 && client->unsent.bytes == 0 &&
         session_is_over(session)) {
-        client->closing_ms = loop->hub.now_ms;
+        client->closing_ms = loop->thread_state.now_ms;
         h2_connection_end(client->channel);
     }
     if (is_open && update_poll(loop, client)) {
@@ -143,7 +145,7 @@ static void flush(struct loop *loop, struct grpc_client *client)
 // Writes each dirty session once. A session that becomes dirty again gets the next turn.
 static void flush_all(struct loop *loop)
 {
-    struct grpc_session_queue *dirty = &loop->hub.dirty;
+    struct grpc_session_queue *dirty = &loop->thread_state.dirty;
     const struct grpc_session *last = TAILQ_LAST(dirty, grpc_session_queue);
     bool is_done = last == NULL;
     while (!is_done) {
@@ -156,14 +158,14 @@ static void flush_all(struct loop *loop)
 
 void loop_close(struct grpc_client *client)
 {
-    close_client((struct loop *)client->session.hub, client);
+    close_client((struct loop *)client->session.thread_state, client);
 }
 
 // Tries to send GOAWAY before it closes, which leads the client to another node.
 void loop_dismiss(struct grpc_client *client, const char *reason)
 {
     session_drain(&client->session, reason);
-    (void)send_frames((struct loop *)client->session.hub, client);
+    (void)send_frames((struct loop *)client->session.thread_state, client);
     loop_close(client);
 }
 
@@ -178,7 +180,7 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
 {
     struct grpc_client *client = alloc_bytes(sizeof *client);
     *client =
-        (struct grpc_client){.session = {.hub = &loop->hub,
+        (struct grpc_client){.session = {.thread_state = &loop->thread_state,
                                          .address = channel->address,
                                          .descriptor = channel->descriptor,
                                          .client_name = channel->client_name,
@@ -199,7 +201,8 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
     session_receive(&client->session, view_of_buffer(&channel->input));
     buffer_fini(&channel->input);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &client->polled};
-    if (epoll_ctl(loop->hub.poll, EPOLL_CTL_ADD, channel->descriptor, &event) != 0) {
+    if (epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, channel->descriptor, &event) !=
+        0) {
         close_client(loop, client);
     }
 }
@@ -210,9 +213,9 @@ static void enter_phase(struct loop *loop, enum loop_phase phase)
     struct grpc_client *client = NULL;
     struct grpc_client *next = NULL;
     loop->phase = phase;
-    loop->stop_ms = loop->hub.now_ms + STOP_MS;
+    loop->stop_ms = loop->thread_state.now_ms + STOP_MS;
     // Calls that the engine has answered keep their response.
-    while (phase == STOPPING && etcd_link_receive(loop->hub.link)) {
+    while (phase == STOPPING && etcd_link_receive(loop->thread_state.link)) {
     }
     TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
     {
@@ -259,8 +262,8 @@ static void tick(struct loop *loop)
 {
     struct grpc_client *client = NULL;
     struct grpc_client *next = NULL;
-    loop->ticked_ms = loop->hub.now_ms;
-    loop->hub.is_starved = starvation_poll(&loop->starvation);
+    loop->ticked_ms = loop->thread_state.now_ms;
+    loop->thread_state.is_starved = starvation_poll(&loop->starvation);
     block_cache_empty(&loop->recycler);
     TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
     {
@@ -277,7 +280,7 @@ static void tick(struct loop *loop)
             if (client->unsent.bytes > 0) {
                 state_mark_dirty(&client->session);
             }
-        } else if (loop->hub.now_ms - client->closing_ms >= CLOSING_MS) {
+        } else if (loop->thread_state.now_ms - client->closing_ms >= CLOSING_MS) {
             close_client(loop, client);
         }
     }
@@ -291,7 +294,7 @@ static void take_events(struct loop *loop, const struct epoll_event *events, int
     for (int i = 0; i < count; i++) {
         sources[i] = *(const struct polled *)events[i].data.ptr;
         is_woken = is_woken || sources[i].source == SOURCE_WAKER;
-        thread_state_notice(&loop->hub, &sources[i]);
+        thread_state_notice(&loop->thread_state, &sources[i]);
     }
     for (int i = 0; i < count; i++) {
         if (sources[i].source == SOURCE_SOCKET) {
@@ -305,20 +308,21 @@ static void take_events(struct loop *loop, const struct epoll_event *events, int
 
 void loop_receive(struct loop *loop)
 {
-    struct thread_state *hub = &loop->hub;
+    struct thread_state *thread_state = &loop->thread_state;
     struct epoll_event events[EVENTS_MAX];
     int wait_ms =
         !TAILQ_EMPTY(&loop->clients) || loop->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
     wait_ms = loop->may_withhold ? HOLDING_MS : wait_ms;
-    bool has_work =
-        thread_state_has_work(hub) || memory_must_shed(hub->totals->sums[SUM_STANDING]);
-    int count = epoll_wait(hub->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
-    hub->now_ms = clock_now_ms();
+    bool has_work = thread_state_has_work(thread_state) ||
+                    memory_must_shed(thread_state->totals->sums[SUM_STANDING]);
+    int count =
+        epoll_wait(thread_state->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
+    thread_state->now_ms = clock_now_ms();
     take_events(loop, events, count);
-    if (hub->now_ms - loop->ticked_ms >= SESSION_TICK_MS) {
+    if (thread_state->now_ms - loop->ticked_ms >= SESSION_TICK_MS) {
         tick(loop);
     }
-    thread_state_advance(hub);
+    thread_state_advance(thread_state);
 }
 
 void loop_send(struct loop *loop)
@@ -330,5 +334,5 @@ void loop_send(struct loop *loop)
         !memory_is_ample()) {
         block_cache_empty(&loop->recycler);
     }
-    node_quotas_publish(&loop->hub);
+    node_quotas_publish(&loop->thread_state);
 }

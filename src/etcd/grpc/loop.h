@@ -18,7 +18,7 @@ enum loop_phase { SERVING, DRAINING, STOPPING };
 STAILQ_HEAD(channel_list, h2_connection);
 
 struct loop {
-    struct thread_state hub; // must come first
+    struct thread_state thread_state; // must come first
     struct grpc *all;
     pthread_t thread;
     int waker;                   // eventfd

@@ -124,7 +124,7 @@ static enum http_presence check_client(struct http_client *client, bool is_long_
 void plain_request_open(struct stream *stream, struct cs_buffer *kept)
 {
     const struct grpc_session *session = stream->session;
-    struct thread_state *thread = session->hub;
+    struct thread_state *thread = session->thread_state;
     struct plain_request *plain = alloc_bytes(sizeof *plain);
     *plain = (struct plain_request){
         .client = {.wake = wake_client, .check = check_client, .descriptor = -1},
@@ -152,7 +152,7 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
 static bool begin_asking(struct plain_request *plain)
 {
     struct grpc_session *session = plain->stream->session;
-    struct thread_state *thread = session->hub;
+    struct thread_state *thread = session->thread_state;
     if (session->is_trusted || plain->is_asking) {
         return true;
     }
@@ -168,7 +168,7 @@ static bool begin_asking(struct plain_request *plain)
 static void end_turn(struct plain_request *plain)
 {
     struct grpc_session *session = plain->stream->session;
-    struct thread_state *thread = session->hub;
+    struct thread_state *thread = session->thread_state;
     node_quotas_release(thread, QUOTA_ASKING, plain->is_asking ? 1 : 0);
     node_quotas_release(thread, QUOTA_POOLED, plain->is_pooled ? 1 : 0);
     session->is_asking = session->is_asking && !plain->is_asking;
@@ -180,13 +180,13 @@ static void end_turn(struct plain_request *plain)
 static bool enter(struct plain_request *plain, enum phase phase)
 {
     plain->phase = phase;
-    plain->since_ms = plain->stream->session->hub->now_ms;
+    plain->since_ms = plain->stream->session->thread_state->now_ms;
     return true;
 }
 
 static uint64_t count_waited_ms(const struct plain_request *plain)
 {
-    return plain->stream->session->hub->now_ms - plain->since_ms;
+    return plain->stream->session->thread_state->now_ms - plain->since_ms;
 }
 
 // The error invites a retry if the client may have renewed its certificate.
@@ -210,7 +210,8 @@ static bool plan(struct plain_request *plain)
         plain->request.is_stranger = !session->is_trusted;
         plain->request.has_whole_body = plain->stream->has_input_ended;
     }
-    enum http_step step = session->hub->handler->plan(plain->state, &plain->plan);
+    enum http_step step =
+        session->thread_state->handler->plan(plain->state, &plain->plan);
     if (step == HTTP_STEP_LATER) {
         return false;
     }
@@ -248,7 +249,8 @@ static bool check_time(struct plain_request *plain)
                       "the body did not arrive within %d ms", LIMIT_GRPC_REQUEST_MS);
     }
     return waited_ms < CONNECTION_READ_PAUSE_MS ||
-           session->hub->now_ms - session->received_ms < CONNECTION_READ_PAUSE_MS ||
+           session->thread_state->now_ms - session->received_ms <
+               CONNECTION_READ_PAUSE_MS ||
            refuse(&plain->refusal, CS_MALFORMED,
                   "the body is incomplete: nothing arrived for %d ms",
                   CONNECTION_READ_PAUSE_MS);
@@ -292,7 +294,7 @@ static bool read_body(struct plain_request *plain)
 static bool admit(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
-    struct thread_state *thread = stream->session->hub;
+    struct thread_state *thread = stream->session->thread_state;
     if (stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES) {
         (void)enter(plain, ADMITTING);
         return stream_limits_wait(stream);
@@ -321,7 +323,7 @@ static bool prepare(struct plain_request *plain)
     bool goes_on = false;
     if (session->is_distrusted) {
         (void)refuse_distrusted(plain);
-    } else if (atomic_load(&session->hub->is_stopping)) {
+    } else if (atomic_load(&session->thread_state->is_stopping)) {
         (void)refuse(&plain->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
     } else if (plain->phase == PLANNING) {
         goes_on = plan(plain);
@@ -356,7 +358,7 @@ static void finish(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
     if (plain->state != NULL) {
-        stream->session->hub->handler->finish(plain->state);
+        stream->session->thread_state->handler->finish(plain->state);
         plain->state = NULL;
     }
     end_turn(plain);
@@ -387,7 +389,8 @@ static bool open_source(struct plain_request *plain, struct http_stream *source)
     }
     finish(plain);
     plain->source = source;
-    mux_stream_open(&source->lane, &stream->session->hub->trunk, wake_stream, stream);
+    mux_stream_open(&source->mux_stream, &stream->session->thread_state->mux, wake_stream,
+                    stream);
     return enter(plain, STREAMING);
 }
 
@@ -395,7 +398,8 @@ static bool open_source(struct plain_request *plain, struct http_stream *source)
 static bool respond(struct plain_request *plain)
 {
     struct stream *stream = plain->stream;
-    const struct http_reply *reply = stream->session->hub->handler->respond(plain->state);
+    const struct http_reply *reply =
+        stream->session->thread_state->handler->respond(plain->state);
     if (reply == NULL) {
         if (plain->client.login.amount > 0) {
             end_turn(plain);
@@ -426,9 +430,10 @@ static bool send_part(struct plain_request *plain)
     if (response_is_full(stream) && !session->is_distrusted) {
         return false;
     }
-    enum http_step step = session->is_distrusted
-                              ? HTTP_STEP_FAILED
-                              : session->hub->handler->read_more(plain->state, &part);
+    enum http_step step =
+        session->is_distrusted
+            ? HTTP_STEP_FAILED
+            : session->thread_state->handler->read_more(plain->state, &part);
     if (step == HTTP_STEP_LATER) {
         return false;
     }
@@ -463,7 +468,7 @@ static bool read_source(struct plain_request *plain)
     enum http_flow flow =
         stream->output.bytes > 0 ? HTTP_FLOW_IDLE : source->read(source, &stream->output);
     stream->has_ended =
-        flow == HTTP_FLOW_END || atomic_load(&stream->session->hub->is_stopping);
+        flow == HTTP_FLOW_END || atomic_load(&stream->session->thread_state->is_stopping);
     stream->awaits_output = stream->output.bytes > 0;
     if (flow == HTTP_FLOW_MORE && !stream->awaits_output) {
         state_wake(stream);
@@ -487,7 +492,8 @@ void plain_request_advance(struct stream *stream)
 bool plain_request_needs_ticks(const struct stream *stream)
 {
     const struct plain_request *plain = stream->exchange;
-    return plain->source == NULL || !plain->has_head || !plain->source->lane.has_sent;
+    return plain->source == NULL || !plain->has_head ||
+           !plain->source->mux_stream.has_sent;
 }
 
 void plain_request_close(struct stream *stream)

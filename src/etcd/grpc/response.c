@@ -38,15 +38,15 @@ static void count_output(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
     struct grpc_session *session = stream->session;
-    struct thread_state *hub = session->hub;
+    struct thread_state *thread_state = session->thread_state;
     size_t change =
         count_unsent(stream) - stream->counted_unsent_bytes; // may wrap around
     bool has_shrunk = count_unsent(stream) < stream->counted_unsent_bytes;
     stream->counted_unsent_bytes = count_unsent(stream);
-    hub->has_released = hub->has_released || has_shrunk;
+    thread_state->has_released = thread_state->has_released || has_shrunk;
     if (stream->is_lasting) {
         session->lasting_bytes += change;
-        hub->lasting_bytes += change;
+        thread_state->lasting_bytes += change;
     } else if ((method == NULL || !method->gives_stream) && !stream->is_in_parts) {
         session->unsent_bytes += change;
     }
@@ -80,7 +80,7 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
         memmove(output->data, output->data + stream->sent_bytes, output->bytes);
         stream->sent_bytes = 0;
     }
-    stream->session->hub->part_count += stream->is_in_parts ? 1 : 0;
+    stream->session->thread_state->part_count += stream->is_in_parts ? 1 : 0;
     state_wake(stream);
     return output;
 }
@@ -97,11 +97,11 @@ static void store_prefix(uint8_t *to, uint64_t bytes)
 // passes LIMIT_GRPC_UNSENT_BYTES whole, because that is checked before a call.
 static bool must_refuse(const struct stream *stream, const ProtobufCMessage *message)
 {
-    const struct thread_state *hub = stream->session->hub;
+    const struct thread_state *thread_state = stream->session->thread_state;
     return stream->sink.is_read && !stream->fields.method->gives_stream &&
            stream->session->unsent_bytes >= FULL_BYTES &&
            memory_room(MEMORY_TRANSFERS) < state_share_bytes() &&
-           hub->memory_bytes + node_quotas_of_others(hub, SUM_MEMORY) >
+           thread_state->memory_bytes + node_quotas_of_others(thread_state, SUM_MEMORY) >
                state_share_bytes() &&
            protobuf_c_message_get_packed_size(message) > SMALL_READ_BYTES;
 }
@@ -353,7 +353,7 @@ static ssize_t read_data(nghttp2_session *http2,
     stream->unread_ticks = 0;
     session->has_sent_data = true;
     if (!stream->is_json) { // the gateway counts its own
-        etcd_count_sent(session->hub->etcd, bytes);
+        etcd_count_sent(session->thread_state->etcd, bytes);
     }
     if (stream->has_ended && count_ready(stream) == 0) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -449,7 +449,7 @@ void response_discard_input(struct stream *stream)
 {
     struct grpc_session *session = stream->session;
     if (stream->is_json) {
-        stream->deadline_ms = session->hub->now_ms + LIMIT_GRPC_REQUEST_MS;
+        stream->deadline_ms = session->thread_state->now_ms + LIMIT_GRPC_REQUEST_MS;
         (void)nghttp2_submit_window_update(session->http2, NGHTTP2_FLAG_NONE, stream->id,
                                            DISCARDED_BYTES);
     } else {

@@ -95,7 +95,7 @@ static int on_data(nghttp2_session *http2,
     (void)flags;
     struct grpc_session *session = context;
     struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
-    session->received_ms = session->hub->now_ms;
+    session->received_ms = session->thread_state->now_ms;
     if (stream != NULL) {
         stream_receive(stream, view_of(data, bytes));
     }
@@ -218,8 +218,8 @@ void session_init(struct grpc_session *session)
     TAILQ_INIT(&session->streams);
     session->credit = CREDIT_MAX;
     session->streams_max = LIMIT_GRPC_CALLS;
-    session->opened_ms = session->hub->now_ms;
-    session->active_ms = session->hub->now_ms;
+    session->opened_ms = session->thread_state->now_ms;
+    session->active_ms = session->thread_state->now_ms;
     open_http2(session);
     stream_limits_announce(session);
     filter_init(session);
@@ -289,7 +289,7 @@ bool session_is_over(const struct grpc_session *session)
 
 void session_tick(struct grpc_session *session)
 {
-    uint64_t age_ms = session->hub->now_ms - session->opened_ms;
+    uint64_t age_ms = session->thread_state->now_ms - session->opened_ms;
     struct stream *stream = NULL;
     state_earn(session, CREDIT_PER_TICK);
     TAILQ_FOREACH(stream, &session->streams, siblings)
@@ -338,7 +338,7 @@ void session_distrust(struct grpc_session *session, const struct refusal *refusa
 void session_stop(struct grpc_session *session)
 {
     struct stream *stream = NULL;
-    atomic_store(&session->hub->is_stopping, true);
+    atomic_store(&session->thread_state->is_stopping, true);
     session_drain(session, REASON_STOPPING);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {

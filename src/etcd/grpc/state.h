@@ -92,7 +92,7 @@ struct thread_state {
     struct polled polled;
     bool may_have_responses; // on that link
     uint32_t part_count;     // of large ranges, in the current read of that link
-    struct mux_socket trunk; // each lasting call has a mux stream on it
+    struct mux_socket mux;   // each lasting call has a mux stream on it
     struct polled trunk_polled;
     const struct http_handler *handler; // of requests that are not gRPC
     void *gateway;                      // its session
@@ -128,7 +128,7 @@ struct filter {
 };
 
 struct grpc_session {
-    struct thread_state *hub;
+    struct thread_state *thread_state;
     const char *address;
     int descriptor; // only to ask for its local address
     // Of the latest head. A connection's requests rarely differ in it, and streams must be small.
@@ -194,12 +194,12 @@ struct stream {
     struct etcd_call *call;
     bool is_probe; // it only checks the credential
     bool is_authenticating;
-    struct etcd_link *link; // of a lasting call
-    struct mux_stream lane; // likewise
-    bool is_lasting;        // it has a mux stream
-    struct share share;     // its memory, if it is open-ended
-    bool awaits_output;     // its link is read again once its output has been sent
-    uint32_t unread_ticks;  // for which its client has taken none of that output
+    struct etcd_link *link;       // of a lasting call
+    struct mux_stream mux_stream; // likewise
+    bool is_lasting;              // it has a mux stream
+    struct share share;           // its memory, if it is open-ended
+    bool awaits_output;           // its link is read again once its output has been sent
+    uint32_t unread_ticks;        // for which its client has taken none of that output
     // The response:
     struct cs_buffer output;
     size_t sent_bytes; // of `output`
@@ -220,11 +220,12 @@ struct stream {
 static inline void
 state_count(struct grpc_session *session, size_t *counted_bytes, size_t bytes)
 {
-    struct thread_state *hub = session->hub;
+    struct thread_state *thread_state = session->thread_state;
     session->memory_bytes = session->memory_bytes - *counted_bytes + bytes;
-    hub->memory_bytes = hub->memory_bytes - *counted_bytes + bytes;
+    thread_state->memory_bytes = thread_state->memory_bytes - *counted_bytes + bytes;
     if (!session->is_trusted) {
-        hub->strangers_bytes = hub->strangers_bytes - *counted_bytes + bytes;
+        thread_state->strangers_bytes =
+            thread_state->strangers_bytes - *counted_bytes + bytes;
     }
     *counted_bytes = bytes;
 }
@@ -242,7 +243,8 @@ static inline size_t state_session_bytes(bool is_tls)
 
 static inline void state_set_standing(struct grpc_session *session, uint64_t bytes)
 {
-    session->hub->standing_bytes += bytes - session->standing_bytes; // may wrap around
+    session->thread_state->standing_bytes +=
+        bytes - session->standing_bytes; // may wrap around
     memory_count(MEMORY_CONNECTIONS, &session->standing_bytes, bytes);
 }
 
@@ -257,7 +259,7 @@ static inline void state_mark_dirty(struct grpc_session *session)
 {
     if (!session->is_dirty) {
         session->is_dirty = true;
-        TAILQ_INSERT_TAIL(&session->hub->dirty, session, dirty_links);
+        TAILQ_INSERT_TAIL(&session->thread_state->dirty, session, dirty_links);
     }
 }
 
@@ -265,7 +267,7 @@ static inline void state_mark_clean(struct grpc_session *session)
 {
     if (session->is_dirty) {
         session->is_dirty = false;
-        TAILQ_REMOVE(&session->hub->dirty, session, dirty_links);
+        TAILQ_REMOVE(&session->thread_state->dirty, session, dirty_links);
     }
 }
 
@@ -305,8 +307,9 @@ static inline void state_queue(struct stream *stream, struct stream_queue *queue
 
 static inline void state_wake(struct stream *stream)
 {
-    struct thread_state *hub = stream->session->hub;
-    state_queue(stream, stream->is_lasting ? &hub->lasting : &hub->ready);
+    struct thread_state *thread_state = stream->session->thread_state;
+    state_queue(stream,
+                stream->is_lasting ? &thread_state->lasting : &thread_state->ready);
 }
 
 /* Ends the withholding of a session. */
@@ -315,10 +318,10 @@ static inline void state_greet(struct grpc_session *session)
     struct stream *stream = NULL;
     if (session->is_withheld) {
         session->is_withheld = false;
-        session->opened_ms = session->hub->now_ms;
+        session->opened_ms = session->thread_state->now_ms;
         TAILQ_FOREACH(stream, &session->streams, siblings)
         {
-            stream->awaited_ms = session->hub->now_ms;
+            stream->awaited_ms = session->thread_state->now_ms;
             state_wake(stream);
         }
         state_mark_dirty(session);

@@ -34,9 +34,9 @@ struct stream *stream_new(struct grpc_session *session, int32_t id)
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,
-                              .awaited_ms = session->hub->now_ms};
+                              .awaited_ms = session->thread_state->now_ms};
     TAILQ_INSERT_TAIL(&session->streams, stream, siblings);
-    session->hub->stream_count++;
+    session->thread_state->stream_count++;
     response_count(stream);
     return stream;
 }
@@ -78,8 +78,8 @@ static void open_call(struct stream *stream, const struct etcd_method *method)
         .timeout_ms = stream->fields.timeout_ms,
         .needs_leader = stream->fields.needs_leader};
     stream->call =
-        etcd_call_open(stream->link != NULL ? stream->link : session->hub->link, method,
-                       &caller, &stream->sink);
+        etcd_call_open(stream->link != NULL ? stream->link : session->thread_state->link,
+                       method, &caller, &stream->sink);
 }
 
 static void wake(void *stream)
@@ -89,9 +89,9 @@ static void wake(void *stream)
 
 static void open_link(struct stream *stream)
 {
-    struct thread_state *hub = stream->session->hub;
-    mux_stream_open(&stream->lane, &hub->trunk, wake, stream);
-    stream->link = etcd_link_open_lane(hub->etcd, &stream->lane);
+    struct thread_state *thread_state = stream->session->thread_state;
+    mux_stream_open(&stream->mux_stream, &thread_state->mux, wake, stream);
+    stream->link = etcd_link_open_stream(thread_state->etcd, &stream->mux_stream);
 }
 
 // Only the engine can verify a token, so the call waits for its user. False: later, or never.
@@ -138,7 +138,7 @@ static bool start_call(struct stream *stream)
 static void count_end(struct stream *stream)
 {
     if (stream->began_us != 0) {
-        etcd_count_end(stream->session->hub->etcd, stream->fields.method,
+        etcd_count_end(stream->session->thread_state->etcd, stream->fields.method,
                        stream->has_ended ? stream->code : ETCD_CANCELED,
                        clock_now_us() - stream->began_us);
         stream->began_us = 0;
@@ -157,7 +157,7 @@ static void close_call(struct stream *stream)
     }
     if (stream->link != NULL) {
         etcd_link_close(&stream->link);
-        mux_stream_close(&stream->lane);
+        mux_stream_close(&stream->mux_stream);
     }
     stream_limits_release(stream);
     buffer_fini(&stream->input);
@@ -176,8 +176,8 @@ void stream_destroy(struct stream *stream)
     state_count(session, &stream->counted_bytes, 0);
     stream_limits_close_end(stream);
     TAILQ_REMOVE(&session->streams, stream, siblings);
-    session->hub->stream_count--;
-    session->active_ms = session->hub->now_ms;
+    session->thread_state->stream_count--;
+    session->active_ms = session->thread_state->now_ms;
     fields_fini(&stream->fields);
     buffer_fini(&stream->message);
     block_cache_free(stream);
@@ -193,7 +193,7 @@ void stream_begin(struct stream *stream)
     stream->is_lasting = fields->method != NULL && fields->method->is_lasting;
     if (fields->method != NULL) {
         stream->began_us = clock_now_us();
-        etcd_count_start(session->hub->etcd, fields->method);
+        etcd_count_start(session->thread_state->etcd, fields->method);
     }
     if (fields->method == NULL && !fields->is_like_grpc) {
         // Health checks must get their answer, and JSON waits in the gateway.
@@ -213,7 +213,7 @@ void stream_begin(struct stream *stream)
     } else if (fields->has_bad_timeout) {
         (void)response_fail(stream, ETCD_INTERNAL, "grpc-timeout is malformed");
     } else if (fields->timeout_ms > 0) {
-        stream->deadline_ms = session->hub->now_ms + fields->timeout_ms;
+        stream->deadline_ms = session->thread_state->now_ms + fields->timeout_ms;
     }
     response_count(stream);
 }
@@ -285,7 +285,7 @@ static void await_input(struct stream *stream, size_t buffered_bytes, size_t byt
     } else if (reserve_memory(stream, bytes)) {
         stream_limits_window(stream, buffered_bytes, bytes);
         if (!is_owed || stream->awaited_ms == 0) {
-            stream->awaited_ms = is_owed ? stream->session->hub->now_ms : 0;
+            stream->awaited_ms = is_owed ? stream->session->thread_state->now_ms : 0;
         }
     }
 }
@@ -314,7 +314,7 @@ static void deliver(struct stream *stream, struct cs_view bytes)
         method->borrows_put && message_borrow_put(bytes, &put)
             ? &put.base
             : message_unpack(method->request, bytes, &arena, &error);
-    etcd_count_received(stream->session->hub->etcd, bytes.bytes);
+    etcd_count_received(stream->session->thread_state->etcd, bytes.bytes);
     if (method->takes_stream || method->is_lasting) { // others keep it until they respond
         stream_limits_release(stream);
     }
@@ -363,22 +363,24 @@ static void take_messages(struct stream *stream)
 // Reads a lasting call's responses only as fast as its client reads, which holds the engine back.
 static void read_link(struct stream *stream)
 {
-    const struct thread_state *hub = stream->session->hub;
-    uint64_t bytes_max = hub->lasting_bytes_max;
+    const struct thread_state *thread_state = stream->session->thread_state;
+    uint64_t bytes_max = thread_state->lasting_bytes_max;
     uint32_t count = 0;
     stream->awaits_output = false;
     while (count < RESPONSES_MAX && !stream->has_ended && !response_is_full(stream)) {
         // The unread streams of one client leave most of the limit to the others.
         if (stream->counted_unsent_bytes > 0 &&
             (stream->session->lasting_bytes >= bytes_max / SESSION_SHARES ||
-             hub->lasting_bytes + node_quotas_of_others(hub, SUM_LASTING) >= bytes_max)) {
+             thread_state->lasting_bytes +
+                     node_quotas_of_others(thread_state, SUM_LASTING) >=
+                 bytes_max)) {
             stream->awaits_output = true;
             break;
         }
         if (!etcd_link_receive(stream->link)) {
             break;
         }
-        count = clock_now_ms() < hub->slice_end_ms ? count + 1 : RESPONSES_MAX;
+        count = clock_now_ms() < thread_state->slice_end_ms ? count + 1 : RESPONSES_MAX;
     }
     // More may follow, or a response may have ended a pause of the input, or named the user.
     if (count == RESPONSES_MAX ||
@@ -434,7 +436,7 @@ static bool is_stalled(struct stream *stream)
     if (stream->output.bytes >= LARGE_OUTPUT_BYTES && unread_ms >= LARGE_UNREAD_MS) {
         return true;
     }
-    return session->hub->is_starved && unread_ms >= STARVATION_STALL_MS &&
+    return session->thread_state->is_starved && unread_ms >= STARVATION_STALL_MS &&
            (stream->output.bytes >= STREAM_WINDOW_BYTES || stream->awaits_output);
 }
 
@@ -450,7 +452,7 @@ static void end_stalled(struct stream *stream)
 void stream_tick(struct stream *stream)
 {
     struct grpc_session *session = stream->session;
-    uint64_t now_ms = session->hub->now_ms;
+    uint64_t now_ms = session->thread_state->now_ms;
     bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
                    now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;
     (void)is_trusted(stream);

@@ -18,8 +18,8 @@ void stream_limits_trust(struct grpc_session *session)
 {
     if (!session->is_trusted) {
         session->is_trusted = true;
-        session->hub->strangers_bytes -= session->memory_bytes;
-        session->hub->has_released = true;
+        session->thread_state->strangers_bytes -= session->memory_bytes;
+        session->thread_state->has_released = true;
     }
 }
 
@@ -27,7 +27,7 @@ void stream_limits_trust(struct grpc_session *session)
 bool stream_limits_wait(struct stream *stream)
 {
     stream->awaited_ms = 0;
-    state_queue(stream, &stream->session->hub->waiting);
+    state_queue(stream, &stream->session->thread_state->waiting);
     return false;
 }
 
@@ -35,7 +35,7 @@ bool stream_limits_wait(struct stream *stream)
 enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
 {
     struct grpc_session *session = stream->session;
-    struct thread_state *thread = session->hub;
+    struct thread_state *thread = session->thread_state;
     uint64_t running_bytes = thread->totals->taken[QUOTA_RESERVED];
     uint64_t held_bytes =
         thread->memory_bytes + node_quotas_of_others(thread, SUM_MEMORY);
@@ -63,7 +63,8 @@ void stream_limits_release(struct stream *stream)
     struct grpc_session *session = stream->session;
     if (stream->reserved_bytes > 0) {
         session->reserved_bytes -= stream->reserved_bytes;
-        node_quotas_release(session->hub, QUOTA_RESERVED, stream->reserved_bytes);
+        node_quotas_release(session->thread_state, QUOTA_RESERVED,
+                            stream->reserved_bytes);
         stream->reserved_bytes = 0;
     }
 }

@@ -38,7 +38,7 @@ bool thread_state_init(struct thread_state *thread,
     thread->link = etcd_link_open(setup->etcd, thread->poll, &thread->polled);
     thread->gateway = thread->handler->open(setup->handler_context, thread->poll,
                                             &thread->gateway_polled);
-    mux_socket_init(&thread->trunk, thread->poll, &thread->trunk_polled);
+    mux_socket_init(&thread->mux, thread->poll, &thread->trunk_polled);
     TAILQ_INIT(&thread->ready);
     TAILQ_INIT(&thread->lasting);
     TAILQ_INIT(&thread->due);
@@ -51,7 +51,7 @@ void thread_state_fini(struct thread_state *thread)
 {
     etcd_link_close(&thread->link);
     thread->handler->close(thread->gateway);
-    mux_socket_fini(&thread->trunk);
+    mux_socket_fini(&thread->mux);
     if (thread->poll >= 0) {
         (void)close(thread->poll);
     }
@@ -63,7 +63,7 @@ void thread_state_notice(struct thread_state *thread, const struct polled *polle
     if (polled->source == SOURCE_SHARED_LINK) {
         thread->may_have_responses = true;
     } else if (polled->source == SOURCE_TRUNK) {
-        thread->trunk.may_have_input = true;
+        thread->mux.may_have_input = true;
     } else if (polled->source == SOURCE_GATEWAY) {
         thread->has_gateway_event = true;
     }
@@ -115,7 +115,7 @@ void thread_state_advance(struct thread_state *thread)
     if (thread->may_have_responses) {
         (void)read_link(thread);
     }
-    mux_socket_receive(&thread->trunk);
+    mux_socket_receive(&thread->mux);
     (void)thread->handler->advance(thread->gateway, thread->has_gateway_event);
     thread->has_gateway_event = false;
     thread->has_released = false;
@@ -144,7 +144,7 @@ bool thread_state_has_work(struct thread_state *thread)
 {
     return thread->handler->advance(thread->gateway, false) ||
            thread->may_have_responses || read_link(thread) ||
-           thread->trunk.may_have_input || !TAILQ_EMPTY(&thread->ready) ||
+           thread->mux.may_have_input || !TAILQ_EMPTY(&thread->ready) ||
            !TAILQ_EMPTY(&thread->lasting) || !TAILQ_EMPTY(&thread->dirty) ||
            (thread->has_released && !TAILQ_EMPTY(&thread->waiting));
 }

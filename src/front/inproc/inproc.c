@@ -35,7 +35,7 @@ struct inproc_message {
 
 struct inproc {
     void *zmq_context;
-    struct mux_stream *lane;
+    struct mux_stream *mux_stream;
     void *socket;                    // if it has no mux stream
     int poll;                        // has that socket
     struct inproc_message *received; // or NULL
@@ -61,10 +61,10 @@ struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
     return inproc;
 }
 
-struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane)
+struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stream)
 {
     struct inproc *inproc = alloc_bytes(sizeof *inproc);
-    *inproc = (struct inproc){.zmq_context = zmq_context, .lane = lane};
+    *inproc = (struct inproc){.zmq_context = zmq_context, .mux_stream = mux_stream};
     return inproc;
 }
 
@@ -161,9 +161,9 @@ uint32_t inproc_count_abandoned(const struct inproc *inproc)
 
 static bool send_bytes(const struct inproc *inproc, struct cs_view bytes)
 {
-    if (inproc->lane != NULL) {
-        return mux_stream_send(inproc->lane, inproc->zmq_context, CLIENT_INNER_ENDPOINT,
-                               bytes);
+    if (inproc->mux_stream != NULL) {
+        return mux_stream_send(inproc->mux_stream, inproc->zmq_context,
+                               CLIENT_INNER_ENDPOINT, bytes);
     }
     int sent = 0;
     do {
@@ -180,14 +180,14 @@ static void send_queued(struct inproc *inproc)
         struct cs_view rest = bundle_open(bytes);
         bytes = bundle_take(&rest);
     }
-    if (queued->bytes > QUEUED_BYTES_MAX && inproc->lane == NULL) {
+    if (queued->bytes > QUEUED_BYTES_MAX && inproc->mux_stream == NULL) {
         inproc->has_failed |= !socket_send_buffer(inproc->socket, queued);
     } else if (inproc->queued_count > 0 && !send_bytes(inproc, bytes)) {
         inproc->has_failed = true;
     }
     inproc->queued_count = 0;
     queued->bytes = 0;
-    if (inproc->lane != NULL) {
+    if (inproc->mux_stream != NULL) {
         buffer_fini(queued);
     }
 }
@@ -258,8 +258,8 @@ bool inproc_take(struct inproc *inproc,
     struct cs_view bytes = {0};
     uint64_t id = 0;
     if (inproc->bundled.bytes == 0) {
-        bytes =
-            inproc->lane != NULL ? mux_stream_take(inproc->lane, &id) : receive(inproc);
+        bytes = inproc->mux_stream != NULL ? mux_stream_take(inproc->mux_stream, &id)
+                                           : receive(inproc);
         if (bytes.bytes == 0) {
             return false;
         }
@@ -285,7 +285,7 @@ bool inproc_take(struct inproc *inproc,
 
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
-    CHECK(inproc->bundled.bytes == 0 && inproc->lane == NULL);
+    CHECK(inproc->bundled.bytes == 0 && inproc->mux_stream == NULL);
     struct inproc_message *kept = inproc->received;
     inproc->received = NULL;
     return kept;

@@ -31,7 +31,7 @@ struct inproc_pending { // the sender's note about a request
  */
 struct inproc *inproc_open(void *zmq_context, int poll, void *event_data);
 /* The mux stream must be open before the first request, and its owner closes it afterwards. */
-struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane);
+struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stream);
 /* Sends what is queued. Accepts NULL. */
 void inproc_close(struct inproc **inproc);
 

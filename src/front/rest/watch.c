@@ -50,7 +50,8 @@ static bool maybe_subscribe(struct watch *watch)
     if (watch->client != NULL || !atomic_load(&watch->rest->progress->is_over)) {
         return true;
     }
-    watch->client = inproc_open_lane(watch->rest->zmq_context, &watch->stream.lane);
+    watch->client =
+        inproc_open_stream(watch->rest->zmq_context, &watch->stream.mux_stream);
     (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){0});
     return inproc_flush(watch->client);
 }
@@ -192,7 +193,7 @@ static void destroy(struct http_stream *stream)
 {
     struct watch *watch = (struct watch *)stream;
     inproc_close(&watch->client);
-    mux_stream_close(&stream->lane); // this cancels the watch
+    mux_stream_close(&stream->mux_stream); // this cancels the watch
     buffer_fini(&watch->fields);
     buffer_fini(&watch->error_body);
     (void)atomic_fetch_sub(&watch->rest->watch_count, 1);

@@ -56,9 +56,9 @@ find_trunk(struct fanout *fanout, void *socket, struct cs_view id)
     if (fanout->trunk_count == FANOUT_TRUNKS) {
         fanout_flush(fanout, socket);
     }
-    struct fanout_trunk *trunk = &fanout->trunks[fanout->trunk_count++];
-    buffer_append(&trunk->routing_id, id.data, id.bytes);
-    return trunk;
+    struct fanout_trunk *mux = &fanout->trunks[fanout->trunk_count++];
+    buffer_append(&mux->routing_id, id.data, id.bytes);
+    return mux;
 }
 
 void fanout_add(struct fanout *fanout,
@@ -68,12 +68,12 @@ void fanout_add(struct fanout *fanout,
 {
     const struct cs_view id =
         view_of(client->name, client->name_bytes - MUX_STREAM_TAG_BYTES);
-    struct fanout_trunk *trunk = find_trunk(fanout, socket, id);
+    struct fanout_trunk *mux = find_trunk(fanout, socket, id);
     struct mux_stream_event queued = {.id = event->id,
                                       .bytes = shared_retain(find_packed(fanout, event))};
     memcpy(queued.tag, id.data + id.bytes, MUX_STREAM_TAG_BYTES);
     client_count_event(client, &queued);
-    buffer_append(&trunk->events, &queued, sizeof queued);
+    buffer_append(&mux->events, &queued, sizeof queued);
 }
 
 /* Must precede any other message to a mux stream, which would overtake its queued events. */
@@ -86,9 +86,8 @@ void fanout_flush(struct fanout *fanout, void *socket)
         shared_release(&fanout->events[i].packed);
     }
     for (; fanout->trunk_count > 0; fanout->trunk_count--) {
-        struct fanout_trunk *trunk = &fanout->trunks[fanout->trunk_count - 1];
-        stream_mux_send_events(socket, view_of_buffer(&trunk->routing_id),
-                               &trunk->events);
-        buffer_fini(&trunk->routing_id);
+        struct fanout_trunk *mux = &fanout->trunks[fanout->trunk_count - 1];
+        stream_mux_send_events(socket, view_of_buffer(&mux->routing_id), &mux->events);
+        buffer_fini(&mux->routing_id);
     }
 }

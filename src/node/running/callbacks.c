@@ -133,7 +133,7 @@ static void store_book(void *context, const struct address_book *book)
     struct engine *engine = context;
     struct address_book noted = *book;
     member_index_note_listed(engine->settings, &noted);
-    members_writer_put(&engine->book_store, &noted);
+    members_writer_put(&engine->members_writer, &noted);
 }
 
 static void trace(void *context, const struct paxos_trace *trace)

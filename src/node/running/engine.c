@@ -141,9 +141,9 @@ int engine_close(struct engine **engine_slot)
     bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
                        atomic_load(&engine->is_stop_requested);
     if (is_graceful) {
-        members_writer_note_stop(&engine->book_store, engine->recovery.boot);
+        members_writer_note_stop(&engine->members_writer, engine->recovery.boot);
     }
-    members_writer_fini(&engine->book_store);
+    members_writer_fini(&engine->members_writer);
     snapshot_thread_stop(&engine->snapshot_thread);
     enum wal_status status = wal_thread_stop(&engine->wal_thread);
     if (engine->wal != NULL) {
@@ -164,7 +164,7 @@ int engine_close(struct engine **engine_slot)
                           service_shown_slot(engine->service));
     }
     routers_close(engine);
-    peer_discovery_fini(&engine->finder);
+    peer_discovery_fini(&engine->discovery);
     peers_close(&engine->peers);
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
@@ -431,7 +431,7 @@ static void turn(struct engine *engine)
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
     warning_log_update(&engine->warning_log, engine->service, now_ms);
     bootstrap_watch(engine);
-    members_writer_tick(&engine->book_store, now_ms);
+    members_writer_tick(&engine->members_writer, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
     etcd_join_watch(engine, now_ms);
     starting_watch(engine, now_ms);

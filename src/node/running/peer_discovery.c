@@ -103,14 +103,14 @@ static void take_listing(struct engine *engine, const struct inquiry *inquiry)
         return;
     }
     if (!id_is_none(own_id) && !field_same_id(listing->cluster_id, own_id)) {
-        if (!engine->finder.is_foreign_logged) {
+        if (!engine->discovery.is_foreign_logged) {
             log_line(
                 LOG_LEVEL_WARN,
                 "event=join_url_foreign url=%s meaning=\"this URL leads to a node of "
                 "another cluster, which is ignored\"",
                 engine->settings->join_url);
         }
-        engine->finder.is_foreign_logged = true;
+        engine->discovery.is_foreign_logged = true;
         return;
     }
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
@@ -129,7 +129,7 @@ static void take_listing(struct engine *engine, const struct inquiry *inquiry)
 
 static void begin_round(struct engine *engine)
 {
-    struct peer_discovery *discovery = &engine->finder;
+    struct peer_discovery *discovery = &engine->discovery;
     if (discovery->task == NULL) {
         discovery->task = task_new(inquire, sizeof(struct inquiry));
     }
@@ -141,7 +141,7 @@ static void begin_round(struct engine *engine)
 
 static void continue_round(struct engine *engine, uint64_t now_ms)
 {
-    struct peer_discovery *discovery = &engine->finder;
+    struct peer_discovery *discovery = &engine->discovery;
     int error = 0;
     if (!task_take(discovery->task, &error)) {
         return;
@@ -165,19 +165,19 @@ static void log_lossy_paths(struct engine *engine)
 {
     uint32_t lossy = mtu_probe_find_lossy(engine->replica);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (mask_has(lossy & ~engine->finder.lossy, seat)) {
+        if (mask_has(lossy & ~engine->discovery.lossy, seat)) {
             const char *name = replica_name(engine->replica, seat);
             log_line(LOG_LEVEL_WARN,
                      "event=peer_mtu peer=%s meaning=\"" MTU_PROBE_WARNING "\"", name,
                      replica_own_name(engine->replica), name);
         }
     }
-    engine->finder.lossy = lossy;
+    engine->discovery.lossy = lossy;
 }
 
 void peer_discovery_tick(struct engine *engine, uint64_t now_ms)
 {
-    struct peer_discovery *discovery = &engine->finder;
+    struct peer_discovery *discovery = &engine->discovery;
     uint32_t missed = replica_missed_peers(engine->replica);
     log_lossy_paths(engine);
     peers_note_missed(engine->peers, missed);

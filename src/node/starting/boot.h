@@ -57,10 +57,10 @@ struct engine {
     struct error port_warning; // borrowed by the service
     struct membership membership;
     struct etcd_join etcd_join;
-    struct peer_discovery finder;
+    struct peer_discovery discovery;
     struct bootstrap_warnings founding;
     struct starting *starting; // owned by the server
-    struct members_writer book_store;
+    struct members_writer members_writer;
     struct files files;
     bool has_files;
     struct wal_settings wal_settings;

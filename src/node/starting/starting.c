@@ -285,7 +285,7 @@ enum engine_exit starting_prepare(struct engine *engine, struct error *out_error
     }
     starting->next = DO_NOTHING;
     sources->settings = engine->settings;
-    members_writer_load(&engine->book_store, &engine->files, &sources->stored);
+    members_writer_load(&engine->members_writer, &engine->files, &sources->stored);
     facts_of(starting)[SEAT_GIVEN] = sources->is_reseated = starting->is_reseated;
     if (starting->is_reseated) {
         sources->told = starting->book;

@@ -277,10 +277,10 @@ static bool is_unchanged(const struct takeover *takeover,
 static int store_book(struct engine *engine)
 {
     struct address_book stored;
-    members_writer_put(&engine->book_store, replica_book(engine->replica));
-    members_writer_fini(&engine->book_store);
-    engine->book_store = (struct members_writer){0};
-    members_writer_load(&engine->book_store, &engine->files, &stored);
+    members_writer_put(&engine->members_writer, replica_book(engine->replica));
+    members_writer_fini(&engine->members_writer);
+    engine->members_writer = (struct members_writer){0};
+    members_writer_load(&engine->members_writer, &engine->files, &stored);
     return stored.cards[stored.own_seat].name[0] != '\0' ? 0 : EIO;
 }
 

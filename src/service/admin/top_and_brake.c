@@ -9,26 +9,26 @@
 #include "service/members/member_set.h"
 #include "service/reports/usage_report.h"
 
-void top_and_brake_finish(struct top_and_brake *inquiries, struct top_query *inquiry)
+void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query)
 {
-    const struct replica *replica = inquiries->responder->replica;
-    struct json json = json_over(&inquiry->reports);
+    const struct replica *replica = queries->responder->replica;
+    struct json json = json_over(&query->reports);
     json_open_object(&json, NULL);
     json_open_array(&json, "unreached");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~inquiry->reached)
+    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~query->reached)
     {
         json_put_text(&json, NULL, replica_name(replica, seat));
     }
     json_close_array(&json);
     json_close_line(&json);
     struct cs_buffer sum = {0};
-    top_json_merge(view_of_buffer(&inquiry->reports), &sum);
+    top_json_merge(view_of_buffer(&query->reports), &sum);
     struct response response = response_of(CS_OK, view_of_buffer(&sum));
-    responder_send(inquiries->responder, &inquiry->from, &response);
+    responder_send(queries->responder, &query->from, &response);
     buffer_fini(&sum);
-    buffer_fini(&inquiry->reports);
-    wait_index_remove(&inquiries->responder->index, &inquiry->entry);
-    *inquiry = (struct top_query){0};
+    buffer_fini(&query->reports);
+    wait_index_remove(&queries->responder->index, &query->entry);
+    *query = (struct top_query){0};
 }
 
 static enum cs_status
@@ -47,43 +47,39 @@ set_brake(struct brakes *brakes, struct cs_view json, struct error *out_why)
  * Sets the brake, if the request has one, and asks the peers. It waits for at most half of the
  * request's timeout, so that a silent peer leads to a partial result rather than to none.
  */
-void top_and_brake_add(struct top_and_brake *inquiries,
+void top_and_brake_add(struct top_and_brake *queries,
                        const struct requester *from,
                        const struct request *request)
 {
-    struct replica *replica = inquiries->responder->replica;
+    struct replica *replica = queries->responder->replica;
     const struct operation *op = &request->command.op;
     struct error why = {0};
     enum cs_status status =
-        op->number == OP_BRAKE ? set_brake(inquiries->brakes, op->value, &why) : CS_OK;
+        op->number == OP_BRAKE ? set_brake(queries->brakes, op->value, &why) : CS_OK;
     if (status != CS_OK) {
-        responder_refuse_text(inquiries->responder, from, status, why.text);
+        responder_refuse_text(queries->responder, from, status, why.text);
         return;
     }
-    struct top_query *inquiry =
-        &inquiries->items[++inquiries->last_id % TOP_AND_BRAKE_MAX];
-    if (inquiry->id != 0) {
-        top_and_brake_finish(inquiries, inquiry);
+    struct top_query *query = &queries->items[++queries->last_id % TOP_AND_BRAKE_MAX];
+    if (query->id != 0) {
+        top_and_brake_finish(queries, query);
     }
-    *inquiry =
-        (struct top_query){.id = inquiries->last_id,
-                           .from = *from,
-                           .reached = 1u << replica_settings_of(replica)->core.seat};
-    struct wait_index *index = &inquiries->responder->index;
+    *query = (struct top_query){.id = queries->last_id,
+                                .from = *from,
+                                .reached = 1u << replica_settings_of(replica)->core.seat};
+    struct wait_index *index = &queries->responder->index;
     uint64_t wait_ms = smaller(request->timeout_ms / 2, TOP_QUERY_MS);
-    wait_index_add(index, &inquiry->entry, WAIT_TOP_QUERY, inquiry,
+    wait_index_add(index, &query->entry, WAIT_TOP_QUERY, query,
                    (struct request_name){from->client, from->ticket});
-    wait_index_schedule(index, &inquiry->entry, replica_now_ms(replica) + wait_ms);
-    usage_report_write(inquiries->brakes, &inquiry->reports);
-    MEMBER_SET_FOREACH(seat, replica_view(replica)->heard_mask & ~inquiry->reached)
+    wait_index_schedule(index, &query->entry, replica_now_ms(replica) + wait_ms);
+    usage_report_write(queries->brakes, &query->reports);
+    MEMBER_SET_FOREACH(seat, replica_view(replica)->heard_mask & ~query->reached)
     {
-        const struct peer_note note = {.seat = seat,
-                                       .id = inquiry->id,
-                                       .body = op->value};
-        inquiry->awaited |= (uint32_t)replica_send_note(replica, &note) << seat;
+        const struct peer_note note = {.seat = seat, .id = query->id, .body = op->value};
+        query->awaited |= (uint32_t)replica_send_note(replica, &note) << seat;
     }
-    if (inquiry->awaited == 0) {
-        top_and_brake_finish(inquiries, inquiry);
+    if (query->awaited == 0) {
+        top_and_brake_finish(queries, query);
     }
 }
 
@@ -91,18 +87,17 @@ void top_and_brake_add(struct top_and_brake *inquiries,
  * Serves a peer's query. A node that cannot set the brake stays silent, so it is listed as
  * unreached.
  */
-static void answer(struct top_and_brake *inquiries, struct peer_note note)
+static void answer(struct top_and_brake *queries, struct peer_note note)
 {
     struct error ignored;
-    if (note.body.bytes > 0 &&
-        set_brake(inquiries->brakes, note.body, &ignored) != CS_OK) {
+    if (note.body.bytes > 0 && set_brake(queries->brakes, note.body, &ignored) != CS_OK) {
         return;
     }
     struct cs_buffer report = {0};
-    usage_report_write(inquiries->brakes, &report);
+    usage_report_write(queries->brakes, &report);
     note.is_answer = true;
     note.body = view_of_buffer(&report);
-    (void)replica_send_note(inquiries->responder->replica, &note);
+    (void)replica_send_note(queries->responder->replica, &note);
     buffer_fini(&report);
 }
 
@@ -110,17 +105,17 @@ static void answer(struct top_and_brake *inquiries, struct peer_note note)
  * Takes a peer's query, or its report for one of this node's. Late and repeated reports are
  * dropped.
  */
-void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_note *note)
+void top_and_brake_receive(struct top_and_brake *queries, const struct peer_note *note)
 {
-    struct top_query *inquiry = &inquiries->items[note->id % TOP_AND_BRAKE_MAX];
+    struct top_query *query = &queries->items[note->id % TOP_AND_BRAKE_MAX];
     if (!note->is_answer) {
-        answer(inquiries, *note);
-    } else if (inquiry->id == note->id && mask_has(inquiry->awaited, note->seat)) {
-        buffer_append(&inquiry->reports, note->body.data, note->body.bytes);
-        inquiry->awaited &= ~(1u << note->seat);
-        inquiry->reached |= 1u << note->seat;
-        if (inquiry->awaited == 0) {
-            top_and_brake_finish(inquiries, inquiry);
+        answer(queries, *note);
+    } else if (query->id == note->id && mask_has(query->awaited, note->seat)) {
+        buffer_append(&query->reports, note->body.data, note->body.bytes);
+        query->awaited &= ~(1u << note->seat);
+        query->reached |= 1u << note->seat;
+        if (query->awaited == 0) {
+            top_and_brake_finish(queries, query);
         }
     }
 }

@@ -35,11 +35,11 @@ struct top_and_brake {
     struct top_query items[TOP_AND_BRAKE_MAX];
 };
 
-void top_and_brake_add(struct top_and_brake *inquiries,
+void top_and_brake_add(struct top_and_brake *queries,
                        const struct requester *from,
                        const struct request *request);
-void top_and_brake_receive(struct top_and_brake *inquiries, const struct peer_note *note);
+void top_and_brake_receive(struct top_and_brake *queries, const struct peer_note *note);
 /* Responds with the reports so far, and never refuses: a brake may already be set. */
-void top_and_brake_finish(struct top_and_brake *inquiries, struct top_query *inquiry);
+void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query);
 
 #endif

@@ -24,7 +24,7 @@ static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
 struct etcd_rig etcd_rig;
 static void *zmq_context;
 static struct etcd_rig_call calls[OPEN_CALLS_MAX];
-static struct mux_socket trunk = {.poll = -1};
+static struct mux_socket mux = {.poll = -1};
 static struct service_callbacks own_callbacks; // of nodes.h, for its requests
 
 /* ---- the engine ---- */
@@ -94,8 +94,8 @@ void etcd_rig_run(uint64_t ms)
     for (uint64_t i = 0; i < ms; i++) {
         receive_requests();
         fake_bcrypt_run(etcd_rig.nodes, 1);
-        for (trunk.may_have_input = trunk.socket != NULL; trunk.may_have_input;) {
-            mux_socket_receive(&trunk);
+        for (mux.may_have_input = mux.socket != NULL; mux.may_have_input;) {
+            mux_socket_receive(&mux);
         }
         for (struct etcd_rig_call *call = calls; call < calls + OPEN_CALLS_MAX; call++) {
             if (call->call != NULL) {
@@ -186,7 +186,7 @@ int etcd_rig_teardown(void **state)
         etcd_rig_close(&calls[i]);
     }
     nodes_free(&etcd_rig.nodes);
-    mux_socket_fini(&trunk);
+    mux_socket_fini(&mux);
     router_close(&etcd_rig.router);
     etcd_destroy(&etcd_rig.etcd);
     return zmq_ctx_term(zmq_context);
@@ -396,10 +396,11 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
                                             .end = note_end},
                                    .method = method};
     if (method->is_lasting) {
-        mux_stream_open(&call->lane, &trunk, ignore_wake, NULL);
+        mux_stream_open(&call->mux_stream, &mux, ignore_wake, NULL);
     }
-    call->link = method->is_lasting ? etcd_link_open_lane(etcd_rig.etcd, &call->lane)
-                                    : etcd_link_open(etcd_rig.etcd, -1, NULL);
+    call->link = method->is_lasting
+                     ? etcd_link_open_stream(etcd_rig.etcd, &call->mux_stream)
+                     : etcd_link_open(etcd_rig.etcd, -1, NULL);
     assert_non_null(call->link);
     call->call = etcd_call_open(call->link, method, &etcd_rig.caller, &call->sink);
     return call;
@@ -468,7 +469,7 @@ void etcd_rig_close(struct etcd_rig_call *call)
 {
     etcd_call_close(&call->call);
     etcd_link_close(&call->link);
-    mux_stream_close(&call->lane);
+    mux_stream_close(&call->mux_stream);
     buffer_fini(&call->output);
     buffer_fini(&call->parts);
 }

@@ -31,7 +31,7 @@ struct etcd_rig {
 struct etcd_rig_call {
     struct etcd_sink sink;
     const struct etcd_method *method;
-    struct mux_stream lane; // of a lasting call
+    struct mux_stream mux_stream; // of a lasting call
     struct etcd_link *link;
     struct etcd_call *call;
     struct cs_buffer output; // since the last etcd_rig_expect()

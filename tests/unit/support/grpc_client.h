@@ -20,7 +20,7 @@ enum {
     MIB = 1 << 20
 };
 
-static struct thread_state hub;
+static struct thread_state thread_state;
 static struct grpc_session session;
 static struct cs_buffer frames; // to the server
 static struct cs_buffer output; // from it
@@ -173,17 +173,18 @@ static inline const char *talk(void)
 
 static inline void pass_time(uint64_t ms)
 {
-    hub.now_ms += ms;
+    thread_state.now_ms += ms;
     session_tick(&session);
 }
 
 static inline void start(bool is_secure)
 {
     fake.is_secure = fake_json.is_secure = is_secure;
-    assert_true(rig_init(&hub));
-    hub.now_ms = 1;
-    session =
-        (struct grpc_session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
+    assert_true(rig_init(&thread_state));
+    thread_state.now_ms = 1;
+    session = (struct grpc_session){.thread_state = &thread_state,
+                                    .address = "::1",
+                                    .is_trusted = !is_secure};
     session_init(&session);
     session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
 }
@@ -201,9 +202,9 @@ static inline int set_up(void **state)
 static inline int tear_down(void **state)
 {
     (void)state;
-    if (session.hub != NULL) {
+    if (session.thread_state != NULL) {
         rig_fini(&session);
-        session.hub = NULL;
+        session.thread_state = NULL;
     }
     nghttp2_hd_inflate_del(inflater);
     frames.bytes = 0;

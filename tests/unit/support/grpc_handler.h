@@ -125,7 +125,7 @@ static void source_refuse(struct http_stream *http, const struct refusal *refusa
 
 static void source_destroy(struct http_stream *http)
 {
-    mux_stream_close(&http->lane);
+    mux_stream_close(&http->mux_stream);
     free(http);
     fake_json.open_count--;
 }

@@ -108,9 +108,9 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
     return link;
 }
 
-struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct mux_stream *lane)
+struct etcd_link *etcd_link_open_stream(struct etcd *etcd, struct mux_stream *mux_stream)
 {
-    struct etcd_link *link = etcd_link_open(etcd, -1, lane);
+    struct etcd_link *link = etcd_link_open(etcd, -1, mux_stream);
     link->is_lasting = true;
     return link;
 }
@@ -241,38 +241,40 @@ void etcd_call_close(struct etcd_call **call)
     fake.call_count--;
 }
 
-static bool rig_init(struct thread_state *hub)
+static bool rig_init(struct thread_state *thread_state)
 {
     static struct node_quotas totals;
     totals = (struct node_quotas){.thread_count = 1};
-    return thread_state_init(hub, &rig_setup, &totals);
+    return thread_state_init(thread_state, &rig_setup, &totals);
 }
 
 /* Runs turns until the session has no more work. With `out` NULL, the client does not read. */
 static void rig_settle(struct grpc_session *session, struct cs_buffer *out)
 {
     do {
-        thread_state_advance(session->hub);
+        thread_state_advance(session->thread_state);
         state_mark_clean(session);
         if (out != NULL) {
             session_send(session, out, SIZE_MAX);
         }
         session_count(session, 0);
-    } while (thread_state_has_work(session->hub));
+    } while (thread_state_has_work(session->thread_state));
 }
 
 /* Ends the session, which must leave nothing behind. */
 static void rig_fini(struct grpc_session *session)
 {
-    struct thread_state *hub = session->hub;
+    struct thread_state *thread_state = session->thread_state;
     session_fini(session);
-    CHECK(hub->memory_bytes == 0 && hub->strangers_bytes == 0 &&
-          hub->taken[QUOTA_RESERVED] == 0);
-    CHECK(hub->lasting_bytes == 0 && hub->standing_bytes == 0 && hub->stream_count == 0);
-    CHECK(TAILQ_EMPTY(&hub->ready) && TAILQ_EMPTY(&hub->waiting) &&
-          TAILQ_EMPTY(&hub->dirty));
-    CHECK(hub->taken[QUOTA_POOLED] == 0 && hub->taken[QUOTA_ASKING] == 0);
-    thread_state_fini(hub);
+    CHECK(thread_state->memory_bytes == 0 && thread_state->strangers_bytes == 0 &&
+          thread_state->taken[QUOTA_RESERVED] == 0);
+    CHECK(thread_state->lasting_bytes == 0 && thread_state->standing_bytes == 0 &&
+          thread_state->stream_count == 0);
+    CHECK(TAILQ_EMPTY(&thread_state->ready) && TAILQ_EMPTY(&thread_state->waiting) &&
+          TAILQ_EMPTY(&thread_state->dirty));
+    CHECK(thread_state->taken[QUOTA_POOLED] == 0 &&
+          thread_state->taken[QUOTA_ASKING] == 0);
+    thread_state_fini(thread_state);
     CHECK(fake.link_count == 0 && fake.call_count == 0);
 }
 

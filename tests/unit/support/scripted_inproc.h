@@ -27,9 +27,9 @@ struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
     return script_open() ? calloc(1, sizeof(struct inproc)) : NULL;
 }
 
-struct inproc *inproc_open_lane(void *zmq_context, struct mux_stream *lane)
+struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stream)
 {
-    (void)zmq_context, (void)lane;
+    (void)zmq_context, (void)mux_stream;
     return calloc(1, sizeof(struct inproc));
 }
 
