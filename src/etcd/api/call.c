@@ -326,7 +326,7 @@ uint32_t call_ask_now(struct etcd_call *call,
         return 0;
     }
     set_caller(call, request);
-    call->has_begun |= !call->method->takes_stream &&
+    call->has_begun |= !call->method->takes_stream && !request->caller.is_sequel &&
                        op_row_of(request->command.op.number)->kind != OP_IS_LOCAL;
     const struct inproc_pending pending = {.owner = call,
                                            .tickets = &call->first_ticket,

@@ -102,11 +102,13 @@ finish_read(struct etcd_call *call, void *context, const struct response *respon
     }
 }
 
+/* A brake recognizes a release only by its write, so that counts as the call's first request. */
 static void read_key(struct etcd_call *call)
 {
     struct change *change = call->state;
     struct request request = {
-        .command.op = {.number = OP_HEAD, .key = change->operation.key}};
+        .command.op = {.number = OP_HEAD, .key = change->operation.key},
+        .caller.is_sequel = change->operation.number == OP_DELETE};
     (void)call_ask(call, &request, finish_read, change);
 }
 
