@@ -96,12 +96,13 @@ bool request_needs_client(const struct request *request)
 
 /*
  * True if a cancel or a disconnect must reach the engine, which then drops the waiting request.
- * Otherwise it could be applied after a write that its client has sent later.
+ * Otherwise it could be applied after a write that its client has sent later. An abandoned login
+ * would hold up the logins behind it.
  */
 bool request_may_be_dropped(const struct request *request)
 {
     uint32_t number = request->command.op.number;
     // A late renewal does no harm, and may save its lease.
-    return number == OP_TXN ||
+    return number == OP_TXN || number == OP_LOGIN ||
            (request->is_etcd && op_is_write(number) && number != OP_LEASE_RENEW);
 }

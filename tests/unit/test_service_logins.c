@@ -215,6 +215,26 @@ static void a_known_password_cannot_be_guessed_faster(void **state)
     assert_int_equal(flood_counts[CS_OK], 0);
 }
 
+static void cancelling_allows_no_more_guesses(void **state)
+{
+    (void)state;
+    enum { ROUNDS = 20 };
+    uint64_t start_ms = secure.nodes->now_ms;
+    begin_flood();
+    for (int i = 0; i < ROUNDS; i++) {
+        flood(1, NULL, 1);
+        struct request cancel = {.ticket = secure.nodes->last_ticket,
+                                 .command.op.number = OP_CANCEL};
+        accounts_run(ACCOUNTS_JOB_MS / 2);
+        service_on_request(service_at(secure.leader), FLOOD_CLIENT, &cancel,
+                           secure.nodes->now_ms);
+    }
+    assert_int_equal(flood_counts[CS_TIMED_OUT], ROUNDS);
+    assert_in_range(fake_bcrypt_job_count, 2,
+                    1 + (secure.nodes->now_ms - start_ms) /
+                            (2 * (uint64_t)ACCOUNTS_JOB_MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +248,7 @@ int main(void)
         ACCOUNTS_TEST(more_threads_check_at_once_but_allow_no_more_guesses),
         ACCOUNTS_TEST(a_flood_is_bounded_and_lets_a_right_login_through),
         ACCOUNTS_TEST(a_known_password_cannot_be_guessed_faster),
+        ACCOUNTS_TEST(cancelling_allows_no_more_guesses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
