@@ -283,11 +283,12 @@ static const struct cli_command COMMANDS[] = {
       "variables apply.\n"
       "\n"
       "  REQ/S      requests\n"
-      "  DENY/S     requests that were refused or have failed\n"
+      "  DENY/S     refused or failed requests, except at a port's own limits, as on\n"
+      "             streams and long polls: see consens_limit_refusals_total\n"
       "  WORK%      a rough estimate of the work on keys, in percent of one core\n"
       "  KB/S       keys and values in both directions, with watch events\n"
-      "  WATCHES    open watches\n"
-      "  WAITS      requests in progress, with long polls\n"
+      "  WATCHES    open watches; a waiting Lock or Campaign of etcd's API has two\n"
+      "  WAITS      other requests in progress, with long polls and logins\n"
       "  CONNS, MB  connections, and their memory with streams and watches\n"
       "  COSTLIEST  the operation and the key of the costliest request\n",
      .operation = OP_CALLERS,
