@@ -147,6 +147,7 @@ static void hide_in_address(char *word, size_t bytes)
     }
 }
 
+/* Masks a message in place before it is logged: passwords, URLs' credentials, and secrets. */
 void masking_hide_secrets(char *text, size_t bytes)
 {
     for (size_t i = 0; i < argument_count; i++) {

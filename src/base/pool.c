@@ -126,6 +126,7 @@ bool pool_give(struct pool *pool, struct pool_job *job)
     return true;
 }
 
+/* The event loop collects each finished job here, and gets its data. NULL: none is finished. */
 void *pool_take(struct pool *pool)
 {
     CHECK(pthread_mutex_lock(&pool->lock) == 0);

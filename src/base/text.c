@@ -35,6 +35,7 @@ bool text_take_prefix(struct cs_view *text, const char *prefix)
     return true;
 }
 
+/* Checks that a name or address from outside can be printed as one word, without escaping. */
 bool text_is_graphic(struct cs_view text, const char *excluded)
 {
     for (size_t i = 0; i < text.bytes; i++) {

@@ -182,6 +182,7 @@ struct address address_of_text(const char *prefix, const char *text)
     return address;
 }
 
+// Discovery and rejoining need this, because other machines cannot reach such an address.
 bool address_text_is_loopback(const char *prefix, const char *text)
 {
     struct address address = {0};

@@ -89,6 +89,7 @@ bool datadir_is_settled(const struct datadir_listing *listing)
     return memcmp(listing->has, NONE, sizeof NONE) == 0;
 }
 
+/* Finds the old files that a recovery or rejoin has kept, so that messages can name them. */
 struct datadir_name datadir_find_kept(const struct files *files)
 {
     struct datadir_listing listing;
@@ -100,6 +101,7 @@ struct datadir_name datadir_find_kept(const struct files *files)
 
 /* ---- the log ---- */
 
+/* Tells a directory's cluster and members without the cost of reading its log. */
 bool datadir_read_superblock(const struct files *files, struct superblock *out)
 {
     struct superblock_file file;

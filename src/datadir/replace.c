@@ -342,6 +342,7 @@ static void settle_part(struct work *work,
     }
 }
 
+/* Finishes or undoes an interrupted replacement, so that only one set of files is in place. */
 static int settle(struct work work, struct datadir_name *out_kept)
 {
     *out_kept = (struct datadir_name){0};

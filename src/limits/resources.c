@@ -1,3 +1,8 @@
+/*
+ * Decides whether a caller may have more of a resource. A claim is its request, and the owner is
+ * the module that provides the resource. The last part of a resource is a reserve: the more a
+ * caller holds, the more of that it must leave free, so one caller cannot lock the others out.
+ */
 #include "limits/resources.h"
 
 #include "base/check.h"
@@ -103,6 +108,7 @@ static enum resource kind_of(enum resource resource)
                                                     : resource;
 }
 
+/* A claim is either about an existing share, or about a caller who wants a new one. */
 static struct holdings holdings_of(const struct limit_claim *claim)
 {
     return claim->held != NULL ? share_holdings(claim->held)
@@ -116,6 +122,7 @@ static uint64_t lasting_bytes_max(void)
            memory_room_for_watches();
 }
 
+/* Tells the fronts whether memory, rather than open files, is limiting their connections. */
 bool limit_is_memory_short(void)
 {
     return memory_room_for_watches() <= lasting_bytes_max() / USUAL;
@@ -138,6 +145,7 @@ static uint64_t capacity_of(const struct limit_claim *claim)
     return claim->capacity == 0 && capacity > 0 ? (uint64_t)capacity : claim->capacity;
 }
 
+/* Only judges the claim, so it also suits a connection that exists before it is admitted. */
 bool limit_allows(const struct limit_claim *claim)
 {
     const struct resource_row *row = &TABLE[claim->resource];
@@ -169,6 +177,7 @@ bool limit_allows(const struct limit_claim *claim)
     }
 }
 
+/* Charges the caller without a check, for owners that ask limit_allows() separately. */
 struct share limit_hold(const struct limit_claim *claim)
 {
     return share_open(kind_of(claim->resource), &claim->caller,
@@ -193,12 +202,14 @@ const char *limit_count_refusal(enum resource resource)
     return TABLE[resource].message;
 }
 
+/* A listener has closed a connection at its limit. The metric names the likely shortage. */
 void limit_count_closed_connection(void)
 {
     refusals[limit_is_memory_short() ? RESOURCE_CONNECTION_MEMORY
                                      : RESOURCE_CONNECTIONS]++;
 }
 
+/* Expands a message's $h (holdings), $n (node), $s (plural), $u (used) or else the capacity. */
 static void add_field(const struct limit_claim *claim, char field, struct error *out)
 {
     if (field == 'h') {
@@ -217,6 +228,7 @@ static void add_field(const struct limit_claim *claim, char field, struct error 
     }
 }
 
+/* Counts a refusal for the metrics, and builds the message that the client gets. */
 struct error limit_refuse(const struct limit_claim *claim)
 {
     struct error message = {0};

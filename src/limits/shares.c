@@ -1,3 +1,7 @@
+/*
+ * Counts how much of each resource (a `kind`) every address, user and connection holds, so that a
+ * shortage hits the largest holder first. A share is one thing that is held, such as a watch.
+ */
 #include "limits/shares.h"
 
 #include "base/alloc.h"
@@ -24,6 +28,7 @@ static struct share_counter *chains[CHAINS];
 // By descriptor. It spares a request the lock while its connection keeps its user.
 static _Atomic uint64_t assigned_users[LIMIT_OPEN_FILES];
 
+/* The id comes from the name, so a user gains no further share by logging in again. */
 uint64_t caller_user_of(struct cs_view name)
 {
     return name.bytes > 0 ? digest_64(name.data, name.bytes, 0) : 0;
@@ -81,6 +86,7 @@ static struct share_counter *open_path(const uint64_t ids[DEPTH])
     return parent;
 }
 
+/* Charges the amount to the connection, its user, its address and the total, until it closes. */
 struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount)
 {
     uint64_t ids[DEPTH];
@@ -103,6 +109,10 @@ void share_close(struct share *share)
     *share = (struct share){0};
 }
 
+/*
+ * A connection is accepted before its user is known. This moves it to the user of its latest
+ * request, so that `consens top` shows it there.
+ */
 void share_assign_connection(const struct caller_key *caller)
 {
     _Atomic uint64_t *assigned = &assigned_users[caller->connection % LIMIT_OPEN_FILES];
@@ -118,6 +128,7 @@ void share_assign_connection(const struct caller_key *caller)
     }
 }
 
+/* Reads a caller's counts, by which resources.c admits it and `consens top` ranks it. */
 struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
 {
     uint64_t ids[DEPTH];
@@ -132,6 +143,7 @@ struct holdings share_held_by(uint32_t kind, const struct caller_key *caller)
     return (struct holdings){held[0], held[1], held[2], held[3]};
 }
 
+/* The same counts for the holder of an existing share, to decide whether it must give that up. */
 struct holdings share_holdings(const struct share *share)
 {
     uint64_t held[DEPTH] = {0};
@@ -144,7 +156,10 @@ struct holdings share_holdings(const struct share *share)
     return (struct holdings){held[0], held[1], held[2], held[3]};
 }
 
-/* Connections compete with new ones, which have no user yet, so only their address counts. */
+/*
+ * Ranks the holders when one must be evicted. Connections compete with new ones, which have no user
+ * yet, so only their address counts.
+ */
 uint64_t share_weight(const struct share *share)
 {
     const struct holdings held = share_holdings(share);

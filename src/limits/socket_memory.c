@@ -488,6 +488,7 @@ void socket_memory_add(int descriptor)
     atomic_fetch_add(&added_bytes, (uint64_t)input_bytes);
 }
 
+/* Stops tracking an open socket that moves to another descriptor, or is limited elsewhere. */
 void socket_memory_remove(int descriptor)
 {
     if (has_entry(descriptor)) {
@@ -516,6 +517,7 @@ static bool keep_until_sent(struct entry *entry, int descriptor)
     return false;
 }
 
+/* Replaces close() for a client's socket, so that its unsent output stays counted. */
 void socket_memory_close(int descriptor)
 {
     bool is_kept = false;

@@ -144,6 +144,7 @@ bool http_begin_login(const struct http_request *request, struct cs_view user)
     return fits;
 }
 
+/* A front calls this after a password check, so that another login can have the place. */
 void http_end_login(const struct http_request *request)
 {
     limit_return(&request->client->login);

@@ -95,6 +95,7 @@ static bool descend(struct search *search, X509 *certificate)
     return is_found;
 }
 
+// Tries OpenSSL's own chain first, so that only a rejected certificate costs a search.
 bool chains_verify(X509_STORE_CTX *check, bool (*verify)(X509_STORE_CTX *))
 {
     if (verify(check)) {

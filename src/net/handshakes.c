@@ -158,6 +158,7 @@ struct connection *handshakes_find_stalled(const struct handshakes *all)
                                                                                : NULL;
 }
 
+// The listener has closed a stalled handshake. After many, it closes further ones sooner.
 void handshakes_note_stalled(struct handshakes *all)
 {
     all->stalled_count = count_stalled(all) + 1;

@@ -42,6 +42,7 @@ static bool has_missed_leader(const struct replica *replica, uint64_t patience_m
            replica->now_ms >= liveness->missed_ms + patience_ms;
 }
 
+/* Lets the service report this node as unavailable although the cluster has a leader. */
 bool replica_is_cut_off(const struct replica *replica)
 {
     return has_missed_leader(replica, QUORUM_PATIENCE_MS);

@@ -9,6 +9,7 @@
  *
  * A lost large frame blocks the heartbeats until the connection closes. So a test, like a cut,
  * takes only links that the node can spare.
+ * A cut hides a link's messages from the core, which then treats that link as down.
  */
 #include "replica/mtu_probe.h"
 
@@ -38,6 +39,7 @@ static uint64_t round_of(const struct paxos_message *message)
                                                     : 0;
 }
 
+/* output.c sends these on the heartbeats' connection, because the test relies on their order. */
 bool mtu_probe_is_marker(const struct paxos_message *message)
 {
     return (round_of(message) & ROUND_OF_TEST) == ROUND_OF_TEST;
@@ -76,6 +78,7 @@ static void end_test(struct mtu_path *path)
     path->losses = 0;
 }
 
+/* A closed connection may be the only sign of a wrong MTU, so it starts a test. */
 void mtu_probe_note_closed(struct replica *replica, uint32_t seat)
 {
     replica->paths[seat].closed_ms = replica->now_ms;

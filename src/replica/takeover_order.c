@@ -11,6 +11,7 @@
 
 enum { HEARD_MS = 3000 };
 
+/* The replica only collects the ranks; src/start reads them here and chooses the best. */
 const struct takeover_order *replica_ranks(const struct replica *replica)
 {
     return &replica->ranks;

@@ -330,6 +330,7 @@ void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
     }
 }
 
+/* Keeps the engine from sleeping while a postponed request could be served or refused. */
 bool dispatch_has_work(const struct service *service)
 {
     const struct postponed_request *copy = postponed_first(&service->postponed);

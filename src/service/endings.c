@@ -26,6 +26,7 @@ static void end_waiter(struct service *service, struct waiter *waiter, enum endi
     }
 }
 
+/* The module for which the request has waited sends the refusal, because it knows the cause. */
 void endings_refuse_postponed(struct service *service,
                               struct postponed_request *copy,
                               enum cs_status status)
@@ -40,6 +41,7 @@ void endings_refuse_postponed(struct service *service,
     postponed_remove(&service->postponed, copy);
 }
 
+/* Ends a request at its deadline, its cancellation or a stop, through the module that holds it. */
 void endings_end(struct service *service, struct wait_entry *entry, enum ending why)
 {
     void *record = entry->name.owner;
@@ -80,6 +82,7 @@ void endings_expire(struct service *service, uint64_t until_ms)
     }
 }
 
+/* Ends the requests that wait in one place, so that they do not delay the node's stop. */
 void endings_stop(struct service *service, enum wait_place place)
 {
     struct wait_entry *next = wait_index_next(&service->responder.index, NULL);

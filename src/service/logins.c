@@ -138,6 +138,7 @@ static void refuse_stranger(struct logins *logins,
     }
 }
 
+/* Ends a login without a verdict on its password, as at an overload, a deadline or a stop. */
 void logins_refuse(struct logins *logins, struct login *login, enum cs_status status)
 {
     const char *text =

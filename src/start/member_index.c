@@ -43,6 +43,7 @@ static struct card make_card(const struct settings *settings,
     return card;
 }
 
+/* The card that this node announces. It has host names as written, not their present addresses. */
 struct card member_index_own_card(const struct settings *settings)
 {
     return make_card(settings, &settings->own_written);
@@ -190,8 +191,9 @@ name_from_book(const struct address_book *book, uint32_t count, struct seating *
 }
 
 /*
- * Seats a node that is in no cluster yet: as a member has told it, as in its unfinished join, or
- * else as a founder.
+ * Chooses the members and their seats for a node that is in no cluster yet. A book that a member
+ * has just sent comes first, then the book stored by an interrupted join, then the settings' list.
+ * A node that joins as etcd skips the stored book, because its settings list the running members.
  */
 static void name_without_config(const struct member_index_sources *sources,
                                 struct seating *out)
@@ -243,7 +245,8 @@ static bool name_from_config(const struct member_index_sources *sources,
 
 /*
  * Chooses a peer's card and address. The peer may have moved since the settings were written. The
- * address that was dialed last stays, unless the settings were edited since (Z9).
+ * address that was dialed last stays, unless the settings were edited since (Z9). A card with boot
+ * 0 did not come from the peer itself, so the settings replace it.
  */
 static void
 fill_peer(const struct member_index_sources *sources, uint32_t seat, struct seating *out)
@@ -286,7 +289,10 @@ static void fill_own(const struct member_index_sources *sources, struct seating 
     out->names[book->own_seat] = card_name_digest(card->name);
 }
 
-/* False: the directory belongs to another node, with whose promises this one must not vote. */
+/*
+ * Chooses the seats and addresses with which the node starts. False: the directory belongs to
+ * another node, with whose promises this one must not vote.
+ */
 bool member_index_choose(const struct member_index_sources *sources, struct seating *out)
 {
     const struct paxos_config *config = &sources->config;

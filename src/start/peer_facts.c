@@ -51,6 +51,10 @@ void peer_facts_take_settings(struct peer_facts *known, const struct settings *s
     facts[SET_EVIDENCE] = known->recovery.given_up != NULL;
 }
 
+/*
+ * Tells the table how far the node's cluster has formed, and whether it is the one that
+ * server/recover declares lost, or already its successor.
+ */
 void peer_facts_take_config(struct peer_facts *known,
                             const struct paxos_config *config,
                             struct paxos_id origin)
@@ -67,6 +71,7 @@ void peer_facts_take_config(struct peer_facts *known,
     facts[SEAT_LEARNER] = config->is_guest != 0;
 }
 
+/* Tells the table whether the node is alone, a founder or a later member; only some may found. */
 void peer_facts_take_seating(struct peer_facts *known, const struct seating *seating)
 {
     bool *facts = known->start.facts;
@@ -97,8 +102,9 @@ bool survivor_is_newer(const struct survivor_log *other, const struct survivor_l
 }
 
 /*
- * The known position of a peer's log. Heartbeats carry the slots, and ROSTERs the ballot. A node on
- * a copied directory sends neither.
+ * The known position of a peer's log, by which a recovery sees whether it would lose writes.
+ * Heartbeats carry the slots, and the core's ROSTER messages the ballot. A node on a copied
+ * directory sends neither.
  */
 static struct survivor_log log_of(const struct paxos_core *core, uint32_t seat)
 {

@@ -280,6 +280,7 @@ void start_format(const char *text, const struct start_word *words, struct error
     }
 }
 
+// Turns the table's reason into the operator's message and the process's exit code.
 enum engine_exit
 start_explain(enum start_reason reason, const struct start_word *words, struct error *out)
 {

@@ -38,6 +38,8 @@ static const struct wire_rank *find_best(const struct wire_rank *all, uint32_t h
 /*
  * True if the founders differ by more than a lagging log explains, so that taking the best one's
  * state could destroy data. Its term is credible only if half of the founders have reached it.
+ * Different groups (etcd's cluster id and members) always conflict. Term 0 means that etcd never
+ * ran on the data.
  */
 static bool
 has_conflict(const struct wire_rank *all, uint32_t count, const struct wire_rank *best)

@@ -385,6 +385,9 @@ static bool is_due(struct start_timer *timer, const struct row *row, uint64_t no
     return now_ms >= timer->since_ms + row->wait;
 }
 
+/*
+ * Asks all questions of the phase, and returns the action and warnings for the node to carry out.
+ */
 struct start_plan start_step(struct start *start, enum start_phase phase, uint64_t now_ms)
 {
     struct start_plan plan = {0};

@@ -95,8 +95,10 @@ int restored_format_member(const struct files *files,
 }
 
 /*
- * Records that a takeover has replaced the imported snapshot with a peer's. The new incarnation
- * voids any Config that names the former data. A directory that has a Config is refused.
+ * When a cluster replaces etcd, all nodes must begin with the same data, so a node may exchange its
+ * imported snapshot for a peer's. This records the id of the new data (`origin`). The directory
+ * gets a new id too (`incarnation`), which voids any member list that a peer made with the old one.
+ * A directory that already has a member list is bound to its data, and yields EIO.
  */
 int restored_change_origin(const struct files *files,
                            struct paxos_id origin,

@@ -44,6 +44,7 @@ static bool respell_address(char caller[BRAKE_CALLER_BYTES])
     return inet_pton(AF_INET, bare, &parsed) != 1 || strcmp(bare, address) == 0;
 }
 
+/* Parses the request of `consens brake`. Zero seconds remove a brake, so they need no rate. */
 bool brake_order_read(struct cs_view json,
                       struct brake_order *out,
                       struct error *out_error)
@@ -95,6 +96,7 @@ static void add_row(json_t *sum, json_t *row)
     }
 }
 
+/* One figure for a caller's work, memory and waiting requests, by which the rows are sorted. */
 static uint64_t load_of(const json_t *row)
 {
     return top_json_load_of(number_of(row, "work_us"),

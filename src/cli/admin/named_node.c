@@ -40,6 +40,7 @@ aim(const json_t *body, const char *name, struct target *target, struct error *o
                      name);
 }
 
+/* Asks any node for the members' addresses, and then connects to the named one alone. */
 int named_node_connect(const struct remote *remote, consens_client_t **out_client)
 {
     consens_future_t *future = NULL;

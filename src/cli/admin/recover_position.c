@@ -34,6 +34,7 @@ static uint64_t label_digest(const uint8_t *label, const struct snapshot_head *h
     return digest_128(label, LABEL_DIGESTED_BYTES, head->digest.low).low;
 }
 
+/* A backup whose padding is too small gets no label. That is no error: it is still valid. */
 int recover_write_label(int handle, const struct log_position *position)
 {
     size_t index_bytes = snapshot_index_bytes(position->head.chunk_count);

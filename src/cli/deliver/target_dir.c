@@ -458,6 +458,7 @@ bool target_dir_begin_check(struct target_dir *dir,
     return error == 0 || fail(dir, error, out_error);
 }
 
+/* Removes the trial copy of the files once the user's check command has seen it. */
 void target_dir_end_check(const struct target_dir *dir)
 {
     discard_unfinished(dir);

@@ -69,6 +69,7 @@ static uint64_t probe(consens_client_t *client, struct target *target)
     return is_valid ? report.cluster : 0;
 }
 
+/* Revisions mean nothing in another cluster, so this file and `rollback` compare this number. */
 uint64_t canvass_identify(consens_client_t *client)
 {
     return probe(client, NULL);
@@ -91,6 +92,7 @@ static consens_client_t *reach(struct canvass *canvass, uint32_t index)
     return *client;
 }
 
+/* Asks the cluster's nodes in turn. The first response that suffices replaces *future. */
 const struct endpoint *canvass_ask(struct canvass *canvass,
                                    const consens_request_t *request,
                                    bool (*suffices)(const struct consens_answer *answer),

@@ -47,6 +47,7 @@ static int export_from(struct states *states, enum state_id id, struct remote *s
     return fseek(file, 0, SEEK_SET) == 0 ? code : fail(states, "a temporary file");
 }
 
+/* Fills one of the states from a backup file, or for NULL from the cluster as it is now. */
 int states_export(struct states *states, enum state_id id, const char *backup)
 {
     struct remote source = *states->remote;

@@ -74,6 +74,7 @@ bool call_awaits_new_login(struct etcd_call *call)
            clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
 }
 
+/* call.c gives a failed gRPC login other errors, so that etcd's Go client tries again. */
 bool call_is_grpc_login(const struct etcd_call *call)
 {
     return call->method->handler == &etcd_authenticate_handler &&

@@ -96,6 +96,7 @@ take_callers(struct etcd_call *call, void *context, const struct response *respo
     call_end(call, FAILURE_NONE);
 }
 
+/* Serves `consens top` and `consens brake` on etcd's port. A PutRequest only carries the body. */
 static void ask_callers(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const ProtobufCBinaryData body = ((const Pb__PutRequest *)message)->value;

@@ -251,6 +251,10 @@ static void pass_part(struct etcd_call *call, const struct response *response)
     }
 }
 
+/*
+ * Passes a part on, and asks for the next. Creating the backup may take longer than one request, so
+ * a timeout of the first part only repeats the request.
+ */
 static void
 take_part(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -271,6 +275,7 @@ take_part(struct etcd_call *call, void *context, const struct response *response
     }
 }
 
+/* Starts /-/snapshot, unless the node already serves its maximum of backups. */
 static void begin_download(struct etcd_call *call, const ProtobufCMessage *request)
 {
     (void)request;

@@ -458,6 +458,7 @@ static bool needs_stream(const struct etcd_method *method, struct cs_view body)
     return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
 }
 
+// Ends the wait for the engine to name the user, against whose limits a stream counts.
 static bool is_identified(const struct json_call *json_call)
 {
     uint64_t user = 0;

@@ -59,6 +59,7 @@ static void dismiss(struct grpc *grpc, struct grpc_client *client, const char *r
     loop_dismiss(client, reason);
 }
 
+// True if unauthenticated connections hold too much memory, so that the largest must close.
 static bool has_large_strangers(const struct grpc *grpc)
 {
     return grpc->totals.sums[SUM_STRANGERS] > memory_scale(LIMIT_GRPC_STRANGERS_BYTES);

@@ -156,6 +156,7 @@ static void flush_all(struct loop *loop)
     }
 }
 
+// Lets grpc.c close a connection of any thread, in a shortage or at a stop.
 void loop_close(struct grpc_client *client)
 {
     close_client((struct loop *)client->session.thread_state, client);
@@ -176,6 +177,7 @@ static bool is_catching_up(const struct loop *loop)
     return atomic_load(&loop->all->setup.progress->is_catching_up);
 }
 
+// Starts to serve a connection from the listener, beginning with the bytes already read.
 void loop_adopt(struct loop *loop, struct h2_connection *channel)
 {
     struct grpc_client *client = alloc_bytes(sizeof *client);

@@ -56,6 +56,7 @@ bool node_quotas_take(struct thread_state *thread,
     return false;
 }
 
+/* Returns a call's part of a quota. The flags make streams that wait for it try again. */
 void node_quotas_release(struct thread_state *thread, enum quota quota, uint64_t amount)
 {
     if (amount > 0) {

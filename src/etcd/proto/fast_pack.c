@@ -132,6 +132,7 @@ static uint8_t *pack_events(struct cs_buffer *out, const Pb__WatchResponse *repl
     return to;
 }
 
+/* False: the message has no fast path, and the caller must use protobuf-c. */
 bool fast_pack(struct cs_buffer *out, const ProtobufCMessage *message)
 {
     const uint8_t *end = NULL;

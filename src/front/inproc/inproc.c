@@ -61,6 +61,7 @@ struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
     return inproc;
 }
 
+/* For watches and other streams, which share their thread's socket to the engine (the mux). */
 struct inproc *inproc_open_stream(void *zmq_context, struct mux_stream *mux_stream)
 {
     struct inproc *inproc = alloc_bytes(sizeof *inproc);

@@ -37,6 +37,7 @@ static void add_connections(struct conn_monitor *monitor, int32_t change)
                  (uint64_t)monitor->count * CONN_MONITOR_CONNECTION_BYTES);
 }
 
+/* The record that charges this connection to its address until it closes. */
 static struct share *share_at(const struct conn_monitor *monitor, uint32_t descriptor)
 {
     return (struct share *)(void *)monitor->shares.data + descriptor;

@@ -63,6 +63,7 @@ bool kv_backup_edit(const struct state_record *record,
     return out->bytes > 0;
 }
 
+/* A state that is saved outside its cluster must not let its reader forge login tokens. */
 void kv_forget_login_key(struct kv *kv)
 {
     accounts_forget_key(&kv->accounts);

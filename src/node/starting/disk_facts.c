@@ -58,6 +58,9 @@ static bool take_successor(struct disk_facts *found, const char *note)
     return strncmp(note, own.text, strlen(own.text)) == 0;
 }
 
+/*
+ * Tells the table whether the directory has a node, why it halted, and what earlier starts noted.
+ */
 int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
 {
     bool *facts = found->hearing.start.facts;
@@ -91,8 +94,9 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
 }
 
 /*
- * Records a decision that a restart must not undo: the node has given way to another cluster, has
- * served beside its successor, or has had a quorum, which spends a recovery setting.
+ * Records a decision that a restart must not undo: the node has given way to another cluster
+ * (YIELD), has served beside its successor (STAYED), or has had a quorum (OUTLIVED). After a
+ * quorum, a recovery setting that was left in place is spent: it must not act at a later outage.
  */
 int disk_facts_note(struct disk_facts *found,
                     const struct files *files,
@@ -202,6 +206,7 @@ format_names(const struct address_book *book, uint32_t seats, struct error *out)
     return out->text;
 }
 
+/* Words a refusal or warning with this node's paths and peers, and returns its exit code. */
 enum engine_exit disk_facts_explain(const struct disk_facts *found,
                                     enum start_reason reason,
                                     const struct address_book *book,

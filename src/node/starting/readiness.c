@@ -17,7 +17,10 @@ enum { VOTE_WAIT_MS = 30 * 1000 };
 static uint64_t give_up_ms; // 0: READY does not wait for a vote
 static bool owes_line;
 
-/* Tells systemd that the node is ready, or that it still waits for its peers or its vote. */
+/*
+ * Tells systemd that the node is ready, or that it still waits for its peers or its vote. It waits
+ * for peers during a takeover, or if a caller on its peer port suggests that a cluster exists.
+ */
 void readiness_begin(const struct engine *engine)
 {
     bool waits = takeover_is_pending(engine->settings) ||

@@ -247,6 +247,10 @@ static enum engine_exit set_aside(struct engine *engine, struct error *out_error
     return code;
 }
 
+/*
+ * Gives the directory the content that the table has chosen: nothing, a backup, etcd's data, or a
+ * cluster recovered from its own log. Other actions, such as a plain restart, change no file.
+ */
 static enum engine_exit
 replace_files(struct engine *engine, enum start_action action, struct error *out_error)
 {

@@ -421,6 +421,7 @@ static const char *execute_entry(struct execution *run, struct cs_view rest)
                : why;
 }
 
+/* Replays the WAL onto the imported state. After a failure, *out_index names the entry. */
 const char *takeover_log_execute(const struct raft_log *log,
                                  const struct takeover_state *state,
                                  uint64_t *out_index)

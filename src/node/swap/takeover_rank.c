@@ -24,7 +24,10 @@ static struct cs_digest digest_group(const struct etcd_directory *etcd)
     return sum;
 }
 
-/* Sets the rank, and the digest by which founders see whether they have the same data. */
+/*
+ * Sets the rank, and the digest by which founders see whether they have the same data. `is_whole`:
+ * all of etcd's WAL could be replayed.
+ */
 void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_whole)
 {
     const struct raft_log *log = &takeover->etcd.log;

@@ -57,6 +57,7 @@ bool brakes_set(struct brakes *brakes, const struct brake_order *order)
     return true;
 }
 
+/* Ends the brakes whose time is up, so that a forgotten one does no lasting harm. */
 void brakes_flush(struct brakes *brakes)
 {
     for (uint32_t i = brakes->count; i-- > 0;) {

@@ -141,6 +141,10 @@ const struct user *callers_user_of(const struct callers *callers,
     return NULL;
 }
 
+/*
+ * Names a caller in the same way for limits, `consens top` and the audit log. Only a verified name
+ * counts: the user's, or else that of a client certificate.
+ */
 struct caller_key callers_identify(const struct user *user, const struct caller *caller)
 {
     const struct cs_view name = user != NULL                      ? user->name

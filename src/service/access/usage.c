@@ -141,6 +141,7 @@ void usage_flush(struct caller_usage *usage, uint64_t now_ms)
 
 /* ---- counts ---- */
 
+/* Counts a new request for its caller. Returns the row, to which its later costs are added. */
 uint16_t usage_add_request(struct caller_usage *usage,
                            const struct identity *identity,
                            const struct request *request)
@@ -263,6 +264,7 @@ struct usage_period usage_rates_of(const struct usage_row *row, uint64_t now_ms)
             (now->costliest.work >= before->costliest.work ? now : before)->costliest};
 }
 
+/* The connections and memory that a caller holds, which load the node even while it is idle. */
 struct usage_holding usage_holding_of(const struct usage_row *row)
 {
     const struct caller_key key = {.address = view_of(row->address, row->address_bytes),
@@ -277,16 +279,22 @@ struct usage_holding usage_holding_of(const struct usage_row *row)
                                       share_held_by(RESOURCE_RENEWALS, &key).user};
 }
 
+/* A measure for usage_find_most(): recent work, to name the likely cause of slow requests. */
 uint64_t usage_by_work(const struct usage_row *row)
 {
     return row->now.work + row->before.work;
 }
 
+/*
+ * A measure for usage_find_most(): the bytes of watches, connections and renewals, to name the
+ * likely cause of a shortage of memory or open files.
+ */
 uint64_t usage_by_watches(const struct usage_row *row)
 {
     return usage_holding_of(row).bytes;
 }
 
+/* Finds the heaviest caller, so that a warning can name it; "others" if all measure 0. */
 const struct usage_row *usage_find_most(const struct caller_usage *usage,
                                         uint64_t (*measure)(const struct usage_row *))
 {
@@ -302,6 +310,7 @@ const struct usage_row *usage_find_most(const struct caller_usage *usage,
     return most;
 }
 
+/* USER@ADDRESS, as reports show a caller and as `consens brake` accepts it. */
 struct usage_caller usage_caller_of(const struct usage_row *row)
 {
     struct usage_caller caller;

@@ -9,6 +9,7 @@
 #include "service/members/member_set.h"
 #include "service/reports/usage_report.h"
 
+/* Ends the wait for the peers. Silent ones are listed, so the operator sees what is missing. */
 void top_and_brake_finish(struct top_and_brake *queries, struct top_query *query)
 {
     const struct replica *replica = queries->responder->replica;

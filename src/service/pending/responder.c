@@ -335,6 +335,7 @@ void responder_finish_error(struct responder *responder,
                           why.text);
 }
 
+/* Keeps a request that has waited from taking effect after its client has disconnected. */
 bool responder_has_lost(const struct responder *responder, uint64_t client, int socket)
 {
     const struct service_callbacks *front = &responder->callbacks;

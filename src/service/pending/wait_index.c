@@ -1,3 +1,7 @@
+/*
+ * Requests wait in several modules (places). This index covers them all, so that a cancel finds its
+ * request by name, and the engine finds the next deadline, with one lookup each.
+ */
 #include "service/pending/wait_index.h"
 
 /* Never 0, so the tree accepts equal deadlines, and keeps them in the order of arrival. */

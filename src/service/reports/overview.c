@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 
+/* True if no link among these members fails, so that they could work as a quorum. */
 static bool are_all_linked(uint32_t seats, const uint32_t *cuts)
 {
     uint32_t unlinked = 0;

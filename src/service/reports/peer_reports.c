@@ -126,6 +126,7 @@ static uint32_t find_reported(const struct peer_reports *reports, uint64_t age_m
     return mask;
 }
 
+/* The cluster's overview uses only these peers' reports, so that it shows no outdated health. */
 uint32_t peer_reports_find_current(const struct peer_reports *reports)
 {
     return find_reported(reports, PEER_REPORTS_STALE_MS);

@@ -56,6 +56,7 @@ static void end_unserved(struct watch_admission *admission, struct watcher *watc
     watches_end(admission->watches, watcher, status, why.text);
 }
 
+/* Ends a wait that took too long: of a `progress` request (`asking`), or of a pending watch. */
 void admission_end_late(struct watch_admission *admission, struct watcher *watcher)
 {
     if (watcher->queue == &admission->watches->asking) {
