@@ -124,7 +124,7 @@ static void etcd_does_not_use_the_files_unnoticed(void **state)
     write_etcd(1);
     int running = open(DATABASE, O_RDWR);
     assert_int_equal(flock(running, LOCK_EX), 0);
-    assert_int_equal(try_to_open(), ETCD_UNAVAILABLE);
+    assert_int_equal(try_to_open(), ETCD_INACCESSIBLE);
     assert_int_equal(flock(running, LOCK_UN), 0);
     assert_int_equal(etcd_directory_open(&etcd, &error), ETCD_OPENED);
     assert_int_equal(flock(running, LOCK_EX | LOCK_NB), -1);
