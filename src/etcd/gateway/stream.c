@@ -24,6 +24,8 @@ struct stream {
     struct http_stream http; // must come first
     struct etcd_link *link;
     struct json_call json_call;
+    // Its output in the budget. The call's own figure is part of a sum that admits short calls.
+    uint64_t counted_bytes;
     size_t taken_bytes; // of the JSON call's output
     struct http_reply reply;
     struct cs_buffer fields; // of the reply
@@ -79,7 +81,7 @@ static void take_object(struct stream *stream, struct cs_buffer *out)
         stream->taken_bytes = 0;
         buffer_fini(output);
     }
-    memory_count(MEMORY_TRANSFERS, &stream->json_call.counted_bytes, output->bytes);
+    memory_count(MEMORY_TRANSFERS, &stream->counted_bytes, output->bytes);
 }
 
 static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)
@@ -111,6 +113,7 @@ static void refuse_stream(struct http_stream *http, const struct refusal *refusa
 static void destroy(struct http_stream *http)
 {
     struct stream *stream = (struct stream *)http;
+    memory_count(MEMORY_TRANSFERS, &stream->counted_bytes, 0);
     json_call_close(&stream->json_call);
     etcd_link_close(&stream->link);
     mux_stream_close(&http->mux_stream);
