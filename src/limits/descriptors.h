@@ -28,7 +28,7 @@ enum descriptor_use {
 void descriptors_set_pool(uint32_t count);
 uint32_t descriptors_pool(void);
 
-/* Counts files that are open already, or with a negative `change`, closed. */
+/* Counts opened or closed files. A client's file is counted by its share (shares.h). */
 void descriptors_count(enum descriptor_use use, int32_t change);
 uint32_t descriptors_used(enum descriptor_use use);
 uint32_t descriptors_used_by_all(void);

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits.h"
-#include "limits/descriptors.h"
 #include "limits/memory.h"
 
 #include <pthread.h>
@@ -18,7 +17,7 @@ enum { TIMES_FREE = 2, USUAL = LIMIT_RESERVE_PART, WHOLE = 1, NONE = 0 };
 
 enum {                 // capacities that are no fixed number of places
     OF_OWNER = -5,     // the claim has the capacity and its use
-    OF_OWNER_FILES,    // likewise, but the reserve is a part of all open files
+    OPEN_FILES,        // those of the claim's use; each share is one of them
     PINNED_FILES,      // gRPC's open files, of which only the shares count as used
     WATCH_MEMORY,      // these resources share one budget, and so their counters
     CONNECTION_MEMORY, // that budget, and the part that watches leave to connections
@@ -40,7 +39,7 @@ static const struct resource_row {
     // clang-format off
     // A new connection has no user yet. With half the reserve, its address stops between the limits
     // for its largest user and for its other users, so these can still connect, and watch.
-    [RESOURCE_CONNECTIONS] = {"connections", OF_OWNER_FILES, 2 * USUAL, LARGEST,
+    [RESOURCE_CONNECTIONS] = {"connections", OPEN_FILES, 2 * USUAL, LARGEST,
         "gRPC connections are at their limit, which depends on open files"},
     [RESOURCE_CONNECTION_MEMORY] = {"connection_memory", CONNECTION_MEMORY, 2 * USUAL,
         LARGEST, "the node has no memory for more connections"},
@@ -60,7 +59,7 @@ static const struct resource_row {
     [RESOURCE_HEARTBEATS] = {"heartbeats", LIMIT_HEARTBEAT_WATCHES, USUAL, NEWCOMER,
         "$n is near its limit of $c watches with heartbeats. $h. Use another node, or "
         "watch without heartbeats"},
-    [RESOURCE_HTTP_STREAMS] = {"http_streams", OF_OWNER_FILES, USUAL, NEWCOMER,
+    [RESOURCE_HTTP_STREAMS] = {"http_streams", OPEN_FILES, USUAL, NEWCOMER,
         "$n cannot open another stream ($u are open): use another node, or raise its "
         "limit of open files. $h"},
     [RESOURCE_PINNED] = {"pinned_connections", PINNED_FILES, USUAL, NEWCOMER,
@@ -145,6 +144,13 @@ static uint64_t capacity_of(const struct limit_claim *claim)
     return claim->capacity == 0 && capacity > 0 ? (uint64_t)capacity : claim->capacity;
 }
 
+/* A held file may have arrived with many others, so only those already admitted count. */
+static uint64_t count_free_files(const struct limit_claim *claim)
+{
+    return minus(descriptors_max(claim->use),
+                 claim->held != NULL ? claim->used : descriptors_used(claim->use));
+}
+
 /* Only judges the claim, so it also suits a connection that exists before it is admitted. */
 bool limit_allows(const struct limit_claim *claim)
 {
@@ -161,8 +167,8 @@ bool limit_allows(const struct limit_claim *claim)
     switch (row->capacity) {
     case OF_OWNER:
         return fits(held, minus(capacity, claim->used), capacity / part);
-    case OF_OWNER_FILES:
-        return fits(held, minus(capacity, claim->used), descriptors_pool() / part);
+    case OPEN_FILES:
+        return fits(held, count_free_files(claim), descriptors_pool() / part);
     case PINNED_FILES:
         return fits(held, minus(descriptors_max(DESCRIPTORS_GRPC), held.total),
                     descriptors_pool() / part);
@@ -180,8 +186,12 @@ bool limit_allows(const struct limit_claim *claim)
 /* Charges the caller without a check, for owners that ask limit_allows() separately. */
 struct share limit_hold(const struct limit_claim *claim)
 {
-    return share_open(kind_of(claim->resource), &claim->caller,
-                      (uint32_t)larger(claim->amount, 1));
+    struct share share = share_open(kind_of(claim->resource), &claim->caller,
+                                    (uint32_t)larger(claim->amount, 1));
+    if (TABLE[claim->resource].capacity == OPEN_FILES) {
+        share_set_file(&share, claim->use);
+    }
+    return share;
 }
 
 bool limit_take(const struct limit_claim *claim, struct share *out_share)

@@ -51,7 +51,8 @@ enum resource { // README.md describes each
 struct limit_claim {
     enum resource resource;
     struct caller_key caller;
-    uint64_t amount; // bytes or places; 0 means 1
+    uint64_t amount;         // bytes or places; 0 means 1
+    enum descriptor_use use; // if the resource is an open file
     // The owner's figures, where the table has none, and for the message:
     uint64_t used;
     uint64_t capacity;

@@ -92,7 +92,7 @@ struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t
     uint64_t ids[DEPTH];
     find_ids(kind, caller, ids);
     CHECK(amount > 0 && pthread_mutex_lock(&lock) == 0);
-    const struct share share = {open_path(ids), amount, kind};
+    const struct share share = {open_path(ids), amount, .kind = (uint16_t)kind};
     add(share.counter, amount);
     if (kind == SHARE_CONNECTIONS) {
         assigned_users[caller->connection % LIMIT_OPEN_FILES] = caller->user;
@@ -101,8 +101,17 @@ struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t
     return share;
 }
 
+void share_set_file(struct share *share, enum descriptor_use use)
+{
+    descriptors_count(use, 1);
+    descriptors_count(share->use, share->is_file ? -1 : 0);
+    share->is_file = true;
+    share->use = (uint8_t)use;
+}
+
 void share_close(struct share *share)
 {
+    descriptors_count(share->use, share->is_file ? -1 : 0);
     CHECK(pthread_mutex_lock(&lock) == 0);
     add(share->counter, -(uint64_t)share->amount);
     CHECK(pthread_mutex_unlock(&lock) == 0);

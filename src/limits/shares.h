@@ -11,6 +11,7 @@
 #define CONSENS_LIMITS_SHARES_H
 
 #include "base/bytes.h"
+#include "limits/descriptors.h"
 
 enum {
     SHARE_LEVELS = 3,       // address, user, connection
@@ -30,7 +31,9 @@ struct caller_key {
 struct share { // one thing that a caller holds; all zero: nothing
     struct share_counter *counter;
     uint32_t amount;
-    uint32_t kind; // enum resource
+    uint16_t kind; // enum resource
+    bool is_file;
+    uint8_t use; // of that open file
 };
 
 struct holdings { // each includes the next
@@ -46,6 +49,8 @@ uint64_t caller_user_of(struct cs_view name);
 /* For resources.c; others use limit_take() and limit_return(). */
 struct share share_open(uint32_t kind, const struct caller_key *caller, uint32_t amount);
 void share_close(struct share *share);
+/* Until it is closed, the share is one open file of this use, and no longer of an earlier one. */
+void share_set_file(struct share *share, enum descriptor_use use);
 /* Counts the caller's connection for its user from now on. Takes the lock only if that is news. */
 void share_assign_connection(const struct caller_key *caller);
 

@@ -123,7 +123,8 @@ void admission_leave(struct place *place)
 
 /*
  * Admits a request that waits for a password check. That is slow, so logins have their own limit
- * instead of a place in a pool. A large request counts as several.
+ * instead of a place in a pool. A large request counts as several. It counts no refusal, because
+ * a request with a remembered password passes without a place.
  */
 bool http_begin_login(const struct http_request *request, struct cs_view user)
 {
@@ -137,11 +138,7 @@ bool http_begin_login(const struct http_request *request, struct cs_view user)
          .connection = (uint32_t)request->descriptor},
         .amount = 1 + bytes / PLACE_TEXT_BYTES,
         .capacity = smaller(LIMIT_HTTP_LOGINS, descriptors_pool() / 3)};
-    bool fits = limit_take(&claim, &request->client->login);
-    if (!fits) {
-        (void)limit_count_refusal(RESOURCE_HTTP_LOGINS);
-    }
-    return fits;
+    return limit_take(&claim, &request->client->login);
 }
 
 /* A front calls this after a password check, so that another login can have the place. */

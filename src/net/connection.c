@@ -19,6 +19,8 @@ enum {
 
 void connection_destroy(struct connection *connection)
 {
+    // First, because the next connection with this descriptor would join its counter.
+    limit_return(&connection->share);
     tls_destroy(connection->tls);
     if (connection_is_sending(connection)) {
         socket_discard_on_close(connection->descriptor);
@@ -27,7 +29,6 @@ void connection_destroy(struct connection *connection)
         socket_memory_close(connection->descriptor);
     }
     buffer_fini(&connection->input);
-    limit_return(&connection->share);
     free(connection);
 }
 

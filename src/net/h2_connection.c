@@ -30,6 +30,7 @@ struct h2_connection *h2_connection_new(struct connection *connection)
                                  .tls = connection->tls,
                                  .share = connection->share,
                                  .input = connection->input};
+    share_set_file(&h2->share, DESCRIPTORS_GRPC);
     memcpy(h2->address, connection->address, sizeof h2->address);
     if (h2->tls != NULL) {
         h2->client_name = tls_copy_client_name(h2->tls, h2->name_bytes);
@@ -47,10 +48,11 @@ void h2_connection_destroy(struct h2_connection **h2)
 {
     struct h2_connection *ending = *h2;
     *h2 = NULL;
+    // First, because the next connection with this descriptor would join its counter.
+    limit_return(&ending->share);
     tls_destroy(ending->tls);
     socket_memory_close(ending->descriptor);
     buffer_fini(&ending->input);
-    limit_return(&ending->share);
     free(ending);
 }
 

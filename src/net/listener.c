@@ -57,7 +57,6 @@ struct listener {
     int poll;
     pthread_t thread;
     atomic_bool is_ending;
-    atomic_uint count; // of all connections
     // Private to the thread:
     bool must_accept[PORTS_MAX]; // the socket is not armed
     struct handshakes handshakes;
@@ -113,16 +112,15 @@ static void unlist(struct listener *listener, struct connection *connection)
 
 void listener_drop(struct listener *listener, struct connection *connection)
 {
+    (void)listener;
     connection_destroy(connection);
-    (void)atomic_fetch_sub(&listener->count, 1);
-    descriptors_count(DESCRIPTORS_HTTP, -1);
 }
 
 static void close_held(struct listener *listener, struct connection *connection)
 {
     unlist(listener, connection);
     preauth_remove(&listener->strangers, &connection->stranger);
-    listener_drop(listener, connection);
+    connection_destroy(connection);
 }
 
 // Arms a held connection, or closes it if the kernel has no memory for that.
@@ -143,7 +141,7 @@ static void hand_over(struct listener *listener, struct connection *connection)
         (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
         listener->workers.take_channel(listener->workers.channel_context,
                                        h2_connection_new(connection));
-        listener_drop(listener, connection);
+        connection_destroy(connection);
         return;
     }
     if (connection->head_bytes == 0) {
@@ -357,7 +355,7 @@ static struct connection *find_victim(const struct listener *listener)
 
 static bool is_crowded(struct listener *listener)
 {
-    uint32_t count = atomic_load(&listener->count);
+    uint32_t count = descriptors_used(DESCRIPTORS_HTTP);
     size_t bytes = listener->bytes[IDLE] + listener->bytes[LATER_HEAD];
     return connection_limit_update(count, listener->strangers.count, bytes,
                                    &listener->counted) ||
@@ -391,11 +389,10 @@ static void adopt(struct listener *listener,
     connection->is_stranger = true;
     connection->is_new = port->role.allows_tls;
     socket_format_host(address, connection->address);
-    connection->share = limit_hold(&(struct limit_claim){
-        RESOURCE_CONNECTIONS, .caller = {view_of_text(connection->address),
-                                         .connection = (uint32_t)descriptor}});
-    (void)atomic_fetch_add(&listener->count, 1);
-    descriptors_count(DESCRIPTORS_HTTP, 1);
+    connection->share =
+        limit_hold(&(struct limit_claim){RESOURCE_CONNECTIONS, .use = DESCRIPTORS_HTTP,
+                                         .caller = {view_of_text(connection->address),
+                                                    .connection = (uint32_t)descriptor}});
     socket_memory_add(descriptor);
     preauth_add(&listener->strangers, &connection->stranger, address);
     hold(listener, connection, SILENT);
@@ -460,7 +457,7 @@ static void *run(void *context)
     bool has_handshake = false;
     uint32_t busy_turns = 0;
     for (uint32_t turn = 0; !atomic_load(&listener->is_ending); turn++) {
-        int wait_ms = atomic_load(&listener->count) > 0 ? TICK_MS : -1;
+        int wait_ms = descriptors_used(DESCRIPTORS_HTTP) > 0 ? TICK_MS : -1;
         wait_ms = must_accept ? RETRY_MS : wait_ms;
         wait_ms = has_handshake ? 0 : wait_ms;
         int count = epoll_wait(listener->poll, events, EVENTS_MAX, wait_ms);
@@ -553,7 +550,7 @@ void listener_destroy(struct listener **listener)
             close_held(ending, connection);
         }
     }
-    CHECK(atomic_load(&ending->count) == 0);
+    CHECK(descriptors_used(DESCRIPTORS_HTTP) == 0);
     memory_count(MEMORY_CONNECTIONS, &ending->counted, 0);
     handshakes_fini(&ending->handshakes);
     (void)close(ending->poll);

@@ -72,8 +72,7 @@ struct stream {
     struct cs_buffer unsent;
     size_t sent_bytes;    // of `unsent`
     size_t counted_bytes; // in all->unsent_bytes
-    uint64_t held_bytes;  // in MEMORY_CONNECTIONS
-    struct share memory;
+    struct share memory;  // also in MEMORY_CONNECTIONS
     struct share file;
     uint64_t active_ms; // time of the last send; initially of the start
 };
@@ -264,7 +263,7 @@ static void wake(void *owner)
 
 static void begin(struct stream *stream)
 {
-    stream->all->held_bytes += stream->held_bytes;
+    stream->all->held_bytes += stream->memory.amount;
     mux_stream_open(&stream->source->mux_stream, &stream->all->mux, wake, stream);
     connection_keep_alive(stream->connection, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
@@ -387,8 +386,8 @@ static void destroy_ended(struct streams *all)
         LIST_REMOVE(stream, links);
         memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
                      all->unsent_bytes - stream->counted_bytes);
-        all->held_bytes -= stream->held_bytes;
-        memory_count(MEMORY_CONNECTIONS, &stream->held_bytes, 0);
+        all->held_bytes -= stream->memory.amount;
+        memory_count(MEMORY_CONNECTIONS, &(uint64_t){stream->memory.amount}, 0);
         limit_return(&stream->memory);
         limit_return(&stream->file);
         // close() is not enough: the worker may still have the connection's first descriptor.
@@ -398,7 +397,6 @@ static void destroy_ended(struct streams *all)
         socket_memory_close(stream->connection);
         buffer_fini(&stream->unsent);
         free(stream);
-        descriptors_count(DESCRIPTORS_STREAMS, -1);
     }
 }
 
@@ -516,29 +514,30 @@ bool streams_add(struct streams *streams,
                   (connection->tls != NULL ? TLS_STATE_BYTES : 0)};
     const struct limit_claim file = {RESOURCE_HTTP_STREAMS,
                                      {address, .user = source->user},
-                                     .used = descriptors_used(DESCRIPTORS_STREAMS),
-                                     .capacity = descriptors_max(DESCRIPTORS_STREAMS)};
+                                     .use = DESCRIPTORS_STREAMS};
     if (!limit_allows(&memory)) {
         return refuse_claim(memory, refusal);
     }
-    int descriptor =
-        limit_allows(&file) ? fcntl(connection->descriptor, F_DUPFD_CLOEXEC, 0) : -1;
+    struct share place;
+    int descriptor = limit_take(&file, &place)
+                         ? fcntl(connection->descriptor, F_DUPFD_CLOEXEC, 0)
+                         : -1;
     if (descriptor < 0) {
+        limit_return(&place);
         return refuse_claim(file, refusal);
     }
-    descriptors_count(DESCRIPTORS_STREAMS, 1);
     socket_memory_remove(connection->descriptor);
     socket_memory_add(descriptor);
     struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.all = streams,
                               .source = source,
                               .memory = limit_hold(&memory),
-                              .file = limit_hold(&file),
+                              .file = place,
                               .connection = descriptor,
                               .tls = connection->tls,
                               .is_chunked = is_chunked};
     connection->tls = NULL;
-    memory_count(MEMORY_CONNECTIONS, &stream->held_bytes, memory.amount);
+    memory_count(MEMORY_CONNECTIONS, &(uint64_t){0}, memory.amount);
     if (stream->tls != NULL) {
         tls_move(stream->tls, descriptor);
     }

@@ -180,6 +180,11 @@ void password_callers_refuse(const struct password_callers *passwords,
     if (own != NULL) {
         logins_refuse(passwords->logins, own->name.owner, CS_TIMED_OUT);
     }
+    // The front cannot count this: it does not see whether a limit of the engine came first.
+    if (status == CS_TIMED_OUT && copy->request.command.op.number == OP_WHOAMI &&
+        copy->request.timeout_ms == PASSWORD_NO_WAIT_MS) {
+        (void)limit_count_refusal(RESOURCE_HTTP_LOGINS);
+    }
     usage_add_denial(&passwords->logins->responder->usage, &(struct identity){0},
                      &copy->request);
     refuse(passwords, copy->client, &copy->request, status);

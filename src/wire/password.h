@@ -16,6 +16,8 @@
 #include "api/login.h"
 
 enum {
+    // Of an HTTP login beyond the front's limit. It suffices only for a remembered password.
+    PASSWORD_NO_WAIT_MS = 1,
     PASSWORD_MARK = 0xc1,
     PASSWORD_PREFIX_BYTES_MAX = PASSWORD_CREDENTIAL_BYTES_MAX + 3
 };

@@ -7,6 +7,7 @@
  * frees everything.
  */
 #include "base/log.h"
+#include "etcd/grpc/goaway.h"
 #include "fuzz/input.h"
 #include "unit/support/grpc_rig.h"
 
@@ -55,7 +56,7 @@ take_step(struct grpc_session *session, struct input *input, struct cs_buffer *o
     }
     switch (step >> STEP_RARE_SHIFT) {
     case 1:
-        session_drain(session, "drained");
+        goaway_drain(session, "drained");
         break;
     case 2:
         session_distrust(

@@ -119,6 +119,19 @@ static void a_refusal_holds_nothing_and_counts_once(void **state)
     }
 }
 
+static void a_file_counts_for_one_use_until_its_share_is_returned(void **state)
+{
+    (void)state;
+    struct share share =
+        limit_hold(&(struct limit_claim){RESOURCE_CONNECTIONS, .use = DESCRIPTORS_HTTP});
+    assert_int_equal(descriptors_used(DESCRIPTORS_HTTP), 1);
+    share_set_file(&share, DESCRIPTORS_GRPC);
+    assert_int_equal(descriptors_used(DESCRIPTORS_GRPC), 1);
+    assert_int_equal(descriptors_used(DESCRIPTORS_HTTP), 0);
+    limit_return(&share);
+    assert_int_equal(descriptors_used_by_all(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,6 +140,7 @@ int main(void)
         cmocka_unit_test(no_address_is_charged_for_another),
         cmocka_unit_test(a_connection_passes_to_its_last_user_until_it_closes),
         cmocka_unit_test(a_refusal_holds_nothing_and_counts_once),
+        cmocka_unit_test(a_file_counts_for_one_use_until_its_share_is_returned),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

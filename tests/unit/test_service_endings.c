@@ -3,6 +3,7 @@
 #include "replica/internal.h"
 #include "service/state.h"
 #include "unit/support/accounts_rig.h"
+#include "wire/password.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -172,8 +173,8 @@ static void cancel(uint64_t ticket)
 
 static void expect_no_share(void)
 {
-    for (uint32_t kind = 0; kind < SHARE_KINDS; kind++) {
-        assert_int_equal(share_total(kind), 0);
+    for (uint32_t kind = 0; kind < RESOURCES; kind++) {
+        assert_int_equal(share_held_by(kind, &(struct caller_key){0}).total, 0);
     }
     assert_int_equal(memory_used(MEMORY_WATCHES), 0);
 }
@@ -231,6 +232,21 @@ static void each_place_responds_once_and_keeps_nothing_at_each_ending(void **sta
     }
 }
 
+static void a_login_beyond_the_limit_of_http_counts_as_one_refusal(void **state)
+{
+    (void)state;
+    struct request request = accounts_request(with_password().caller, OP_WHOAMI, "");
+    request.timeout_ms = PASSWORD_NO_WAIT_MS;
+    uint32_t *count = &service()->postponed.lists[POSTPONED_FOR_PASSWORD].count;
+    for (uint32_t is_full = 0; is_full < 2; is_full++) {
+        *count = is_full * POSTPONED_PASSWORDS_MAX;
+        (void)accounts_await(secure_send(secure.follower, request), CS_TIMED_OUT, "");
+        assert_int_equal(limit_refusals_of(RESOURCE_HTTP_LOGINS), 1);
+        assert_int_equal(limit_refusals_of(RESOURCE_PASSWORD_REQUESTS), is_full);
+    }
+    *count = 0;
+}
+
 static bool has_left(void *context, uint64_t client)
 {
     (void)context;
@@ -283,6 +299,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_place_responds_once_and_keeps_nothing_at_each_ending),
+        ACCOUNTS_TEST(a_login_beyond_the_limit_of_http_counts_as_one_refusal),
         cmocka_unit_test(a_lost_client_gets_no_lock_even_without_a_cancel),
         ACCOUNTS_TEST(a_cancel_finds_a_change_whose_password_has_been_hashed),
     };

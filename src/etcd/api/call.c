@@ -125,10 +125,7 @@ struct cs_buffer *call_extend(struct etcd_call *call)
 void call_end(struct etcd_call *call, struct failure failure)
 {
     if (!call->has_ended) {
-        if (call->sink->may_have_written && failure.code != ETCD_OK &&
-            !failure_is_timeout(failure)) {
-            failure = FAILURE_TIMED_OUT;
-        }
+        failure = failure_to_report(call->sink, failure);
         if (call->has_written && failure.code != ETCD_OK &&
             !failure_is_timeout(failure)) {
             failure = FAILURE_RESULTS_DROPPED;

@@ -8,6 +8,14 @@ bool failure_is_timeout(struct failure failure)
            failure_is(failure, FAILURE_TIMED_OUT);
 }
 
+struct failure failure_to_report(const struct etcd_sink *sink, struct failure failure)
+{
+    return sink->may_have_written && failure.code != ETCD_OK &&
+                   !failure_is_timeout(failure)
+               ? FAILURE_TIMED_OUT
+               : failure;
+}
+
 struct failure failure_of_verdict(enum auth_verdict verdict)
 {
 #define X(NAME, text) [AUTH_##NAME] = "etcdserver: " text,

@@ -102,6 +102,8 @@ static inline bool failure_is(struct failure failure, struct failure other)
 
 /* True for the errors after which a write may have been applied. */
 bool failure_is_timeout(struct failure failure);
+/* Other errors deny a write, so a call that may have written reports a timeout instead. */
+struct failure failure_to_report(const struct etcd_sink *sink, struct failure failure);
 
 /*
  * The error for a refused request, whose caller had that kind of credential. If etcd has no such

@@ -361,6 +361,7 @@ static bool begin_login(struct exchange *exchange)
     const Pb__AuthenticateRequest *login = (const void *)json_call->request;
     if (login != NULL &&
         !http_begin_login(exchange->request, view_of_text(login->name))) {
+        (void)limit_count_refusal(RESOURCE_HTTP_LOGINS);
         json_call_fail(json_call, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
     }
     return true;

@@ -82,20 +82,18 @@ void json_call_fail(struct json_call *adapter, enum etcd_code code, const char *
     if (adapter->has_ended) {
         return;
     }
-    if (adapter->sink.may_have_written && code != ETCD_DEADLINE_EXCEEDED) {
-        code = FAILURE_TIMED_OUT.code;
-        text = FAILURE_TIMED_OUT.text;
-    }
+    const struct failure failure =
+        failure_to_report(&adapter->sink, (struct failure){code, text});
     adapter->has_ended = true;
-    adapter->code = code;
-    count_end(adapter, code);
+    adapter->code = failure.code;
+    count_end(adapter, failure.code);
     if (adapter->method->gives_stream) {
-        errors_put_in_stream(&adapter->output, code, text);
+        errors_put_in_stream(&adapter->output, failure.code, failure.text);
     } else {
         adapter->output.bytes = 0;
         adapter->announced_bytes = 0;
         adapter->has_response = false;
-        errors_put(&adapter->output, code, text);
+        errors_put(&adapter->output, failure.code, failure.text);
     }
 }
 

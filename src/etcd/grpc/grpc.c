@@ -109,7 +109,7 @@ static enum resource find_shortage(const struct grpc *grpc,
     uint64_t strangers_bytes = grpc->totals.sums[SUM_STRANGERS];
     const struct limit_claim file = {RESOURCE_CONNECTIONS, .held = &channel->share,
                                      .used = grpc->setup.progress->grpc_connections,
-                                     .capacity = descriptors_max(DESCRIPTORS_GRPC)};
+                                     .use = DESCRIPTORS_GRPC};
     if (!limit_allows(&file) ||
         strangers_bytes / SESSION_BYTES >=
             STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
@@ -310,9 +310,11 @@ static struct loop *choose_loop(struct grpc *grpc)
 void grpc_take(void *grpc_pointer, struct h2_connection *channel)
 {
     struct grpc *grpc = grpc_pointer;
-    descriptors_count(DESCRIPTORS_GRPC, 1);
     bool has_room = descriptors_used(DESCRIPTORS_GRPC) <=
                     descriptors_max(DESCRIPTORS_GRPC) + ARRIVALS_MAX;
+    if (!has_room) {
+        (void)limit_count_refusal(RESOURCE_CONNECTIONS);
+    }
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     struct loop *loop = choose_loop(grpc);
     loop->channel_count++;

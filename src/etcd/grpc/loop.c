@@ -8,10 +8,10 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/extremes.h"
+#include "etcd/grpc/goaway.h"
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/session.h"
 #include "etcd/grpc/thread_state.h"
-#include "limits/descriptors.h"
 #include "limits/starvation.h"
 
 #include <stdlib.h>
@@ -28,12 +28,11 @@ enum {
 
 /* ---- one connection ---- */
 
-// Closes a connection that has no session, and returns the counts that grpc_take() has taken.
+// Closes a connection that has no session, so that choose_loop() no longer counts it.
 void loop_drop(struct loop *loop, struct h2_connection *channel)
 {
     loop->channel_count--;
     h2_connection_destroy(&channel);
-    descriptors_count(DESCRIPTORS_GRPC, -1);
 }
 
 static void close_client(struct loop *loop, struct grpc_client *client)
@@ -165,7 +164,7 @@ void loop_close(struct grpc_client *client)
 // Tries to send GOAWAY before it closes, which leads the client to another node.
 void loop_dismiss(struct grpc_client *client, const char *reason)
 {
-    session_drain(&client->session, reason);
+    goaway_drain(&client->session, reason);
     (void)send_frames((struct loop *)client->session.thread_state, client);
     loop_close(client);
 }
@@ -226,7 +225,7 @@ static void enter_phase(struct loop *loop, enum loop_phase phase)
         } else if (phase == STOPPING) {
             session_stop(&client->session);
         } else {
-            session_drain(&client->session, REASON_STOPPING);
+            goaway_drain(&client->session, REASON_STOPPING);
         }
     }
 }
@@ -275,7 +274,7 @@ static void tick(struct loop *loop)
         if (client->closing_ms == 0) {
             check_certificate(client);
             if (is_catching_up(loop)) {
-                session_drain(&client->session, "the node is catching up");
+                goaway_drain(&client->session, "the node is catching up");
             }
             session_tick(&client->session);
             // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.

@@ -190,11 +190,9 @@ bool response_fail(struct stream *stream, enum etcd_code code, const char *forma
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    if (stream->sink.may_have_written && code != ETCD_DEADLINE_EXCEEDED) {
-        take_end(&stream->sink, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
-    } else {
-        take_end(&stream->sink, code, text);
-    }
+    const struct failure failure =
+        failure_to_report(&stream->sink, (struct failure){code, text});
+    take_end(&stream->sink, failure.code, failure.text);
     return false;
 }
 

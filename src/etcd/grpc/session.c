@@ -298,16 +298,11 @@ void session_tick(struct grpc_session *session)
     }
     session->has_sent_data = session->has_drained = false;
     if (!session->is_trusted && age_ms >= LIMIT_GRPC_STRANGER_MS) {
-        session_drain(session, "no call has had a valid credential for 30 s");
+        goaway_drain(session, "no call has had a valid credential for 30 s");
         session->is_broken =
             session->is_broken || age_ms >= LIMIT_GRPC_STRANGER_MS + STRANGER_GRACE_MS;
         state_mark_dirty(session);
     }
-}
-
-void session_drain(struct grpc_session *session, const char *reason)
-{
-    goaway_drain(session, reason);
 }
 
 // The client's certificate has become invalid. This ends all calls but those whose write may be
@@ -322,7 +317,7 @@ void session_distrust(struct grpc_session *session, const struct refusal *refusa
     session->is_distrusted = true;
     session->may_reconnect = status_is_retryable(refusal->status);
     goaway_log(session, NGHTTP2_NO_ERROR, reason);
-    session_drain(session, reason);
+    goaway_drain(session, reason);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {
         if (stream->is_json) {
@@ -339,7 +334,7 @@ void session_stop(struct grpc_session *session)
 {
     struct stream *stream = NULL;
     atomic_store(&session->thread_state->is_stopping, true);
-    session_drain(session, REASON_STOPPING);
+    goaway_drain(session, REASON_STOPPING);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {
         if (stream->is_json) {

@@ -27,8 +27,6 @@ bool session_is_over(const struct grpc_session *session);
 
 /* Call every SESSION_TICK_MS. Enforces the deadlines. */
 void session_tick(struct grpc_session *session);
-/* Sends GOAWAY: running calls go on, and the client repeats later ones on another connection. */
-void session_drain(struct grpc_session *session, const char *reason);
 /* Drains it, and ends all calls except those that await the outcome of a request. */
 void session_distrust(struct grpc_session *session, const struct refusal *refusal);
 /* Drains it, and ends all calls. */

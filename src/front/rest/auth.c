@@ -58,7 +58,7 @@ static bool call_whoami(struct exchange *exchange, struct response *out_response
     uint64_t *timeout_ms = &exchange->options.request.timeout_ms;
     uint64_t own_timeout_ms = *timeout_ms;
     if (!exchange->is_in_whoami && !may_wait(exchange)) {
-        *timeout_ms = 1;
+        *timeout_ms = PASSWORD_NO_WAIT_MS;
     } else if (own_timeout_ms == 0 || own_timeout_ms > CLIENT_TIMEOUT_DEFAULT_MS) {
         *timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
     }

@@ -29,14 +29,6 @@ enum {
     ESTABLISHED = 1, // Linux's TCP_ESTABLISHED
 };
 
-static void add_connections(struct conn_monitor *monitor, int32_t change)
-{
-    monitor->count += (uint32_t)change;
-    descriptors_count(DESCRIPTORS_ZMQ, change);
-    memory_count(MEMORY_CONNECTIONS, &monitor->counted_bytes,
-                 (uint64_t)monitor->count * CONN_MONITOR_CONNECTION_BYTES);
-}
-
 /* The record that charges this connection to its address until it closes. */
 static struct share *share_at(const struct conn_monitor *monitor, uint32_t descriptor)
 {
@@ -52,7 +44,8 @@ static bool is_open(const struct conn_monitor *monitor, uint32_t descriptor)
 static void set_closed(struct conn_monitor *monitor, uint32_t descriptor)
 {
     if (is_open(monitor, descriptor)) {
-        add_connections(monitor, -1);
+        memory_count(MEMORY_CONNECTIONS, &monitor->counted_bytes,
+                     monitor->counted_bytes - CONN_MONITOR_CONNECTION_BYTES);
         limit_return(share_at(monitor, descriptor));
     }
 }
@@ -70,12 +63,12 @@ static bool set_open(struct conn_monitor *monitor, uint32_t descriptor)
     socket_format_host(&peer, address);
     const struct limit_claim file = {RESOURCE_CONNECTIONS,
                                      {view_of_text(address), .connection = descriptor},
-                                     .used = descriptors_used(DESCRIPTORS_ZMQ),
-                                     .capacity = descriptors_max(DESCRIPTORS_ZMQ)};
+                                     .use = DESCRIPTORS_ZMQ};
     const struct limit_claim memory = {RESOURCE_CONNECTION_MEMORY, file.caller,
                                        .amount = CONN_MONITOR_CONNECTION_BYTES};
     bool fits = limit_allows(&memory) && limit_allows(&file);
-    add_connections(monitor, 1);
+    memory_count(MEMORY_CONNECTIONS, &monitor->counted_bytes,
+                 monitor->counted_bytes + CONN_MONITOR_CONNECTION_BYTES);
     *share_at(monitor, descriptor) = limit_hold(&file);
     return fits;
 }
@@ -187,7 +180,8 @@ static void log_closed(struct conn_monitor *monitor)
         log_line(LOG_LEVEL_WARN,
                  "event=clients_closed count=%llu reason=%s connections=%u",
                  (unsigned long long)monitor->closed_count,
-                 limit_is_memory_short() ? "memory" : "open_files", monitor->count);
+                 limit_is_memory_short() ? "memory" : "open_files",
+                 descriptors_used(DESCRIPTORS_ZMQ));
         monitor->closed_count = 0;
         monitor->logged_ms = now_ms;
     }
@@ -219,8 +213,7 @@ void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor)
 
 void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms)
 {
-    if (monitor->count == 0 || now_ms < monitor->shed_at_ms ||
-        !memory_must_shed(monitor->counted_bytes)) {
+    if (now_ms < monitor->shed_at_ms || !memory_must_shed(monitor->counted_bytes)) {
         return;
     }
     monitor->shed_at_ms = now_ms + SHED_INTERVAL_MS;

@@ -27,7 +27,6 @@ struct conn_monitor {
     void *socket;
     void *events;            // receives libzmq's events
     struct cs_buffer shares; // a struct share for each descriptor; empty: it is closed
-    uint32_t count;          // of open connections
     uint64_t counted_bytes;  // in MEMORY_CONNECTIONS
     uint64_t closed_count;   // since the last log line
     uint64_t logged_ms;      // time of that log line
