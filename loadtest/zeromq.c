@@ -85,7 +85,7 @@ static void connect_lane(struct zeromq *zeromq, struct lane *lane)
 /* Anew after each reconnection: a set only grows. */
 static void make_poll_set(struct zeromq *zeromq)
 {
-    memset(&zeromq->set, 0, sizeof zeromq->set);
+    poll_set_close(&zeromq->set);
     for (uint32_t i = 0; i < zeromq->lane_count; i++) {
         (void)poll_set_add_socket(&zeromq->set, zeromq->lanes[i].socket);
     }
@@ -308,6 +308,7 @@ static void zeromq_close(void *state)
     for (uint32_t i = 0; i < zeromq->lane_count; i++) {
         close_lane(&zeromq->lanes[i]);
     }
+    poll_set_close(&zeromq->set);
     (void)zmq_ctx_term(zeromq->context);
     (void)close(zeromq->timer);
     buffer_fini(&zeromq->bytes);

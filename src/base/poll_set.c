@@ -1,20 +1,33 @@
 #include "base/poll_set.h"
 
 #include "base/check.h"
+#include "base/tsan.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stddef.h>
+#include <sys/epoll.h>
+#include <unistd.h>
 #include <zmq.h>
 
-static uint32_t add(struct poll_set *set, void *socket, int descriptor)
+static void watch(struct poll_set *set, uint32_t member, int descriptor, uint32_t events)
+{
+    struct epoll_event event = {.events = events, .data.u32 = member};
+    if (set->error == 0 &&
+        epoll_ctl(set->epoll, EPOLL_CTL_ADD, descriptor, &event) != 0) {
+        set->error = errno;
+    }
+}
+
+static uint32_t add(struct poll_set *set, int descriptor, uint32_t events)
 {
     CHECK(set->count < POLL_SET_MAX);
-    uint32_t member = set->count++;
-    set->descriptors[member] = (struct pollfd){.fd = descriptor, .events = POLLIN};
-    set->sockets[member] = socket;
-    set->must_ask[member] = socket != NULL; // a message may already be pending
-    set->is_ready[member] = false;
-    return member;
+    if (set->count == 0) {
+        set->epoll = epoll_create1(EPOLL_CLOEXEC);
+        set->error = set->epoll < 0 ? errno : 0;
+    }
+    watch(set, set->count, descriptor, events);
+    return set->count++;
 }
 
 static int descriptor_of(void *socket)
@@ -27,26 +40,46 @@ static int descriptor_of(void *socket)
 
 uint32_t poll_set_add_socket(struct poll_set *set, void *socket)
 {
-    return add(set, socket, descriptor_of(socket));
+    uint32_t member = add(set, descriptor_of(socket), EPOLLIN);
+    set->sockets[member] = socket;
+    poll_set_ask(set, member); // a message may already be pending
+    return member;
 }
 
 uint32_t poll_set_add_descriptor(struct poll_set *set, int descriptor)
 {
-    return add(set, NULL, descriptor);
+    return add(set, descriptor, EPOLLIN);
+}
+
+uint32_t poll_set_add_signal(struct poll_set *set, int descriptor)
+{
+    return add(set, descriptor, EPOLLIN | EPOLLET);
+}
+
+void poll_set_close(struct poll_set *set)
+{
+    if (set->count > 0 && set->epoll >= 0) {
+        (void)close(set->epoll);
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
+    }
+    *set = (struct poll_set){0};
 }
 
 void poll_set_ask(struct poll_set *set, uint32_t member)
 {
     CHECK(member < set->count);
-    CHECK(set->sockets[member] != NULL);
-    set->must_ask[member] = true;
+    set->asked |= 1u << member;
 }
 
 void poll_set_replace_socket(struct poll_set *set, uint32_t member, void *socket)
 {
     poll_set_ask(set, member);
-    set->sockets[member] = socket;
-    set->descriptors[member].fd = descriptor_of(socket);
+    if (socket != set->sockets[member]) {
+        int old = descriptor_of(set->sockets[member]);
+        CHECK(epoll_ctl(set->epoll, EPOLL_CTL_DEL, old, NULL) == 0);
+        set->sockets[member] = socket;
+        watch(set, member, descriptor_of(socket), EPOLLIN);
+    }
 }
 
 /*
@@ -61,31 +94,37 @@ static bool has_input(void *socket)
     return result != 0 || (events & ZMQ_POLLIN) != 0;
 }
 
-static bool ask(struct poll_set *set)
+static void ask(struct poll_set *set)
 {
-    bool is_any_ready = false;
+    set->ready = 0;
     for (uint32_t i = 0; i < set->count; i++) {
-        set->is_ready[i] = set->must_ask[i] && has_input(set->sockets[i]);
-        set->must_ask[i] = false;
-        is_any_ready = is_any_ready || set->is_ready[i];
+        if ((set->asked >> i & 1u) != 0 &&
+            (set->sockets[i] == NULL || has_input(set->sockets[i]))) {
+            set->ready |= 1u << i;
+        }
     }
-    return is_any_ready;
+    set->asked = 0;
 }
 
 void poll_set_wait(struct poll_set *set, uint64_t timeout_ms)
 {
+    CHECK(set->count > 0 && set->error == 0);
+    ask(set);
     int wait_ms = timeout_ms > INT_MAX ? -1 : (int)timeout_ms;
-    if (ask(set)) {
-        wait_ms = 0;
+    struct epoll_event events[POLL_SET_MAX];
+    int count =
+        epoll_wait(set->epoll, events, POLL_SET_MAX, set->ready != 0 ? 0 : wait_ms);
+    if (count < 0) {
+        // SIGCONT ends the wait too. The caller must see its input before its overdue timers.
+        count = epoll_wait(set->epoll, events, POLL_SET_MAX, 0);
     }
-    int count = poll(set->descriptors, set->count, wait_ms);
-    for (uint32_t i = 0; count > 0 && i < set->count; i++) {
-        set->is_ready[i] = set->is_ready[i] || set->descriptors[i].revents != 0;
+    for (int i = 0; i < count; i++) {
+        set->ready |= 1u << events[i].data.u32;
     }
 }
 
 bool poll_set_is_ready(const struct poll_set *set, uint32_t member)
 {
     CHECK(member < set->count);
-    return set->is_ready[member];
+    return (set->ready >> member & 1u) != 0;
 }

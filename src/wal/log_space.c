@@ -37,7 +37,7 @@ void log_space_report(struct log_writer *log)
                                         .status = has_space ? WAL_OK : WAL_FULL,
                                         .has_space = has_space};
     memcpy(completion.message, log->reported_reason, sizeof log->reported_reason);
-    frame_send_completion(log->engine, &completion);
+    mailbox_send(log->completions, &completion);
 }
 
 /* ---- obsolete files ---------------------------------------------------------------- */
@@ -62,7 +62,7 @@ static void report_compacted(struct log_writer *log)
     struct wal_completion completion = {.kind = WAL_COMPLETION_COMPACTED};
     log->is_compacting = false;
     wal_find_compacted(log->wal, &completion.compacted_slot, &completion.compacted_chain);
-    frame_send_completion(log->engine, &completion);
+    mailbox_send(log->completions, &completion);
 }
 
 /*
@@ -110,11 +110,12 @@ static void request_removal(struct log_writer *log)
         !wal_has_old_files(log->wal)) {
         return;
     }
-    const struct frame_remove order = {.old = wal_old_files_of(log->wal),
-                                       .step_bytes = find_step_bytes(log)};
-    if (order.step_bytes > 0) {
+    const struct helper_job job = {.kind = HELPER_REMOVE,
+                                   .old = wal_old_files_of(log->wal),
+                                   .step_bytes = find_step_bytes(log)};
+    if (job.step_bytes > 0) {
         log->is_helper_busy = true;
-        frame_send(log->helper, FRAME_REMOVE, view_of(&order, sizeof order));
+        mailbox_send(log->jobs, &job);
     }
 }
 
@@ -127,7 +128,7 @@ static void end_removal(struct log_writer *log)
 }
 
 /* The pause is longer than the step, so that commits have the disk most of the time. */
-void log_space_take_removed(struct log_writer *log, const struct frame_removed *removed)
+void log_space_take_removed(struct log_writer *log, const struct helper_removed *removed)
 {
     log->is_helper_busy = false;
     log->removal.freed_bytes += removed->freed_bytes;
@@ -216,10 +217,11 @@ static void request_segment(struct log_writer *log)
         (log->retry_at_ms > 0 && clock_now_ms() < log->retry_at_ms)) {
         return;
     }
-    const struct frame_prepare order = {.number = number,
-                                        .fill = wal_choose_fill(log->wal)};
+    const struct helper_job job = {.kind = HELPER_PREPARE,
+                                   .number = number,
+                                   .fill = wal_choose_fill(log->wal)};
     log->is_helper_busy = true;
-    frame_send(log->helper, FRAME_PREPARE, view_of(&order, sizeof order));
+    mailbox_send(log->jobs, &job);
 }
 
 void log_space_request(struct log_writer *log)
@@ -229,7 +231,7 @@ void log_space_request(struct log_writer *log)
 }
 
 bool log_space_take_prepared(struct log_writer *log,
-                             const struct frame_prepared *prepared)
+                             const struct helper_prepared *prepared)
 {
     log->is_helper_busy = false;
     if (prepared->status == WAL_OK) {

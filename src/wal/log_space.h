@@ -18,8 +18,8 @@ void log_space_take_limit(struct log_writer *log, const struct wal_limit *limit)
 void log_space_request(struct log_writer *log);
 /* Takes the helper's replies. False: the disk has failed (W5). */
 bool log_space_take_prepared(struct log_writer *log,
-                             const struct frame_prepared *prepared);
-void log_space_take_removed(struct log_writer *log, const struct frame_removed *removed);
+                             const struct helper_prepared *prepared);
+void log_space_take_removed(struct log_writer *log, const struct helper_removed *removed);
 
 /* Holds the pending records until the helper has created a segment. */
 void log_space_wait(struct log_writer *log);

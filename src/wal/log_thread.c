@@ -14,7 +14,6 @@
 #include "fs/syncs.h"
 
 #include <stdio.h>
-#include <zmq.h>
 
 enum { DRAIN_MAX = 4096 };
 
@@ -29,7 +28,7 @@ static void report_failed(struct log_writer *log, const char *message)
     struct wal_completion completion = {.kind = WAL_COMPLETION_FAILED,
                                         .status = WAL_FAILED};
     (void)snprintf(completion.message, sizeof completion.message, "%s", message);
-    frame_send_completion(log->engine, &completion);
+    mailbox_send(log->completions, &completion);
 }
 
 static void report_durable(const struct log_writer *log, uint64_t sync_us)
@@ -41,7 +40,7 @@ static void report_durable(const struct log_writer *log, uint64_t sync_us)
         .bytes = log->durable.bytes,
         .sync_us = sync_us,
     };
-    frame_send_completion(log->engine, &completion);
+    mailbox_send(log->completions, &completion);
 }
 
 /*
@@ -185,14 +184,14 @@ static void check_files(struct log_writer *log)
     struct wal_completion completion = {.kind = WAL_COMPLETION_VANISHED,
                                         .status = has_vanished ? WAL_AMNESIA : WAL_OK};
     memcpy(completion.message, name, sizeof name);
-    frame_send_completion(log->engine, &completion);
+    mailbox_send(log->completions, &completion);
 }
 
 /* ---- reads ------------------------------------------------------------------------- */
 
 static void serve_read(struct log_writer *log)
 {
-    const struct frame_read *read = &log->reads[log->read_first];
+    const struct log_read *read = &log->reads[log->read_first];
     struct wal_completion completion = {.kind = WAL_COMPLETION_SLICE,
                                         .cookie = read->cookie};
     completion.status = wal_read(log->wal, read->first, read->last, read->max_entries,
@@ -209,11 +208,10 @@ static void serve_read(struct log_writer *log)
     }
     log->read_first = (log->read_first + 1) % LOG_THREAD_READS_MAX;
     log->read_count--;
-    frame_send_completion(log->engine, &completion);
-    wal_slice_fini(&completion.slice);
+    mailbox_send(log->completions, &completion);
 }
 
-static void queue_read(struct log_writer *log, const struct frame_read *read)
+static void queue_read(struct log_writer *log, const struct log_read *read)
 {
     if (log->read_count == LOG_THREAD_READS_MAX) {
         serve_read(log);
@@ -224,88 +222,60 @@ static void queue_read(struct log_writer *log, const struct frame_read *read)
 
 /* ---- the loop ---------------------------------------------------------------------- */
 
-static void take_request(struct log_writer *log, const struct log_frame *frame)
+static void take_request(struct log_writer *log, struct log_request *request)
 {
-    struct queued_record *record = NULL;
-    struct frame_read read = {0};
-    struct wal_base base = {0};
-    struct wal_limit limit = {0};
-    switch ((enum frame_kind)frame->kind) {
-    case FRAME_RECORD:
-        record = frame_take_record(frame);
-        record_queue_push(&log->pending, &record);
+    switch (request->kind) {
+    case LOG_APPEND:
+        record_queue_push(&log->pending, &request->record);
         break;
-    case FRAME_READ:
-        frame_unpack(frame, &read, sizeof read);
-        queue_read(log, &read);
+    case LOG_READ:
+        queue_read(log, &request->read);
         break;
-    case FRAME_BASE:
-        frame_unpack(frame, &base, sizeof base);
-        set_base(log, &base);
+    case LOG_SET_BASE:
+        set_base(log, &request->base);
         break;
-    case FRAME_LIMIT:
-        frame_unpack(frame, &limit, sizeof limit);
-        log_space_take_limit(log, &limit);
+    case LOG_SET_LIMIT:
+        log_space_take_limit(log, &request->limit);
         break;
-    case FRAME_STOP:
+    case LOG_STOP:
         log->is_stopping = true;
         break;
-    case FRAME_PREPARE:
-    case FRAME_PREPARED:
-    case FRAME_REMOVE:
-    case FRAME_REMOVED:
-        CHECK(false); // not from the engine
     }
 }
 
 /*
- * Takes queued messages until the records fill a block. While a commit waits for a segment it takes
- * all of them: they may include reads.
+ * Takes requests until the records fill a block. While a commit waits for a segment it takes all of
+ * them: they may include reads. True: none is left, so the next one wakes the thread.
  */
-static void drain_engine(struct log_writer *log)
+static bool drain_engine(struct log_writer *log)
 {
     size_t body_max = wal_block_body_max(&log->settings);
-    zmq_msg_t message;
-    struct log_frame frame = {0};
-    CHECK(zmq_msg_init(&message) == 0);
-    for (int i = 0; i < DRAIN_MAX && !log->is_stopping; i++) {
-        bool is_enough = log->pending.bytes >= body_max && !log->is_waiting;
-        if (is_enough || !frame_receive(log->engine, &message, &frame)) {
-            break;
+    for (int i = 0; i < DRAIN_MAX && (log->pending.bytes < body_max || log->is_waiting);
+         i++) {
+        struct log_request request;
+        if (!mailbox_take(log->requests, &request)) {
+            return true;
         }
-        take_request(log, &frame);
+        take_request(log, &request);
     }
-    CHECK(zmq_msg_close(&message) == 0);
+    return false;
 }
 
-static void take_reply(struct log_writer *log, const struct log_frame *frame)
+static void take_reply(struct log_writer *log, const struct helper_reply *reply)
 {
-    CHECK(log->is_helper_busy);
-    if (frame->kind == FRAME_REMOVED) {
-        struct frame_removed removed;
-        frame_unpack(frame, &removed, sizeof removed);
-        log_space_take_removed(log, &removed);
-        return;
-    }
-    CHECK(frame->kind == FRAME_PREPARED);
-    struct frame_prepared prepared;
-    frame_unpack(frame, &prepared, sizeof prepared);
-    if (!log_space_take_prepared(log, &prepared)) {
-        report_failed(log, prepared.message);
+    if (reply->kind == HELPER_REMOVE) {
+        log_space_take_removed(log, &reply->removed);
+    } else if (!log_space_take_prepared(log, &reply->prepared)) {
+        report_failed(log, reply->prepared.message);
     }
 }
 
 static void drain_helper(struct log_writer *log)
 {
-    zmq_msg_t message;
-    struct log_frame frame = {0};
-    CHECK(zmq_msg_init(&message) == 0);
-    bool may_hold =
-        log->is_helper_busy || poll_set_is_ready(&log->input, log->helper_member);
-    if (may_hold && frame_receive(log->helper, &message, &frame)) {
-        take_reply(log, &frame);
+    struct helper_reply reply;
+    if (log->is_helper_busy && mailbox_take(log->replies, &reply)) {
+        take_reply(log, &reply);
     }
-    CHECK(zmq_msg_close(&message) == 0);
 }
 
 static bool is_due(uint64_t at_ms)
@@ -374,24 +344,15 @@ static uint64_t idle_ms(const struct log_writer *log)
     return next_ms > now_ms ? next_ms - now_ms : 0;
 }
 
-static void wait_for_message(struct log_writer *log)
-{
-    poll_set_ask(&log->input, log->engine_member); // the thread has sent on it
-    if (log->is_helper_busy) {
-        poll_set_ask(&log->input, log->helper_member); // on this one, too
-    }
-    poll_set_wait(&log->input, idle_ms(log));
-}
-
-/* Waits for the helper's reply first: it cannot be sent once this socket is closed. */
+/* Waits for the running job first: it uses the log's files, and may report a failed disk. */
 static void stop_helper(struct log_writer *log)
 {
     while (log->is_helper_busy) {
-        zmq_pollitem_t item = {.socket = log->helper, .events = ZMQ_POLLIN};
-        (void)zmq_poll(&item, 1, -1);
-        drain_helper(log);
+        struct helper_reply reply;
+        mailbox_await(log->replies, &reply);
+        take_reply(log, &reply);
     }
-    frame_send(log->helper, FRAME_STOP, view_of(NULL, 0));
+    mailbox_send(log->jobs, &(struct helper_job){.kind = HELPER_STOP});
 }
 
 /*
@@ -423,8 +384,6 @@ void *log_thread_run(void *context)
 {
     thread_set_name("wal");
     struct log_writer *log = context;
-    log->engine_member = poll_set_add_socket(&log->input, log->engine);
-    log->helper_member = poll_set_add_socket(&log->input, log->helper);
     wal_use_helper(log->wal);
     syncs_observe(split_sync, log);
     log->renew_at_ms = clock_now_ms() + WAL_RENEW_AFTER_MS;
@@ -434,21 +393,19 @@ void *log_thread_run(void *context)
         log->retry_at_ms = clock_now_ms() + WAL_SPACE_RETRY_MS;
     }
     while (true) {
-        drain_engine(log);
+        bool is_drained = drain_engine(log);
         drain_helper(log);
         log_space_request(log);
-        if (do_next(log)) {
+        if (do_next(log) || !is_drained) {
             continue;
         }
         if (log->is_stopping) {
             break; // records that still wait for a segment were never acknowledged
         }
-        wait_for_message(log);
+        poll_set_wait(&log->input, idle_ms(log));
     }
     stop_helper(log);
     finish(log);
     record_queue_drop(&log->pending, log->pending.bytes);
-    (void)zmq_close(log->engine);
-    (void)zmq_close(log->helper);
     return NULL;
 }

@@ -6,7 +6,7 @@
 #ifndef CONSENS_WAL_LOG_THREAD_H
 #define CONSENS_WAL_LOG_THREAD_H
 
-#include "wal/frames.h"
+#include "wal/messages.h"
 
 #include "base/poll_set.h"
 
@@ -24,11 +24,11 @@ struct log_removal { // of obsolete files (W8)
 
 struct log_writer {
     struct wal *wal;
-    void *engine; // socket
-    void *helper; // socket
-    struct poll_set input;
-    uint32_t engine_member; // of input
-    uint32_t helper_member;
+    struct mailbox *requests; // from the engine
+    struct mailbox *completions;
+    struct mailbox *jobs; // for the helper, one at a time
+    struct mailbox *replies;
+    struct poll_set input; // requests and replies
     struct wal_settings settings;
     uint32_t interval_ms;              // of durability interval
     _Atomic uint64_t *sync_started_us; // the engine reads it; 0: no sync is in flight
@@ -38,8 +38,8 @@ struct log_writer {
     struct log_removal removal;
     char shortage[160]; // why the disk is too small for the limit, or ""
 
-    struct record_queue pending;                   // records to commit
-    struct frame_read reads[LOG_THREAD_READS_MAX]; // a ring
+    struct record_queue pending;                 // records to commit
+    struct log_read reads[LOG_THREAD_READS_MAX]; // a ring
     uint32_t read_first;
     uint32_t read_count;
 
@@ -67,7 +67,7 @@ struct log_writer {
     bool is_stopping;
 };
 
-/* `context` is a struct log_writer. After FRAME_STOP it closes wal and sockets. */
+/* `context` is a struct log_writer. After LOG_STOP it closes the wal. */
 void *log_thread_run(void *context);
 
 #endif

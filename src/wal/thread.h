@@ -2,7 +2,7 @@
  * thread.h - runs the log on its own thread: the engine sends records and receives completions.
  *
  * The log thread writes all queued records as one block with one sync (group commit) and sends one
- * completion for them. A helper thread preallocates segments and removes obsolete files. frames.h
+ * completion for them. A helper thread preallocates segments and removes obsolete files. messages.h
  * lists the messages between the threads.
  *
  * Thread: wal_thread_* by the engine only.
@@ -50,20 +50,19 @@ struct wal_completion {
     bool has_space;
     enum wal_status status; // of SLICE, SPACE, VANISHED and FAILED
     struct wal_slice slice; // the receiver frees it: wal_slice_fini()
-    char message[512];      // if `status` is not WAL_OK; must stay last (frames.c)
+    char message[512];      // if `status` is not WAL_OK
 };
 
 /*
- * Starts both threads, which take ownership of the opened wal. Returns NULL if out of sockets or
+ * Starts both threads, which take ownership of the opened wal. Returns NULL if out of files or
  * threads; the caller then keeps the wal.
  */
-struct wal_thread *wal_thread_start(void *zmq_context,
-                                    struct wal **wal,
+struct wal_thread *wal_thread_start(struct wal **wal,
                                     const struct files *files,
                                     const struct wal_settings *settings,
                                     uint32_t interval_ms);
-/* The ZeroMQ socket to poll for completions. */
-void *wal_thread_socket(struct wal_thread *thread);
+/* For poll_set_add_signal(). After a signal, receive all completions: only the first signals. */
+int wal_thread_descriptor(const struct wal_thread *thread);
 /*
  * Queues a record of at most wal_block_body_max() bytes. Never blocks. The queue needs
  * no limit: the core stops proposing when the disk lags (A7).
@@ -87,7 +86,7 @@ void wal_thread_set_base(struct wal_thread *thread, const struct wal_base *base)
  */
 void wal_thread_set_limit(struct wal_thread *thread, const struct wal_limit *limit);
 /*
- * True if wal_thread_receive() would report a slow sync. The socket does not signal this, because
+ * True if wal_thread_receive() would report a slow sync. No signal announces this, because
  * the log thread is blocked on the disk: call this in every turn.
  */
 bool wal_thread_is_slow(const struct wal_thread *thread);

@@ -10,7 +10,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <zmq.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -399,18 +400,23 @@ static void damage_before_the_snapshot_is_told_with_the_read(void **state)
     assert_memory_equal(&rig->completion.compacted_chain, &chain, sizeof chain);
 }
 
-static void without_sockets_the_wal_stays_with_the_caller(void **state)
+static void without_descriptors_the_wal_stays_with_the_caller(void **state)
 {
     struct wal_rig *rig = *state;
     struct log_fixture *log = rig->log;
     log_fixture_open(log);
-    for (int sockets_max = 1; sockets_max < 4; sockets_max++) {
-        void *small = zmq_ctx_new();
-        assert_int_equal(zmq_ctx_set(small, ZMQ_MAX_SOCKETS, sockets_max), 0);
-        assert_null(wal_thread_start(small, &log->wal, &log->files, &log->settings,
-                                     WAL_RIG_INTERVAL_MS));
+    struct rlimit before = {0};
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
+    int first_free = dup(STDERR_FILENO);
+    assert_int_equal(close(first_free), 0);
+    for (rlim_t left = 0; left < 5; left++) {
+        const struct rlimit tight = {(rlim_t)first_free + left, before.rlim_max};
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &tight), 0);
+        rig->thread =
+            wal_thread_start(&log->wal, &log->files, &log->settings, WAL_RIG_INTERVAL_MS);
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
+        assert_null(rig->thread);
         assert_non_null(log->wal);
-        assert_int_equal(zmq_ctx_term(small), 0);
     }
     struct wal_thread *none = NULL;
     assert_int_equal(wal_thread_stop(&none), WAL_OK);
@@ -439,7 +445,7 @@ int main(void)
         TEST(with_little_room_the_next_snapshot_waits_for_the_removal),
         TEST(without_room_files_are_removed_whole),
         TEST(damage_before_the_snapshot_is_told_with_the_read),
-        TEST(without_sockets_the_wal_stays_with_the_caller),
+        TEST(without_descriptors_the_wal_stays_with_the_caller),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,6 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
-#include <zmq.h>
 
 #include <cmocka.h>
 
@@ -328,8 +327,8 @@ static void a_last_superblock_that_fails_is_logged_and_loses_no_record(void **st
     log_fixture_append(log, 1, 100);
     log_fixture_append(log, 1, 100);
     assert_int_equal(wal_seal(log->wal), WAL_OK); // the superblock is the only write left
-    stopped_thread = wal_thread_start(rig->zmq_context, &log->wal, &log->files,
-                                      &log->settings, WAL_RIG_INTERVAL_MS);
+    stopped_thread =
+        wal_thread_start(&log->wal, &log->files, &log->settings, WAL_RIG_INTERVAL_MS);
     assert_non_null(stopped_thread);
     shared_disk_fail_next(&rig->disk, SIM_DISK_WRITE, EIO);
     scratch_run(stop_thread, (const char *const[]){"stop", NULL}, &run);
@@ -359,8 +358,6 @@ static void without_a_second_thread_the_wal_stays_with_the_caller(void **state)
     struct wal_rig *rig = *state;
     struct log_fixture *log = rig->log;
     log_fixture_open(log);
-    void *socket = zmq_socket(rig->zmq_context, ZMQ_PAIR); // starts ZeroMQ's own threads
-    assert_non_null(socket);
     pthread_attr_t attributes;
     size_t stack_bytes = 0;
     assert_int_equal(pthread_getattr_default_np(&attributes), 0);
@@ -370,12 +367,11 @@ static void without_a_second_thread_the_wal_stays_with_the_caller(void **state)
     const struct rlimit tight = {.rlim_cur = used_bytes() + stack_bytes * 3 / 2,
                                  .rlim_max = before.rlim_max};
     assert_int_equal(setrlimit(RLIMIT_AS, &tight), 0);
-    struct wal_thread *thread = wal_thread_start(rig->zmq_context, &log->wal, &log->files,
-                                                 &log->settings, WAL_RIG_INTERVAL_MS);
+    struct wal_thread *thread =
+        wal_thread_start(&log->wal, &log->files, &log->settings, WAL_RIG_INTERVAL_MS);
     assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
     assert_null(thread);
     assert_non_null(log->wal);
-    assert_int_equal(zmq_close(socket), 0);
 }
 #endif
 

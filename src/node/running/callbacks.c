@@ -45,7 +45,6 @@ static void append_log(void *context, struct queued_record **record)
 {
     struct engine *engine = context;
     wal_thread_append(engine->wal_thread, record);
-    poll_set_ask(&engine->input.set, engine->input.log);
 }
 
 static void read_log(void *context,
@@ -57,7 +56,6 @@ static void read_log(void *context,
 {
     struct engine *engine = context;
     wal_thread_read(engine->wal_thread, first, last, max_entries, max_bytes, cookie);
-    poll_set_ask(&engine->input.set, engine->input.log);
 }
 
 static void order_snapshot(void *context, const struct snapshot_order *order)
@@ -71,14 +69,12 @@ static void limit_log(void *context, const struct wal_limit *limit)
 {
     struct engine *engine = context;
     wal_thread_set_limit(engine->wal_thread, limit);
-    poll_set_ask(&engine->input.set, engine->input.log);
 }
 
 static void set_base(void *context, const struct wal_base *base)
 {
     struct engine *engine = context;
     wal_thread_set_base(engine->wal_thread, base);
-    poll_set_ask(&engine->input.set, engine->input.log);
 }
 
 static void respond(void *context, uint64_t client, struct response *response)

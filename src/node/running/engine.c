@@ -138,6 +138,7 @@ int engine_close(struct engine **engine_slot)
         return ENGINE_EXIT_OK;
     }
     starting_end(engine);
+    poll_set_close(&engine->input.set);
     bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
                        atomic_load(&engine->is_stop_requested);
     if (is_graceful) {
@@ -269,7 +270,7 @@ static void on_completion(struct engine *engine, struct wal_completion *completi
 }
 
 /*
- * The drain functions read a socket up to a limit per turn. At the limit, poll_set_ask() makes the
+ * The drain functions read an input up to a limit per turn. At the limit, poll_set_ask() makes the
  * next turn continue without waiting.
  */
 static void drain_log(struct engine *engine)
@@ -284,31 +285,12 @@ static void drain_log(struct engine *engine)
     poll_set_ask(&engine->input.set, engine->input.log);
 }
 
-/* Debug level, because snapshots can be frequent. operator_log.c logs a summary. */
-static void log_notice(const struct snapshot_notice *notice)
-{
-    unsigned long long slot = notice->slot;
-    if (notice->kind == NOTICE_FINISHED) {
-        log_line(LOG_LEVEL_DEBUG, "event=snapshot slot=%llu bytes=%llu", slot,
-                 (unsigned long long)notice->head.file_bytes);
-    } else if (notice->kind == NOTICE_ABORTED) {
-        log_line(LOG_LEVEL_DEBUG, "event=snapshot_given_up slot=%llu text=\"%s\"", slot,
-                 notice->message);
-    } else if (notice->kind == NOTICE_VERIFIED && notice->bytes > 0) {
-        log_line(
-            LOG_LEVEL_WARN,
-            "event=snapshot_damaged slot=%llu text=\"%s\" meaning=\"the node writes a "
-            "new snapshot; check the disk\"",
-            slot, notice->message);
-    }
-}
-
 static void drain_snapshot_notices(struct engine *engine)
 {
     struct snapshot_notice notice;
     while (engine->exit_code == ENGINE_EXIT_OK &&
            snapshot_thread_receive(engine->snapshot_thread, &notice)) {
-        log_notice(&notice);
+        operator_log_snapshot(&notice);
         if (notice.kind == NOTICE_FAILED) {
             fail_disk(engine, notice.message);
         } else {
@@ -492,7 +474,7 @@ static void halt(struct engine *engine)
     if (!rejoins) {
         log_text(level, "%s", why.text);
     }
-    if (is_removed) {
+    if (is_removed && engine->input.set.error == 0) {
         finish_responses(engine);
     }
     routers_leave(engine);
@@ -526,9 +508,6 @@ static bool advance_stop(struct engine *engine, struct stop *stop)
 {
     uint64_t now_ms = clock_now_ms();
     if (stop->began_ms == 0) {
-        uint64_t count = 0;
-        ssize_t taken = read(engine->wake_fd, &count, sizeof count);
-        (void)taken; // only resets the eventfd; is_stop_requested carries the request
         *stop = (struct stop){.began_ms = now_ms, .end_ms = UINT64_MAX};
         service_stop(engine->service, now_ms);
     }
@@ -548,8 +527,9 @@ static bool advance_stop(struct engine *engine, struct stop *stop)
 static void fill_poll_set(struct engine *engine)
 {
     struct engine_input *input = &engine->input;
-    (void)poll_set_add_descriptor(&input->set, engine->wake_fd);
-    input->log = poll_set_add_socket(&input->set, wal_thread_socket(engine->wal_thread));
+    (void)poll_set_add_signal(&input->set, engine->wake_fd);
+    input->log =
+        poll_set_add_signal(&input->set, wal_thread_descriptor(engine->wal_thread));
     input->snapshot_thread =
         poll_set_add_socket(&input->set, snapshot_thread_socket(engine->snapshot_thread));
     input->passwords =
@@ -562,6 +542,14 @@ static void fill_poll_set(struct engine *engine)
     input->dialed = poll_set_add_descriptor(&input->set, peers_descriptor(engine->peers));
 }
 
+static void fail_poll_set(struct engine *engine)
+{
+    log_message("cannot poll this node's sockets: %s. Raise the limit of open files "
+                "(ulimit -n) or fs.epoll.max_user_watches",
+                files_strerror(engine->input.set.error).text);
+    engine->exit_code = ENGINE_EXIT_OS_ERROR;
+}
+
 int engine_run(struct engine *engine)
 {
     struct stop stop = {0};
@@ -572,6 +560,8 @@ int engine_run(struct engine *engine)
         bool is_stopping = atomic_load(&engine->is_stop_requested);
         if (replica_halt(engine->replica) != PAXOS_HALT_NONE) {
             halt(engine);
+        } else if (engine->input.set.error != 0) {
+            fail_poll_set(engine);
         } else if ((is_stopping || wants_restart(engine)) &&
                    advance_stop(engine, &stop)) {
             routers_leave(engine);

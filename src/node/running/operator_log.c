@@ -264,3 +264,21 @@ void operator_log_update(struct operator_log *logged,
     log_differing_states(logged, replica);
     log_history_cut(logged, replica, settings, now_ms);
 }
+
+void operator_log_snapshot(const struct snapshot_notice *notice)
+{
+    unsigned long long slot = notice->slot;
+    if (notice->kind == NOTICE_FINISHED) {
+        log_line(LOG_LEVEL_DEBUG, "event=snapshot slot=%llu bytes=%llu", slot,
+                 (unsigned long long)notice->head.file_bytes);
+    } else if (notice->kind == NOTICE_ABORTED) {
+        log_line(LOG_LEVEL_DEBUG, "event=snapshot_given_up slot=%llu text=\"%s\"", slot,
+                 notice->message);
+    } else if (notice->kind == NOTICE_VERIFIED && notice->bytes > 0) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=snapshot_damaged slot=%llu text=\"%s\" meaning=\"the node writes a "
+            "new snapshot; check the disk\"",
+            slot, notice->message);
+    }
+}

@@ -38,4 +38,7 @@ void operator_log_update(struct operator_log *logged,
                          const struct settings *settings,
                          uint64_t now_ms);
 
+/* Only damage is logged above debug level, because snapshots can be frequent. */
+void operator_log_snapshot(const struct snapshot_notice *notice);
+
 #endif

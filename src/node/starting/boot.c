@@ -515,7 +515,7 @@ boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
     engine->snapshot_thread =
         snapshot_thread_start(zmq_context, &engine->files, KV_RECORD_NEWEST);
     engine->wal_thread =
-        wal_thread_start(zmq_context, &engine->wal, &engine->files, &engine->wal_settings,
+        wal_thread_start(&engine->wal, &engine->files, &engine->wal_settings,
                          engine->settings->log_interval_ms);
     if (engine->wal_thread == NULL || engine->snapshot_thread == NULL) {
         (void)error_set(

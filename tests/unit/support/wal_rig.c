@@ -4,10 +4,11 @@
 #include "base/clock.h"
 #include "wal/record.h"
 
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
-#include <zmq.h>
+#include <sys/eventfd.h>
 
 #include <cmocka.h>
 
@@ -15,7 +16,6 @@ int wal_rig_set_up(void **state)
 {
     struct wal_rig *rig = calloc(1, sizeof *rig);
     assert_non_null(rig);
-    rig->zmq_context = zmq_ctx_new();
     rig->log = log_fixture_new();
     rig->log->settings.ring_entries = 2048;
     shared_disk_init(&rig->disk, rig->log->disk);
@@ -31,7 +31,6 @@ int wal_rig_tear_down(void **state)
     shared_disk_hold(&rig->disk, false); // a test that failed may have left it so
     shared_disk_hold_syncs(&rig->disk, false);
     (void)wal_thread_stop(&rig->thread);
-    assert_int_equal(zmq_ctx_term(rig->zmq_context), 0);
     log_fixture_destroy(&rig->log);
     shared_disk_fini(&rig->disk);
     free(rig);
@@ -42,8 +41,8 @@ void wal_rig_start(struct wal_rig *rig)
 {
     struct log_fixture *log = rig->log;
     log_fixture_open(log);
-    rig->thread = wal_thread_start(rig->zmq_context, &log->wal, &log->files,
-                                   &log->settings, WAL_RIG_INTERVAL_MS);
+    rig->thread =
+        wal_thread_start(&log->wal, &log->files, &log->settings, WAL_RIG_INTERVAL_MS);
     assert_non_null(rig->thread);
     assert_null(log->wal);
 }
@@ -108,9 +107,9 @@ const struct wal_completion *wal_rig_receive(struct wal_rig *rig)
         if (clock_now_ms() >= deadline_ms) {
             fail_msg("no completion came");
         }
-        zmq_pollitem_t item = {.socket = wal_thread_socket(rig->thread),
-                               .events = ZMQ_POLLIN};
-        (void)zmq_poll(&item, 1, 10);
+        struct pollfd item = {.fd = wal_thread_descriptor(rig->thread), .events = POLLIN};
+        eventfd_t count = 0;
+        assert_true(poll(&item, 1, 10) <= 0 || eventfd_read(item.fd, &count) == 0);
     }
     // A disk that stays held is reported as slow for ever, so the deadline above never comes.
     if (rig->completion.kind == WAL_COMPLETION_SLOW) {
@@ -194,7 +193,7 @@ void wal_rig_hold_seal(struct wal_rig *rig)
 void wal_rig_pause(uint64_t deadline_ms)
 {
     assert_true(clock_now_ms() < deadline_ms);
-    (void)zmq_poll(NULL, 0, 1);
+    (void)poll(NULL, 0, 1);
 }
 
 void wal_rig_assert_durable(struct wal_rig *rig)

@@ -13,7 +13,6 @@
 enum { WAL_RIG_INTERVAL_MS = 10, WAL_RIG_PATIENCE_MS = 20 * 1000 };
 
 struct wal_rig {
-    void *zmq_context;
     struct log_fixture *log; // its wal is the thread's while that runs
     struct shared_disk disk;
     struct wal_thread *thread;
