@@ -1,4 +1,4 @@
-/* Watch events reach their lanes in one message for each trunk, and equal ones share bytes. */
+/* Watch events reach their lanes in one message for each mux, and equal ones share bytes. */
 #include "front/zmq/fanout.h"
 #include "limits/memory.h"
 #include "wire/client_response.h"
@@ -11,12 +11,12 @@
 
 #define ENDPOINT "inproc://fanout"
 
-enum { LANES = 4 }; // they alternate between two trunks
+enum { LANES = 4 }; // they alternate between two muxes
 
 static struct {
     void *context;
     void *router;
-    struct mux_socket trunks[2];
+    struct mux_socket muxes[2];
     struct mux_stream lanes[LANES];
     struct client *senders[LANES];
     struct clients clients;
@@ -35,11 +35,11 @@ static int set_up(void **state)
     rig.router = zmq_socket(rig.context, ZMQ_ROUTER);
     assert_int_equal(zmq_bind(rig.router, ENDPOINT), 0);
     clients_init(&rig.clients, false);
-    mux_socket_init(&rig.trunks[0], -1, NULL);
-    mux_socket_init(&rig.trunks[1], -1, NULL);
+    mux_socket_init(&rig.muxes[0], -1, NULL);
+    mux_socket_init(&rig.muxes[1], -1, NULL);
     for (int i = 0; i < LANES; i++) {
         uint8_t name[32];
-        mux_stream_open(&rig.lanes[i], &rig.trunks[i % 2], wake, NULL);
+        mux_stream_open(&rig.lanes[i], &rig.muxes[i % 2], wake, NULL);
         assert_true(
             mux_stream_send(&rig.lanes[i], rig.context, ENDPOINT, view_of_text("?")));
         size_t bytes = (size_t)zmq_recv(rig.router, name, 16, 0);
@@ -56,8 +56,8 @@ static int tear_down(void **state)
     for (int i = 0; i < LANES; i++) {
         mux_stream_close(&rig.lanes[i]);
     }
-    mux_socket_fini(&rig.trunks[0]);
-    mux_socket_fini(&rig.trunks[1]);
+    mux_socket_fini(&rig.muxes[0]);
+    mux_socket_fini(&rig.muxes[1]);
     clients_fini(&rig.clients);
     assert_int_equal(zmq_close(rig.router), 0);
     assert_int_equal(zmq_ctx_term(rig.context), 0);
@@ -82,7 +82,7 @@ static const void *expect(int mux_stream, uint64_t revision, const char *item)
 {
     uint64_t id = 0;
     struct response event;
-    mux_socket_receive(&rig.trunks[mux_stream % 2]);
+    mux_socket_receive(&rig.muxes[mux_stream % 2]);
     struct cs_view bytes = mux_stream_take(&rig.lanes[mux_stream], &id);
     assert_true(response_unpack(bytes, &event));
     assert_int_equal(id, 100 + mux_stream);
@@ -106,7 +106,7 @@ static void only_equal_events_share_their_bytes(void **state)
     (void)expect(3, 7 + FANOUT_EVENTS, "2");
 }
 
-static void a_trunk_gets_one_message(void **state)
+static void a_mux_gets_one_message(void **state)
 {
     (void)state;
     char byte = 0;
@@ -114,9 +114,9 @@ static void a_trunk_gets_one_message(void **state)
         add(i, 7, "1");
     }
     fanout_flush(&rig.fanout, rig.router);
-    assert_int_equal(zmq_recv(rig.trunks[0].socket, &byte, 1, 0),
+    assert_int_equal(zmq_recv(rig.muxes[0].socket, &byte, 1, 0),
                      2 * sizeof(struct mux_stream_event));
-    assert_int_equal(zmq_recv(rig.trunks[0].socket, &byte, 1, ZMQ_DONTWAIT), -1);
+    assert_int_equal(zmq_recv(rig.muxes[0].socket, &byte, 1, ZMQ_DONTWAIT), -1);
 }
 
 static void an_event_is_unread_until_its_own_lane_drops_it(void **state)
@@ -126,7 +126,7 @@ static void an_event_is_unread_until_its_own_lane_drops_it(void **state)
     add(2, 7, "1");
     mux_stream_close(&rig.lanes[0]);
     fanout_flush(&rig.fanout, rig.router);
-    mux_socket_receive(&rig.trunks[0]);
+    mux_socket_receive(&rig.muxes[0]);
     assert_int_equal(rig.senders[0]->events->bytes, 0);
     assert_int_not_equal(rig.senders[2]->events->bytes, 0);
 }
@@ -136,7 +136,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_equal_events_share_their_bytes, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(a_trunk_gets_one_message, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_mux_gets_one_message, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_event_is_unread_until_its_own_lane_drops_it,
                                         set_up, tear_down),
     };

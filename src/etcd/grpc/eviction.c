@@ -18,13 +18,13 @@ static uint64_t count_neighbors(const struct grpc_client *client)
 }
 
 /* The weight when requests and unsent responses exceed the budget. */
-uint64_t victims_weigh_transfers(const struct grpc_client *client)
+uint64_t eviction_weigh_transfers(const struct grpc_client *client)
 {
     return client->session.memory_bytes;
 }
 
 /* The weight when connections without an accepted credential exceed their own limit. */
-uint64_t victims_weigh_stranger(const struct grpc_client *client)
+uint64_t eviction_weigh_stranger(const struct grpc_client *client)
 {
     return client->session.is_trusted
                ? 0
@@ -32,7 +32,7 @@ uint64_t victims_weigh_stranger(const struct grpc_client *client)
 }
 
 /* The weight when the data needs the memory of connections and their open streams. */
-uint64_t victims_weigh_standing(const struct grpc_client *client)
+uint64_t eviction_weigh_standing(const struct grpc_client *client)
 {
     return client->session.standing_bytes + SESSION_BYTES * count_neighbors(client);
 }
@@ -43,7 +43,7 @@ struct grpc_client *eviction_find_largest(const struct client_list *clients,
 {
     struct grpc_client *largest = TAILQ_FIRST(clients);
     struct grpc_client *client = NULL;
-    uint64_t lead = weigh == victims_weigh_standing ? 1 : 0;
+    uint64_t lead = weigh == eviction_weigh_standing ? 1 : 0;
     CHECK(largest != NULL);
     TAILQ_FOREACH(client, clients, links)
     {

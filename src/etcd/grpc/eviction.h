@@ -24,7 +24,7 @@ TAILQ_HEAD(client_list, grpc_client);
 
 typedef uint64_t victim_weight(const struct grpc_client *client);
 /* The last two also count the other connections of its address. */
-victim_weight victims_weigh_transfers, victims_weigh_stranger, victims_weigh_standing;
+victim_weight eviction_weigh_transfers, eviction_weigh_stranger, eviction_weigh_standing;
 
 /* The list must not be empty. Of equal ones: the oldest, but by standing memory the newest. */
 struct grpc_client *eviction_find_largest(const struct client_list *clients,

@@ -81,22 +81,22 @@ static bool has_excess(const struct grpc *grpc)
 static void limit_memory(struct grpc *grpc)
 {
     while (has_large_strangers(grpc)) {
-        close_largest(grpc, victims_weigh_stranger,
+        close_largest(grpc, eviction_weigh_stranger,
                       "connections without a credential use too much memory");
     }
     for (int i = 0; i < TURN_CLOSES && must_shed(grpc); i++) {
         (void)limit_count_refusal(RESOURCE_CONNECTION_MEMORY);
-        dismiss(grpc, eviction_find_largest(&grpc->clients, victims_weigh_standing),
+        dismiss(grpc, eviction_find_largest(&grpc->clients, eviction_weigh_standing),
                 "the data needs the memory of connections, and this client holds most");
     }
     // Watches and connections are shed first, which takes a few turns.
     while (has_excess(grpc) && !must_shed(grpc)) {
         struct grpc_session *largest =
-            &eviction_find_largest(&grpc->clients, victims_weigh_transfers)->session;
+            &eviction_find_largest(&grpc->clients, eviction_weigh_transfers)->session;
         if (response_shed_reads(largest, memory_excess() + 1)) {
             node_quotas_publish(largest->thread_state);
         } else {
-            close_largest(grpc, victims_weigh_transfers,
+            close_largest(grpc, eviction_weigh_transfers,
                           "gRPC clients use too much memory, and this one uses the most");
         }
     }

@@ -42,7 +42,7 @@ enum grpc_source {
     SOURCE_WAKER,
     SOURCE_SOCKET,
     SOURCE_SHARED_LINK,
-    SOURCE_TRUNK,
+    SOURCE_MUX,
     SOURCE_GATEWAY
 };
 
@@ -93,7 +93,7 @@ struct thread_state {
     bool may_have_responses; // on that link
     uint32_t part_count;     // of large ranges, in the current read of that link
     struct mux_socket mux;   // each lasting call has a mux stream on it
-    struct polled trunk_polled;
+    struct polled mux_polled;
     const struct http_handler *handler; // of requests that are not gRPC
     void *gateway;                      // its session
     struct polled gateway_polled;

@@ -31,14 +31,14 @@ bool thread_state_init(struct thread_state *thread,
                                     .totals = quotas,
                                     .poll = epoll_create1(EPOLL_CLOEXEC),
                                     .polled = {SOURCE_SHARED_LINK, thread},
-                                    .trunk_polled = {SOURCE_TRUNK, thread},
+                                    .mux_polled = {SOURCE_MUX, thread},
                                     .handler = setup->handler,
                                     .gateway_polled = {SOURCE_GATEWAY, thread},
                                     .pooled_max = setup->requests_max};
     thread->link = etcd_link_open(setup->etcd, thread->poll, &thread->polled);
     thread->gateway = thread->handler->open(setup->handler_context, thread->poll,
                                             &thread->gateway_polled);
-    mux_socket_init(&thread->mux, thread->poll, &thread->trunk_polled);
+    mux_socket_init(&thread->mux, thread->poll, &thread->mux_polled);
     TAILQ_INIT(&thread->ready);
     TAILQ_INIT(&thread->lasting);
     TAILQ_INIT(&thread->due);
@@ -62,7 +62,7 @@ void thread_state_notice(struct thread_state *thread, const struct polled *polle
 {
     if (polled->source == SOURCE_SHARED_LINK) {
         thread->may_have_responses = true;
-    } else if (polled->source == SOURCE_TRUNK) {
+    } else if (polled->source == SOURCE_MUX) {
         thread->mux.may_have_input = true;
     } else if (polled->source == SOURCE_GATEWAY) {
         thread->has_gateway_event = true;

@@ -45,18 +45,17 @@ static struct shared *find_packed(struct fanout *fanout, const struct response *
 }
 
 /* Finds or adds the queue for a thread's socket. A full table is sent first. */
-static struct fanout_trunk *
-find_trunk(struct fanout *fanout, void *socket, struct cs_view id)
+static struct fanout_mux *find_mux(struct fanout *fanout, void *socket, struct cs_view id)
 {
-    for (uint32_t i = 0; i < fanout->trunk_count; i++) {
-        if (view_compare(view_of_buffer(&fanout->trunks[i].routing_id), id) == 0) {
-            return &fanout->trunks[i];
+    for (uint32_t i = 0; i < fanout->mux_count; i++) {
+        if (view_compare(view_of_buffer(&fanout->muxes[i].routing_id), id) == 0) {
+            return &fanout->muxes[i];
         }
     }
-    if (fanout->trunk_count == FANOUT_TRUNKS) {
+    if (fanout->mux_count == FANOUT_MUXES) {
         fanout_flush(fanout, socket);
     }
-    struct fanout_trunk *mux = &fanout->trunks[fanout->trunk_count++];
+    struct fanout_mux *mux = &fanout->muxes[fanout->mux_count++];
     buffer_append(&mux->routing_id, id.data, id.bytes);
     return mux;
 }
@@ -68,7 +67,7 @@ void fanout_add(struct fanout *fanout,
 {
     const struct cs_view id =
         view_of(client->name, client->name_bytes - MUX_STREAM_TAG_BYTES);
-    struct fanout_trunk *mux = find_trunk(fanout, socket, id);
+    struct fanout_mux *mux = find_mux(fanout, socket, id);
     struct mux_stream_event queued = {.id = event->id,
                                       .bytes = shared_retain(find_packed(fanout, event))};
     memcpy(queued.tag, id.data + id.bytes, MUX_STREAM_TAG_BYTES);
@@ -79,14 +78,14 @@ void fanout_add(struct fanout *fanout,
 /* Must precede any other message to a mux stream, which would overtake its queued events. */
 void fanout_flush(struct fanout *fanout, void *socket)
 {
-    if (fanout->trunk_count == 0) {
+    if (fanout->mux_count == 0) {
         return;
     }
     for (uint32_t i = 0; i < FANOUT_EVENTS; i++) {
         shared_release(&fanout->events[i].packed);
     }
-    for (; fanout->trunk_count > 0; fanout->trunk_count--) {
-        struct fanout_trunk *mux = &fanout->trunks[fanout->trunk_count - 1];
+    for (; fanout->mux_count > 0; fanout->mux_count--) {
+        struct fanout_mux *mux = &fanout->muxes[fanout->mux_count - 1];
         stream_mux_send_events(socket, view_of_buffer(&mux->routing_id), &mux->events);
         buffer_fini(&mux->routing_id);
     }

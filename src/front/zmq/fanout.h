@@ -14,11 +14,11 @@
 #include "front/zmq/clients.h"
 
 enum {
-    FANOUT_TRUNKS = 32, // with more, a turn sends several messages to each
+    FANOUT_MUXES = 32,  // with more, a turn sends several messages to each
     FANOUT_EVENTS = 64, // a watcher that is behind gets several revisions in a row
 };
 
-struct fanout_trunk {
+struct fanout_mux {
     struct cs_buffer routing_id;
     struct cs_buffer events; // struct mux_stream_event
 };
@@ -29,8 +29,8 @@ struct fanout_event {
 };
 
 struct fanout {
-    uint32_t trunk_count;
-    struct fanout_trunk trunks[FANOUT_TRUNKS];
+    uint32_t mux_count;
+    struct fanout_mux muxes[FANOUT_MUXES];
     struct fanout_event events[FANOUT_EVENTS]; // by revision
 };
 

@@ -164,7 +164,7 @@ static void disconnect(void *monitor, const struct client *client)
 bool router_tick(struct router *router, uint64_t now_ms)
 {
     if (router->settings.is_inner) { // the other fronts end their own streams
-        bool has_output = router->bundle_client != NULL || router->fanout.trunk_count > 0;
+        bool has_output = router->bundle_client != NULL || router->fanout.mux_count > 0;
         responses_flush(router);
         return has_output;
     }
