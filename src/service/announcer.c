@@ -262,8 +262,8 @@ bool announcer_check(struct announcer *announcer,
     enum cs_status refusal = find_refusal(announcer);
     if (refusal != CS_OK) {
         announcer_refuse(announcer, client, request, refusal);
-    } else if (postponed_add(announcer->postponed, POSTPONED_FOR_ETCD, client, request,
-                             replica_now_ms(announcer->replica)) == NULL) {
+    } else if (postponed_add(announcer->postponed, POSTPONED_FOR_ETCD, client, request) ==
+               NULL) {
         announcer_refuse(announcer, client, request, CS_TIMED_OUT);
     }
     return false;

@@ -93,21 +93,6 @@ static bool can_decide(const struct replica *replica)
     return unavailability_find(replica, UNAVAILABILITY_HOPELESS) == 0;
 }
 
-static void
-postpone(struct authorizer *authorizer, uint64_t client, const struct request *request)
-{
-    struct postponed_request *copy = NULL;
-    if (can_decide(authorizer->replica)) {
-        copy = postponed_add(authorizer->postponed, POSTPONED_FOR_CREDENTIAL, client,
-                             request, replica_now_ms(authorizer->replica));
-    }
-    if (copy == NULL) {
-        refuse_stranger(authorizer, client, request, DENIAL_UNDECIDED);
-        return;
-    }
-    copy->barrier_id = barrier_want(authorizer->barrier);
-}
-
 /* True if the request is postponed, to be checked again. That happens at most once. */
 static bool await_barrier(struct authorizer *authorizer,
                           const struct requester *from,
@@ -119,8 +104,7 @@ static bool await_barrier(struct authorizer *authorizer,
         return false;
     }
     struct postponed_request *copy =
-        postponed_add(authorizer->postponed, reason, from->client, request,
-                      replica_now_ms(authorizer->replica));
+        postponed_add(authorizer->postponed, reason, from->client, request);
     if (copy != NULL) {
         copy->barrier_id = barrier_want(authorizer->barrier);
     }
@@ -528,6 +512,10 @@ bool authorizer_check(struct authorizer *authorizer,
     if (op_row_of(request->command.op.number)->right == NEEDS_NOTHING) {
         return true; // as a stranger
     }
-    postpone(authorizer, from->client, request);
+    // An earlier barrier was for the accounts, so an unknown token gets one of its own.
+    if (!await_barrier(authorizer, from, request, ATTEMPT_FIRST,
+                       POSTPONED_FOR_CREDENTIAL)) {
+        refuse_stranger(authorizer, from->client, request, DENIAL_UNDECIDED);
+    }
     return false;
 }

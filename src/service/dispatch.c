@@ -305,7 +305,7 @@ static bool judge(const struct service *service,
 
 void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
 {
-    struct postponed_request *next = postponed_first(&service->postponed);
+    struct postponed_request *next = postponed_next(&service->postponed, NULL);
     while (next != NULL) {
         struct postponed_request *copy = next;
         enum cs_status status = CS_OK;
@@ -333,7 +333,7 @@ void dispatch_serve_postponed(struct service *service, uint64_t now_ms)
 /* Keeps the engine from sleeping while a postponed request could be served or refused. */
 bool dispatch_has_work(const struct service *service)
 {
-    const struct postponed_request *copy = postponed_first(&service->postponed);
+    const struct postponed_request *copy = postponed_next(&service->postponed, NULL);
     enum cs_status status = CS_OK;
     while (copy != NULL && !judge(service, copy, &status)) {
         copy = postponed_next(&service->postponed, copy);

@@ -3,7 +3,6 @@
 #include "base/alloc.h"
 #include "base/extremes.h"
 #include "kv/auth/accounts.h"
-#include "service/pending/login_queue.h"
 #include "wire/auth_change.h"
 
 #include <openssl/crypto.h>
@@ -14,20 +13,6 @@ enum {
     CHECK_MS = 20,       // between checks of the quorum
     KEY_RETRY_MS = 1000, // between proposals of a login key
     PAUSE_MAX_MS = 1000,
-};
-
-struct login_room {
-    struct login_queue queue;
-    uint64_t last_number;
-    uint64_t check_ms;
-    uint64_t key_retry_ms;
-    struct login_job jobs[LIMIT_THREADS];
-    uint32_t job_count;
-    bool is_hashing;      // changes run one at a time, and so keep their order
-    bool was_change;      // the last job that started
-    struct login *change; // NULL: that request has ended
-    uint64_t pause_until_ms;
-    uint64_t single_until_ms; // a check starts only if no other job runs
 };
 
 static const char STAYS_ON[] =
@@ -53,28 +38,27 @@ static struct cs_view name_of(const struct login *login)
 
 static void forget(struct logins *logins, struct login *login)
 {
-    struct login_room *room = logins->room;
-    login_queue_leave(&room->queue, login);
+    login_queue_leave(logins->queue, login);
     wait_index_remove(&logins->responder->index, &login->entry);
     logins->count--;
     limit_return(&login->share);
     usage_row_of(&logins->responder->usage, &login->from.identity)->waiting--;
-    room->change = room->change == login ? NULL : room->change;
+    logins->change = logins->change == login ? NULL : logins->change;
     OPENSSL_cleanse(login->password, sizeof login->password);
     free(login);
 }
 
 /* Allocates the queues on first use, because they are large and most nodes never see a password. */
-static struct login_room *open_room(struct logins *logins)
+static struct login_queue *open_queue(struct logins *logins)
 {
-    if (logins->room == NULL) {
-        logins->room = alloc_zeroed(1, sizeof *logins->room);
-        struct password_cache *guesses = &logins->room->queue.guesses;
+    if (logins->queue == NULL) {
+        logins->queue = alloc_zeroed(1, sizeof *logins->queue);
+        struct password_cache *guesses = &logins->queue->guesses;
         for (size_t i = 0; i < sizeof guesses->salt / sizeof *guesses->salt; i++) {
             guesses->salt[i] = logins->responder->callbacks.draw();
         }
     }
-    return logins->room;
+    return logins->queue;
 }
 
 static struct login *add(struct logins *logins,
@@ -87,8 +71,8 @@ static struct login *add(struct logins *logins,
     struct login *login = alloc_zeroed(1, sizeof *login + given->user.bytes);
     login->from = *from;
     login->guesser =
-        password_sender_of(&logins->room->queue.guesses, &request->caller, given->user);
-    login->number = ++logins->room->last_number;
+        password_sender_of(&logins->queue->guesses, &request->caller, given->user);
+    login->number = ++logins->last_number;
     struct wait_index *index = &logins->responder->index;
     wait_index_add(index, &login->entry, WAIT_LOGIN, login,
                    (struct request_name){from->client, from->ticket});
@@ -101,7 +85,7 @@ static struct login *add(struct logins *logins,
     store_view(login->name, given->user);
     store_view(login->password, given->secret);
     store_view(login->address, view_of(address.data, login->address_bytes));
-    login_queue_enter(&logins->room->queue, login, stage);
+    login_queue_enter(logins->queue, login, stage);
     logins->count++;
     struct limit_claim claim = {RESOURCE_LOGINS,
                                 .caller = callers_identify(NULL, &request->caller)};
@@ -219,7 +203,6 @@ static struct cs_view hash_of(const struct logins *logins, const struct account 
 /* Responds, or queues the login for the account's present hash. */
 static void judge(struct logins *logins, struct login *login)
 {
-    struct login_room *room = logins->room;
     const struct kv *kv = replica_state(logins->replica);
     const struct account *account = kv_account_by_name(kv, name_of(login));
     if (!kv_auth_is_enabled(kv) || kv_login_key(kv) == NULL) {
@@ -232,12 +215,12 @@ static void judge(struct logins *logins, struct login *login)
         deny(logins, login, AUTH_PASSWORD_UNUSED);
         return;
     }
-    login->guess = password_attempt_of(&room->queue.guesses, name_of(login),
+    login->guess = password_attempt_of(&logins->queue->guesses, name_of(login),
                                        login->password, hash_of(logins, account));
     enum password_attempt_result result = password_cache_try(
-        &room->queue.guesses, &login->guess, login->guesser, now_of(logins));
+        &logins->queue->guesses, &login->guess, login->guesser, now_of(logins));
     if (result == PASSWORD_ATTEMPT_OPEN) {
-        login_queue_move(&room->queue, login, LOGIN_QUEUED);
+        login_queue_move(logins->queue, login, LOGIN_QUEUED);
     } else if (result == PASSWORD_ATTEMPT_RIGHT && account != NULL) {
         admit(logins, login, account);
     } else {
@@ -266,9 +249,8 @@ void logins_add(struct logins *logins,
     if (given.user.bytes > LIMIT_ACCOUNT_NAME_BYTES || has_zero(given.secret)) {
         given.user.bytes = 0; // no account has this name
     }
-    if (logins->count - open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_MAX) {
-        logins_refuse(logins, login_queue_choose_worst(&logins->room->queue),
-                      CS_OVERLOADED);
+    if (logins->count - open_queue(logins)->counts[LOGIN_HASHING] == LOGINS_MAX) {
+        logins_refuse(logins, login_queue_choose_worst(logins->queue), CS_OVERLOADED);
     }
     if (from->identity.is_node && request->consistency == REQUEST_LOCAL) {
         (void)add(logins, from, request, &given, LOGIN_READY);
@@ -337,7 +319,7 @@ void logins_add_change(struct logins *logins,
         propose(logins, from, *request, change);
     } else if (responder_is_closed(responder, from)) {
         responder_refuse(responder, from, CS_STOPPING);
-    } else if (open_room(logins)->queue.counts[LOGIN_HASHING] == LOGINS_HASHING_MAX) {
+    } else if (open_queue(logins)->counts[LOGIN_HASHING] == LOGINS_HASHING_MAX) {
         responder_refuse_text(responder, from, CS_OVERLOADED,
                               limit_count_refusal(RESOURCE_LOGINS));
     } else {
@@ -373,15 +355,14 @@ finish_change(struct logins *logins, struct login *login, const struct password_
 static bool
 prepare_check(struct logins *logins, struct login *login, struct password_job *job)
 {
-    struct login_room *room = logins->room;
     const struct cs_view hash = hash_of(
         logins, kv_account_by_name(replica_state(logins->replica), name_of(login)));
-    login->guess =
-        password_attempt_of(&room->queue.guesses, name_of(login), login->password, hash);
-    login_queue_gather(&room->queue, &login->guess);
+    login->guess = password_attempt_of(&logins->queue->guesses, name_of(login),
+                                       login->password, hash);
+    login_queue_gather(logins->queue, &login->guess);
     for (uint32_t i = 0; i < LIMIT_THREADS; i++) {
-        if (room->jobs[i].is_running &&
-            password_attempt_is_same(&room->jobs[i].guess, &login->guess)) {
+        if (logins->jobs[i].is_running &&
+            password_attempt_is_same(&logins->jobs[i].guess, &login->guess)) {
             return false;
         }
     }
@@ -392,7 +373,7 @@ prepare_check(struct logins *logins, struct login *login, struct password_job *j
 /* Responds to the logins with this guess, or queues them again if it has no result. */
 static void judge_all(struct logins *logins, const struct password_attempt *guess)
 {
-    struct login_queue *queue = &logins->room->queue;
+    struct login_queue *queue = logins->queue;
     login_queue_gather(queue, guess);
     for (uint32_t i = queue->counts[LOGIN_CHECKING]; i-- > 0;) {
         if (password_attempt_is_same(&queue->stages[LOGIN_CHECKING][i]->guess, guess)) {
@@ -407,26 +388,27 @@ static void judge_all(struct logins *logins, const struct password_attempt *gues
  */
 static bool maybe_start_job(struct logins *logins)
 {
-    struct login_room *room = logins->room;
-    bool has_login = room->queue.counts[LOGIN_QUEUED] > 0 &&
-                     now_of(logins) >= room->pause_until_ms &&
-                     (room->job_count == 0 || now_of(logins) >= room->single_until_ms);
-    bool has_change = room->queue.counts[LOGIN_HASHING] > 0 && !room->is_hashing;
-    if (room->job_count >= larger(logins->settings->password_jobs, 1) ||
+    bool has_login =
+        logins->queue->counts[LOGIN_QUEUED] > 0 &&
+        now_of(logins) >= logins->pause_until_ms &&
+        (logins->job_count == 0 || now_of(logins) >= logins->single_until_ms);
+    bool has_change = logins->queue->counts[LOGIN_HASHING] > 0 && !logins->is_hashing;
+    if (logins->job_count >= larger(logins->settings->password_jobs, 1) ||
         (!has_login && !has_change)) {
         return false;
     }
-    bool is_change = room->was_change = has_change && !(has_login && room->was_change);
+    bool is_change = logins->was_change =
+        has_change && !(has_login && logins->was_change);
     struct login *login =
-        login_queue_choose(&room->queue, is_change ? LOGIN_HASHING : LOGIN_QUEUED);
+        login_queue_choose(logins->queue, is_change ? LOGIN_HASHING : LOGIN_QUEUED);
     struct password_job job = {.cost = own_cost(logins)};
     if (!is_change && !prepare_check(logins, login, &job)) {
         return true;
     }
-    while (room->jobs[job.index].is_running) {
+    while (logins->jobs[job.index].is_running) {
         job.index++;
     }
-    struct login_job *own = &room->jobs[job.index];
+    struct login_job *own = &logins->jobs[job.index];
     *own = (struct login_job){.is_change = is_change,
                               .is_decoy = job.hash[0] == '\0',
                               .guess = login->guess,
@@ -440,9 +422,9 @@ static bool maybe_start_job(struct logins *logins)
         judge_all(logins, &own->guess);
         return false;
     }
-    room->job_count++;
-    room->is_hashing = room->is_hashing || is_change;
-    room->change = is_change ? login : room->change;
+    logins->job_count++;
+    logins->is_hashing = logins->is_hashing || is_change;
+    logins->change = is_change ? login : logins->change;
     return true;
 }
 
@@ -452,25 +434,25 @@ static bool maybe_start_job(struct logins *logins)
  */
 void logins_take_job(struct logins *logins, const struct password_job *job)
 {
-    struct login_room *room = logins->room;
-    struct login_job *own = &room->jobs[job->index];
+    struct login_job *own = &logins->jobs[job->index];
     own->is_running = false;
-    room->job_count--;
+    logins->job_count--;
     if (own->is_change) {
-        room->is_hashing = false;
-        if (room->change != NULL) {
-            finish_change(logins, room->change, job);
+        logins->is_hashing = false;
+        if (logins->change != NULL) {
+            finish_change(logins, logins->change, job);
         }
         return;
     }
     bool is_right = job->has_succeeded && !own->is_decoy;
     uint64_t took_ms = now_of(logins) - own->started_ms;
-    password_cache_store(&room->queue.guesses, &own->guess, is_right);
+    password_cache_store(&logins->queue->guesses, &own->guess, is_right);
     if (!is_right) {
-        room->pause_until_ms = now_of(logins) + smaller(took_ms, PAUSE_MAX_MS);
+        logins->pause_until_ms = now_of(logins) + smaller(took_ms, PAUSE_MAX_MS);
         // Waiting this long costs a caller as many guesses as all threads then check at once.
         uint64_t single_ms = 2 * took_ms * logins->settings->password_jobs;
-        room->single_until_ms = larger(room->single_until_ms, now_of(logins) + single_ms);
+        logins->single_until_ms =
+            larger(logins->single_until_ms, now_of(logins) + single_ms);
     }
     judge_all(logins, &own->guess);
 }
@@ -500,13 +482,12 @@ static bool needs_no_barrier(const struct logins *logins, const struct login *lo
  */
 static void pass_barriers(struct logins *logins)
 {
-    struct login_room *room = logins->room;
-    bool is_check = now_of(logins) >= room->check_ms;
+    bool is_check = now_of(logins) >= logins->check_ms;
     bool has_key = !lacks_key(logins);
-    room->check_ms = is_check ? now_of(logins) + CHECK_MS : room->check_ms;
+    logins->check_ms = is_check ? now_of(logins) + CHECK_MS : logins->check_ms;
     // From the end, because the last login takes the place of one that leaves.
-    for (uint32_t i = room->queue.counts[LOGIN_BARRIER]; i-- > 0;) {
-        struct login *login = room->queue.stages[LOGIN_BARRIER][i];
+    for (uint32_t i = logins->queue->counts[LOGIN_BARRIER]; i-- > 0;) {
+        struct login *login = logins->queue->stages[LOGIN_BARRIER][i];
         enum cs_status refusal =
             is_check ? responder_refusal(logins->responder, &login->from.identity)
                      : CS_OK;
@@ -514,11 +495,11 @@ static void pass_barriers(struct logins *logins)
             logins_refuse(logins, login, refusal);
         } else if (has_key && (barrier_has_passed(logins->barrier, login->barrier_id) ||
                                needs_no_barrier(logins, login))) {
-            login_queue_move(&room->queue, login, LOGIN_READY);
+            login_queue_move(logins->queue, login, LOGIN_READY);
         }
     }
-    if (!has_key && now_of(logins) >= room->key_retry_ms) {
-        room->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
+    if (!has_key && now_of(logins) >= logins->key_retry_ms) {
+        logins->key_retry_ms = now_of(logins) + KEY_RETRY_MS;
         propose(logins, REQUESTER_NODE,
                 (struct request){.timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS},
                 (struct auth_change){.action = AUTH_SET_KEY});
@@ -527,15 +508,15 @@ static void pass_barriers(struct logins *logins)
 
 void logins_flush(struct logins *logins)
 {
-    struct login_room *room = logins->room;
     if (logins->count == 0) {
         return;
     }
     pass_barriers(logins);
-    for (uint32_t i = 0; i < TURN_STEPS && room->queue.counts[LOGIN_READY] > 0 &&
-                         now_of(logins) >= password_cache_next_ms(&room->queue.guesses);
+    for (uint32_t i = 0;
+         i < TURN_STEPS && logins->queue->counts[LOGIN_READY] > 0 &&
+         now_of(logins) >= password_cache_next_ms(&logins->queue->guesses);
          i++) {
-        judge(logins, login_queue_choose(&room->queue, LOGIN_READY));
+        judge(logins, login_queue_choose(logins->queue, LOGIN_READY));
     }
     while (maybe_start_job(logins)) {
     }
@@ -543,18 +524,17 @@ void logins_flush(struct logins *logins)
 
 uint64_t logins_next_ms(const struct logins *logins)
 {
-    const struct login_room *room = logins->room;
     if (logins->count == 0) {
         return UINT64_MAX;
     }
-    if (room->queue.counts[LOGIN_BARRIER] > 0 && !lacks_key(logins) &&
+    if (logins->queue->counts[LOGIN_BARRIER] > 0 && !lacks_key(logins) &&
         barrier_has_passed(logins->barrier,
-                           room->queue.stages[LOGIN_BARRIER][0]->barrier_id)) {
+                           logins->queue->stages[LOGIN_BARRIER][0]->barrier_id)) {
         return now_of(logins);
     }
-    uint64_t next_ms = room->check_ms; // which also ends a pause
-    uint64_t budget_ms = password_cache_next_ms(&room->queue.guesses);
-    next_ms =
-        room->queue.counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms : next_ms;
+    uint64_t next_ms = logins->check_ms; // which also ends a pause
+    uint64_t budget_ms = password_cache_next_ms(&logins->queue->guesses);
+    next_ms = logins->queue->counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms
+                                                                            : next_ms;
     return next_ms > now_of(logins) ? next_ms : now_of(logins);
 }

@@ -15,9 +15,7 @@
 #define CONSENS_SERVICE_LOGINS_H
 
 #include "service/keys/write_path.h"
-
-struct login;
-struct login_room; // allocated by the first request, and freed with the service
+#include "service/pending/login_queue.h"
 
 struct logins {
     struct replica *replica;
@@ -28,8 +26,19 @@ struct logins {
     // Gets the responses for requesters with is_node. With REQUEST_LOCAL, they need no barrier.
     void (*on_own)(void *context, const struct response *response);
     void *own_context;
-    struct login_room *room;
-    uint32_t count; // of all stages
+    struct login_queue
+        *queue; // allocated by the first request, and freed with the service
+    uint64_t last_number;
+    uint64_t check_ms;
+    uint64_t key_retry_ms;
+    struct login_job jobs[LIMIT_THREADS];
+    uint32_t job_count;
+    bool is_hashing;      // changes run one at a time, and so keep their order
+    bool was_change;      // the last job that started
+    struct login *change; // NULL: that request has ended
+    uint64_t pause_until_ms;
+    uint64_t single_until_ms; // a check starts only if no other job runs
+    uint32_t count;           // of all stages
 };
 
 /* These take a request that has passed the check of rights. */

@@ -124,8 +124,7 @@ bool password_callers_replace(struct password_callers *passwords,
         return true;
     }
     struct postponed_request *copy =
-        postponed_add(passwords->postponed, POSTPONED_FOR_PASSWORD, client, request,
-                      replica_now_ms(replica));
+        postponed_add(passwords->postponed, POSTPONED_FOR_PASSWORD, client, request);
     if (copy == NULL) {
         refuse(passwords, client, request, CS_OVERLOADED);
         return false;

@@ -77,7 +77,7 @@ static void command_applied(void *context,
         return; // another node responds
     }
     if (service->responder.charges.orphans.bytes > 0) {
-        charges_note_applied(&service->responder.charges, request_id);
+        charges_end_kept(&service->responder.charges, request_id, 0);
     }
     if (service->undo.count > 0) {
         undo_note_applied(&service->undo, request_id, &response->result);
@@ -312,7 +312,7 @@ void service_destroy(struct service **service_slot)
     endings_stop_all(service);
     waiters_fini(&service->responder.waiters);
     charges_fini(&service->responder.charges);
-    free(service->logins.room);
+    free(service->logins.queue);
     password_callers_fini(&service->passwords);
     login_tokens_fini(&service->callers.logins);
     undo_fini(&service->undo);
@@ -430,7 +430,7 @@ static void maybe_take_leave(struct service *service)
 /* Background work yields to requests, but a snapshot not to the backups that wait for it. */
 static bool is_busy(const struct service *service)
 {
-    return service->responder.waiters.count > backups_count_new(&service->backups);
+    return service->responder.waiters.count > service->backups.new.count;
 }
 
 void service_flush(struct service *service, uint64_t now_ms)
@@ -554,6 +554,6 @@ bool service_is_drained(const struct service *service)
     uint32_t own_mask = 1u << replica_settings_of(replica)->core.seat;
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
-           postponed_first(&service->postponed) == NULL && service->undo.count == 0 &&
-           (!replica_is_candidate(replica) || is_alone);
+           postponed_next(&service->postponed, NULL) == NULL &&
+           service->undo.count == 0 && (!replica_is_candidate(replica) || is_alone);
 }

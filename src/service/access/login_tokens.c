@@ -45,12 +45,6 @@ void login_tokens_init(struct login_tokens *tokens,
     TAILQ_INIT(&tokens->by_age);
 }
 
-static void forget_verified(struct login_tokens *tokens)
-{
-    free(tokens->verified);
-    tokens->verified = NULL;
-}
-
 static void forget_oldest(struct login_tokens *tokens)
 {
     struct login_use *use = TAILQ_FIRST(&tokens->by_age);
@@ -62,7 +56,6 @@ static void forget_oldest(struct login_tokens *tokens)
 
 void login_tokens_fini(struct login_tokens *tokens)
 {
-    forget_verified(tokens);
     while (tokens->use_count > 0) {
         forget_oldest(tokens);
     }
@@ -78,7 +71,7 @@ void login_tokens_set_secrets(struct login_tokens *tokens,
         memcpy(tokens->secrets[i], secrets[i].hash, CREDENTIAL_BYTES);
     }
     tokens->secret_count = count;
-    forget_verified(tokens);
+    memset(tokens->verified, 0, sizeof tokens->verified);
 }
 
 /* ---- signatures ---- */
@@ -119,10 +112,8 @@ bool login_tokens_is_signed(struct login_tokens *tokens, struct cs_view token)
     if (key == NULL || token.bytes != LOGIN_BYTES || load_u64(token.data) == 0) {
         return false; // an empty place of `verified` has the id 0
     }
-    if (tokens->verified == NULL ||
-        memcmp(tokens->verified_key, key, LOGIN_KEY_BYTES) != 0) {
-        forget_verified(tokens);
-        tokens->verified = alloc_zeroed(LOGIN_VERIFIED, LOGIN_BYTES);
+    if (memcmp(tokens->verified_key, key, LOGIN_KEY_BYTES) != 0) {
+        memset(tokens->verified, 0, sizeof tokens->verified);
         memcpy(tokens->verified_key, key, LOGIN_KEY_BYTES);
     }
     uint8_t *known =

@@ -36,7 +36,7 @@ struct login_tokens {
     uint32_t secret_count;
     uint8_t secrets[SERVICE_ROOTS_MAX][CREDENTIAL_BYTES];
     uint8_t verified_key[LOGIN_KEY_BYTES];
-    uint8_t (*verified)[LOGIN_BYTES]; // by their digest; NULL: none yet
+    uint8_t verified[LOGIN_VERIFIED][LOGIN_BYTES]; // by their digest
     RB_HEAD(login_use_tree, login_use) uses;
     TAILQ_HEAD(login_use_list, login_use) by_age;
     uint32_t use_count;

@@ -101,21 +101,6 @@ __attribute__((noinline)) static uint16_t find_or_add(struct caller_usage *usage
     return index;
 }
 
-static void release(struct caller_usage *usage, uint16_t index)
-{
-    struct usage_row *row = &usage->rows[index];
-    uint16_t *link =
-        chain_of(usage, row->user, view_of(row->address, row->address_bytes));
-    while (*link != index) {
-        link = &usage->rows[*link].next;
-    }
-    *link = row->next;
-    row->is_used = false;
-    row->next = usage->free_first;
-    usage->free_first = index;
-    usage->count--;
-}
-
 /*
  * Starts a new period when one is due, so that rates show only recent load. Frees idle rows, except
  * those that a watch or a waiting request still refers to, or that hold much memory.
@@ -125,15 +110,22 @@ void usage_flush(struct caller_usage *usage, uint64_t now_ms)
     if (now_ms < usage->period_ms + USAGE_PERIOD_MS) {
         return;
     }
+    memset(usage->chains, 0, sizeof usage->chains); // the rows that stay are linked again
     for (uint32_t i = 0; i < usage->end; i++) {
         struct usage_row *row = &usage->rows[i];
         row->before = row->now;
         row->now = (struct usage_period){0};
         row->since_ms = larger(row->since_ms, usage->period_ms);
-        if (row->is_used && row->before.requests + row->before.work == 0 &&
-            row->watches + row->waiting == 0 &&
-            usage_holding_of(row).bytes < NOTABLE_BYTES) {
-            release(usage, (uint16_t)i);
+        if (row->is_used) {
+            row->is_used = row->before.requests + row->before.work > 0 ||
+                           row->watches + row->waiting > 0 ||
+                           usage_holding_of(row).bytes >= NOTABLE_BYTES;
+            const struct cs_view address = view_of(row->address, row->address_bytes);
+            uint16_t *list =
+                row->is_used ? chain_of(usage, row->user, address) : &usage->free_first;
+            row->next = *list;
+            *list = (uint16_t)i;
+            usage->count -= !row->is_used;
         }
     }
     usage->period_ms = now_ms;

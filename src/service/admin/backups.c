@@ -16,20 +16,6 @@ enum { REPEAT_MS = 2000 }; // a client retries a timed-out request within this t
 
 /* ---- requests ---- */
 
-static uint32_t count_waiters(const struct waiter_list *list)
-{
-    uint32_t count = 0;
-    for (const struct waiter *at = list->first; at != NULL; at = at->list_next) {
-        count++;
-    }
-    return count;
-}
-
-uint32_t backups_count_new(const struct backups *backups)
-{
-    return count_waiters(&backups->new);
-}
-
 /* The backup that this connection has started and is still waiting for, or NULL. */
 static struct backup_start *find_start(struct backups *backups, uint64_t connection)
 {
@@ -77,7 +63,7 @@ static void enqueue(struct backups *backups, struct waiter *waiter, bool is_loca
     waiter->state = WAITER_BACKUP;
     if (waiter->slot != 0) {
         waiter_list_push(&backups->reading, waiter);
-    } else if (count_waiters(&backups->new) >= LIMIT_BACKUPS) {
+    } else if (backups->new.count >= LIMIT_BACKUPS) {
         struct error why = {0};
         (void)error_set(
             &why,

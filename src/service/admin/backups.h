@@ -28,8 +28,6 @@ struct backups {
 void backups_add(struct backups *backups,
                  const struct requester *from,
                  const struct request *request);
-/* The requests that wait for a snapshot to be created. */
-uint32_t backups_count_new(const struct backups *backups);
 /* The backup has passed its barrier. */
 void backups_confirm(struct backups *backups, struct waiter *waiter);
 /* End of a turn: requests the snapshots and parts that backups are waiting for. */

@@ -161,12 +161,7 @@ respond_or_hold(struct read_path *reads, struct waiter *waiter, struct response 
 
 static bool has_scan_place(const struct read_path *reads)
 {
-    uint32_t count = 0;
-    for (const struct waiter *at = reads->scanning.first; at != NULL;
-         at = at->list_next) {
-        count++;
-    }
-    return count < READ_SCANS_MAX;
+    return reads->scanning.count < READ_SCANS_MAX;
 }
 
 /* Frees the scan. Its items become the current page. */

@@ -21,8 +21,10 @@ enum {
 struct revision_pins {
     struct replica *replica;
     struct responder *responder;
-    struct cs_buffer table; // of struct hold
-    uint64_t revision;      // that the history keeps; 0: none
+    struct revision_pin *table;
+    size_t count;
+    size_t capacity;
+    uint64_t revision; // that the history keeps; 0: none
 };
 
 void revision_pins_fini(struct revision_pins *holds);

@@ -1,6 +1,7 @@
 #include "service/keys/undo.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "base/tree.h"
 #include "limits/memory.h"
 
@@ -10,42 +11,33 @@
 
 enum { TURN_STEPS = 1024 };
 
-struct undo_write {
-    RB_ENTRY(undo_write) links;
-    uint64_t request_id; // 0: it is in no tree
+struct undo_id { // one of the numbers by which an entry is found
+    RB_ENTRY(undo_id) links;
+    uint64_t id; // 0: it is in no tree
     struct undo_entry *entry;
 };
 
 struct undo_entry {
-    RB_ENTRY(undo_entry) links;
     TAILQ_ENTRY(undo_entry) in_queue;
-    uint64_t id;
+    struct undo_id mark;
     uint64_t lease;    // that the call has granted itself, and is revoked instead; or 0
     uint64_t revision; // of the last marked write that has changed the key
-    struct undo_write marked;  // the last one
-    struct undo_write removal; // the last attempt
+    struct undo_id marked;     // the last one
+    struct undo_id removal;    // the last attempt
     uint64_t removed_revision; // the condition of that attempt
     bool is_queued;
     uint64_t due_ms;
-    bool is_awaited;
-    struct request_name awaiter;
+    struct awaiter awaiter;
     size_t key_bytes;
     uint8_t key[];
 };
 
-static int compare_entries(const struct undo_entry *left, const struct undo_entry *right)
+static int compare(const struct undo_id *left, const struct undo_id *right)
 {
-    return (left->id > right->id) - (left->id < right->id);
+    return compare_numbers(left->id, right->id);
 }
 
-static int compare_writes(const struct undo_write *left, const struct undo_write *right)
-{
-    return (left->request_id > right->request_id) -
-           (left->request_id < right->request_id);
-}
-
-TREE_DEFINE(undo_entries, undo_entry, links, compare_entries);
-TREE_DEFINE(undo_writes, undo_write, links, compare_writes);
+TREE_DEFINE(undo_index, undo_id, links, compare);
 
 /* ---- the table ---- */
 
@@ -59,8 +51,9 @@ void undo_init(struct undo *undo, struct write_path *writes)
 
 static struct undo_entry *find(struct undo *undo, uint64_t id)
 {
-    struct undo_entry wanted = {.id = id};
-    return RB_FIND(undo_entries, &undo->entries, &wanted);
+    const struct undo_id *mark =
+        RB_FIND(undo_index, &undo->entries, &(struct undo_id){.id = id});
+    return mark != NULL ? mark->entry : NULL;
 }
 
 static struct undo_entry *add(struct undo *undo, const struct request *request)
@@ -68,28 +61,28 @@ static struct undo_entry *add(struct undo *undo, const struct request *request)
     const struct operation *operation = &request->command.op;
     struct undo_entry *entry = alloc_bytes(sizeof *entry + operation->key.bytes);
     *entry = (struct undo_entry){
-        .id = request->caller.undo_id,
+        .mark = {.id = request->caller.undo_id, .entry = entry},
         .lease = operation->number == OP_LEASE_GRANT ? operation->lease : 0,
         .revision = NO_REVISION,
         .marked.entry = entry,
         .removal.entry = entry,
         .key_bytes = operation->key.bytes};
     store_view(entry->key, view_of(operation->key.data, entry->key_bytes));
-    (void)RB_INSERT(undo_entries, &undo->entries, entry);
+    (void)RB_INSERT(undo_index, &undo->entries, &entry->mark);
     undo->count++;
     memory_count(MEMORY_CONNECTIONS, &undo->counted_bytes,
                  undo->counted_bytes + sizeof *entry + entry->key_bytes);
     return entry;
 }
 
-static void track(struct undo *undo, struct undo_write *write, uint64_t request_id)
+static void track(struct undo *undo, struct undo_id *write, uint64_t request_id)
 {
-    if (write->request_id != 0) {
-        (void)RB_REMOVE(undo_writes, &undo->writes, write);
+    if (write->id != 0) {
+        (void)RB_REMOVE(undo_index, &undo->writes, write);
     }
-    write->request_id = request_id;
+    write->id = request_id;
     if (request_id != 0) {
-        (void)RB_INSERT(undo_writes, &undo->writes, write);
+        (void)RB_INSERT(undo_index, &undo->writes, write);
     }
 }
 
@@ -101,20 +94,17 @@ static void dequeue(struct undo *undo, struct undo_entry *entry)
     }
 }
 
-static void schedule_now(struct undo *undo, struct undo_entry *entry)
+/* `due_ms` is 0 or the latest of all, so the queue stays sorted. */
+static void schedule(struct undo *undo, struct undo_entry *entry, uint64_t due_ms)
 {
     dequeue(undo, entry);
     entry->is_queued = true;
-    entry->due_ms = 0;
-    TAILQ_INSERT_HEAD(&undo->queue, entry, in_queue);
-}
-
-static void schedule_later(struct undo *undo, struct undo_entry *entry)
-{
-    dequeue(undo, entry);
-    entry->is_queued = true;
-    entry->due_ms = replica_now_ms(undo->replica) + UNDO_RETRY_MS;
-    TAILQ_INSERT_TAIL(&undo->queue, entry, in_queue);
+    entry->due_ms = due_ms;
+    if (due_ms == 0) {
+        TAILQ_INSERT_HEAD(&undo->queue, entry, in_queue);
+    } else {
+        TAILQ_INSERT_TAIL(&undo->queue, entry, in_queue);
+    }
 }
 
 static void forget(struct undo *undo, struct undo_entry *entry)
@@ -122,7 +112,7 @@ static void forget(struct undo *undo, struct undo_entry *entry)
     track(undo, &entry->marked, 0);
     track(undo, &entry->removal, 0);
     dequeue(undo, entry);
-    (void)RB_REMOVE(undo_entries, &undo->entries, entry);
+    (void)RB_REMOVE(undo_index, &undo->entries, &entry->mark);
     undo->count--;
     memory_count(MEMORY_CONNECTIONS, &undo->counted_bytes,
                  undo->counted_bytes - sizeof *entry - entry->key_bytes);
@@ -132,28 +122,11 @@ static void forget(struct undo *undo, struct undo_entry *entry)
 void undo_fini(struct undo *undo)
 {
     while (undo->count > 0) {
-        forget(undo, RB_ROOT(&undo->entries));
+        forget(undo, RB_ROOT(&undo->entries)->entry);
     }
 }
 
 /* ---- requests of the front ---- */
-
-/* The response reveals nothing, so it needs no identity. */
-static void respond(struct undo *undo, struct request_name name, enum cs_status status)
-{
-    const struct requester stranger = {.client = name.client, .ticket = name.ticket};
-    responder_send(undo->responder, &stranger,
-                   &(struct response){.result.status = status});
-}
-
-static void
-maybe_respond(struct undo *undo, struct undo_entry *entry, enum cs_status status)
-{
-    if (entry->is_awaited) {
-        entry->is_awaited = false;
-        respond(undo, entry->awaiter, status);
-    }
-}
 
 void undo_add_write(struct undo *undo,
                     const struct requester *from,
@@ -170,22 +143,19 @@ void undo_add_write(struct undo *undo,
 
 void undo_decide(struct undo *undo, uint64_t client, const struct request *request)
 {
-    const struct request_name name = {client, request->ticket};
+    struct awaiter awaiter = {client, request->ticket,
+                              request->command.op.number != OP_CANCEL};
     struct undo_entry *entry = find(undo, request->caller.undo_id);
-    bool wants_response = request->command.op.number != OP_CANCEL;
     if (entry == NULL) {
-        if (wants_response) {
-            respond(undo, name, CS_OK);
-        }
+        responder_notify(undo->responder, &awaiter, CS_OK);
         return;
     }
-    maybe_respond(undo, entry, CS_UNKNOWN);
-    entry->is_awaited = wants_response;
-    entry->awaiter = name;
+    responder_notify(undo->responder, &entry->awaiter, CS_UNKNOWN);
+    entry->awaiter = awaiter;
     if (request->caller.undo_step == UNDO_KEEP) {
         forget(undo, entry);
     } else if (!entry->is_queued) {
-        schedule_now(undo, entry);
+        schedule(undo, entry, 0);
     }
 }
 
@@ -195,8 +165,8 @@ void undo_note_applied(struct undo *undo,
                        uint64_t request_id,
                        const struct key_result *result)
 {
-    struct undo_write wanted = {.request_id = request_id};
-    struct undo_write *write = RB_FIND(undo_writes, &undo->writes, &wanted);
+    struct undo_id wanted = {.id = request_id};
+    struct undo_id *write = RB_FIND(undo_index, &undo->writes, &wanted);
     if (write == NULL) {
         return;
     }
@@ -206,17 +176,16 @@ void undo_note_applied(struct undo *undo,
         entry->revision = result->item_revision;
     }
     if (write == &entry->removal && entry->removed_revision == entry->revision) {
-        maybe_respond(undo, entry, CS_OK);
+        responder_notify(undo->responder, &entry->awaiter, CS_OK);
         forget(undo, entry);
     } else if (entry->is_queued) {
-        schedule_now(undo, entry);
+        schedule(undo, entry, 0);
     }
 }
 
-static bool is_pending(const struct undo *undo, const struct undo_write *write)
+static bool is_pending(const struct undo *undo, const struct undo_id *write)
 {
-    return write->request_id != 0 &&
-           waiters_find(&undo->responder->waiters, write->request_id) != NULL;
+    return write->id != 0 && waiters_find(&undo->responder->waiters, write->id) != NULL;
 }
 
 /* This node has applied all marked writes, so a key that has changed since needs no delete. */
@@ -225,7 +194,7 @@ static bool is_superseded(const struct undo *undo, const struct undo_entry *entr
     struct kv_item item = {0};
     (void)kv_get(replica_state(undo->replica), view_of(entry->key, entry->key_bytes),
                  &item);
-    return entry->lease == 0 && entry->marked.request_id == 0 &&
+    return entry->lease == 0 && entry->marked.id == 0 &&
            item.modified_revision != entry->revision;
 }
 
@@ -253,18 +222,18 @@ void undo_flush(struct undo *undo)
                          entry->due_ms <= now_ms;
          i++) {
         bool is_retry = entry->due_ms != 0;
-        schedule_later(undo, entry);
+        schedule(undo, entry, now_ms + UNDO_RETRY_MS);
         // A marked write whose request is pending may be submitted again, after the removal.
         if (is_pending(undo, &entry->marked) || is_pending(undo, &entry->removal)) {
             continue;
         }
         if (is_superseded(undo, entry)) {
-            maybe_respond(undo, entry, CS_OK);
+            responder_notify(undo->responder, &entry->awaiter, CS_OK);
             forget(undo, entry);
             continue;
         }
         if (is_retry) {
-            maybe_respond(undo, entry, CS_UNKNOWN);
+            responder_notify(undo->responder, &entry->awaiter, CS_UNKNOWN);
         }
         submit_removal(undo, entry);
     }

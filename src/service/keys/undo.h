@@ -19,19 +19,17 @@
 enum { UNDO_RETRY_MS = 100 };
 
 struct undo_entry;
-struct undo_write;
 
-RB_HEAD(undo_entries, undo_entry);
-RB_HEAD(undo_writes, undo_write);
+RB_HEAD(undo_index, undo_id);
 TAILQ_HEAD(undo_queue, undo_entry);
 
 struct undo {
     const struct replica *replica;
     struct responder *responder;
     struct write_path *write_path;
-    struct undo_entries entries; // by the id of their mark
-    struct undo_writes writes;   // those that may yet be applied, by request id
-    struct undo_queue queue;     // the entries to undo, by the time of their next step
+    struct undo_index entries; // by the id of their mark
+    struct undo_index writes;  // those that may yet be applied, by request id
+    struct undo_queue queue;   // the entries to undo, by the time of their next step
     uint32_t count;
     uint64_t counted_bytes; // in MEMORY_CONNECTIONS
 };

@@ -39,15 +39,18 @@ void charges_keep(struct charges *charges, struct waiter *waiter, uint64_t last_
     const struct orphan orphan = {waiter->id, last_id,
                                   waiter->charged_ms + CLIENT_TIMEOUT_DEFAULT_MS,
                                   waiter->charge};
-    buffer_append(&charges->orphans, &orphan, sizeof orphan);
-    waiter->charge = 0;
+    if (write_item_is_in_flight(waiter->item)) {
+        buffer_append(&charges->orphans, &orphan, sizeof orphan);
+        waiter->charge = 0;
+    }
+    charges_end(charges, waiter);
 }
 
 /*
  * Ends the kept charges whose write is applied, or counts as lost: a later write has been applied,
  * or its time is over. They would otherwise block the pacer forever. Either argument may be 0.
  */
-static void end_orphans(struct charges *charges, uint64_t applied_id, uint64_t now_ms)
+void charges_end_kept(struct charges *charges, uint64_t applied_id, uint64_t now_ms)
 {
     struct cs_buffer *orphans = &charges->orphans;
     size_t kept_bytes = 0;
@@ -65,12 +68,6 @@ static void end_orphans(struct charges *charges, uint64_t applied_id, uint64_t n
     orphans->bytes = kept_bytes;
 }
 
-/* A write without a waiter returns its charge here. Earlier ones that it has passed are lost. */
-void charges_note_applied(struct charges *charges, uint64_t request_id)
-{
-    end_orphans(charges, request_id, 0);
-}
-
 /*
  * A change of leader may lose the writes in flight, so it ends all kept charges; else only old
  * ones.
@@ -81,5 +78,5 @@ void charges_review(struct charges *charges, const struct replica *replica)
     bool has_lost_leader = view->leader_seat == NO_SEAT ||
                            paxos_ballot_compare(view->leader, charges->leader) != 0;
     charges->leader = view->leader;
-    end_orphans(charges, 0, has_lost_leader ? UINT64_MAX : replica_now_ms(replica));
+    charges_end_kept(charges, 0, has_lost_leader ? UINT64_MAX : replica_now_ms(replica));
 }

@@ -29,10 +29,10 @@ void charges_add(struct charges *charges,
                  uint64_t now_ms);
 /* The waiter's write is applied or withdrawn. */
 void charges_end(struct charges *charges, struct waiter *waiter);
-/* The waiter ends while its write is in flight. `last_id` is that of the newest request. */
+/* The waiter ends. A write in flight keeps its charge. `last_id` is the newest request's. */
 void charges_keep(struct charges *charges, struct waiter *waiter, uint64_t last_id);
-/* A write of this node was applied, with or without a waiter. */
-void charges_note_applied(struct charges *charges, uint64_t request_id);
+/* Ends the kept charges that this applied write or this time settles. Either may be 0. */
+void charges_end_kept(struct charges *charges, uint64_t applied_id, uint64_t now_ms);
 /* Ends the charges of lost writes. Call it in each turn. */
 void charges_review(struct charges *charges, const struct replica *replica);
 

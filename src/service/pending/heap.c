@@ -5,97 +5,58 @@
 
 #include <stdlib.h>
 
-static uint64_t key_at(const struct heap *heap, uint32_t at)
+struct heap_node {
+    RB_ENTRY(heap_node) links;
+    uint64_t key;
+    bool is_added;
+};
+
+/* Never 0, so the tree accepts equal keys, and keeps them in the order of arrival. */
+static int compare(const struct heap_node *added, const struct heap_node *other)
 {
-    return heap->keys[heap->members[at]];
+    return added->key < other->key ? -1 : 1;
 }
 
-static void place(struct heap *heap, uint32_t at, uint32_t member)
-{
-    heap->members[at] = member;
-    heap->positions[member] = at;
-}
-
-static void sift_up(struct heap *heap, uint32_t at)
-{
-    uint32_t member = heap->members[at];
-    uint64_t key = heap->keys[member];
-    while (at > 1 && key_at(heap, at / 2) > key) {
-        place(heap, at, heap->members[at / 2]);
-        at /= 2;
-    }
-    place(heap, at, member);
-}
-
-static void sift_down(struct heap *heap, uint32_t at)
-{
-    uint32_t member = heap->members[at];
-    uint64_t key = heap->keys[member];
-    while (2 * at <= heap->count) {
-        uint32_t child = 2 * at;
-        if (child < heap->count && key_at(heap, child + 1) < key_at(heap, child)) {
-            child++;
-        }
-        if (key_at(heap, child) >= key) {
-            break;
-        }
-        place(heap, at, heap->members[child]);
-        at = child;
-    }
-    place(heap, at, member);
-}
+TREE_DEFINE(heap_order, heap_node, links, compare);
 
 void heap_init(struct heap *heap, uint32_t capacity)
 {
     CHECK(capacity > 0);
-    heap->count = 0;
-    heap->capacity = capacity;
-    heap->members = alloc_zeroed((size_t)capacity + 1, sizeof *heap->members);
-    heap->positions = alloc_zeroed(capacity, sizeof *heap->positions);
-    heap->keys = alloc_zeroed(capacity, sizeof *heap->keys);
+    *heap = (struct heap){.capacity = capacity,
+                          .nodes = alloc_zeroed(capacity, sizeof *heap->nodes)};
 }
 
 void heap_fini(struct heap *heap)
 {
-    free(heap->members);
-    free(heap->positions);
-    free(heap->keys);
+    free(heap->nodes);
     *heap = (struct heap){0};
 }
 
 void heap_add(struct heap *heap, uint32_t member, uint64_t key)
 {
-    CHECK(member < heap->capacity);
-    CHECK(heap->positions[member] == HEAP_NOT_IN);
-    heap->keys[member] = key;
+    CHECK(member < heap->capacity && !heap->nodes[member].is_added);
+    heap->nodes[member] = (struct heap_node){.key = key, .is_added = true};
+    (void)RB_INSERT(heap_order, &heap->order, &heap->nodes[member]);
     heap->count++;
-    place(heap, heap->count, member);
-    sift_up(heap, heap->count);
 }
 
 void heap_remove(struct heap *heap, uint32_t member)
 {
     CHECK(member < heap->capacity);
-    uint32_t at = heap->positions[member];
-    if (at == HEAP_NOT_IN) {
-        return;
-    }
-    heap->positions[member] = HEAP_NOT_IN;
-    uint32_t last = heap->members[heap->count];
-    heap->count--;
-    if (last != member) {
-        place(heap, at, last);
-        sift_up(heap, at);
-        sift_down(heap, heap->positions[last]);
+    if (heap->count > 0 && heap->nodes[member].is_added) {
+        (void)RB_REMOVE(heap_order, &heap->order, &heap->nodes[member]);
+        heap->nodes[member].is_added = false;
+        heap->count--;
     }
 }
 
 bool heap_first(const struct heap *heap, uint32_t *out_member, uint64_t *out_key)
 {
-    if (heap->count == 0) {
-        return false;
+    struct heap_order order = heap->order; // RB_MIN takes no pointer to const
+    const struct heap_node *first = RB_MIN(heap_order, &order);
+    if (first != NULL) {
+        *out_member = (uint32_t)(first - heap->nodes);
+        *out_key = first->key;
     }
-    *out_member = heap->members[1];
-    *out_key = key_at(heap, 1);
-    return true;
+    return first != NULL;
 }

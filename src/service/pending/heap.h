@@ -1,23 +1,19 @@
 /*
- * heap.h - an indexed binary min-heap. It orders members of a fixed set (0..capacity-1) by a key,
- * such as a deadline. Each member occurs at most once.
+ * heap.h - a priority queue. It orders members of a fixed set (0..capacity-1) by a key, such as a
+ * deadline. Each member occurs at most once. Members leave from any position, so it uses a tree.
  *
  * Thread: any; a heap belongs to its caller.
  */
 #ifndef CONSENS_SERVICE_HEAP_H
 #define CONSENS_SERVICE_HEAP_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-enum { HEAP_NOT_IN = 0 }; // no member has position 0, so zeroed memory is an empty heap
+#include "base/tree.h"
 
 struct heap {
     uint32_t count;
     uint32_t capacity;
-    uint32_t *members;   // by position 1..count
-    uint32_t *positions; // by member; HEAP_NOT_IN or 1..count
-    uint64_t *keys;      // by member
+    struct heap_node *nodes; // by member
+    RB_HEAD(heap_order, heap_node) order;
 };
 
 void heap_init(struct heap *heap, uint32_t capacity);

@@ -5,12 +5,13 @@ enum {
     EVICTION_DRAWS = 8, // the candidates for a refusal
 };
 
-static uint32_t draw_below(struct login_queue *queue, uint32_t count)
+/* A random login of a stage that is not empty. The salt keeps callers from predicting it. */
+static struct login *draw(struct login_queue *queue, uint32_t stage)
 {
     queue->draws++;
-    return (
-        uint32_t)(digest_64(&queue->draws, sizeof queue->draws, queue->guesses.salt[0]) %
-                  count);
+    uint64_t number =
+        digest_64(&queue->draws, sizeof queue->draws, queue->guesses.salt[0]);
+    return queue->stages[stage][number % queue->counts[stage]];
 }
 
 void login_queue_enter(struct login_queue *queue,
@@ -50,7 +51,7 @@ void login_queue_gather(struct login_queue *queue, const struct password_attempt
 struct login *login_queue_choose(struct login_queue *queue, enum login_stage stage)
 {
     if (stage != LOGIN_HASHING && ++queue->choices[stage] % RANDOM_EVERY == 0) {
-        return queue->stages[stage][draw_below(queue, queue->counts[stage])];
+        return draw(queue, stage);
     }
     struct login *best = queue->stages[stage][0];
     uint64_t least = UINT64_MAX;
@@ -80,11 +81,9 @@ struct login *login_queue_choose_worst(struct login_queue *queue)
     for (uint32_t stage = LOGIN_READY; stage < LOGIN_HASHING; stage++) {
         fullest = queue->counts[stage] > queue->counts[fullest] ? stage : fullest;
     }
-    struct login *worst =
-        queue->stages[fullest][draw_below(queue, queue->counts[fullest])];
+    struct login *worst = draw(queue, fullest);
     for (uint32_t i = 1; i < EVICTION_DRAWS; i++) {
-        struct login *login =
-            queue->stages[fullest][draw_below(queue, queue->counts[fullest])];
+        struct login *login = draw(queue, fullest);
         if (weigh(queue, login) > weigh(queue, worst)) {
             worst = login;
         }

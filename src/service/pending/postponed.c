@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/extremes.h"
 #include "limits/memory.h"
+#include "replica/inspect.h"
 #include "service/access/callers.h"
 #include "wire/password.h"
 
@@ -89,8 +90,7 @@ static struct limit_claim claim_of(const struct postponed *postponed,
 struct postponed_request *postponed_add(struct postponed *postponed,
                                         enum postponed_reason reason,
                                         uint64_t client,
-                                        const struct request *request,
-                                        uint64_t now_ms)
+                                        const struct request *request)
 {
     const struct limits *limits = &LIMITS[reason];
     struct postponed_list *list = &postponed->lists[reason];
@@ -114,10 +114,10 @@ struct postponed_request *postponed_add(struct postponed *postponed,
     wait_ms = wait_ms < limits->wait_ms ? wait_ms : limits->wait_ms;
     copy->reason = reason;
     copy->client = client;
-    copy->arrival_ms = now_ms;
+    copy->arrival_ms = replica_now_ms(postponed->callers->replica);
     wait_index_add(postponed->index, &copy->entry, WAIT_POSTPONED, copy,
                    (struct request_name){client, request->ticket});
-    wait_index_schedule(postponed->index, &copy->entry, now_ms + wait_ms);
+    wait_index_schedule(postponed->index, &copy->entry, copy->arrival_ms + wait_ms);
     TAILQ_INSERT_TAIL(&list->requests, copy, links);
     list->count++;
     list->bytes += copy->bytes;
@@ -140,25 +140,13 @@ void postponed_remove(struct postponed *postponed, struct postponed_request *cop
     free(copy);
 }
 
-/* The oldest request of this or a later reason, so that one walk covers all the lists. */
-static struct postponed_request *first_from(const struct postponed *postponed,
-                                            uint32_t reason)
-{
-    struct postponed_request *copy = NULL;
-    for (; copy == NULL && reason < POSTPONED_REASONS; reason++) {
-        copy = TAILQ_FIRST(&postponed->lists[reason].requests);
-    }
-    return copy;
-}
-
-struct postponed_request *postponed_first(const struct postponed *postponed)
-{
-    return first_from(postponed, 0);
-}
-
 struct postponed_request *postponed_next(const struct postponed *postponed,
                                          const struct postponed_request *copy)
 {
-    struct postponed_request *next = TAILQ_NEXT(copy, links);
-    return next != NULL ? next : first_from(postponed, copy->reason + 1);
+    struct postponed_request *next = copy != NULL ? TAILQ_NEXT(copy, links) : NULL;
+    uint32_t reason = copy != NULL ? copy->reason + 1 : 0;
+    for (; next == NULL && reason < POSTPONED_REASONS; reason++) {
+        next = TAILQ_FIRST(&postponed->lists[reason].requests);
+    }
+    return next;
 }

@@ -71,13 +71,11 @@ void postponed_init(struct postponed *postponed, struct wait_index *index);
 struct postponed_request *postponed_add(struct postponed *postponed,
                                         enum postponed_reason reason,
                                         uint64_t client,
-                                        const struct request *request,
-                                        uint64_t now_ms);
+                                        const struct request *request);
 /* Frees the copy. */
 void postponed_remove(struct postponed *postponed, struct postponed_request *copy);
 
-/* These walk all requests, by reason and then by age. NULL: there are no more. */
-struct postponed_request *postponed_first(const struct postponed *postponed);
+/* Walks all requests, by reason and then by age. NULL comes before the first and after the last. */
 struct postponed_request *postponed_next(const struct postponed *postponed,
                                          const struct postponed_request *copy);
 

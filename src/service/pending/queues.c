@@ -45,16 +45,9 @@ static int compare_operands(const struct group *left, const struct group *right)
     return order != 0 ? order : view_compare(left->condition.text, right->condition.text);
 }
 
-// As in front/zmq/clients.c.
-// clang-format off
-// cppcheck-suppress unknownMacro
-RB_GENERATE_INTERNAL(group_writes, waiter, by_place, compare_writes,
-                     static __attribute__((unused)))
-RB_GENERATE_INTERNAL(ready_groups, group, by_place, compare_places,
-                     static __attribute__((unused)))
-RB_GENERATE_INTERNAL(blocked_groups, group, by_operand, compare_operands,
-                     static __attribute__((unused)))
-// clang-format on
+TREE_DEFINE(group_writes, waiter, by_place, compare_writes);
+TREE_DEFINE(ready_groups, group, by_place, compare_places);
+TREE_DEFINE(blocked_groups, group, by_operand, compare_operands);
 
 void queues_init(struct queues *queues)
 {

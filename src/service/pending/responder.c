@@ -58,27 +58,28 @@ void responder_send_public(struct responder *responder,
     }
 }
 
+void responder_notify(struct responder *responder,
+                      struct awaiter *awaiter,
+                      enum cs_status status)
+{
+    if (awaiter->is_waiting) {
+        const struct requester stranger = {awaiter->client, .ticket = awaiter->ticket};
+        awaiter->is_waiting = false;
+        responder_send(responder, &stranger, &(struct response){.result.status = status});
+    }
+}
+
 static bool is_anonymous(const struct waiter *waiter)
 {
     return identity_is_anonymous(&waiter->identity) &&
            op_row_of(waiter->operation)->right != NEEDS_NOTHING;
 }
 
-/* A write in flight still has to be applied, so its charge with the pacer outlasts its waiter. */
-static void release_charge(struct responder *responder, struct waiter *waiter)
-{
-    if (write_item_is_in_flight(waiter->item)) {
-        charges_keep(&responder->charges, waiter, responder->waiters.last_id);
-    } else {
-        charges_end(&responder->charges, waiter);
-    }
-}
-
 /* Returns all that the request held. */
 static void forget(struct responder *responder, struct waiter *waiter)
 {
     if (waiter->operation == OP_TXN && waiter->charge > 0) {
-        release_charge(responder, waiter);
+        charges_keep(&responder->charges, waiter, responder->waiters.last_id);
     }
     if (waiter->item != NULL) {
         replica_end_write(responder->replica, &waiter->item);

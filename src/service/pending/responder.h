@@ -85,6 +85,17 @@ void responder_refuse_text(struct responder *responder,
                            enum cs_status status,
                            const char *text);
 
+struct awaiter { // a front's own request, which waits only for a status
+    uint64_t client;
+    uint64_t ticket;
+    bool is_waiting;
+};
+
+/* Responds if it still waits. The status reveals nothing, so it needs no identity. */
+void responder_notify(struct responder *responder,
+                      struct awaiter *awaiter,
+                      enum cs_status status);
+
 /* True if the node stops. It then admits only the requests of the service itself. */
 bool responder_is_closed(const struct responder *responder, const struct requester *from);
 /* Adds the request to the pending ones. Returns NULL if it refused the request instead. */

@@ -29,11 +29,7 @@ TAILQ_HEAD(subscription_list, subscription);
 struct subscriptions {
     uint32_t *prefixes;    // number of prefix topics, by length
     uint32_t length_count; // above the longest prefix so far
-    // Linear hashing: the table grows and shrinks by one bucket at a time.
-    struct topic **buckets;
-    uint32_t bucket_count;
-    uint32_t mask; // bucket_count is above half of mask + 1, which is the capacity
-    uint32_t topic_count;
+    struct topic_tree *buckets;
     uint64_t count;
 };
 

@@ -262,6 +262,7 @@ void waiter_list_push(struct waiter_list *list, struct waiter *waiter)
         list->first = waiter;
     }
     list->last = waiter;
+    list->count++;
 }
 
 void waiter_list_remove(struct waiter *waiter)
@@ -280,5 +281,6 @@ void waiter_list_remove(struct waiter *waiter)
     } else {
         list->last = waiter->list_previous;
     }
+    list->count--;
     waiter->list = NULL;
 }

@@ -45,6 +45,7 @@ enum waiter_state {
 struct waiter_list { // first in, first out; a waiter is in at most one
     struct waiter *first;
     struct waiter *last;
+    uint32_t count;
 };
 
 enum { WAITER_LANES = 1024 }; // connections rarely share a lane

@@ -25,7 +25,7 @@ static enum standing standing_of(const struct watcher *watcher, uint64_t revisio
  */
 static bool has_postponed_watch(struct watches *watches, uint64_t connection)
 {
-    const struct postponed_request *copy = postponed_first(watches->postponed);
+    const struct postponed_request *copy = postponed_next(watches->postponed, NULL);
     while (copy != NULL && (copy->request.connection != connection ||
                             copy->request.command.op.number != OP_WATCH)) {
         copy = postponed_next(watches->postponed, copy);

@@ -35,11 +35,6 @@ static void leave_queue(struct watcher *watcher)
     watcher->queue->count--;
 }
 
-static uint64_t count_bytes(const struct watcher *watcher)
-{
-    return LIMIT_WATCH_BYTES + 2 * ((uint64_t)watcher->key_bytes + watcher->end_bytes);
-}
-
 void watches_move(const struct watches *watches,
                   struct watcher *watcher,
                   struct watcher_queue *queue)
@@ -134,10 +129,10 @@ static void forget(struct watches *watches, struct watcher *watcher)
     recovery_end(watches, watcher);
     buffer_fini(&watcher->cursor);
     memory_count(MEMORY_WATCHES, &watches->counted_bytes,
-                 watches->counted_bytes - count_bytes(watcher));
+                 watches->counted_bytes - watcher->memory.amount);
     struct usage_row *row = usage_row_of(&watches->responder->usage, &watcher->identity);
     row->watches--;
-    row->watch_bytes -= count_bytes(watcher);
+    row->watch_bytes -= watcher->memory.amount;
     limit_return(&watcher->memory);
     limit_return(&watcher->heartbeat);
     free(watcher);
@@ -157,12 +152,6 @@ struct watcher *watches_find_served(const struct watches *watches)
         watcher = watcher_queue_first(queues[i]);
     }
     return watcher;
-}
-
-static struct watcher *find_any(const struct watches *watches)
-{
-    struct watcher *pending = watcher_queue_first(&watches->pending);
-    return pending != NULL ? pending : watches_find_served(watches);
 }
 
 void watches_fini(struct watches *watches)
@@ -214,16 +203,16 @@ struct watcher *watches_add(struct watches *watches,
     TAILQ_INSERT_TAIL(&watches->all, watcher, all_links);
     watches->count++;
     chains_reserve(&watches->chains, watches->count);
-    memory_count(MEMORY_WATCHES, &watches->counted_bytes,
-                 watches->counted_bytes + count_bytes(watcher));
+    const uint64_t bytes = LIMIT_WATCH_BYTES + 2 * (key.bytes + end.bytes);
+    memory_count(MEMORY_WATCHES, &watches->counted_bytes, watches->counted_bytes + bytes);
     struct usage_row *row = usage_row_of(&watches->responder->usage, &watcher->identity);
     row->watches++;
-    row->watch_bytes += count_bytes(watcher);
+    row->watch_bytes += bytes;
     watches->anonymous_count += identity_is_anonymous(&watcher->identity);
     const struct caller_key caller =
         callers_key_of(watches->responder->callers, &from->identity, &request->caller);
-    watcher->memory = limit_hold(
-        &(struct limit_claim){RESOURCE_WATCHES, caller, .amount = count_bytes(watcher)});
+    watcher->memory =
+        limit_hold(&(struct limit_claim){RESOURCE_WATCHES, caller, .amount = bytes});
     if (watcher->watching.heartbeat_ms > 0) {
         watcher->heartbeat =
             limit_hold(&(struct limit_claim){RESOURCE_HEARTBEATS, .caller = caller});
@@ -324,7 +313,8 @@ void watches_stop(struct watches *watches, uint32_t count)
     struct watcher *watcher = NULL;
     struct error why = {0};
     errors_set_status(watches->replica, CS_STOPPING, NULL, &why);
-    for (uint32_t i = 0; i < count && (watcher = find_any(watches)) != NULL; i++) {
+    for (uint32_t i = 0; i < count && (watcher = TAILQ_FIRST(&watches->all)) != NULL;
+         i++) {
         watches_end(watches, watcher, CS_STOPPING, why.text);
     }
 }
