@@ -12,6 +12,7 @@
 #include "handshake/frames.h"
 #include "handshake/listen_addresses.h"
 #include "handshake/routing_id.h"
+#include "limits/resources.h"
 #include "limits/socket_memory.h"
 
 #include <errno.h>
@@ -37,7 +38,6 @@ enum {
     FULL_READ_BYTES = 512, // beyond the current frame, while the inbox is full
     REVIEWED_BYTES_MIN = 1024,
     PAUSE_NS = 200 * 1000,
-    LOG_INTERVAL_MS = 10 * 1000,
 };
 
 struct inbox {
@@ -58,7 +58,7 @@ struct inbox {
     bool is_empty;
     uint64_t received_count; // since the last review
     uint64_t review_at_ms;
-    uint64_t log_at_ms;
+    _Atomic uint64_t logged_ms;
 };
 
 struct connection {
@@ -220,12 +220,9 @@ uint64_t inbox_held_bytes(const struct inbox *inbox)
 /* An acknowledgement between the two calls only lowers the sum. */
 static void release_heartbeats(struct inbox *inbox, struct account *account, int socket)
 {
-    struct tcp_info info = {0};
-    socklen_t bytes = sizeof info;
     int queued_bytes = 0;
-    (void)getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &bytes);
+    uint64_t written = socket_memory_tcp_info(socket).tcpi_bytes_acked;
     (void)ioctl(socket, SIOCOUTQ, &queued_bytes);
-    uint64_t written = info.tcpi_bytes_acked;
     written += (uint64_t)queued_bytes;
     if (written > account->explained) {
         release(inbox, &account->held, written - account->explained);
@@ -233,13 +230,11 @@ static void release_heartbeats(struct inbox *inbox, struct account *account, int
     }
 }
 
-static void
-doom(struct inbox *inbox, struct account *account, int socket, uint64_t now_ms)
+static void doom(struct inbox *inbox, struct account *account, int socket)
 {
     account->connection.is_doomed = true;
     (void)shutdown(socket, SHUT_RDWR); // libzmq then calls recv()
-    if (now_ms >= inbox->log_at_ms) {
-        inbox->log_at_ms = now_ms + LOG_INTERVAL_MS;
+    if (limit_may_log(&inbox->logged_ms)) {
         log_line(LOG_LEVEL_WARN,
                  "event=connection_closed port=%u reason=incomplete_message bytes=%llu "
                  "meaning=\"a ZeroMQ client began a message and did not finish it in "
@@ -261,7 +256,7 @@ static void release_missing(struct inbox *inbox, struct account *account)
 }
 
 /* It works on a duplicate, because libzmq may close the descriptor at any time. */
-static void review_open(struct inbox *inbox, int descriptor, uint64_t now_ms)
+static void review_open(struct inbox *inbox, int descriptor)
 {
     struct account *account = &accounts[descriptor];
     struct connection *connection = &account->connection;
@@ -287,12 +282,12 @@ static void review_open(struct inbox *inbox, int descriptor, uint64_t now_ms)
     if (connection->stalled_reviews >= INBOX_STALLED_REVIEWS &&
         (connection->is_paused ||
          atomic_load(&inbox->held) > inbox->capacity_bytes / 2)) {
-        doom(inbox, account, socket, now_ms);
+        doom(inbox, account, socket);
     }
     (void)close(socket);
 }
 
-static void review_account(struct inbox *inbox, int descriptor, uint64_t now_ms)
+static void review_account(struct inbox *inbox, int descriptor)
 {
     struct account *account = &accounts[descriptor];
     struct connection *connection = &account->connection;
@@ -303,7 +298,7 @@ static void review_account(struct inbox *inbox, int descriptor, uint64_t now_ms)
             account->has_delivered ? 0 : connection->stalled_reviews + 1;
         release(inbox, &account->held, connection->stalled_reviews > 1 ? held : 0);
     } else if (held >= REVIEWED_BYTES_MIN) {
-        review_open(inbox, descriptor, now_ms);
+        review_open(inbox, descriptor);
     } else {
         connection->stalled_reviews = 0;
     }
@@ -326,7 +321,7 @@ void inbox_review(struct inbox *inbox, uint64_t now_ms)
         inbox->review_at_ms = now_ms + INBOX_REVIEW_MS;
         for (int descriptor = 0; descriptor <= inbox->highest; descriptor++) {
             if (atomic_load(&accounts[descriptor].inbox) == inbox) {
-                review_account(inbox, descriptor, now_ms);
+                review_account(inbox, descriptor);
             }
         }
         if (inbox->is_empty && !inbox->has_unnamed_arrived) {
@@ -359,18 +354,14 @@ static int renumber(int descriptor)
         (void)close(descriptor);
         descriptor = moved;
     }
-    if (descriptor >= INBOX_DESCRIPTORS) {
-        (void)close(descriptor);
-        return -1;
-    }
     return descriptor;
 }
 
 static int open_account(struct inbox *inbox, int accepted)
 {
     int descriptor = renumber(accepted);
-    if (descriptor >= 0 && inbox->descriptor_max != 0 &&
-        (uint32_t)descriptor >= inbox->descriptor_max) {
+    if (descriptor >= INBOX_DESCRIPTORS ||
+        (inbox->descriptor_max != 0 && descriptor >= (int64_t)inbox->descriptor_max)) {
         (void)close(descriptor);
         descriptor = -1;
     }

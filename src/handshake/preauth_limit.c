@@ -8,17 +8,18 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/socket.h"
 #include "config/address.h"
 #include "handshake/curve_greeting.h"
 #include "handshake/inbox.h"
+#include "limits/preauth.h"
+#include "limits/socket_memory.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <linux/tcp.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -30,8 +31,6 @@ enum {
     FILES_PER_STRANGER = 32, // strangers get at most this fraction of the open files
     REVIEW_INTERVAL_MS = 100,
     GREETING_VERSION_BYTES = 11, // a client sends these before it waits for ours
-    IPV6_NETWORK_BYTES = 8,
-    MAPPED_IPV4_AT = 12,
     // A server sends a greeting of 64 bytes and a WELCOME of 170. Then follows an ERROR of 12, or a
     // READY of more than 50.
     SENT_WITH_WELCOME = 64 + 170,
@@ -39,11 +38,12 @@ enum {
 };
 
 struct stranger {
+    struct preauth_entry entry; // must come first
     TAILQ_ENTRY(stranger) links;
     struct preauth_limit *guard;
     int descriptor;
     uint64_t cookie;
-    struct in6_addr ip; // IPv4 is mapped
+    char address[SOCKET_HOST_BYTES];
     struct curve_greeting opening;
     bool was_welcomed;
 };
@@ -55,7 +55,7 @@ struct preauth_limit {
     LIST_ENTRY(preauth_limit) links;
     enum curve_port port;
     struct address address;
-    uint32_t count;
+    struct preauth networks;
     uint32_t count_max;
     uint64_t review_at_ms;
     struct stranger_queue strangers; // oldest first
@@ -63,6 +63,8 @@ struct preauth_limit {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all preauth limits
 static struct guard_list guards;
+static _Atomic uint32_t
+    stranger_count; // of all ports; a report reads it without the lock
 // recv() compares these with NULL without the lock. An entry may outlive its connection.
 static struct stranger *_Atomic by_descriptor[DESCRIPTORS_MAX];
 
@@ -77,30 +79,21 @@ static uint64_t read_cookie(int descriptor)
 
 static uint64_t count_acknowledged(const struct stranger *stranger)
 {
-    struct tcp_info info = {0};
-    socklen_t bytes = sizeof info;
-    (void)getsockopt(stranger->descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes);
-    return info.tcpi_bytes_acked;
+    return socket_memory_tcp_info(stranger->descriptor).tcpi_bytes_acked;
 }
 
 static void forget(struct stranger *stranger)
 {
     atomic_store(&by_descriptor[stranger->descriptor], NULL);
     TAILQ_REMOVE(&stranger->guard->strangers, stranger, links);
-    stranger->guard->count--;
+    preauth_remove(&stranger->guard->networks, &stranger->entry);
+    stranger_count--;
     free(stranger);
 }
 
 static void refuse(struct stranger *stranger, enum refusal_reason reason)
 {
-    char text[INET6_ADDRSTRLEN] = "";
-    if (IN6_IS_ADDR_V4MAPPED(&stranger->ip)) {
-        (void)inet_ntop(AF_INET, &stranger->ip.s6_addr[MAPPED_IPV4_AT], text,
-                        sizeof text);
-    } else {
-        (void)inet_ntop(AF_INET6, &stranger->ip, text, sizeof text);
-    }
-    refusals_note(stranger->guard->port, reason, text);
+    refusals_note(stranger->guard->port, reason, stranger->address);
     forget(stranger);
 }
 
@@ -150,6 +143,7 @@ struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpo
                                            : PREAUTH_LIMIT_CLIENT_STRANGERS;
     preauth->port = port;
     preauth->count_max = (uint32_t)(affordable < limit ? affordable : limit);
+    preauth->networks.share = preauth->count_max / PREAUTH_LIMIT_ADDRESS_SHARES;
     TAILQ_INIT(&preauth->strangers);
     (void)pthread_mutex_lock(&lock);
     LIST_INSERT_HEAD(&guards, preauth, links);
@@ -193,41 +187,17 @@ void preauth_limit_review(struct preauth_limit *preauth, uint64_t now_ms)
 
 uint32_t preauth_limit_count_strangers(void)
 {
-    uint32_t count = 0;
-    const struct preauth_limit *preauth = NULL;
-    (void)pthread_mutex_lock(&lock);
-    LIST_FOREACH(preauth, &guards, links)
-    {
-        count += preauth->count;
-    }
-    (void)pthread_mutex_unlock(&lock);
-    return count;
+    return stranger_count;
 }
 
 /* ---- accept4() ---- */
 
-/* A single host can use a whole IPv6 network of 64 bits. */
-static bool is_same_origin(const struct in6_addr *left, const struct in6_addr *right)
-{
-    bool has_ipv4 = IN6_IS_ADDR_V4MAPPED(left) || IN6_IS_ADDR_V4MAPPED(right);
-    return memcmp(left, right, has_ipv4 ? sizeof *left : IPV6_NETWORK_BYTES) == 0;
-}
-
 /* The oldest stranger of the newcomer's address if that has used its share, else the oldest. */
 static struct stranger *find_victim(const struct preauth_limit *preauth,
-                                    const struct in6_addr *ip)
+                                    const struct preauth_entry *newcomer)
 {
-    struct stranger *stranger = NULL;
-    struct stranger *oldest = NULL;
-    uint32_t count = 0;
-    TAILQ_FOREACH(stranger, &preauth->strangers, links)
-    {
-        if (is_same_origin(&stranger->ip, ip)) {
-            oldest = oldest != NULL ? oldest : stranger;
-            count++;
-        }
-    }
-    bool is_crowded = count > preauth->count_max / PREAUTH_LIMIT_ADDRESS_SHARES;
+    struct stranger *oldest = (struct stranger *)preauth_oldest_alike(newcomer);
+    bool is_crowded = preauth_count_alike(newcomer) - 1 > preauth->networks.share;
     return is_crowded ? oldest : TAILQ_FIRST(&preauth->strangers);
 }
 
@@ -251,19 +221,19 @@ static void add_stranger(struct preauth_limit *preauth, int descriptor)
     socklen_t remote_bytes = sizeof remote;
     (void)getpeername(descriptor, (struct sockaddr *)&remote, &remote_bytes);
     struct stranger *stranger = alloc_bytes(sizeof *stranger);
-    *stranger = (struct stranger){.guard = preauth,
-                                  .descriptor = descriptor,
-                                  .cookie = cookie,
-                                  .ip = address_of_socket((struct sockaddr *)&remote).ip};
+    *stranger =
+        (struct stranger){.guard = preauth, .descriptor = descriptor, .cookie = cookie};
+    socket_format_host(&remote, stranger->address);
     struct stranger *previous = atomic_load(&by_descriptor[descriptor]);
     if (previous != NULL) {
         conclude(previous, true);
     }
-    if (preauth->count == preauth->count_max) {
-        evict(find_victim(preauth, &stranger->ip));
+    preauth_add(&preauth->networks, &stranger->entry, &remote);
+    if (preauth->networks.count > preauth->count_max) {
+        evict(find_victim(preauth, &stranger->entry));
     }
     TAILQ_INSERT_TAIL(&preauth->strangers, stranger, links);
-    preauth->count++;
+    stranger_count++;
     atomic_store(&by_descriptor[descriptor], stranger);
 }
 

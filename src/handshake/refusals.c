@@ -1,7 +1,7 @@
 #include "handshake/refusals.h"
 
-#include "base/clock.h"
 #include "base/log.h"
+#include "limits/resources.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
@@ -46,7 +46,7 @@ static const struct {
 
 static struct {
     _Atomic uint64_t count;
-    _Atomic uint64_t log_at_ms;
+    _Atomic uint64_t logged_ms;
 } tallies[CURVE_PORTS][REFUSAL_REASONS];
 
 const char *curve_port_name(enum curve_port port)
@@ -58,11 +58,7 @@ const char *curve_port_name(enum curve_port port)
 void refusals_note(enum curve_port port, enum refusal_reason reason, const char *address)
 {
     uint64_t count = atomic_fetch_add(&tallies[port][reason].count, 1) + 1;
-    uint64_t log_at_ms = atomic_load(&tallies[port][reason].log_at_ms);
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms < log_at_ms ||
-        !atomic_compare_exchange_strong(&tallies[port][reason].log_at_ms, &log_at_ms,
-                                        now_ms + REFUSALS_LOG_INTERVAL_MS)) {
+    if (!limit_may_log(&tallies[port][reason].logged_ms)) {
         return;
     }
     const char *meaning = port == CURVE_PORT_PEER ? REASONS[reason].of_peer : NULL;

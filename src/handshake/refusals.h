@@ -25,8 +25,6 @@ enum refusal_reason {
     REFUSAL_REASONS,
 };
 
-enum { REFUSALS_LOG_INTERVAL_MS = 10 * 1000 }; // for each port and reason
-
 const char *curve_port_name(enum curve_port port);
 
 /* `address` is the remote IP address as text. */

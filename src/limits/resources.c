@@ -6,6 +6,7 @@
 #include "limits/resources.h"
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/extremes.h"
 #include "base/limits.h"
 #include "limits/memory.h"
@@ -250,6 +251,14 @@ struct error limit_refuse(const struct limit_claim *claim)
     }
     error_add(&message, "%s", rest);
     return message;
+}
+
+bool limit_may_log(_Atomic uint64_t *logged_ms)
+{
+    enum { LOG_EVERY_MS = 10 * 1000 };
+    uint64_t last_ms = *logged_ms;
+    return (last_ms == 0 || clock_now_ms() >= last_ms + LOG_EVERY_MS) &&
+           atomic_compare_exchange_strong(logged_ms, &last_ms, clock_now_ms());
 }
 
 const char *limit_name_of(enum resource resource)

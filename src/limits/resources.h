@@ -80,6 +80,9 @@ const char *limit_count_refusal(enum resource resource);
 /* The same for a connection that was closed for lack of either memory or open files. */
 void limit_count_closed_connection(void);
 
+/* A shortage hits many clients, so its log line is due only every 10 s. *logged_ms starts at 0. */
+bool limit_may_log(_Atomic uint64_t *logged_ms);
+
 /* True if watches and connections have left only the reserve of their memory. */
 bool limit_is_memory_short(void);
 

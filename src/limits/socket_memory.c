@@ -9,7 +9,6 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): SO_MEMINFO
 #include "limits/socket_memory.h"
 
-#include "base/clock.h"
 #include "base/extremes.h"
 #include "base/limits.h"
 #include "base/log.h"
@@ -17,6 +16,7 @@
 #include "base/spare.h"
 #include "limits/descriptors.h"
 #include "limits/memory.h"
+#include "limits/resources.h"
 #include "limits/starvation.h"
 
 #include <fcntl.h>
@@ -54,7 +54,6 @@ enum {
     CHANGE_SHARE = 16, // of the room: fewer bytes are not worth a review in each tick
     ADDED_BYTES_MAX = 8 * 1024 * 1024,
     LOCKS = 64,
-    LOG_EVERY_MS = 10 * 1000,
 };
 
 struct entry {         // of a descriptor
@@ -78,7 +77,7 @@ struct review {
     uint64_t bytes; // of all holders
     bool is_tight;  // at the last review, they had used up their quarter
     uint64_t counted_bytes;
-    uint64_t log_at_ms;
+    _Atomic uint64_t logged_ms;
 };
 
 // Any call on a socket delays its close(), and epoll would report it to an owner that is gone. So
@@ -223,8 +222,7 @@ static void reset(int descriptor)
     }
 }
 
-/* The kernel's TCP statistics; all zero for another kind of socket. */
-static struct tcp_info read_info(int descriptor)
+struct tcp_info socket_memory_tcp_info(int descriptor)
 {
     struct tcp_info info = {0};
     socklen_t bytes = sizeof info;
@@ -241,8 +239,8 @@ static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
     struct holder holder = {.descriptor = descriptor, .identity = entry->identity};
     uint32_t new_bytes = 0; // comes first, so that each has been read or is in `input`
     if (!entry->may_grow) {
-        new_bytes =
-            (uint32_t)read_info(descriptor).tcpi_bytes_received - entry->received_bytes;
+        new_bytes = (uint32_t)socket_memory_tcp_info(descriptor).tcpi_bytes_received -
+                    entry->received_bytes;
         entry->received_bytes += new_bytes;
     }
     uint32_t memory[SK_MEMINFO_VARS] = {0};
@@ -252,7 +250,7 @@ static struct holder measure(struct entry *entry, int descriptor, bool is_tight)
     uint64_t output =
         larger(memory[SK_MEMINFO_WMEM_QUEUED], memory[SK_MEMINFO_WMEM_ALLOC]);
     if (input + output > 0) {
-        struct tcp_info info = read_info(descriptor);
+        struct tcp_info info = socket_memory_tcp_info(descriptor);
         holder.bytes = input + output;
         holder.stalled_ms =
             output > input ? info.tcpi_last_data_sent
@@ -317,8 +315,7 @@ static void evict(struct review *review, const struct holder *holder)
     }
     unlock_entry(holder->descriptor);
     review->bytes -= holder->bytes;
-    if (clock_now_ms() >= review->log_at_ms) {
-        review->log_at_ms = clock_now_ms() + LOG_EVERY_MS;
+    if (limit_may_log(&review->logged_ms)) {
         log_line(LOG_LEVEL_WARN,
                  "event=connection_reset bytes=%llu stalled_ms=%llu meaning=\"the socket "
                  "buffers of clients need more memory than the node has. Make clients "

@@ -52,4 +52,7 @@ void socket_memory_close(int descriptor);
 /* Makes libzmq's coming close() discard the output, if the client does not read. */
 void socket_memory_abandon(int descriptor);
 
+/* The kernel's statistics (linux/tcp.h); all zero for a socket that is not TCP. */
+struct tcp_info socket_memory_tcp_info(int descriptor);
+
 #endif

@@ -4,15 +4,13 @@
  */
 #include "limits/starvation.h"
 
-#include "base/clock.h"
 #include "base/log.h"
+#include "limits/resources.h"
 
 #include <stdatomic.h>
 
-enum { LOG_EVERY_MS = 10 * 1000 };
-
 static _Atomic uint64_t report_count;
-static _Atomic uint64_t next_log_ms;
+static _Atomic uint64_t logged_ms;
 
 void starvation_report(void)
 {
@@ -28,9 +26,7 @@ bool starvation_poll(uint64_t *cursor)
 
 void starvation_log_ended(const char *protocol)
 {
-    const uint64_t now_ms = clock_now_ms();
-    if (now_ms >= atomic_load(&next_log_ms)) {
-        atomic_store(&next_log_ms, now_ms + LOG_EVERY_MS);
+    if (limit_may_log(&logged_ms)) {
         log_line(
             LOG_LEVEL_WARN,
             "event=stalled_watcher_ended protocol=%s meaning=\"a client did not read "

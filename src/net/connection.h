@@ -8,9 +8,9 @@
 #define CONSENS_NET_CONNECTION_H
 
 #include "base/pool.h"
+#include "limits/preauth.h"
 #include "net/http.h"
 #include "net/ports.h"
-#include "net/preauth.h"
 #include "net/tls.h"
 
 #include <netinet/in.h>

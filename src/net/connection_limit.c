@@ -6,19 +6,12 @@
 
 #include "base/clock.h"
 #include "base/extremes.h"
-#include "base/limits.h"
 #include "limits/descriptors.h"
-#include "limits/memory.h"
-#include "limits/socket_memory.h"
 
-enum {
-    CONNECTION_BYTES = 368 + SOCKET_MEMORY_IDLE_BYTES,
-    SPARE_FILES = 256, // for other clients, which cannot make an idle connection close
-    CONNECTIONS_MIN = 256, // even without memory
-};
+enum { SPARE_FILES = 256 }; // for other clients, which cannot make an idle one close
 
 /* The limit of HTTP connections, which leaves open files for the clients of other protocols. */
-static uint64_t count_max(void)
+uint64_t connection_limit_max(void)
 {
     uint32_t max = descriptors_max(DESCRIPTORS_HTTP);
     return max - smaller(max / 2, SPARE_FILES + descriptors_pool() / LIMIT_RESERVE_PART);
@@ -31,22 +24,8 @@ static uint64_t count_max(void)
 bool connection_limit_must_close(const struct share *share)
 {
     uint32_t count = descriptors_used(DESCRIPTORS_HTTP);
-    return count > CONNECTIONS_MIN / 2 && count > count_max() &&
+    return count > CONNECTION_LIMIT_MIN / 2 && count > connection_limit_max() &&
            share_weight(share) > count / 2;
-}
-
-bool connection_limit_update(uint32_t count,
-                             uint32_t stranger_count,
-                             uint64_t buffer_bytes,
-                             uint64_t *counted_bytes)
-{
-    uint32_t known_count = count - stranger_count;
-    memory_count(MEMORY_CONNECTIONS, counted_bytes,
-                 (uint64_t)known_count * CONNECTION_BYTES + buffer_bytes);
-    return count > count_max() ||
-           stranger_count > memory_scale(LIMIT_HTTP_ALL_STRANGERS) ||
-           stranger_count > descriptors_pool() / 4 * 3 ||
-           (known_count > CONNECTIONS_MIN && limit_is_memory_short());
 }
 
 /*
@@ -57,7 +36,7 @@ struct connection *connection_limit_find_idle(struct connection *oldest,
                                               uint32_t grace_ms)
 {
     uint64_t half = (uint64_t)SHARE_LEVELS *
-                    larger(descriptors_used(DESCRIPTORS_HTTP) / 2, CONNECTIONS_MIN);
+                    larger(descriptors_used(DESCRIPTORS_HTTP) / 2, CONNECTION_LIMIT_MIN);
     struct connection *victim = oldest;
     struct connection *other = victim;
     for (int i = 0; i < SHARE_CANDIDATES && other != NULL; i++) {

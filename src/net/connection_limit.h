@@ -9,14 +9,10 @@
 
 #include "net/connection.h"
 
-/*
- * Counts the connections in MEMORY_CONNECTIONS, with `buffer_bytes` for the input and TLS of those
- * that are not strangers, whose memory has its own limit. True: one must close.
- */
-bool connection_limit_update(uint32_t count,
-                             uint32_t stranger_count,
-                             uint64_t buffer_bytes,
-                             uint64_t *counted_bytes);
+enum { CONNECTION_LIMIT_MIN = 256 }; // even without memory
+
+/* The limit by open files, which leaves some for the clients of other protocols. */
+uint64_t connection_limit_max(void);
 
 /*
  * Any thread. Whether a connection must close after its reply: open files are short, and its

@@ -33,6 +33,7 @@ enum {
     RETRY_MS = 10,       // while no connection can be accepted
     QUEUED_TIMES = 6,    // handshake_ms, with the wait for a place
     DISCARD_BYTES = 64 * 1024,
+    CONNECTION_BYTES = 368 + SOCKET_MEMORY_IDLE_BYTES,
 };
 
 enum state { // the order matters for find_oldest()
@@ -353,13 +354,18 @@ static struct connection *find_victim(const struct listener *listener)
     return is_replaceable(listener, victim) ? victim : NULL;
 }
 
+// True if a connection must close. Also counts their memory; that of strangers has its own limit.
 static bool is_crowded(struct listener *listener)
 {
     uint32_t count = descriptors_used(DESCRIPTORS_HTTP);
     size_t bytes = listener->bytes[IDLE] + listener->bytes[LATER_HEAD];
-    return connection_limit_update(count, listener->strangers.count, bytes,
-                                   &listener->counted) ||
-           count > listener->limits.connections;
+    uint64_t known_count = count - listener->strangers.count;
+    memory_count(MEMORY_CONNECTIONS, &listener->counted,
+                 known_count * CONNECTION_BYTES + bytes);
+    return count > smaller(connection_limit_max(), listener->limits.connections) ||
+           listener->strangers.count > memory_scale(LIMIT_HTTP_ALL_STRANGERS) ||
+           listener->strangers.count > descriptors_pool() / 4 * 3 ||
+           (known_count > CONNECTION_LIMIT_MIN && limit_is_memory_short());
 }
 
 // Gets back to the limit, which the last accepted connection may exceed. False: not yet possible.

@@ -29,17 +29,13 @@ enum {
     TURN_CLOSES = 16,    // for lack of memory
     STRANGERS_SHARE = 4, // of the open files
     STRANGERS_MIN = 16,
-    LOG_EVERY_MS = 10 * 1000,
 };
 
 /* ---- limits ---- */
 
-// Logs at most one line in LOG_EVERY_MS, because a shortage closes many connections.
 static void log_closing(struct grpc *grpc, const char *address, const char *meaning)
 {
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms >= grpc->next_log_ms &&
-        now_ms >= atomic_exchange(&grpc->next_log_ms, now_ms + LOG_EVERY_MS)) {
+    if (limit_may_log(&grpc->logged_ms)) {
         log_line(LOG_LEVEL_WARN, "event=grpc_connection_closed address=%s meaning=\"%s\"",
                  address, meaning);
     }
@@ -256,13 +252,11 @@ static void *run(void *context)
 
 static bool init_loop(struct grpc *grpc, struct loop *loop)
 {
-    *loop = (struct loop){.all = grpc,
-                          .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
-                          .polled = {SOURCE_WAKER, loop}};
+    *loop = (struct loop){.all = grpc, .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
     STAILQ_INIT(&loop->arrived);
     STAILQ_INIT(&loop->taken);
     TAILQ_INIT(&loop->clients);
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &loop->polled};
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &loop->is_woken};
     return thread_state_init(&loop->thread_state, &grpc->setup, &grpc->totals) &&
            loop->waker >= 0 &&
            epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, loop->waker, &event) == 0;

@@ -87,7 +87,7 @@ static bool update_poll(const struct loop *loop, struct grpc_client *client)
     bool wants_input = client->closing_ms != 0 || session_wants_input(&client->session);
     struct epoll_event event = {.events = (wants_input ? EPOLLIN : 0) |
                                           (client->unsent.bytes > 0 ? EPOLLOUT : 0),
-                                .data.ptr = &client->polled};
+                                .data.ptr = client};
     bool is_same = event.events == client->events;
     client->events = event.events;
     return is_same || epoll_ctl(loop->thread_state.poll, EPOLL_CTL_MOD,
@@ -189,7 +189,6 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
                                          .is_trusted = !loop->all->setup.has_strangers,
                                          .is_withheld = is_catching_up(loop)},
                              .channel = channel,
-                             .polled = {SOURCE_SOCKET, client},
                              .events = EPOLLIN};
     TAILQ_INSERT_TAIL(&loop->clients, client, siblings);
     CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
@@ -201,7 +200,7 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
     check_certificate(client);
     session_receive(&client->session, view_of_buffer(&channel->input));
     buffer_fini(&channel->input);
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &client->polled};
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = client};
     if (epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, channel->descriptor, &event) !=
         0) {
         close_client(loop, client);
@@ -287,22 +286,20 @@ static void tick(struct loop *loop)
     }
 }
 
-// Copies the events' sources first, because handling input can free the objects that they point to.
+// An event points to a flag within the loop, or else to a client. Arrivals come last, because a new
+// phase frees clients to which other events may point.
 static void take_events(struct loop *loop, const struct epoll_event *events, int count)
 {
-    struct polled sources[EVENTS_MAX];
-    bool is_woken = false;
     for (int i = 0; i < count; i++) {
-        sources[i] = *(const struct polled *)events[i].data.ptr;
-        is_woken = is_woken || sources[i].source == SOURCE_WAKER;
-        thread_state_notice(&loop->thread_state, &sources[i]);
-    }
-    for (int i = 0; i < count; i++) {
-        if (sources[i].source == SOURCE_SOCKET) {
-            take_event(loop, sources[i].owner, events[i].events);
+        void *source = events[i].data.ptr;
+        if ((uintptr_t)source - (uintptr_t)loop < sizeof *loop) {
+            *(bool *)source = true;
+        } else {
+            take_event(loop, source, events[i].events);
         }
     }
-    if (is_woken) {
+    if (loop->is_woken) {
+        loop->is_woken = false;
         take_arrivals(loop);
     }
 }

@@ -24,7 +24,7 @@ struct loop {
     int waker;                   // eventfd
     struct channel_list arrived; // under the lock
     atomic_uint channel_count;   // of clients and arrivals
-    struct polled polled;
+    bool is_woken;
     enum loop_phase phase;
     struct channel_list taken; // arrivals of this turn
     bool may_withhold;         // some sessions
@@ -42,7 +42,7 @@ struct grpc {
     struct loop loops[LIMIT_THREADS];
     uint32_t started_count;
     atomic_bool wants_pause;
-    _Atomic uint64_t next_log_ms;
+    _Atomic uint64_t logged_ms;
     uint64_t search_ms; // until then, no idle connection is found; changes in a pause
     pthread_mutex_t lock;
     pthread_cond_t resumed;

@@ -38,19 +38,6 @@ enum {
 
 #define REASON_STOPPING "the node is stopping" // of GOAWAY
 
-enum grpc_source {
-    SOURCE_WAKER,
-    SOURCE_SOCKET,
-    SOURCE_SHARED_LINK,
-    SOURCE_MUX,
-    SOURCE_GATEWAY
-};
-
-struct polled { // the data of an epoll event
-    enum grpc_source source;
-    void *owner;
-};
-
 TAILQ_HEAD(stream_queue, stream);
 TAILQ_HEAD(grpc_session_queue, grpc_session);
 
@@ -87,16 +74,13 @@ struct thread_state {
     uint64_t taken[QUOTAS];
     bool has_changed_quota; // in this turn
     int poll;
-    uint64_t now_ms;        // at the start of the turn
-    struct etcd_link *link; // shared by the calls that do not last
-    struct polled polled;
+    uint64_t now_ms;         // at the start of the turn
+    struct etcd_link *link;  // shared by the calls that do not last
     bool may_have_responses; // on that link
     uint32_t part_count;     // of large ranges, in the current read of that link
     struct mux_socket mux;   // each lasting call has a mux stream on it
-    struct polled mux_polled;
     const struct http_handler *handler; // of requests that are not gRPC
     void *gateway;                      // its session
-    struct polled gateway_polled;
     bool has_gateway_event;
     uint32_t pooled_max;
     atomic_bool is_stopping;

@@ -30,15 +30,13 @@ bool thread_state_init(struct thread_state *thread,
     *thread = (struct thread_state){.etcd = setup->etcd,
                                     .totals = quotas,
                                     .poll = epoll_create1(EPOLL_CLOEXEC),
-                                    .polled = {SOURCE_SHARED_LINK, thread},
-                                    .mux_polled = {SOURCE_MUX, thread},
                                     .handler = setup->handler,
-                                    .gateway_polled = {SOURCE_GATEWAY, thread},
                                     .pooled_max = setup->requests_max};
-    thread->link = etcd_link_open(setup->etcd, thread->poll, &thread->polled);
+    // These events are edge-triggered, so each sets a flag that stays until its source is drained.
+    thread->link = etcd_link_open(setup->etcd, thread->poll, &thread->may_have_responses);
     thread->gateway = thread->handler->open(setup->handler_context, thread->poll,
-                                            &thread->gateway_polled);
-    mux_socket_init(&thread->mux, thread->poll, &thread->mux_polled);
+                                            &thread->has_gateway_event);
+    mux_socket_init(&thread->mux, thread->poll, &thread->mux.may_have_input);
     TAILQ_INIT(&thread->ready);
     TAILQ_INIT(&thread->lasting);
     TAILQ_INIT(&thread->due);
@@ -54,18 +52,6 @@ void thread_state_fini(struct thread_state *thread)
     mux_socket_fini(&thread->mux);
     if (thread->poll >= 0) {
         (void)close(thread->poll);
-    }
-}
-
-// These events are edge-triggered, so a flag keeps each until its source is drained.
-void thread_state_notice(struct thread_state *thread, const struct polled *polled)
-{
-    if (polled->source == SOURCE_SHARED_LINK) {
-        thread->may_have_responses = true;
-    } else if (polled->source == SOURCE_MUX) {
-        thread->mux.may_have_input = true;
-    } else if (polled->source == SOURCE_GATEWAY) {
-        thread->has_gateway_event = true;
     }
 }
 

@@ -22,8 +22,6 @@ bool thread_state_init(struct thread_state *thread,
 /* All sessions must have ended. */
 void thread_state_fini(struct thread_state *thread);
 
-/* Notes the event of the shared link, the mux socket or the gateway, and ignores others. */
-void thread_state_notice(struct thread_state *thread, const struct polled *polled);
 /* Passes the engine's responses to their calls, and advances each queued stream at most once. */
 void thread_state_advance(struct thread_state *thread);
 /* Ends a turn. True: the next one must not wait for an event. */

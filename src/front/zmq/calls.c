@@ -13,8 +13,6 @@ enum {                     // larger buffers are freed when a call ends
     KEPT_ENVELOPE_BYTES_MAX = 256,
 };
 
-enum { SLOTS_MIN = 64 };
-
 struct call_slot {
     struct call *call; // NULL: it is free
     uint32_t generation;
@@ -128,12 +126,8 @@ static uint32_t take_slot(struct router_calls *calls)
         calls->free_slot = calls->slots[index].next_free;
         return index;
     }
-    if (calls->slot_count == calls->slot_capacity) {
-        calls->slot_capacity = SLOTS_MIN + 2 * calls->slot_capacity;
-        struct call_slot *slots =
-            alloc_resize(calls->slots, calls->slot_capacity * sizeof *slots);
-        calls->slots = slots;
-    }
+    calls->slots = alloc_room(calls->slots, calls->slot_count, &calls->slot_capacity,
+                              sizeof *calls->slots);
     calls->slots[calls->slot_count] = (struct call_slot){0};
     return calls->slot_count++;
 }
@@ -163,14 +157,16 @@ static struct waiting_calls *tree_of(const struct call *call)
     return call->watches != NULL ? &call->watches->tree : &call->client->waiting;
 }
 
-static void forget_waiting(struct call *call)
+/* Unregisters the call, which may be NULL, so that it is cancelled only once. Returns it. */
+static struct call *take_waiting(struct call *call)
 {
-    if (call->is_waiting) {
+    if (call != NULL && call->is_waiting) {
         RB_REMOVE(waiting_calls, tree_of(call), call);
         call->is_orphan = call_is_orphan(call);
         call->watches = NULL;
         call->is_waiting = false;
     }
+    return call;
 }
 
 static void end_watch(struct router_calls *calls, struct call *call)
@@ -185,7 +181,7 @@ static void end_watch(struct router_calls *calls, struct call *call)
 
 void calls_end(struct router_calls *calls, struct call *call)
 {
-    forget_waiting(call);
+    (void)take_waiting(call);
     call->client->call_count--;
     call->client = NULL;
     call->generation = (call->generation + 1) & GENERATION_MASK;
@@ -232,11 +228,7 @@ take_from(struct waiting_calls *tree, uint64_t id, const struct cs_buffer *envel
     wanted.envelope = *envelope;
     wanted.index = 0;
     struct call *call = RB_NFIND(waiting_calls, tree, &wanted);
-    if (call == NULL || compare_ids(call, &wanted) != 0) {
-        return NULL;
-    }
-    forget_waiting(call);
-    return call;
+    return call != NULL && compare_ids(call, &wanted) == 0 ? take_waiting(call) : NULL;
 }
 
 struct call *
@@ -250,11 +242,7 @@ calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *e
 
 struct call *calls_take_any(struct client *client)
 {
-    struct call *call = RB_ROOT(&client->waiting);
-    if (call != NULL) {
-        forget_waiting(call);
-    }
-    return call;
+    return take_waiting(RB_ROOT(&client->waiting));
 }
 
 void calls_abandon_watches(struct router_calls *calls,
@@ -281,11 +269,7 @@ struct call *calls_take_abandoned(struct router_calls *calls, struct clients *cl
             clients_forget(clients, client);
         }
     }
-    struct call *call = watches != NULL ? RB_ROOT(&watches->tree) : NULL;
-    if (call != NULL) {
-        forget_waiting(call);
-    }
-    return call;
+    return watches != NULL ? take_waiting(RB_ROOT(&watches->tree)) : NULL;
 }
 
 uint64_t calls_handle(const struct call *call)

@@ -70,7 +70,7 @@ struct router_calls {
     // The call of a watch is allocated singly, and has a slot.
     struct call_slot *slots;
     uint32_t slot_count;
-    uint32_t slot_capacity;
+    size_t slot_capacity;
     uint32_t free_slot; // its index + 1; 0: none
     STAILQ_HEAD(watch_calls_queue, watch_calls) abandoned;
 };

@@ -1,12 +1,12 @@
 #include "front/zmq/conn_monitor.h"
 
-#include "base/clock.h"
 #include "base/extremes.h"
 #include "base/log.h"
 #include "base/socket.h"
 #include "limits/descriptors.h"
 #include "limits/memory.h"
 #include "limits/resources.h"
+#include "limits/socket_memory.h"
 
 #include <arpa/inet.h>
 #include <linux/tcp.h>
@@ -19,7 +19,6 @@
 enum {
     NAME_BYTES = 64,
     ENDPOINT_BYTES = 256,
-    LOG_INTERVAL_MS = 10 * 1000,
     SILENT_MS = 25 * 1000,   // the time that socket_keep_alive() allows idle clients
     SCAN_INTERVAL_MS = 1000, // between two scans
     SCAN_DESCRIPTORS = 512,  // descriptors per scan at least, which take 0.1 ms
@@ -76,23 +75,16 @@ static bool set_open(struct conn_monitor *monitor, uint32_t descriptor)
 /* The monitor's messages have two frames: event and descriptor, then the endpoint. */
 static bool take_event(struct conn_monitor *monitor, struct conn_event *out_event)
 {
-    zmq_msg_t message;
     uint16_t type = 0;
     uint8_t bytes[sizeof type + sizeof out_event->descriptor] = {0};
-    (void)zmq_msg_init(&message);
-    bool is_there = zmq_msg_recv(&message, monitor->events, ZMQ_DONTWAIT) >= 0;
-    if (is_there && zmq_msg_size(&message) == sizeof bytes) {
-        memcpy(bytes, zmq_msg_data(&message), sizeof bytes);
+    int size = 0;
+    while (size >= 0 && size != sizeof bytes) { // skips the endpoint, which is longer
+        size = zmq_recv(monitor->events, bytes, sizeof bytes, ZMQ_DONTWAIT);
     }
-    bool has_more = is_there;
-    while (has_more && zmq_msg_more(&message)) {
-        has_more = zmq_msg_recv(&message, monitor->events, ZMQ_DONTWAIT) >= 0;
-    }
-    (void)zmq_msg_close(&message);
     memcpy(&type, bytes, sizeof type);
     out_event->has_ended = type == ZMQ_EVENT_DISCONNECTED;
     memcpy(&out_event->descriptor, bytes + sizeof type, sizeof out_event->descriptor);
-    return is_there;
+    return size >= 0;
 }
 
 /* The descriptor may have been reused. */
@@ -127,11 +119,7 @@ static void shut_down(struct conn_monitor *monitor, uint32_t descriptor)
  */
 static bool is_dead(const struct conn_monitor *monitor, int descriptor)
 {
-    struct tcp_info info = {0};
-    socklen_t bytes = sizeof info;
-    if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0) {
-        return false;
-    }
+    const struct tcp_info info = socket_memory_tcp_info(descriptor);
     bool awaits_ack = info.tcpi_unacked > 0 || info.tcpi_probes > 1;
     return info.tcpi_state == ESTABLISHED && awaits_ack &&
            info.tcpi_last_ack_recv >= monitor->silent_ms;
@@ -175,24 +163,20 @@ void conn_monitor_close(struct conn_monitor *monitor)
 
 static void log_closed(struct conn_monitor *monitor)
 {
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms >= monitor->logged_ms + LOG_INTERVAL_MS) {
+    if (monitor->closed_count > 0 && limit_may_log(&monitor->logged_ms)) {
         log_line(LOG_LEVEL_WARN,
                  "event=clients_closed count=%llu reason=%s connections=%u",
                  (unsigned long long)monitor->closed_count,
                  limit_is_memory_short() ? "memory" : "open_files",
                  descriptors_used(DESCRIPTORS_ZMQ));
         monitor->closed_count = 0;
-        monitor->logged_ms = now_ms;
     }
 }
 
 bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_event)
 {
     if (!take_event(monitor, out_event)) {
-        if (monitor->closed_count > 0) {
-            log_closed(monitor);
-        }
+        log_closed(monitor);
         return false;
     }
     uint32_t descriptor = out_event->descriptor;

@@ -25,14 +25,14 @@ enum { CONN_MONITOR_CONNECTION_BYTES = 40 * 1024 + SOCKET_MEMORY_IDLE_BYTES };
 
 struct conn_monitor {
     void *socket;
-    void *events;            // receives libzmq's events
-    struct cs_buffer shares; // a struct share for each descriptor; empty: it is closed
-    uint64_t counted_bytes;  // in MEMORY_CONNECTIONS
-    uint64_t closed_count;   // since the last log line
-    uint64_t logged_ms;      // time of that log line
-    uint32_t silent_ms;      // a client that acknowledges nothing for so long is dead
-    uint32_t highest;        // the highest descriptor of any connection so far
-    uint32_t next;           // the next descriptor to scan
+    void *events;               // receives libzmq's events
+    struct cs_buffer shares;    // a struct share for each descriptor; empty: it is closed
+    uint64_t counted_bytes;     // in MEMORY_CONNECTIONS
+    uint64_t closed_count;      // since the last log line
+    _Atomic uint64_t logged_ms; // time of that log line
+    uint32_t silent_ms;         // a client that acknowledges nothing for so long is dead
+    uint32_t highest;           // the highest descriptor of any connection so far
+    uint32_t next;              // the next descriptor to scan
     uint64_t scan_at_ms;
     uint64_t shed_at_ms;
 };

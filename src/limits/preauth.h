@@ -1,12 +1,12 @@
 /*
- * preauth.h - groups the connections that have not yet sent a whole request head by their
- * address, and names one of an address that has too many. An IPv6 network of 64 bits counts as one
- * address, because a single host can use all of it.
+ * preauth.h - groups strangers, the connections that have not finished their first request head
+ * or their CURVE handshake, by address, and names one of an address that has too many. An IPv6
+ * network of 64 bits counts as one address, because a single host can use all of it.
  *
- * Thread: any, under the listener's lock.
+ * Thread: any, under the owner's lock.
  */
-#ifndef CONSENS_NET_PREAUTH_H
-#define CONSENS_NET_PREAUTH_H
+#ifndef CONSENS_LIMITS_PREAUTH_H
+#define CONSENS_LIMITS_PREAUTH_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -35,6 +35,8 @@ void preauth_add(struct preauth *all,
 void preauth_remove(struct preauth *all, struct preauth_entry *stranger);
 /* The strangers of its address; 0 if it is none. */
 uint32_t preauth_count_alike(const struct preauth_entry *stranger);
+/* The oldest stranger of this one's address. */
+struct preauth_entry *preauth_oldest_alike(const struct preauth_entry *stranger);
 /* The oldest stranger of an address that is above its share, or NULL. */
 struct preauth_entry *preauth_find_excess(const struct preauth *all);
 

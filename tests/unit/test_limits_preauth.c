@@ -1,4 +1,4 @@
-#include "net/preauth.h"
+#include "limits/preauth.h"
 
 #include <arpa/inet.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* preauth.c - groups unauthenticated connections by address, so that a flood displaces its own. */
-#include "net/preauth.h"
+#include "limits/preauth.h"
 
 #include "base/alloc.h"
 #include "base/check.h"
@@ -93,6 +93,11 @@ void preauth_remove(struct preauth *all, struct preauth_entry *stranger)
 uint32_t preauth_count_alike(const struct preauth_entry *stranger)
 {
     return stranger->origin != NULL ? stranger->origin->count : 0;
+}
+
+struct preauth_entry *preauth_oldest_alike(const struct preauth_entry *stranger)
+{
+    return TAILQ_FIRST(&stranger->origin->strangers);
 }
 
 struct preauth_entry *preauth_find_excess(const struct preauth *all)
