@@ -96,10 +96,6 @@ enum {
     // Concurrent backups, counted separately for HTTP; further ones get 429. Each HTTP backup
     // occupies a thread, and the smallest node has four.
     LIMIT_BACKUPS = 3,
-    // A transfer in etcd's format ends if the client reads nothing for this long, ...
-    LIMIT_BACKUP_UNREAD_MS = 30 * 1000,
-    // ... or after this time, once a newer snapshot has replaced its file.
-    LIMIT_BACKUP_MS = 3600 * 1000,
 
     /* ---- sessions ---- */
     LIMIT_SESSIONS = 16384,     // beyond it the least recently used session is evicted

@@ -24,6 +24,13 @@
 #include <time.h>
 #include <unistd.h>
 
+enum {
+    // A transfer ends if the client reads nothing for this long, ...
+    LIMIT_BACKUP_UNREAD_MS = 30 * 1000,
+    // ... or after this time, once a newer snapshot has replaced its file.
+    LIMIT_BACKUP_MS = 3600 * 1000,
+};
+
 enum { PART_BYTES = 128 * 1024, MS_PER_S = 1000 };
 
 struct export_thread {
