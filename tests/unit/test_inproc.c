@@ -7,6 +7,7 @@
 
 #include "base/limits.h"
 #include "front/zmq/router.h"
+#include "limits/memory.h"
 #include "wire/client_request.h"
 
 #include <pthread.h>
@@ -237,6 +238,7 @@ static void a_late_answer_is_not_taken_for_that_of_the_next_call(void **state)
     assert_true(inproc_flush(client) && receive(port, &second));
     answer(port, &first, 100);
     answer(port, &second, 200);
+    assert_true(router_tick(port, 0));
     assert_null(await(client, &reply));
     assert_int_equal(inproc_count_abandoned(client), 0);
     assert_ptr_equal(await(client, &reply), &tickets);
@@ -347,6 +349,43 @@ static void a_kept_answer_outlasts_the_next_one(void **state)
     end_context();
 }
 
+static void kept_answers_share_bundles_that_the_budget_need_not_count(void **state)
+{
+    (void)state;
+    static uint8_t values[BUNDLED][2000];
+    struct router *port = open_port();
+    struct inproc *client = open_client();
+    struct taken all[BUNDLED] = {0};
+    struct response replies[BUNDLED];
+    struct inproc_message *kept[BUNDLED];
+    for (size_t i = 0; i < BUNDLED; i++) {
+        (void)ask(client, "k", NULL);
+        assert_true(inproc_flush(client) && receive(port, &all[i]));
+    }
+    const uint64_t counted_bytes = memory_used(MEMORY_TRANSFERS);
+    for (size_t i = 0; i < BUNDLED; i++) {
+        memset(values[i], (int)i, sizeof values[i]);
+        struct response reply = {.id = all[i].ticket,
+                                 .result.value = view_of(values[i], sizeof values[i])};
+        router_respond(port, all[i].client, &reply);
+    }
+    assert_true(router_tick(port, 0));
+    for (size_t i = 0; i < BUNDLED; i++) {
+        (void)await(client, &replies[i]);
+        kept[i] = inproc_keep(client);
+    }
+    assert_true(kept[0] == kept[1] && kept[0] != kept[BUNDLED / 2]);
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), counted_bytes);
+    inproc_close(&client);
+    for (size_t i = 0; i < BUNDLED; i++) {
+        assert_memory_equal(replies[i].result.value.data, values[i], sizeof values[i]);
+        inproc_free(&kept[i]);
+        assert_null(kept[i]);
+    }
+    router_close(&port);
+    end_context();
+}
+
 /* A node that turns out to be a guest starts its engine again in the same process. */
 static void one_engine_listens_and_the_next_one_at_once_after_it(void **state)
 {
@@ -394,6 +433,7 @@ int main(void)
         IN_CONTEXT(a_busy_link_has_bundles_both_ways_in_order),
         IN_CONTEXT(workers_have_no_shares),
         IN_CONTEXT(a_kept_answer_outlasts_the_next_one),
+        IN_CONTEXT(kept_answers_share_bundles_that_the_budget_need_not_count),
         IN_CONTEXT(one_engine_listens_and_the_next_one_at_once_after_it),
         IN_CONTEXT(a_client_is_refused_when_there_are_no_more_sockets),
     };

@@ -31,6 +31,7 @@ struct entry {
 
 struct inproc_message {
     zmq_msg_t content;
+    uint32_t reference_count; // the responses of a bundle share their message
 };
 
 struct inproc {
@@ -238,8 +239,10 @@ bool inproc_flush(struct inproc *inproc)
 /* The next message of the socket. Empty: there is none. */
 static struct cs_view receive(struct inproc *inproc)
 {
-    if (inproc->received == NULL) {
+    if (inproc->received == NULL || inproc->received->reference_count > 1) {
+        inproc_free(&inproc->received);
         inproc->received = alloc_bytes(sizeof *inproc->received);
+        inproc->received->reference_count = 1;
         (void)zmq_msg_init(&inproc->received->content);
     }
     zmq_msg_t *content = &inproc->received->content;
@@ -286,17 +289,16 @@ bool inproc_take(struct inproc *inproc,
 
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
-    CHECK(inproc->bundled.bytes == 0 && inproc->mux_stream == NULL);
-    struct inproc_message *kept = inproc->received;
-    inproc->received = NULL;
-    return kept;
+    CHECK(inproc->mux_stream == NULL);
+    inproc->received->reference_count++;
+    return inproc->received;
 }
 
 void inproc_free(struct inproc_message **message)
 {
-    if (*message != NULL) {
+    if (*message != NULL && --(*message)->reference_count == 0) {
         (void)zmq_msg_close(&(*message)->content);
         free(*message);
-        *message = NULL;
     }
+    *message = NULL;
 }

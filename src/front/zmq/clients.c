@@ -19,10 +19,8 @@ enum {
     SWEEP_FIRST = 1024,          // records before the first sweep for idle clients
     SMALL_RESPONSE_WEIGHT = 512, // libzmq's memory for a small response, at most
     EVENT_WEIGHT = 256,          // libzmq's overhead for a watch event
-    // A client that holds no more than this is served whatever the memory budget says.
-    EXEMPT_BYTES = 16 * 1024,
-    ESCAPE_BYTES = 6,   // of a control character in JSON
-    SAMPLE_BYTES = 251, // one byte in so many is tested for that
+    ESCAPE_BYTES = 6,            // of a control character in JSON
+    SAMPLE_BYTES = 251,          // one byte in so many is tested for that
 };
 
 static struct cs_view name_of(const struct client *client)
@@ -147,7 +145,7 @@ static bool is_fair(uint64_t own, uint64_t own_max, uint64_t all, uint64_t all_m
 /* `own` includes the new bytes. */
 static bool has_memory(uint64_t own, uint64_t all)
 {
-    return own <= EXEMPT_BYTES || memory_allows(all, own);
+    return own <= CLIENT_EXEMPT_BYTES || memory_allows(all, own);
 }
 
 bool clients_may_request(const struct clients *clients, const struct client *client)
@@ -205,7 +203,7 @@ bool clients_may_pass_read(const struct clients *clients,
                            const struct client *client,
                            uint64_t bytes)
 {
-    if (clients->unread != NULL || bytes <= EXEMPT_BYTES) {
+    if (clients->unread != NULL || bytes <= CLIENT_EXEMPT_BYTES) {
         return true;
     }
     bool is_link = client->unread != NULL;
@@ -219,7 +217,7 @@ bool clients_may_send(const struct clients *clients,
                       uint64_t bytes)
 {
     // A client that reads its responses gets each, because its write may have been applied.
-    return count_unread(client->unread) <= EXEMPT_BYTES ||
+    return count_unread(client->unread) <= CLIENT_EXEMPT_BYTES ||
            may_have_unread(clients, client, bytes, LIMIT_UNREAD_TIMES_MAX);
 }
 
@@ -314,7 +312,7 @@ void client_make_response(struct clients *clients,
     } else if (client->unread != NULL && !is_last &&
                bytes.bytes >= CHUNK_MESSAGE_BYTES_MIN) {
         chunk_make_message(&client->chunk, bytes, out_message);
-    } else if (client->unread == NULL && bytes.bytes > EXEMPT_BYTES) {
+    } else if (client->unread == NULL && bytes.bytes > CLIENT_EXEMPT_BYTES) {
         wrap(clients->replies, reply_weight(bytes.bytes) + weigh_escapes(bytes), outgoing,
              out_message);
     } else {
@@ -358,7 +356,7 @@ static bool admits_event(const struct client *client, uint64_t bytes)
                        LIMIT_UNREAD_BYTES / 2) &&
                has_room_for_events(all, BACKLOG_HALVES);
     }
-    if (own + bytes <= EXEMPT_BYTES && all <= LIMIT_UNREAD_BYTES &&
+    if (own + bytes <= CLIENT_EXEMPT_BYTES && all <= LIMIT_UNREAD_BYTES &&
         (own == 0 || memory_room(MEMORY_TRANSFERS) > 0)) {
         return true;
     }
@@ -410,7 +408,7 @@ void clients_find_stalled(struct clients *clients,
     RB_FOREACH(client, client_tree, &clients->tree)
     {
         const uint64_t own = count_unread(client->events);
-        if (own <= EXEMPT_BYTES) {
+        if (own <= CLIENT_EXEMPT_BYTES) {
             client->read_ms = 0;
         } else if (client->read_ms == 0 ||
                    client->read_bytes != client->event_bytes - own) {

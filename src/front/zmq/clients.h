@@ -35,6 +35,8 @@ enum {
     CLIENT_SMALL_RESPONSES = 16,
     CLIENT_COPIED_BYTES_MAX = 32 * 1024, // a larger message takes its buffer
     CLIENT_ADDRESS_BYTES = 46,           // of an IPv6 address as text
+    // A client that holds no more than this is served whatever the memory budget says.
+    CLIENT_EXEMPT_BYTES = 16 * 1024,
 };
 
 struct outgoing { // a packed message: the end of a buffer

@@ -79,15 +79,16 @@ void responses_flush(struct router *router)
     fanout_flush(&router->fanout, router->socket);
 }
 
-/* Only a link of etcd's API with further requests gets bundles. False: send the response now. */
+/* Only a front's thread with further requests gets bundles. False: send the response now. */
 static bool
 maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
 {
-    bool is_wanted = router->settings.is_inner && client->unread != NULL &&
-                     !client->is_lane && client->call_count > 1 &&
-                     bytes.bytes < BUNDLE_BYTES / 8;
+    bool is_wanted = router->settings.is_inner && !client->is_lane &&
+                     client->call_count > 1 && bytes.bytes < BUNDLE_BYTES / 8;
+    // An HTTP reply keeps its whole bundle, so that is no larger than an uncounted response.
+    size_t bytes_max = client->unread != NULL ? BUNDLE_BYTES : CLIENT_EXEMPT_BYTES;
     if (!is_wanted || client != router->bundle_client ||
-        router->bundle.bytes + bytes.bytes > BUNDLE_BYTES) {
+        router->bundle.bytes + BUNDLE_SIZE_BYTES + bytes.bytes > bytes_max) {
         send_bundle(router);
     }
     if (!is_wanted) {
