@@ -196,6 +196,8 @@ HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,a
     $(call in,etcd/api,call call_credential checks counters keys kv range_response range_sender) \
     $(call in,etcd/api,scan watch watch_events writes) \
     $(call in,etcd/proto,arena fast_pack message) $(call in,front,inproc/inproc zmq/fanout) \
+    $(call in,net,admission body connection feed host job parse render worker) $(call in,base,text) \
+    $(call in,front/rest,auth credential head options read reply rest rest_session route serve write) \
     $(call in,service/watch,chains watchers watches) \
     $(call in,replica,apply write_quota inspect liveness proposals renewals reports) \
     $(call in,replica,inflight slot write_queue) \
