@@ -25,6 +25,8 @@ enum {
     // Jobs in no pool, beyond the two times server/http/threads that may wait for the cluster.
     // Further heads wait unparsed. Logins have their own limit.
     UNPOOLED_RESERVE = 256,
+    GATHER_REQUESTS_MIN = 5, // with fewer in progress, a further one is rarely there
+    GATHERS_MAX = 3,         // in a turn, because each delays the requests before it
     FRONTS = 2,
 };
 
@@ -56,6 +58,7 @@ struct worker {
     uint64_t now_ms;       // of the turn
     uint64_t tick_ms;
     uint64_t parse_until_us;
+    uint32_t gather_count; // in this turn
 };
 
 /* ---- connections ------------------------------------------------------------------- */
@@ -344,10 +347,10 @@ static int prepare_wait(struct worker *worker)
     return worker->tick_ms > worker->now_ms ? (int)(worker->tick_ms - worker->now_ms) : 0;
 }
 
-void worker_turn(struct worker *worker)
+static void take_events(struct worker *worker, int timeout_ms)
 {
     struct epoll_event events[EVENTS_MAX];
-    int count = epoll_wait(worker->poll, events, EVENTS_MAX, prepare_wait(worker));
+    int count = epoll_wait(worker->poll, events, EVENTS_MAX, timeout_ms);
     worker->now_ms = clock_now_ms();
     for (int i = 0; i < count; i++) {
         void *source = events[i].data.ptr;
@@ -359,6 +362,11 @@ void worker_turn(struct worker *worker)
             take_event(worker, source, events[i].events);
         }
     }
+}
+
+void worker_turn(struct worker *worker)
+{
+    take_events(worker, prepare_wait(worker));
     (void)advance_fronts(worker);
     if (worker->now_ms >= worker->tick_ms) {
         tick(worker);
@@ -374,6 +382,7 @@ void worker_turn(struct worker *worker)
         worker->heavy_us = 2 * clock_now_us() - began_us;
     }
     worker->parse_until_us = 0;
+    worker->gather_count = 0;
 }
 
 static bool has_time_to_parse(struct worker *worker)
@@ -385,8 +394,21 @@ static bool has_time_to_parse(struct worker *worker)
     return now_us < worker->parse_until_us;
 }
 
+// Reads the heads that have arrived during this turn, without waiting. Their requests then share a
+// round of consensus with those already parsed, and a round costs far more than a request.
+static void maybe_gather(struct worker *worker)
+{
+    if (TAILQ_EMPTY(&worker->ready) && worker->gather_count < GATHERS_MAX &&
+        worker->host.lines[SERVER_REGULAR].count >= GATHER_REQUESTS_MIN &&
+        has_time_to_parse(worker)) {
+        worker->gather_count++;
+        take_events(worker, 0);
+    }
+}
+
 struct connection *worker_await_head(struct worker *worker)
 {
+    maybe_gather(worker);
     while (!atomic_load(&worker->host.http->is_ending)) {
         if (can_parse(worker) && has_time_to_parse(worker)) {
             return take_first(&worker->ready);
