@@ -29,10 +29,10 @@ class Failure(Exception):
     """A measurement could not be taken."""
 
 
-def run(*command: object, cwd: Optional[Path] = None, **environment: str) -> str:
+def run(*command: object, cwd: Optional[Path] = None, codes: tuple[int, ...] = (0,), **environment: str) -> str:
     done = subprocess.run(list(map(str, command)), cwd=cwd, env=ENVIRONMENT | environment, text=True,
                           capture_output=True)
-    if done.returncode != 0:
+    if done.returncode not in codes:
         raise Failure(f"{' '.join(map(str, command))} exited with {done.returncode}: {done.stderr[-1000:]}")
     return done.stdout
 
@@ -160,6 +160,9 @@ class Cluster:
         """Includes the threads that have ended."""
         return time.clock_gettime_ns(~self.processes[node].pid << 3 | 2) / 1e3  # as clock_getcpuclockid() gives it
 
+    def total_cpu_us(self) -> float:
+        return sum(map(self.cpu_us, self.nodes))
+
     def leader_threads_us(self) -> dict[str, float]:
         """The CPU time of each thread, by its name and id."""
         threads = {}
@@ -212,6 +215,9 @@ class Consens(Cluster):
     def ballot(self) -> str:
         return self.status(self.leader)["ballot"]
 
+    def await_snapshots(self) -> None:
+        wait_for("snapshots", lambda: not any(self.status(node)["disk"]["saving"] for node in self.nodes))
+
     def metrics(self) -> str:
         return fetch(self.ports[self.leader], "/-/metrics")
 
@@ -225,9 +231,10 @@ class SecureConsens(Consens):
         self.spawn(node, self.program, "server", *self.config, "--node", f"n{node + 1}", "--data", "data")
 
     def await_leader(self) -> None:
-        token = self.directory / "token"
-        token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", *self.config))
-        self.access = ["--token-file", token, "--ca", self.directory / "ca.pem"]
+        if not self.access:
+            token = self.directory / "token"
+            token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", *self.config))
+            self.access = ["--token-file", token, "--ca", self.directory / "ca.pem"]
         run(self.program, "leader", f"n{self.leader + 1}", *self.config)
 
     def ballot(self) -> str:
@@ -257,7 +264,8 @@ class Etcd(Cluster):
     def start(self, node: int) -> None:
         client, peer = self.client_urls(node), self.peer_url(node)
         self.spawn(node, *self.command, "--name", f"e{node}", "--listen-client-urls", client,
-                   "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                   "--advertise-client-urls", client, "--listen-peer-urls", url(self.ports[node], self.host(node)),
+                   "--initial-advertise-peer-urls", peer,
                    "--initial-cluster", ",".join(f"e{n}={self.peer_url(n)}" for n in self.nodes),
                    "--auto-compaction-mode", "periodic", "--auto-compaction-retention", self.retention)
 

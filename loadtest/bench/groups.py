@@ -13,19 +13,25 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Callable, Iterator
+from statistics import median
+from typing import Callable, Iterable, Iterator, Mapping, Optional
 
-from clusters import ETCD, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
+from clusters import ETCD, OUT, C, Cluster, Consens, Etcd, Failure, Redis, SecureConsens, TlsEtcd, fetch, run, wait_for
 from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
 from history import SETTINGS as LONG_HISTORY, fill, measure_restart
-from load import BUILD, WARMUP_S, Outcome, Workload, find_engine, generate, preload, write_keys, split_threads
+from links import Distant, Traffic, calibrate_delay_us, measure_round_trip_us
+from load import BUILD, WARMUP_S, Outcome, Workload, generate, preload, write_keys, split_threads
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
+from turns import Tally, order, pair_ratios, take_turns
 
 OURS, BASE = "consens", "earlier"
-SLICES = 4  # of a run
+TWIN = "same build"  # a second cluster of OURS: any difference between them is noise
+LIMIT = "limit"  # raw/limit.c
+STORES = (OURS, "etcd", BASE)
+IDLE_AFTER_S, IDLE_S = 3, 5  # heartbeats slow down first; etcd probes its peers every 5 s
 NEIGHBOR_SECONDS = 8  # of a heavy load, at most
 WALKS = 3  # through all changes of members, per run
 
@@ -36,18 +42,26 @@ HTTP_PUT = Workload("http", "put", 64)
 HTTP_GET = Workload("http", "get", 64)
 GRPC_PUT = Workload("grpc", "put", 1024)
 GRPC_GET = Workload("grpc", "get", 1024)
+LONE_PUT = Workload("grpc", "put", 1)
+LONE_GET = Workload("grpc", "get", 1)
 SPREAD_GET = Workload("grpc", "get", 64, connections=64)
 FAN_OUT = Workload("grpc", "put", 1, connections=50, watchers=500)
 LIST = Workload("grpc", "list", 8, keys=500, value_bytes=2000, connections=8, prefix="list-")
 HANDSHAKE = Workload("grpc", "connect", 32, connections=32)
-HANDSHAKE_S = 0.02  # of warm-up for each TLS connection
+HANDSHAKE_S = 0.005  # of warm-up for each TLS connection
+RAMP_S = 0.0002  # of warm-up for each client or watcher: etcd takes 0.2 s to answer the first 1,024
+STALL_WARMUP_S = 0.2
 FRONT_THREADS = 4  # in the group `threads`
 CORES_PER_HTTP_WORKER = 4
 WARM_BYTES = 256 << 20  # more than a node takes in one turn
 
+Figures = dict[str, float]
+
 
 @dataclass
 class Bench:
+    turn_seconds: float
+    rounds: int
     seconds: float
     runs: int
     stall_seconds: float
@@ -57,28 +71,18 @@ class Bench:
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)  # runs that a published table would need
+    tally: Tally = field(default_factory=Tally)
 
     def alternate(self, *systems: str) -> Iterator[str]:
-        """Every other run is in reverse order, so that a drift of the machine favors no system."""
+        """The runs of a figure that is no rate, such as the time of a failover."""
         for number in range(self.runs):
-            for system in reversed(systems) if number % 2 else systems:
+            for system in order(systems, number):
                 print(f"  run {number + 1} of {self.runs}: {system}", file=sys.stderr)
                 yield system
 
-    @property
-    def slice_seconds(self) -> float:
-        return self.seconds / SLICES
-
-    def interleave(self, *systems: str) -> Iterator[str]:
-        """For running systems. A virtual machine's speed changes within seconds, and short turns even that out."""
-        for number in range(self.runs * SLICES):
-            yield from reversed(systems) if number % 2 else systems
-
-    @contextlib.contextmanager
-    def both_releases(self, size: int = 3, has_etcd_api: bool = False) -> Iterator[dict[str, Cluster]]:
-        with Consens(self.builds[OURS], size, has_etcd_api) as ours, \
-                Consens(self.builds[BASE], size, has_etcd_api) as base:
-            yield {OURS: ours, BASE: base}
+    def both_releases(self, size: int = 3,
+                      has_etcd_api: bool = False) -> contextlib.AbstractContextManager[dict[str, Consens]]:
+        return running((OURS, BASE), lambda system: Consens(self.builds[system], size, has_etcd_api))
 
     def add(self, row: str, system: str, **figures: float) -> None:
         for name, value in figures.items():
@@ -88,17 +92,60 @@ class Bench:
         if not condition:
             self.problems.append(problem)
 
-    def record(self, row: str, system: str, outcome: Outcome, **figures: float) -> None:
+    def read(self, row: str, system: str, outcome: Outcome) -> Figures:
+        """A failed request invalidates the results even if its turn is dropped."""
         report = outcome.report
         self.require(report["failed"] == 0, f"{row}, {system}: requests failed: {report['results']}")
-        # In a stall run, an election is a result. Elsewhere, the load would no longer meet the leader.
-        self.require(row == "stall" or not outcome.has_election, f"{row}, {system}: there was an election")
-        self.add(row, system, rate=outcome.rate, p99_ms=report["latency"]["all"]["p99_us"] / 1e3,
-                 cpu_us=outcome.cpu_us, threads=len(outcome.threads_us), leader_us=outcome.leader_us,
-                 written_bytes=outcome.written_bytes, **figures)
+        return {"rate": outcome.rate, "p99_ms": report["latency"]["all"]["p99_us"] / 1e3, "cpu_us": outcome.cpu_us,
+                "threads": len(outcome.threads_us), "leader_us": outcome.leader_us,
+                "written_bytes": outcome.written_bytes, "election": int(outcome.has_election)}
 
-    def measure(self, row: str, system: str, cluster: Cluster, workload: Workload) -> None:
-        self.record(row, system, generate(cluster, workload, self.seconds))
+    def record(self, row: str, system: str, figures: Figures) -> None:
+        """After an election, the load may no longer meet the leader."""
+        self.require(not figures.get("election"), f"{row}, {system}: there was an election")
+        self.add(row, system, **figures)
+
+    def compare(self, row: str, systems: Iterable[str], turn: Callable[[str], Figures], rounds: int = 0) -> None:
+        """Samples with the same index come from the same round, which lets the tables pair them."""
+        for results in take_turns(list(systems), turn, rounds or self.rounds, self.tally):
+            for system, figures in results.items():
+                self.record(row, system, figures)
+        rates = {system: median(each) for system, each in self.samples[f"{row}.rate"].items()}
+        self.require(all(rates.values()), f"{row}: a system served nothing in most turns. Raise TURN_SECONDS")
+        print(f"  {row}:", ", ".join(f"{system} {rate:.0f}/s" for system, rate in rates.items()), file=sys.stderr)
+
+    def turn(self, row: str, system: str, cluster: Cluster, workload: Workload, fronts: Optional[int] = None,
+             seed: int = 1) -> Figures:
+        """With the number of front threads, the figures include the CPU time of each kind of thread."""
+        cluster.await_leader()  # it may have changed during the turns of the others
+        warmup_s = WARMUP_S + RAMP_S * (workload.clients + workload.watchers)
+        if cluster.endpoint(workload.protocol).startswith("https"):
+            warmup_s += HANDSHAKE_S * (workload.connections if workload.protocol == "grpc" else workload.clients)
+        outcome = generate(cluster, workload, self.turn_seconds, warmup_s=warmup_s, seed=seed)
+        return self.read(row, system, outcome) | ({} if fronts is None else split_threads(cluster, outcome, fronts))
+
+    def measure(self, row: str, clusters: Mapping[str, Cluster], workload: Workload,
+                fronts: Optional[int] = None) -> None:
+        self.compare(row, clusters, lambda system: self.turn(row, system, clusters[system], workload, fronts))
+
+    def measure_big(self, row: str, clusters: Mapping[str, Consens], workload: Workload,
+                    fronts: Optional[int] = None) -> None:
+        """The snapshot of a big store outlasts its turn, and must not slow down the next store."""
+        seeds = itertools.count(1)
+
+        def turn(system: str) -> Figures:
+            for cluster in clusters.values():
+                cluster.await_snapshots()
+            return self.turn(row, system, clusters[system], workload, fronts, next(seeds))
+
+        self.compare(row, clusters, turn)
+
+
+@contextlib.contextmanager
+def running(systems: Iterable[str], start: Callable[[str], C]) -> Iterator[dict[str, C]]:
+    """Each cluster is created once the one before it runs, or both would choose the same free ports."""
+    with contextlib.ExitStack() as stack:
+        yield {system: stack.enter_context(start(system)) for system in systems}
 
 
 def read_figure(pattern: str, output: str) -> float:
@@ -108,49 +155,57 @@ def read_figure(pattern: str, output: str) -> float:
     return float(found[1])
 
 
-def set_redis_keys(redis: Cluster, count: float) -> float:
-    """Returns the rate. redis-benchmark takes a number of requests instead of a time."""
-    return read_figure(r'^"SET","([\d.]+)"', run(
-        "redis-benchmark", "-h", "127.0.0.1", "-p", redis.ports[0], "-t", "set", "-c", 16, "-P", 64, "-d", 100,
-        "-r", 1000, "-n", math.ceil(count / 1024) * 1024, "--csv"))
+def set_redis_keys(redis: Cluster, count: float) -> Figures:
+    """redis-benchmark takes a number of requests instead of a time."""
+    count, before = math.ceil(count / 1024) * 1024, redis.total_cpu_us()
+    output = run("redis-benchmark", "-h", "127.0.0.1", "-p", redis.ports[0], "-t", "set", "-c", 16, "-P", 64, "-d", 100,
+                 "-r", 1000, "-n", count, "--csv")
+    return {"rate": read_figure(r'^"SET","([\d.]+)"', output), "cpu_us": (redis.total_cpu_us() - before) / count}
 
 
 def puts(bench: Bench) -> None:
+    def turn(system: str) -> Figures:
+        if system == "Redis":
+            return set_redis_keys(redis, count)
+        return bench.turn(f"put_{size}", system, clusters[system], BATCHED_PUT, fronts=0)
+
     for size in (1, 3, 5):
         with bench.both_releases(size) as clusters, Redis(1) as redis:
-            engines = {system: find_engine(cluster) for system, cluster in clusters.items()}
-            count = set_redis_keys(redis, 50000) * bench.slice_seconds
-            for system in bench.interleave(OURS, BASE, *["Redis"] * (size < 5)):
-                if system == "Redis":
-                    bench.add(f"put_{size}", system, rate=set_redis_keys(redis, count))
-                else:
-                    outcome = generate(clusters[system], BATCHED_PUT, bench.slice_seconds)
-                    bench.record(f"put_{size}", system, outcome,
-                                 **split_threads(clusters[system], outcome, engines[system], 0))
+            count = set_redis_keys(redis, 50000)["rate"] * bench.turn_seconds
+            bench.compare(f"put_{size}", [*clusters, *["Redis"] * (size < 5)], turn)
 
 
 def requests(bench: Bench) -> None:
     workloads = {"single_put": Workload("zeromq", "put", 1024), "single_get": Workload("zeromq", "get", 1024),
                  "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET,
                  "http_put_1024": replace(HTTP_PUT, clients=1024)}
+    workers = max(1, len(os.sched_getaffinity(0)) // CORES_PER_HTTP_WORKER)
     with bench.both_releases() as clusters:
-        engines = {system: find_engine(cluster) for system, cluster in clusters.items()}
+        for cluster in clusters.values():
+            preload(cluster, BATCHED_GET)
         for row, workload in workloads.items():
-            workers = max(1, len(os.sched_getaffinity(0)) // CORES_PER_HTTP_WORKER) * (workload.protocol == "http")
-            for system in bench.interleave(OURS, BASE):
-                outcome = generate(clusters[system], workload, bench.slice_seconds)
-                bench.record(row, system, outcome, **split_threads(clusters[system], outcome, engines[system], workers))
+            bench.measure(row, clusters, workload, fronts=workers * (workload.protocol == "http"))
+
+
+def noise(bench: Bench) -> None:
+    with running((OURS, TWIN), lambda _: with_etcd_api(bench, OURS)) as clusters:
+        bench.measure("noise", clusters, LONE_PUT)
 
 
 def library(bench: Bench) -> None:
+    def turn(system: str) -> Figures:
+        cluster = clusters[system]
+        cluster.await_leader()
+        ballot, before = cluster.ballot(), cluster.total_cpu_us()
+        output = run(BUILD / "loadtest-library-shared", "--endpoints", cluster.endpoint("zeromq"), "--mix", *calls[row],
+                     "--ms", round(bench.turn_seconds * 1000), LD_LIBRARY_PATH=str(bench.builds[system]))
+        return {"cpu_us": (cluster.total_cpu_us() - before) / read_figure(r"calls=(\d+)", output),
+                "rate": read_figure(r"rate=(\d+)", output), "election": int(cluster.ballot() != ballot)}
+
     calls = {"library_put": ["put"], "library_put_once": ["put", "--at-most-once", "1"], "library_get": ["get"]}
     with bench.both_releases() as clusters:
-        for row, options in calls.items():
-            for system in bench.interleave(OURS, BASE):
-                output = run(BUILD / "loadtest-library-shared", "--endpoints", clusters[system].endpoint("zeromq"),
-                             "--seconds", math.ceil(bench.slice_seconds), "--mix", *options,
-                             LD_LIBRARY_PATH=str(bench.builds[system]))
-                bench.add(row, system, rate=read_figure(r"rate=(\d+)", output))
+        for row in calls:
+            bench.compare(row, clusters, turn)
 
 
 def watches(bench: Bench) -> None:
@@ -163,34 +218,39 @@ def watches(bench: Bench) -> None:
 
 
 def large(bench: Bench) -> None:
-    """The first load is not measured: a new log has no old segments, and its first snapshot comes early."""
-    for system in bench.alternate(OURS, BASE):
-        with Consens(bench.builds[system]) as cluster:
-            engine = find_engine(cluster)
-            first = generate(cluster, LARGE_PUT, 1.5 * bench.seconds, "--preload", warmup_s=0)
-            bench.require(first.report["failed"] == 0, f"large, {system}: requests failed in the warm-up")
+    """The written bytes need a long run, which includes snapshots. It follows the turns, because a new log has no old
+    segments, and its first snapshot comes early."""
+    with bench.both_releases() as clusters:
+        for row, workload in {"pod": replace(LARGE_PUT, value_bytes=7000), "large": LARGE_PUT}.items():
+            for system, cluster in clusters.items():
+                bench.read(row, system, generate(cluster, workload, bench.seconds, "--preload"))
+            bench.measure_big(row, clusters, workload, fronts=0)
+        for system, cluster in clusters.items():
             before = cluster.count_snapshots()
-            outcome = generate(cluster, LARGE_PUT, 3 * bench.seconds, warmup_s=0)
-            bench.record("large", system, outcome, **split_threads(cluster, outcome, engine, 0))
-            bench.add("large", system, amplification=outcome.written_bytes / LARGE_PUT.value_bytes,
-                      snapshots=cluster.count_snapshots() - before)
-    bench.require(all(map(any, bench.samples["large.snapshots"].values())), "large: a system made no snapshot")
+            written = bench.read("large", system, generate(cluster, LARGE_PUT, 3 * bench.seconds))["written_bytes"]
+            snapshots = cluster.count_snapshots() - before
+            bench.add("large", system, amplification=written / LARGE_PUT.value_bytes, steady_bytes=written,
+                      snapshots=snapshots)
+            bench.require(snapshots, f"large, {system}: there was no snapshot. Raise BENCH_SECONDS")
 
 
 def million(bench: Bench) -> None:
     put, get = replace(BATCHED_PUT, keys=1000000), replace(BATCHED_GET, keys=1000000)
-    for system in bench.alternate(OURS, BASE):
-        with Consens(bench.builds[system]) as cluster:
+    with bench.both_releases() as clusters:
+        for cluster in clusters.values():
             preload(cluster, BATCHED_GET)
-            bench.measure("thousand_get", system, cluster, BATCHED_GET)
-            bench.measure("thousand_put", system, cluster, BATCHED_PUT)
+        bench.measure("thousand_get", clusters, BATCHED_GET)
+        bench.measure("thousand_put", clusters, BATCHED_PUT)
+        for cluster in clusters.values():
             preload(cluster, replace(put, clients=64))
-            bench.measure("million_put", system, cluster, put)
-            # Idle nodes start a snapshot, one each second. Its cost is not that of the gets.
-            time.sleep(len(cluster.nodes) + 0.2)
-            wait_for("snapshots", lambda: not any(cluster.status(node)["disk"]["saving"] for node in cluster.nodes))
-            bench.measure("million_get", system, cluster, get)
+        bench.measure_big("million_put", clusters, put)
+        # Idle nodes start a snapshot, one each second. Its cost is not that of the gets.
+        time.sleep(len(clusters[OURS].nodes) + 0.2)
+        bench.measure_big("million_get", clusters, get)
+        for system, cluster in clusters.items():
             bench.add("million", system, memory_mb=max(map(cluster.resident_mb, cluster.nodes)))
+        for system in bench.alternate(OURS, BASE):
+            cluster = clusters[system]
             follower = (cluster.leader + 1) % len(cluster.nodes)
             cluster.kill(follower)
             begun = time.monotonic()
@@ -229,11 +289,14 @@ def members(bench: Bench) -> None:
 
 
 def secure(bench: Bench) -> None:
-    for system in bench.alternate("secure", "plain"):
-        with (SecureConsens if system == "secure" else Consens)(bench.builds[OURS]) as cluster:
+    def start(system: str) -> Consens:
+        return Consens(bench.builds[OURS]) if system == "plain" else SecureConsens(bench.builds[system])
+
+    with running((OURS, "plain", BASE), start) as clusters:
+        for cluster in clusters.values():
             preload(cluster, BATCHED_GET)
-            for row, workload in {"put": BATCHED_PUT, "http_get": HTTP_GET}.items():
-                bench.measure(f"secure_{row}", system, cluster, workload)
+        bench.measure("secure_put", clusters, BATCHED_PUT)
+        bench.measure("secure_http_get", clusters, HTTP_GET)
 
 
 def with_etcd_api(bench: Bench, system: str, **settings: str) -> Cluster:
@@ -244,47 +307,86 @@ def with_tls(bench: Bench, system: str, **settings: str) -> Cluster:
     return TlsEtcd(None if system == "etcd" else bench.builds[system], **settings)
 
 
+def lone(bench: Bench) -> None:
+    def turn(system: str) -> Figures:
+        if system != LIMIT:
+            return bench.turn(row, system, clusters[system], workload)
+        output = run(BUILD / "loadtest-limit", "--mix", workload.mix, "--ms", round(bench.turn_seconds * 1000), cwd=OUT)
+        return {"rate": read_figure(r"rate=(\d+)", output)}
+
+    with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
+        for cluster in clusters.values():
+            write_keys(cluster, LONE_GET)
+        for row, workload in {"grpc_put_1": LONE_PUT, "grpc_get_1": LONE_GET}.items():
+            bench.compare(row, (OURS, BASE, "etcd", LIMIT), turn)
+
+
+def zones(bench: Bench) -> None:
+    def start(system: str) -> Cluster:
+        return Distant(None if system == "etcd" else bench.builds[system], delay_us)
+
+    delay_us = calibrate_delay_us()
+    with running(STORES, start) as clusters:
+        bench.measure("zones", clusters, LONE_PUT)
+        bench.add("zones", OURS, trip_ms=measure_round_trip_us(delay_us) / 1e3)
+        for system, cluster in clusters.items():  # a get needs a round trip, and little else
+            get_us = generate(cluster, LONE_GET, bench.turn_seconds).report["latency"]["all"]["p50_us"]
+            bench.require(get_us > 2 * delay_us, f"zones, {system}: a get took {get_us} us, so it missed the relays")
+
+
+def idle(bench: Bench) -> None:
+    """Traffic does not depend on the machine's speed, so all stores are observed at once."""
+    def observe(row: str) -> None:
+        time.sleep(IDLE_AFTER_S)
+        counters = {system: Traffic(cluster) for system, cluster in clusters.items()}
+        time.sleep(IDLE_S)
+        for system, traffic in counters.items():
+            bench.add(row, system, bytes=traffic.bytes_per_s())
+
+    with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
+        observe("idle")
+        for cluster in clusters.values():
+            port = cluster.etcd_ports[cluster.leader]
+            lease = json.loads(fetch(port, "/v3/lease/grant", {"TTL": 60}))["ID"]
+            fetch(port, "/v3/kv/put", {"key": base64.b64encode(b"leased").decode(), "lease": lease})
+        observe("idle_lease")
+
+
 def etcd(bench: Bench) -> None:
-    workloads = {"grpc_put_1": replace(GRPC_PUT, clients=1), "grpc_put_64": replace(GRPC_PUT, clients=64),
-                 "grpc_put": GRPC_PUT, "grpc_get": GRPC_GET, "grpc_watch": FAN_OUT,
-                 "json_put": Workload("etcd", "put", 64)}
-    for system in bench.alternate(OURS, "etcd"):
-        with with_etcd_api(bench, system) as cluster:
-            preload(cluster, replace(GRPC_PUT, clients=64))
-            for row, workload in workloads.items():
-                bench.measure(row, system, cluster, workload)
+    workloads = {"grpc_put_64": replace(GRPC_PUT, clients=64), "grpc_put": GRPC_PUT, "grpc_get": GRPC_GET,
+                 "grpc_watch": FAN_OUT, "json_put": Workload("etcd", "put", 64)}
+    with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
+        for cluster in clusters.values():
+            write_keys(cluster, GRPC_GET)
+        for row, workload in workloads.items():
+            bench.measure(row, clusters, workload)
 
 
 def tls(bench: Bench) -> None:
     workloads = {"get_64": SPREAD_GET, "get": GRPC_GET, "list": LIST, "handshake": HANDSHAKE, "watch": FAN_OUT,
-                 "put_1": replace(GRPC_PUT, clients=1), "put": GRPC_PUT}
-    with with_tls(bench, OURS) as ours, with_tls(bench, "etcd") as theirs:
-        for cluster, workload in itertools.product((ours, theirs), (GRPC_GET, LIST)):
+                 "put_1": LONE_PUT, "put": GRPC_PUT}
+    with running(STORES, lambda system: with_tls(bench, system)) as clusters:
+        for cluster, workload in itertools.product(clusters.values(), (GRPC_GET, LIST)):
             write_keys(cluster, workload)
         for row, workload in workloads.items():
-            for system in bench.alternate(OURS, "etcd"):
-                outcome = generate(ours if system == OURS else theirs, workload, bench.seconds,
-                                   warmup_s=WARMUP_S + HANDSHAKE_S * workload.connections)
-                bench.record(f"tls_{row}", system, outcome)
+            bench.measure(f"tls_{row}", clusters, workload)
 
 
 def threads(bench: Bench) -> None:
     """The loads with 1,024 in flight only serve the calculation for larger machines."""
+    def turn(system: str) -> Figures:
+        return bench.turn(f"threads_{row}", system, clusters[system], workload,
+                          FRONT_THREADS if system == OURS else None)
+
     plain = {"get_64": SPREAD_GET, "list": LIST, "watch": FAN_OUT,
              "get": replace(GRPC_GET, connections=8), "put": replace(GRPC_PUT, connections=8)}
-    settings = {OURS: {"CONSENS_THREADS": str(FRONT_THREADS)}, "etcd": {}, BASE: {}}
     for start, workloads in ((with_etcd_api, plain), (with_tls, {"handshake": HANDSHAKE})):
-        with contextlib.ExitStack() as stack:
-            clusters = {system: stack.enter_context(start(bench, system, **own)) for system, own in settings.items()}
-            engines = {system: find_engine(each) for system, each in clusters.items() if isinstance(each, Consens)}
+        with start(bench, OURS, CONSENS_THREADS=str(FRONT_THREADS)) as ours, start(bench, "etcd") as theirs:
+            clusters = {OURS: ours, "etcd": theirs}
             for cluster, workload in itertools.product(clusters.values(), (GRPC_GET, LIST)):
                 write_keys(cluster, workload)
             for row, workload in workloads.items():
-                for system in bench.alternate(*([OURS] if row in ("get", "put") else clusters)):
-                    outcome = generate(clusters[system], workload, bench.seconds)
-                    figures = {} if system == "etcd" else split_threads(
-                        clusters[system], outcome, engines.get(system, ""), FRONT_THREADS if system == OURS else 1)
-                    bench.record(f"threads_{row}", system, outcome, **figures)
+                bench.compare(f"threads_{row}", [OURS] if row in ("get", "put") else clusters, turn)
                 count_cores(bench, f"threads_{row}")
 
 
@@ -293,17 +395,6 @@ def count_cores(bench: Bench, row: str) -> None:
     for system, busiest in bench.samples[f"{row}.busiest_us"].items():
         for etcd_us, busiest_us in zip(bench.samples[f"{row}.leader_us"].get("etcd", []), busiest):
             bench.add(row, system, cores=etcd_us / busiest_us)
-
-
-def grpc(bench: Bench) -> None:
-    workloads = {"get_1": replace(GRPC_GET, clients=1), "get": GRPC_GET,
-                 "put_64": replace(GRPC_PUT, clients=64, connections=1)}
-    with bench.both_releases(has_etcd_api=True) as clusters:
-        for cluster in clusters.values():
-            write_keys(cluster, GRPC_GET)
-        for row, workload in workloads.items():
-            for system in bench.interleave(OURS, BASE):
-                bench.record(f"release_{row}", system, generate(clusters[system], workload, bench.slice_seconds))
 
 
 def scale(bench: Bench) -> None:
@@ -334,6 +425,10 @@ def warm_free_memory() -> None:
 
 def history(bench: Bench) -> None:
     """Both nodes get their load at once: on a busy machine, even adjacent turns differ several times over."""
+    def load_both(_: str) -> dict[str, Figures]:
+        with ThreadPoolExecutor() as pool:
+            return dict(zip(nodes, pool.map(lambda system: bench.turn(row, system, nodes[system], workload), nodes)))
+
     workloads = {"batched": replace(BATCHED_PUT, keys=100_000), "http": replace(HTTP_PUT, keys=100_000)}
     with Consens(bench.builds[OURS], 1, False, **LONG_HISTORY) as full, Consens(bench.builds[OURS], 1) as default:
         nodes = {"full": full, "default": default}
@@ -341,48 +436,63 @@ def history(bench: Bench) -> None:
             preload(node, workloads["batched"])
         fill(full, workloads["batched"])
         for row, workload in workloads.items():
-            for _ in range(bench.runs * SLICES):
-                with ThreadPoolExecutor() as pool:
-                    turns = {system: pool.submit(generate, node, workload, bench.slice_seconds)
-                             for system, node in nodes.items()}
-                for system, turn in turns.items():
-                    bench.record(f"history_{row}", system, turn.result())
-                bench.add(f"history_{row}", "full", ratio=turns["full"].result().rate / turns["default"].result().rate)
+            for results in take_turns(["both"], load_both, bench.rounds, bench.tally):
+                for system, figures in results["both"].items():
+                    bench.record(f"history_{row}", system, figures)
+            rates = bench.samples[f"history_{row}.rate"]
+            for ratio in pair_ratios(rates["full"], rates["default"]):
+                bench.add(f"history_{row}", "full", ratio=ratio)
         for system, node in nodes.items():
             bench.add("history", system, **measure_restart(node))
 
 
 def cost(bench: Bench) -> None:
     """Among 100 million possible keys, nearly every put creates one."""
+    def turn(system: str) -> Figures:
+        warm_free_memory()
+        return bench.turn(row, system, nodes[system], replace(workload, keys=keys), seed=next(seeds))
+
+    seeds = itertools.count(1)
     for has_port, (kind, keys) in itertools.product((False, True), {"old": 1000, "new": 100000000}.items()):
         workloads = {"etcd": BATCHED_PUT, "grpc": GRPC_PUT} if has_port else {"plain": BATCHED_PUT}
         for name, workload in workloads.items():
-            with Consens(bench.builds[OURS], 1, has_port) as ours, \
-                    Consens(bench.builds[BASE], 1, has_port) as earlier:
-                seeds = {OURS: itertools.count(1), BASE: itertools.count(1)}
-                for system in bench.interleave(OURS, BASE):
-                    warm_free_memory()
-                    outcome = generate(ours if system == OURS else earlier, replace(workload, keys=keys),
-                                       bench.slice_seconds, seed=next(seeds[system]))
-                    bench.record(f"cost_{name}_{kind}", system, outcome)
+            row = f"cost_{name}_{kind}"
+            with bench.both_releases(1, has_port) as nodes:
+                bench.compare(row, nodes, turn)
+
+
+def flood(cluster: Cluster, workload: Workload, seconds: float, due: int) -> Figures:
+    """The open loop has more requests in flight than a node admits, and warms up until its queues are full."""
+    cluster.await_leader()
+    outcome = generate(cluster, workload, seconds, "--rate", due, warmup_s=2.5)
+    report, refusals = outcome.report, outcome.report["refusals"]
+    figures = {"rate": outcome.rate, "sent": due - report["unsent"] / seconds, "refused": refusals["count"] / seconds,
+               "lost": (report["failed"] - refusals["count"]) / seconds, "new_ballot": int(outcome.has_election)}
+    if refusals["count"] > 0:
+        figures.update(p50_ms=refusals["p50_us"] / 1e3, p99_ms=refusals["p99_us"] / 1e3)
+    return figures
 
 
 def overload(bench: Bench) -> None:
-    """The open loop has more requests in flight than a node admits, and warms up until its queues are full."""
+    """A turn takes seconds, so there are only as many rounds as runs."""
+    def turn(system: str) -> Figures:
+        if system != "peak":
+            return flood(clusters[system], replace(workload, clients=clients), bench.seconds, due)
+        clusters[OURS].await_leader()
+        return bench.read(row, system, generate(clusters[OURS], workload, bench.seconds, warmup_s=0.5))
+
     workloads = {"ZeroMQ": (replace(BATCHED_PUT, clients=64), 1024), "HTTP": (replace(HTTP_PUT, clients=256), 12000)}
-    for system in bench.alternate(*workloads):
-        workload, clients = workloads[system]
-        with Consens(bench.builds[OURS]) as cluster:
-            peak = generate(cluster, workload, bench.seconds)
-            bench.record("peak", system, peak)
-            due = round(10 * peak.report["throughput"])
-            outcome = generate(cluster, replace(workload, clients=clients), bench.seconds, "--rate", due, warmup_s=2.5)
-        report, refusals = outcome.report, outcome.report["refusals"]
-        bench.add("overload", system, due=due, sent=due - report["unsent"] / bench.seconds, served=report["throughput"],
-                  refused=refusals["count"] / bench.seconds, unsent=report["unsent"] / bench.seconds,
-                  lost=(report["failed"] - refusals["count"]) / bench.seconds, election=int(outcome.has_election))
-        if refusals["count"] > 0:
-            bench.add("overload", system, p50_ms=refusals["p50_us"] / 1e3, p99_ms=refusals["p99_us"] / 1e3)
+    for protocol, (workload, clients) in workloads.items():
+        row = f"overload_{protocol}"
+        with bench.both_releases() as clusters:
+            due = round(10 * turn("peak")["rate"])
+            bench.compare(row, ("peak", OURS, BASE), turn, bench.runs)
+        for name in ("rate", "sent", "refused", "lost", "new_ballot", "p50_ms", "p99_ms"):  # a column per protocol
+            values = bench.samples.get(f"{row}.{name}", {}).get(OURS, [])
+            if name in ("rate", "sent", "refused"):
+                values = pair_ratios(values, bench.samples[f"{row}.rate"]["peak"])
+            for value in values:
+                bench.add("overload", protocol, **{name: value})
 
 
 def churn(cluster: Cluster, must_stop: threading.Event) -> tuple[int, int]:
@@ -442,29 +552,28 @@ def stalls(bench: Bench) -> None:
     for system in (OURS, "etcd"):
         print(f"  {bench.stall_seconds:g} s: {system}", file=sys.stderr)
         with with_etcd_api(bench, system) as cluster, ThreadPoolExecutor() as pool:
-            peak = generate(cluster, workload, 3 * bench.seconds, "--preload")
-            bench.record("stall_peak", system, peak)
+            peak = generate(cluster, workload, 3 * bench.seconds, "--preload", warmup_s=STALL_WARMUP_S)
+            bench.record("stall_peak", system, bench.read("stall_peak", system, peak))
             before = cluster.count_snapshots()
             must_stop = threading.Event()
             background = pool.submit(churn, cluster, must_stop)
             try:
                 outcome = generate(cluster, workload, bench.stall_seconds, "--timeout", "60s",
-                                   "--rate", round(peak.report["throughput"] / 2))
+                                   "--rate", round(peak.report["throughput"] / 2), warmup_s=STALL_WARMUP_S)
             finally:
                 must_stop.set()
             report, latency = outcome.report, outcome.report["latency"]["all"]
-            bench.record("stall", system, outcome)
+            bench.add("stall", system, **bench.read("stall", system, outcome))  # here, an election is a result
             bench.add("stall", system, p50_ms=latency["p50_us"] / 1e3, p999_ms=latency["p99.9_us"] / 1e3,
                       longest_ms=max(latency["max_us"] / 1e3, report["unsent_wait_ms"]))
             for second, _, _, _, max_us, _ in report["moments"]:
                 bench.add("timeline", system, second=second, longest_ms=max_us / 1e3)
             expired, deleted = background.result()
             snapshots = cluster.count_snapshots() - before
-        bench.add("stall", system, snapshots=snapshots, expired=expired, deleted=deleted,
-                  election=int(outcome.has_election))
+        bench.add("stall", system, snapshots=snapshots, expired=expired, deleted=deleted)
         bench.require(snapshots and expired, f"stall, {system}: {snapshots:.0f} snapshots and {expired} expired keys")
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    puts, requests, library, watches, large, million, failover, members, secure, etcd, tls, threads, grpc, scale,
-    cost, history, overload, neighbors, gray, stalls)}
+    noise, lone, zones, idle, puts, requests, library, watches, large, million, failover, members, secure, etcd, tls,
+    threads, scale, cost, history, overload, neighbors, gray, stalls)}

@@ -1,12 +1,14 @@
 """One run of the load generator on a cluster's leader, and its cost in the servers."""
+import functools
 import json
 from dataclasses import dataclass, replace
 from typing import Any
 
-from clusters import ROOT, Cluster, run
+from clusters import ROOT, Cluster, Consens, Failure, run
 
 BUILD = ROOT / "build/release"
-WARMUP_S = 0.2
+WARMUP_S = 0.05
+NO_RESPONSES = 3  # an exit code of the load generator. A store can stall for a whole turn, which gives the rate 0
 
 
 @dataclass(frozen=True)
@@ -42,13 +44,15 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
 
     connections = min(workload.connections, workload.clients + workload.watchers) if workload.protocol == "grpc" else 1
     old_ballot, old_cpu, old_threads, old_written = read_counters()
-    report = json.loads(run(
+    output = run(
         BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", seed, "--protocol", workload.protocol,
         "--endpoints", cluster.endpoint(workload.protocol), "--connections", connections, "--mix", workload.mix,
         "--clients", workload.clients, "--batch", workload.batch, "--keys", workload.keys,
         "--watchers", workload.watchers, "--prefix", workload.prefix,
         "--value-size", workload.value_bytes, "--warmup", f"{warmup_s * 1000:.0f}ms",
-        "--duration", f"{seconds * 1000:.0f}ms", *cluster.access, *options))
+        "--duration", f"{seconds * 1000:.0f}ms", *cluster.access, *options, codes=(0, NO_RESPONSES))
+    if not output or not (report := json.loads(output))["completed_with_warmup"]:
+        raise Failure(f"{cluster.endpoint(workload.protocol)} did not serve {workload}")
     ballot, cpu, threads, written = read_counters()
     fan_out = workload.watchers or 1
     count = report["completed_with_warmup"] * fan_out
@@ -68,8 +72,9 @@ def write_keys(cluster: Cluster, workload: Workload) -> None:
     generate(cluster, replace(workload, mix="put", clients=16, connections=1, watchers=0), 0.3, "--preload", warmup_s=0)
 
 
-def split_threads(cluster: Cluster, outcome: Outcome, engine: str, front_count: int) -> dict[str, float]:
+def split_threads(cluster: Cluster, outcome: Outcome, front_count: int) -> dict[str, float]:
     """The front's threads have no names. They are the busiest beside the engine and those of ZeroMQ and the disk."""
+    engine = find_engine(cluster, cluster.leader) if isinstance(cluster, Consens) else ""
     rest = dict(outcome.threads_us)
     figures = {"busiest_us": max(rest.values())} | ({"engine_us": rest.pop(engine)} if engine else {})
     names = [name for name in rest if not name.startswith("ZMQ") and not cluster.is_disk_thread(name)]
@@ -78,7 +83,9 @@ def split_threads(cluster: Cluster, outcome: Outcome, engine: str, front_count: 
     return figures | {"other_us": max(rest.values())}
 
 
-def find_engine(cluster: Cluster) -> str:
-    """Writes 1,000 keys. The engine thread has no name, but it does most of the work of batched gets."""
+@functools.cache
+def find_engine(cluster: Cluster, _leader: int) -> str:
+    """Writes 1,000 keys. The engine thread has no name, but it does most of the work of batched gets.
+    The leader is a parameter so that an election makes the cache miss."""
     threads = preload(cluster, Workload("zeromq", "get", 16, 64)).threads_us
     return max((name for name in threads if not name.startswith("ZMQ")), key=threads.__getitem__)

@@ -17,6 +17,7 @@ import signal
 import subprocess
 import sys
 import time
+from dataclasses import astuple
 from pathlib import Path
 from typing import Any, Collection
 
@@ -29,14 +30,15 @@ from gray import Plan
 from gray_faults import FAULTS
 from groups import BASE, GROUPS, OURS, Bench
 from load import BUILD
+from turns import Tally
 
 LAST_RELEASE = "f92b13d"  # 0.7.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 PROJECTION = "Calculated limits"
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
-    ("etcd", "tls", "threads", "scale", "neighbors", "gray", "stalls"), ("etcd", ETCD))
+    ("lone", "zones", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray", "stalls"), ("etcd", ETCD))
 
-Record = dict[str, Any]  # of one group: machine, method, samples, problems, missing
+Record = dict[str, Any]  # of one group: machine, method, tally, samples, problems, missing
 
 
 def read_setting(name: str, default: float, least: float) -> float:
@@ -87,8 +89,11 @@ def describe_machine() -> str:
 
 
 def describe_method(group: str, bench: Bench) -> str:
+    usual = (f"{bench.rounds} turns of {bench.turn_seconds:g} s" if bench.tally.kept else
+             f"{bench.runs} x {bench.seconds:g} s")
     method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run",
-              "gray": f"{bench.runs} x each fault"}.get(group, f"{bench.runs} x {bench.seconds:g} s")
+              "idle": "1 run", "gray": f"{bench.runs} x each fault",
+              "overload": f"{bench.runs} turns of {bench.seconds:g} s"}.get(group, usual)
     if group not in PEERS:
         return method
     name, program = PEERS[group]
@@ -98,6 +103,7 @@ def describe_method(group: str, bench: Bench) -> str:
 def measure() -> None:
     names, gray = choose_groups(), read_gray_plan()
     seconds, runs = read_setting("BENCH_SECONDS", 2, 0.1), int(read_setting("RUNS", 3, 1))
+    turn_seconds, rounds = read_setting("TURN_SECONDS", 0.5, 0.1), int(read_setting("ROUNDS", 12, 1))
     stall_seconds = read_setting("STALL_SECONDS", 600, 1)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
     builds = Builds({OURS: BUILD})
@@ -109,22 +115,31 @@ def measure() -> None:
         (OUT / stale).unlink(missing_ok=True)
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
-        bench = Bench(seconds, runs, stall_seconds, scale_mb, gray, builds)
-        about = {"machine": machine, "method": describe_method(name, bench)}
+        bench = Bench(turn_seconds, rounds, seconds, runs, stall_seconds, scale_mb, gray, builds)
         begun = time.monotonic()
         try:
             GROUPS[name](bench)
         except (Failure, OSError) as error:  # the other groups are still worth measuring
             bench.samples.clear()
             bench.problems.append(f"{name}: {error}")
-        print(*(f"  {problem}\n" for problem in bench.problems), f"  {time.monotonic() - begun:.0f} s", sep="",
-              file=sys.stderr)
+        print(*(f"  {problem}\n" for problem in bench.problems), f"  {time.monotonic() - begun:.0f} s",
+              f"; {bench.tally}" if bench.tally.kept else "", sep="", file=sys.stderr)
+        about = {"machine": machine, "method": describe_method(name, bench), "tally": astuple(bench.tally)}
         (OUT / f"{name}.json").write_text(json.dumps(
             about | {"samples": bench.samples, "problems": bench.problems, "missing": bench.missing}))
 
 
+def tally_by_conditions(records: list[Record]) -> dict[tuple[str, str], Tally]:
+    """By machine and method."""
+    tallies: dict[tuple[str, str], list[list[int]]] = {}
+    for record in records:
+        tallies.setdefault((record["machine"], record["method"]), []).append(record.get("tally", [0, 0, 0]))
+    return {key: Tally(*map(sum, zip(*each))) for key, each in tallies.items()}
+
+
 def describe_conditions(records: list[Record]) -> str:
-    return " ".join(dict.fromkeys(f"{record['machine']}; {record['method']}." for record in records))
+    return " ".join(f"{machine}; {method}{f'; {tally}' if tally.kept else ''}."
+                    for (machine, method), tally in tally_by_conditions(records).items())
 
 
 def read_records(names: Collection[str]) -> dict[str, Record]:
@@ -156,11 +171,14 @@ def publish(records: dict[str, Record], samples: tables.Samples) -> None:
     path = ROOT / "loadtest/results.md"
     complete = [table for table in tables.TABLES if table.is_published and set(table.groups.split()) <= set(records)]
     texts = {table.title: tables.format_table(samples, tables.for_users(table)) for table in complete}
+    conditions = {(*key, table.title + (f" ({tally.kept}/{tally.stolen}/{tally.dropped})" if tally.kept else ""))
+                  for table in complete
+                  for key, tally in tally_by_conditions([records[name] for name in table.groups.split()]).items()}
     if projection.GROUPS <= set(records):
         texts[PROJECTION] = projection.format_limits(samples, projection.PUBLISHED_COLUMNS)
-    conditions = {(records[name]["machine"], records[name]["method"], table.title)
-                  for table in complete for name in table.groups.split()}
+        conditions |= {(records[name]["machine"], records[name]["method"], PROJECTION) for name in projection.GROUPS}
     path.write_text(page.update(path.read_text(), texts, samples, conditions))
+    print(f"bench: published {'; '.join(texts) or 'nothing: no table has all its groups'}", file=sys.stderr)
     for table in complete:
         if table.plot:
             shutil.copy(OUT / table.plot, path.parent)

@@ -7,13 +7,14 @@ from statistics import median
 from groups import OURS
 from tables import Samples, short
 
-Conditions = set[tuple[str, str, str]]  # machine, method, and the title of a table
+Conditions = set[tuple[str, str, str]]  # machine, method, and the title of a table, perhaps with " (rounds)"
 
 # By the table that has their figures. They name no winner, so they hold for any figures.
 FINDINGS = {
     "etcd's API":
-        "Three nodes serve {grpc_put.rate} puts a second over gRPC with 1,024 in flight (etcd: {grpc_put.rate etcd}), "
-        "and {grpc_put_1.rate} to a client that sends one at a time (etcd: {grpc_put_1.rate etcd}).",
+        "Three nodes serve {grpc_put.rate} puts a second over gRPC with 1,024 in flight (etcd: {grpc_put.rate etcd}).",
+    "One request at a time":
+        "One at a time, they serve {grpc_put_1.rate} (etcd: {grpc_put_1.rate etcd}).",
     "Pauses under steady load":
         "With each store at half of its own peak, the slowest put takes {stall.longest_ms} ms "
         "(etcd: {stall.longest_ms etcd} ms).",
@@ -41,10 +42,10 @@ def replace_part(found: re.Match[str], part: str) -> str:
 
 def update_conditions(text: str, conditions: Conditions) -> str:
     found = find_part(text, "Conditions", r"(?: *- .*\n)+")
-    measured = {title for _, _, title in conditions}
+    measured = {title.split(" (")[0] for _, _, title in conditions}
     kept = {(machine, method, title) for machine, lines in re.findall(r"^- (.*)\n((?: .*\n)+)", found[1], re.M)
             for method, titles in re.findall(r"- (.*?): (.*)", lines)
-            for title in titles.split("; ") if title not in measured}
+            for title in titles.split("; ") if title.split(" (")[0] not in measured}
     part = ""
     for machine, on_machine in itertools.groupby(sorted(conditions | kept), lambda each: each[0]):
         part += f"- {machine}\n"

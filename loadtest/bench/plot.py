@@ -9,7 +9,7 @@ from tables import Samples, short
 WIDTH, MARGIN, LEFT, RIGHT = 820, 20, 270, 730
 BAR, GAP, TIMELINE = 13, 12, 180  # heights
 COLORS = {OURS: "#0072b2", "etcd": "#e69f00"}  # safe for color blindness
-BARS = {"grpc_put_1": "put over gRPC, 1 in flight", "grpc_put_64": "put over gRPC, 64 in flight",
+BARS = {"grpc_put_64": "put over gRPC, 64 in flight",
         "grpc_put": "put over gRPC, 1,024 in flight", "grpc_get": "get over gRPC, 1,024 in flight",
         "json_put": "put over JSON, 64 connections"}
 
@@ -50,9 +50,9 @@ def draw_bars(drawing: Drawing, samples: Samples) -> None:
         rates = samples.get(f"{row}.rate")
         if not rates:
             continue
-        scale = (RIGHT - LEFT) / max(map(max, rates.values()))
-        drawing.text(LEFT - 10, drawing.y + BAR * len(rates) / 2 + 3, label, "end")
-        for system in (system for system in COLORS if system in rates):
+        scale = (RIGHT - LEFT) / max(max(rates[system]) for system in COLORS)
+        drawing.text(LEFT - 10, drawing.y + BAR * len(COLORS) / 2 + 3, label, "end")
+        for system in COLORS:
             values, middle = rates[system], drawing.y + BAR / 2 - 1
             drawing.bar(LEFT, drawing.y, median(values) * scale, COLORS[system])
             drawing.line("#222", (LEFT + min(values) * scale, middle), (LEFT + max(values) * scale, middle))

@@ -13,8 +13,8 @@ OVERHEAD_BYTES = 50  # an estimate of a value's key and framing
 GET_BYTES = 100 + OVERHEAD_BYTES
 PUT_BYTES = 2 * GET_BYTES  # to both followers
 HANDSHAKE_BYTES = 3000  # an estimate
-PUBLISHED_COLUMNS = ["", "measured, /s", f"calculated for {CORES} cores, /s", "network, Gbit/s", "disk, MB/s"]
-COLUMNS = [*PUBLISHED_COLUMNS, "engine, µs", "front, µs", "busiest other thread, µs", "all threads, µs"]
+PUBLISHED_COLUMNS = ["", f"calculated for {CORES} cores, /s", "network, Gbit/s", "disk, MB/s"]
+COLUMNS = [*PUBLISHED_COLUMNS, "measured, /s", "engine, µs", "front, µs", "busiest other thread, µs", "all threads, µs"]
 
 
 @dataclass(frozen=True)
@@ -23,42 +23,36 @@ class Load:
     row: str  # gives the CPU times
     sent_bytes: int  # by the leader
     front_threads: int = 0
-    similar: tuple[tuple[str, str], ...] = ()  # rows and systems that measure the same requests on three nodes
-
-
-def ours(*rows: str) -> tuple[tuple[str, str], ...]:
-    return tuple((row, OURS) for row in rows)
+    similar: tuple[str, ...] = ()  # rows that send the same requests from another client
 
 
 LOADS = (
-    Load("gRPC put, 1,024 in flight", "threads_put", PUT_BYTES, GRPC_THREADS,
-         ours("grpc_put", "tls_put", "stall_peak")),
-    Load("gRPC get, 1,024 in flight", "threads_get", GET_BYTES, GRPC_THREADS,
-         ours("grpc_get", "tls_get", "release_get")),
-    Load("gRPC get, 64 connections", "threads_get_64", GET_BYTES, GRPC_THREADS, ours("tls_get_64")),
-    Load("gRPC list of 1 MB", "threads_list", LIST.keys * (LIST.value_bytes + OVERHEAD_BYTES), GRPC_THREADS,
-         ours("tls_list")),
-    Load("gRPC watch event, 500 streams", "threads_watch", GET_BYTES, GRPC_THREADS, ours("grpc_watch", "tls_watch")),
-    Load("TLS handshake", "threads_handshake", HANDSHAKE_BYTES, HANDSHAKE_THREADS, ours("tls_handshake")),
-    Load("HTTP PUT", "http_put", PUT_BYTES, HTTP_WORKERS, (*ours("http_put_1024"), ("peak", "HTTP"))),
-    Load("HTTP GET", "http_get", GET_BYTES, HTTP_WORKERS, (("secure_http_get", "plain"),)),
-    Load("ZeroMQ put, batched", "put_3", PUT_BYTES, similar=(("secure_put", "plain"), ("peak", "ZeroMQ"))),
-    Load("ZeroMQ put, single", "single_put", PUT_BYTES, similar=ours("library_put_once")),
-    Load("ZeroMQ get, single", "single_get", GET_BYTES, similar=ours("library_get")),
+    Load("gRPC put, 1,024 in flight", "threads_put", PUT_BYTES, GRPC_THREADS),
+    Load("gRPC get, 1,024 in flight", "threads_get", GET_BYTES, GRPC_THREADS),
+    Load("gRPC get, 64 connections", "threads_get_64", GET_BYTES, GRPC_THREADS),
+    Load("gRPC list of 1 MB", "threads_list", LIST.keys * (LIST.value_bytes + OVERHEAD_BYTES), GRPC_THREADS),
+    Load("gRPC watch event, 500 streams", "threads_watch", GET_BYTES, GRPC_THREADS),
+    Load("TLS handshake", "threads_handshake", HANDSHAKE_BYTES, HANDSHAKE_THREADS),
+    Load("HTTP PUT", "http_put", PUT_BYTES, HTTP_WORKERS),
+    Load("HTTP GET", "http_get", GET_BYTES, HTTP_WORKERS),
+    Load("ZeroMQ put, batched", "put_3", PUT_BYTES),
+    Load("ZeroMQ put, single", "single_put", PUT_BYTES, similar=("library_put_once",)),
+    Load("ZeroMQ get, single", "single_get", GET_BYTES, similar=("library_get",)),
     Load("ZeroMQ put of 64 kB", "large", 2 * (LARGE_PUT.value_bytes + OVERHEAD_BYTES)),
 )
 
 
 def format_load(samples: Samples, load: Load) -> list[str]:
-    def read(figure: str, row: str = load.row, system: str = OURS) -> float:
-        return median(samples.get(f"{row}.{figure}", {}).get(system, [0]))
+    def read(figure: str, row: str = load.row) -> float:
+        return median(samples.get(f"{row}.{figure}", {}).get(OURS, [0]))
 
     parts = [("engine", 1, read("engine_us")), ("front", load.front_threads, read("front_us")),
              ("other thread", 1, read("other_us")), ("cores", CORES, read("leader_us"))]
-    measured = max(read("rate", *each) for each in (*ours(load.row), *load.similar))
+    measured = max(read("rate", row) for row in (load.row, *load.similar))
+    written_bytes = read("steady_bytes") or read("written_bytes")
     rate, limit = max(min((count * 1e6 / us, name) for name, count, us in parts if us), (measured, "as measured"))
-    return [load.label, short(measured), f"**{short(rate)}** ({limit})", short(rate * load.sent_bytes * 8 / 1e9),
-            short(rate * read("written_bytes") / 1e6) if "put" in load.label.lower() else "",
+    return [load.label, f"**{short(rate)}** ({limit})", short(rate * load.sent_bytes * 8 / 1e9),
+            short(rate * written_bytes / 1e6) if "put" in load.label.lower() else "", short(measured),
             *(short(us) if us else "" for _, _, us in parts)]
 
 

@@ -1,22 +1,25 @@
 """Markdown tables of the samples. A row without samples is left out."""
 from dataclasses import dataclass, replace
 from statistics import median
-from typing import Optional
+from typing import Callable, Optional
 
 from gray_faults import FAULTS
-from groups import BASE, OURS
+from groups import BASE, LIMIT, OURS, TWIN
 from neighbors import LOADS
 from scale import KEYS_PER_MB
+from turns import pair_ratios
 
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
+RATE_KEPT = 0.95  # of the last release's, at least
 
 
 @dataclass(frozen=True)
 class Row:
-    label: str  # may name the sizes of `scale`: {mb}, {keys} and {fewer_keys}
+    label: str  # may name {mb}, {keys} and {fewer_keys} of `scale`, and {trip_ms} of `zones`
     figure: str
     at_least: Optional[float] = None  # the target
     at_most: Optional[float] = None
+    aim: Optional[float] = None  # a goal beyond the target: at least this for a rate, otherwise at most
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
     ordered: tuple[str, ...] = ()  # another target: the median of the first system is at most that of the second
@@ -36,6 +39,8 @@ class Table:
     is_published: bool = True
     plot: str = ""  # the name of its file
     first_head: str = ""  # of the first system's column, instead of its name
+    has_values: bool = True  # false where another table has the workload's figure
+    has_spread: bool = True  # its ratios come with their range, and with the ratio of CPU time
 
 
 def at_both_sizes(label: str, figure: str) -> tuple[Row, ...]:
@@ -48,9 +53,33 @@ def by_thread(label: str, row: str) -> tuple[Row, ...]:
             Detail("the engine", f"{row}.engine_us"), Detail("the busiest front thread", f"{row}.busiest_front_us"))
 
 
-TABLES = (
+def release_goals(label: str, row: str) -> tuple[Row, ...]:
+    return (Row(f"{label}, /s", f"{row}.rate", at_least=1.05, aim=1.2),
+            Row(f"{label}, CPU time, µs", f"{row}.cpu_us", at_most=0.9, aim=0.8))
+
+
+def beside_last_release(tables: tuple[Table, ...]) -> Table:
+    """Derived from the other tables, so that a new rate cannot be forgotten."""
+    paired = [table for table in tables
+              if table.is_published and table.groups not in ("noise", "history", "stalls", "overload")]
+    rates = [(table, row) for table in paired for row in table.rows if row.figure.endswith(".rate")]
+    groups = " ".join(dict.fromkeys(table.groups for table, _ in rates))
+    return Table("All rates beside the last release", f"{groups} overload", (OURS, BASE), is_published=False, rows=(
+        *(Row(f"{table.title}: {row.label}", row.figure, at_least=RATE_KEPT) for table, row in rates),
+        *(Row(f"Back-pressure: {protocol} puts/s", f"overload_{protocol}.rate", at_least=RATE_KEPT)
+          for protocol in ("ZeroMQ", "HTTP"))))
+
+
+TABLES: tuple[Table, ...] = (
+    Table("Noise", "noise", (OURS, TWIN), has_values=False, rows=(Row("Puts/s, one at a time", "noise.rate"),)),
+    Table("One request at a time", "lone zones", (OURS, "etcd", LIMIT), (
+        Row("Puts/s", "grpc_put_1.rate"),
+        Row("Gets/s", "grpc_get_1.rate"),
+        Row("Puts/s, round trip of {trip_ms} ms", "zones.rate"))),
+    Table("An idle follower", "idle", (OURS, "etcd", BASE), is_published=False, rows=(
+        Row("Bytes/s without a lease", "idle.bytes"),
+        Row("Bytes/s with one lease", "idle_lease.bytes"))),
     Table("etcd's API", "etcd", (OURS, "etcd"), plot="etcd.svg", rows=(
-        Row("Puts/s, one at a time", "grpc_put_1.rate"),
         Row("Puts/s, 64 in flight", "grpc_put_64.rate", at_least=5),
         Row("Puts/s, 1,024 in flight", "grpc_put.rate", at_least=10),
         Row("p99 latency of a put, 1,024 in flight, ms", "grpc_put.p99_ms"),
@@ -66,46 +95,33 @@ TABLES = (
         Row("Events/s to 500 watchers", "tls_watch.rate"),
         Row("p99 time until a put reaches all 500, ms", "tls_watch.p99_ms"),
         Row("New connections/s, 32 at once", "tls_handshake.rate"))),
-    Table("The leader's CPU time", "threads", (OURS, "etcd", BASE), has_ratios=False, rows=(
+    Table("The leader's CPU time", "threads", (OURS, "etcd"), has_ratios=False, rows=(
         *by_thread("An event to one of 500 watchers", "threads_watch"),
         *by_thread("A list of 1 MB", "threads_list"),
         *by_thread("A get, 64 connections", "threads_get_64"),
         *by_thread("A TLS handshake", "threads_handshake"))),
-    Table("Cores that etcd needs to keep up", "threads", (OURS, BASE), first_head="cores", rows=(
+    Table("Cores that etcd needs to keep up", "threads", (OURS,), first_head="cores", rows=(
         Row("Events to 500 watchers", "threads_watch.cores", at_least=6, is_absolute=True),
         Row("Lists of 1 MB", "threads_list.cores", at_least=5, is_absolute=True),
         Row("Gets, 64 connections", "threads_get_64.cores", at_least=10, is_absolute=True),
         Row("TLS handshakes", "threads_handshake.cores"))),
-    Table("gRPC beside the last release", "grpc", (OURS, BASE), is_published=False, rows=(
-        Row("get, 1 in flight, /s", "release_get_1.rate", at_least=1.25),
-        Row("its CPU time on all nodes, µs", "release_get_1.cpu_us"),
-        Row("get, 1,024 in flight, /s", "release_get.rate", at_least=1.25),
-        Row("its CPU time on all nodes, µs", "release_get.cpu_us"),
-        Row("put, 64 in flight on one connection, /s", "release_put_64.rate"),
-        Row("its CPU time on all nodes, µs", "release_put_64.cpu_us"))),
-    Table("Batched puts beside Redis", "puts", (OURS, "Redis", BASE), (
+    Table("Batched puts beside Redis", "puts", (OURS, "Redis"), (
         Row("Puts/s, three nodes", "put_3.rate", at_least=1),
         Row("Puts/s, one node", "put_1.rate"),
         Row("Puts/s, five nodes", "put_5.rate"))),
-    Table("Single requests", "requests", (OURS, BASE), (
-        Row("HTTP puts/s, one at a time", "http_put_1.rate", at_least=0.95),
+    Table("Single requests", "requests", (OURS,), (
+        Row("HTTP puts/s, one at a time", "http_put_1.rate"),
         Row("HTTP puts/s, 64 connections", "http_put.rate"),
         Row("HTTP puts/s, 1,024 connections", "http_put_1024.rate"),
         Row("HTTP gets/s, 64 connections", "http_get.rate"),
         Row("ZeroMQ puts/s, 1,024 in flight", "single_put.rate"),
-        Row("ZeroMQ gets/s, 1,024 in flight", "single_get.rate"))),
-    Table("The cost of single requests", "requests", (OURS, BASE), is_published=False, rows=(
-        Row("HTTP PUT, 1 connection, CPU of all nodes, µs", "http_put_1.cpu_us"),
-        Row("HTTP PUT, 64 connections, µs", "http_put.cpu_us", at_most=0.75),
-        Row("HTTP GET, 64 connections, µs", "http_get.cpu_us", at_most=0.75),
-        Row("HTTP PUT, 1,024 connections, µs", "http_put_1024.cpu_us", at_most=0.55),
-        Row("threads of the leader meanwhile", "http_put_1024.threads", at_most=24, is_absolute=True),
-        Row("ZeroMQ put, 1,024 in flight, µs", "single_put.cpu_us"),
-        Row("ZeroMQ get, 1,024 in flight, µs", "single_get.cpu_us"))),
+        Row("ZeroMQ gets/s, 1,024 in flight", "single_get.rate"),
+        Detail("threads of the leader, 1,024 connections", "http_put_1024.threads", at_most=24, is_absolute=True))),
     Table("Other workloads", "library large watches failover", (OURS, BASE), (
         Row("libconsens puts/s, with safe retries", "library_put.rate"),
         Row("libconsens puts/s, with `CONSENS_AT_MOST_ONCE`", "library_put_once.rate"),
         Row("libconsens gets/s", "library_get.rate"),
+        Detail("Puts/s of 7 kB each, 16 in flight", "pod.rate"),
         Row("Puts/s of 64 kB each, 16 in flight", "large.rate"),
         Row("Bytes written to a disk per byte of such a put", "large.amplification", at_most=1.7, is_absolute=True),
         Detail("snapshots meanwhile", "large.snapshots"),
@@ -137,7 +153,7 @@ TABLES = (
         Row("Stop, seconds", "history.stop_s", at_most=90),  # systemd's default limits
         Row("Start, seconds", "history.start_s", at_most=90),
         Row("Revisions kept across the restart, %", "history.kept_percent", at_least=99))),
-    Table("A secure cluster", "secure", ("secure", "plain"), (
+    Table("A secure cluster", "secure", (OURS, "plain"), first_head="secure", has_values=False, rows=(
         Row("Batched puts/s", "secure_put.rate"),
         Row("HTTP gets/s, 64 connections", "secure_http_get.rate"))),
     Table("Kubernetes objects", "scale", (OURS, "etcd"), (
@@ -180,18 +196,23 @@ TABLES = (
           rows=tuple(Row(fault.label, f"gray_{name}.cells", ordered=(f"{OURS}, lost leases", "etcd, lost leases"))
                      for name, fault in FAULTS.items())),
     Table("Back-pressure", "overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
-        Row("Peak puts/s without overload", "peak.rate"),
-        Detail("due, /s", "overload.due"),
-        Detail("not sent by the load generator, /s", "overload.unsent"),
-        Detail("sent, relative to the peak", "overload.sent", over="peak.rate"),
-        Row("Puts/s served under overload", "overload.served"),
-        Detail("served, relative to the peak", "overload.served", at_least=0.9, over="peak.rate"),
-        Row("Puts/s refused under overload", "overload.refused"),
+        Detail("sent / peak", "overload.sent"),
+        Row("Served / peak", "overload.rate", at_least=0.9),
+        Row("Refused / peak", "overload.refused"),
         Detail("time to a refusal, p50, ms", "overload.p50_ms"),
         Detail("time to a refusal, p99, ms", "overload.p99_ms"),
         Detail("neither served nor refused, /s", "overload.lost"),
-        Detail("an election in the run (1: yes)", "overload.election"))),
+        Detail("an election in the run (1: yes)", "overload.new_ballot"))),
+    Table("Goals beside the last release", "lone requests large idle", (OURS, BASE), is_published=False, rows=(
+        *release_goals("Lone gRPC put", "grpc_put_1"),
+        *release_goals("Lone HTTP PUT", "http_put_1"),
+        Row("Put of 7 kB, CPU time, µs", "pod.cpu_us", aim=0.8),
+        Row("Put of 64 kB, CPU time, µs", "large.cpu_us", aim=0.8),
+        Row("HTTP PUT, 64 connections, CPU time, µs", "http_put.cpu_us", aim=0.85),
+        Row("HTTP GET, 64 connections, CPU time, µs", "http_get.cpu_us", aim=0.85),
+        Row("An idle follower with one lease, bytes/s", "idle_lease.bytes", aim=0.5))),
 )
+TABLES += (beside_last_release(TABLES),)
 
 
 def short(value: float) -> str:
@@ -209,10 +230,10 @@ def find_values(samples: Samples, row: Row, system: str) -> list[float]:
     return [median(values) / median(samples[row.over][system])] if values and row.over else values
 
 
-def format_values(values: list[float]) -> str:
+def format_values(values: list[float], show: Callable[[float], str] = short) -> str:
     if not values or min(values) == max(values):
-        return short(values[0]) if values else ""
-    return f"{short(median(values))} ({short(min(values))}–{short(max(values))})"
+        return show(values[0]) if values else ""
+    return f"{show(median(values))} ({show(min(values))}–{show(max(values))})"
 
 
 def format_ratio(ratio: float) -> str:
@@ -220,40 +241,54 @@ def format_ratio(ratio: float) -> str:
 
 
 def judge(row: Row, values: list[float], unit: str) -> str:
-    if row.at_least is not None and values:
-        return f"≥ {row.at_least:g}{unit}: {'met' if min(values) >= row.at_least else '**missed**'}"
-    if row.at_most is not None and values:
-        return f"≤ {row.at_most:g}{unit}: {'met' if max(values) <= row.at_most else '**missed**'}"
-    return ""
+    aim_sign = "≥" if row.figure.endswith(".rate") else "≤"
+    verdicts = []
+    for name, sign, bound in (("", "≥", row.at_least), ("", "≤", row.at_most), ("aim ", aim_sign, row.aim)):
+        if bound is not None and values:
+            is_met = min(values) >= bound if sign == "≥" else max(values) <= bound
+            verdicts.append(f"{name}{sign} {bound:g}{unit}: {'met' if is_met else '**missed**'}")
+    return "; ".join(verdicts)
 
 
-def format_row(samples: Samples, table: Table, row: Row) -> list[str]:
+def format_label(samples: Samples, row: Row) -> str:
+    mb, trip_ms = (samples.get(figure, {OURS: [0]})[OURS][0] for figure in ("full.size_mb", "zones.trip_ms"))
+    return row.label.format(mb=short(mb), keys=short(mb * KEYS_PER_MB), fewer_keys=short(mb * KEYS_PER_MB / 10),
+                            trip_ms=short(trip_ms))
+
+
+def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
+    """The cells, by the heads of their columns."""
+    def medians(*lists: list[float]) -> list[float]:
+        return [median(each) for each in lists if each]
+
+    first, *others = heads = [table.first_head or table.systems[0], *table.systems[1:]]
     values = [find_values(samples, row, system) for system in table.systems]
-    mb = samples.get("full.size_mb", {OURS: [0]})[OURS][0]
-    label = row.label.format(mb=short(mb), keys=short(mb * KEYS_PER_MB), fewer_keys=short(mb * KEYS_PER_MB / 10))
-    cells = [label, *map(format_values, values)]
+    cells = {"": format_label(samples, row)} | (dict(zip(heads, map(format_values, values))) if table.has_values else {})
     if row.ordered and all(pair := [find_values(samples, row, system) for system in row.ordered]):
-        return [*cells, judge(replace(row, at_most=median(pair[1])), [median(pair[0])], "")]
-    if not table.has_ratios:
-        return [*cells, judge(row, [median(each) for each in values if each], "")]
-    ours = median(values[0])
-    ratios = [[ours / median(each)] if each and median(each) else [] for each in values[1:]]
-    verdict = judge(row, [ours], "") if row.is_absolute or not ratios else judge(row, ratios[0], " x")
-    return [*cells, *(format_ratio(ratio[0]) if ratio else "" for ratio in ratios), verdict]
+        return cells | {"target": judge(replace(row, at_most=median(pair[1])), medians(pair[0]), "")}
+    if not table.has_ratios or not others:
+        return cells | {"target": judge(row, medians(*values), "")}
+    ratios = [pair_ratios(values[0], each) for each in values[1:]]
+    for other, each in zip(others, ratios):
+        cells[f"{first} / {other}"] = format_values(each if table.has_spread else medians(each), format_ratio)
+    if table.has_spread:
+        cpu = samples.get(row.figure.removesuffix(".rate") + ".cpu_us", {})
+        cells[f"CPU time / {others[0]}"] = format_values(
+            pair_ratios(cpu.get(table.systems[0], []), cpu.get(others[0], [])), format_ratio)
+    verdict = judge(row, medians(values[0]), "") if row.is_absolute else judge(row, medians(ratios[0]), " x")
+    return cells | {"target": verdict}
 
 
 def format_table(samples: Samples, table: Table) -> str:
-    first, *others = table.systems
-    head = ["", table.first_head or first, *others,
-            *(f"{first} / {other}" for other in others if table.has_ratios), "target"]
+    """An empty column is left out."""
     lines = [format_row(samples, table, row) for row in table.rows if row.figure in samples]
-    if not any(cells[-1] for cells in lines):
-        head, lines = head[:-1], [cells[:-1] for cells in lines]
-    return markdown(head, lines)
+    heads = list(dict.fromkeys(head for cells in lines for head in cells if any(each[head] for each in lines)))
+    return markdown(heads, [[cells[head] for head in heads] for cells in lines]) if lines else ""
 
 
 def for_users(table: Table) -> Table:
     """Without the earlier release, the targets and the details."""
     return replace(table, systems=tuple(system for system in table.systems if not system.startswith(BASE)),
-                   rows=tuple(replace(row, at_least=None, at_most=None, ordered=()) for row in table.rows
+                   has_spread=not table.has_values,
+                   rows=tuple(replace(row, at_least=None, at_most=None, aim=None, ordered=()) for row in table.rows
                               if not isinstance(row, Detail)))

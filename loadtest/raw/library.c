@@ -1,7 +1,7 @@
 /*
  * library: the rate of single puts or gets through one libconsens client.
  *
- * One thread keeps --calls requests in flight for --seconds: it waits for the oldest and sends
+ * One thread keeps --calls requests in flight for --ms: it waits for the oldest and sends
  * another. The keys are written once before. Prints the rate and the median latency; exits 1 if a
  * request fails. It uses only <consens/client.h>, so it also links to an earlier libconsens.
  */
@@ -9,6 +9,7 @@
 #include "stats.h"
 
 #include <consens/client.h>
+#include <sys/time.h>
 
 #pragma weak consens_client_set_sessions // release 0.6.0 lacks it
 
@@ -84,21 +85,21 @@ int main(int argc, char **argv)
     const char *endpoints = CONSENS_DEFAULT_ENDPOINT;
     const char *mix = "put";
     int calls = CONSENS_IN_FLIGHT_MAX;
-    int seconds = 5;
+    int ms = 5000;
     int at_most_once = 0;
     int sessions = 0;
     const struct program_flag flags[] = {
         {"endpoints", "client ports", NULL, &endpoints},
         {"mix", "put or get", NULL, &mix},
         {"calls", "in flight, 1 to 1024", &calls, NULL},
-        {"seconds", "how long", &seconds, NULL},
+        {"ms", "how long", &ms, NULL},
         {"at-most-once", "1: puts without a session", &at_most_once, NULL},
         {"sessions", "at most; 0: the default", &sessions, NULL},
         {NULL, NULL, NULL, NULL},
     };
     program_read_flags(argc, argv, flags);
     const bool is_put = strcmp(mix, "put") == 0;
-    if (calls < 1 || calls > CONSENS_IN_FLIGHT_MAX || seconds < 1 ||
+    if (calls < 1 || calls > CONSENS_IN_FLIGHT_MAX || ms < 1 ||
         (!is_put && strcmp(mix, "get") != 0)) {
         program_usage(argv[0], flags);
     }
@@ -117,12 +118,15 @@ int main(int argc, char **argv)
     make_requests(&run, is_put);
 
     const uint64_t begun_ns = stats_now_ns();
-    program_stop_after(seconds);
+    const struct itimerval timer = {
+        .it_value = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000L}};
+    program_stop_after(0); // only the handlers: its alarm takes whole seconds
+    (void)setitimer(ITIMER_REAL, &timer, NULL);
     const uint64_t count = call(&run, UINT64_MAX);
     const double took_s = (double)(stats_now_ns() - begun_ns) / 1e9;
     qsort(run.took_ns, run.sample_count, sizeof run.took_ns[0], stats_compare);
-    (void)printf("rate=%.0f p50_us=%" PRIu64 "\n", (double)count / took_s,
-                 run.took_ns[run.sample_count / 2] / 1000);
+    (void)printf("calls=%" PRIu64 " rate=%.0f p50_us=%" PRIu64 "\n", KEY_COUNT + count,
+                 (double)count / took_s, run.took_ns[run.sample_count / 2] / 1000);
     consens_client_destroy(&run.client);
     return 0;
 }

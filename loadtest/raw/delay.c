@@ -1,0 +1,138 @@
+/*
+ * delay: a TCP relay that holds all bytes for a fixed time in each direction, like a long link.
+ *
+ * Unlike netem, it needs neither root nor a kernel module. It is meant for light loads: a receiver
+ * whose buffer is full holds up all connections. It runs until it is killed or its parent ends.
+ */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): ppoll
+#include "loopback.h"
+#include "stats.h"
+
+#include <poll.h>
+#include <sys/prctl.h>
+
+enum {
+    ENDS_MAX = 128, // two for each connection; a node of etcd accepts about ten
+    PIECES_MAX = 256,
+    PIECE_BYTES = 16384,
+    DELAY_US_MAX = 999999,
+};
+
+struct piece {
+    uint64_t due_ns;
+    int to;        // the index of an end
+    ssize_t bytes; // 0 or less: the other end has closed
+    char data[PIECE_BYTES];
+};
+
+/* The ends i and i ^ 1 form one connection. All pieces wait equally long, so one queue keeps
+ * them in the order in which they are due. */
+struct relay {
+    int sockets[ENDS_MAX];              // -1: free
+    struct pollfd polled[ENDS_MAX + 1]; // the ends that are still read, then the listener
+    struct piece pieces[PIECES_MAX];
+    uint64_t received;
+    uint64_t delivered;
+};
+
+static void accept_connection(struct relay *relay, int port)
+{
+    int end = 0;
+    while (end < ENDS_MAX && relay->sockets[end] >= 0) {
+        end += 2;
+    }
+    if (end == ENDS_MAX) {
+        program_fail("cannot accept", "too many connections");
+    }
+    const int near = accept(relay->polled[ENDS_MAX].fd, NULL, NULL);
+    if (near < 0) {
+        program_fail_errno("cannot accept");
+    }
+    const int far = loopback_connect(port);
+    if (far < 0) {
+        (void)close(near);
+        return;
+    }
+    relay->sockets[end] = relay->polled[end].fd = near;
+    relay->sockets[end + 1] = relay->polled[end + 1].fd = far;
+}
+
+static void receive_piece(struct relay *relay, int end, uint64_t due_ns)
+{
+    struct piece *piece = &relay->pieces[relay->received++ % PIECES_MAX];
+    piece->due_ns = due_ns;
+    piece->to = end ^ 1;
+    piece->bytes = recv(relay->sockets[end], piece->data, sizeof piece->data, 0);
+    if (piece->bytes <= 0) { // no later piece may refer to this connection
+        relay->polled[end].fd = relay->polled[end ^ 1].fd = -1;
+    }
+}
+
+/* Returns the nanoseconds until the next piece is due, or 0 if none is left. */
+static long deliver_due(struct relay *relay)
+{
+    for (; relay->delivered < relay->received; relay->delivered++) {
+        const struct piece *piece = &relay->pieces[relay->delivered % PIECES_MAX];
+        const uint64_t now_ns = stats_now_ns();
+        if (piece->due_ns > now_ns) {
+            return (long)(piece->due_ns - now_ns);
+        }
+        if (piece->bytes > 0) { // after a failure, the next read ends the connection
+            (void)send(relay->sockets[piece->to], piece->data, (size_t)piece->bytes,
+                       MSG_NOSIGNAL);
+        } else {
+            (void)close(relay->sockets[piece->to]);
+            (void)close(relay->sockets[piece->to ^ 1]);
+            relay->sockets[piece->to] = relay->sockets[piece->to ^ 1] = -1;
+        }
+    }
+    return 0;
+}
+
+static void carry(struct relay *relay, int port, int delay_us)
+{
+    const struct timespec wait = {.tv_nsec = deliver_due(relay)};
+    if (ppoll(relay->polled, ENDS_MAX + 1, wait.tv_nsec > 0 ? &wait : NULL, NULL) < 0) {
+        program_fail_errno("cannot wait");
+    }
+    const uint64_t due_ns = stats_now_ns() + (uint64_t)delay_us * 1000;
+    for (int end = 0; end < ENDS_MAX; end++) {
+        if (relay->polled[end].fd >= 0 && relay->polled[end].revents != 0 &&
+            relay->received - relay->delivered < PIECES_MAX) {
+            receive_piece(relay, end, due_ns);
+        }
+    }
+    if (relay->polled[ENDS_MAX].revents != 0) {
+        accept_connection(relay, port);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    static struct relay relay;
+    int from = 0;
+    int to = 0;
+    int delay_us = 500;
+    const struct program_flag flags[] = {
+        {"from", "the port to listen on", &from, NULL},
+        {"to", "the port to connect to", &to, NULL},
+        {"us", "the delay in each direction, under a second", &delay_us, NULL},
+        {NULL, NULL, NULL, NULL},
+    };
+    program_read_flags(argc, argv, flags);
+    if (from == 0 || from > UINT16_MAX || to == 0 || to > UINT16_MAX ||
+        delay_us > DELAY_US_MAX) {
+        program_usage(argv[0], flags);
+    }
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)prctl(PR_SET_TIMERSLACK, 1); // by default, a timer may be 50 us late
+    for (int end = 0; end < ENDS_MAX; end++) {
+        relay.sockets[end] = -1;
+        relay.polled[end] = (struct pollfd){.fd = -1, .events = POLLIN};
+    }
+    relay.polled[ENDS_MAX] =
+        (struct pollfd){.fd = loopback_listen(from), .events = POLLIN};
+    for (;;) {
+        carry(&relay, to, delay_us);
+    }
+}
