@@ -21,7 +21,7 @@ from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
 from history import SETTINGS as LONG_HISTORY, fill, measure_restart
 from links import Distant, Traffic, calibrate_delay_us, measure_round_trip_us
-from load import BUILD, WARMUP_S, Outcome, Workload, generate, preload, write_keys, split_threads
+from load import BUILD, Outcome, Workload, find_warmup_s, generate, preload, write_keys, split_threads
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
@@ -48,9 +48,8 @@ SPREAD_GET = Workload("grpc", "get", 64, connections=64)
 FAN_OUT = Workload("grpc", "put", 1, connections=50, watchers=500)
 LIST = Workload("grpc", "list", 8, keys=500, value_bytes=2000, connections=8, prefix="list-")
 HANDSHAKE = Workload("grpc", "connect", 32, connections=32)
-HANDSHAKE_S = 0.005  # of warm-up for each TLS connection
-RAMP_S = 0.0002  # of warm-up for each client or watcher: etcd takes 0.2 s to answer the first 1,024
-STALL_WARMUP_S = 0.2
+STEADY_PUTS, STEADY_MAX_S = 8000, 60  # large ones, enough for two snapshots
+STALL_WARMUP_S, FLOOD_WARMUP_S = 0.2, 2.5
 FRONT_THREADS = 4  # in the group `threads`
 CORES_PER_HTTP_WORKER = 4
 WARM_BYTES = 256 << 20  # more than a node takes in one turn
@@ -71,6 +70,7 @@ class Bench:
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)  # runs that a published table would need
+    warmups_s: dict[str, float] = field(default_factory=dict)  # by row: all systems get that of the slowest
     tally: Tally = field(default_factory=Tally)
 
     def alternate(self, *systems: str) -> Iterator[str]:
@@ -118,9 +118,7 @@ class Bench:
              seed: int = 1) -> Figures:
         """With the number of front threads, the figures include the CPU time of each kind of thread."""
         cluster.await_leader()  # it may have changed during the turns of the others
-        warmup_s = WARMUP_S + RAMP_S * (workload.clients + workload.watchers)
-        if cluster.endpoint(workload.protocol).startswith("https"):
-            warmup_s += HANDSHAKE_S * (workload.connections if workload.protocol == "grpc" else workload.clients)
+        warmup_s = self.warmups_s[row] = max(self.warmups_s.get(row, 0), find_warmup_s(cluster, workload))
         outcome = generate(cluster, workload, self.turn_seconds, warmup_s=warmup_s, seed=seed)
         return self.read(row, system, outcome) | ({} if fronts is None else split_threads(cluster, outcome, fronts))
 
@@ -223,15 +221,14 @@ def large(bench: Bench) -> None:
     with bench.both_releases() as clusters:
         for row, workload in {"pod": replace(LARGE_PUT, value_bytes=7000), "large": LARGE_PUT}.items():
             for system, cluster in clusters.items():
-                bench.read(row, system, generate(cluster, workload, bench.seconds, "--preload"))
+                bench.read(row, system, generate(cluster, workload, bench.turn_seconds, "--preload"))
             bench.measure_big(row, clusters, workload, fronts=0)
-        for system, cluster in clusters.items():
-            before = cluster.count_snapshots()
-            written = bench.read("large", system, generate(cluster, LARGE_PUT, 3 * bench.seconds))["written_bytes"]
-            snapshots = cluster.count_snapshots() - before
-            bench.add("large", system, amplification=written / LARGE_PUT.value_bytes, steady_bytes=written,
-                      snapshots=snapshots)
-            bench.require(snapshots, f"large, {system}: there was no snapshot. Raise BENCH_SECONDS")
+        seconds = STEADY_PUTS / max(median(bench.samples["large.rate"][OURS]), STEADY_PUTS / STEADY_MAX_S)
+        before = clusters[OURS].count_snapshots()
+        written = bench.read("large", OURS, generate(clusters[OURS], LARGE_PUT, seconds))["written_bytes"]
+        snapshots = clusters[OURS].count_snapshots() - before
+    bench.add("large", OURS, amplification=written / LARGE_PUT.value_bytes, steady_bytes=written, snapshots=snapshots)
+    bench.require(snapshots, "large: there was no snapshot")
 
 
 def million(bench: Bench) -> None:
@@ -330,7 +327,7 @@ def zones(bench: Bench) -> None:
         bench.measure("zones", clusters, LONE_PUT)
         bench.add("zones", OURS, trip_ms=measure_round_trip_us(delay_us) / 1e3)
         for system, cluster in clusters.items():  # a get needs a round trip, and little else
-            get_us = generate(cluster, LONE_GET, bench.turn_seconds).report["latency"]["all"]["p50_us"]
+            get_us = generate(cluster, LONE_GET, 1).report["latency"]["all"]["p50_us"]
             bench.require(get_us > 2 * delay_us, f"zones, {system}: a get took {get_us} us, so it missed the relays")
 
 
@@ -464,7 +461,7 @@ def cost(bench: Bench) -> None:
 def flood(cluster: Cluster, workload: Workload, seconds: float, due: int) -> Figures:
     """The open loop has more requests in flight than a node admits, and warms up until its queues are full."""
     cluster.await_leader()
-    outcome = generate(cluster, workload, seconds, "--rate", due, warmup_s=2.5)
+    outcome = generate(cluster, workload, seconds, "--rate", due, warmup_s=FLOOD_WARMUP_S)
     report, refusals = outcome.report, outcome.report["refusals"]
     figures = {"rate": outcome.rate, "sent": due - report["unsent"] / seconds, "refused": refusals["count"] / seconds,
                "lost": (report["failed"] - refusals["count"]) / seconds, "new_ballot": int(outcome.has_election)}

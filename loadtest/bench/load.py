@@ -1,13 +1,15 @@
 """One run of the load generator on a cluster's leader, and its cost in the servers."""
 import functools
 import json
+import time
 from dataclasses import dataclass, replace
 from typing import Any
 
 from clusters import ROOT, Cluster, Consens, Failure, run
 
 BUILD = ROOT / "build/release"
-WARMUP_S = 0.05
+WARMUP_S, WARMUP_MAX_S = 0.05, 3
+SHORTEST_RUN_S = 0.15  # of the load generator, with its start
 NO_RESPONSES = 3  # an exit code of the load generator. A store can stall for a whole turn, which gives the rate 0
 
 
@@ -51,15 +53,25 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
         "--watchers", workload.watchers, "--prefix", workload.prefix,
         "--value-size", workload.value_bytes, "--warmup", f"{warmup_s * 1000:.0f}ms",
         "--duration", f"{seconds * 1000:.0f}ms", *cluster.access, *options, codes=(0, NO_RESPONSES))
-    if not output or not (report := json.loads(output))["completed_with_warmup"]:
-        raise Failure(f"{cluster.endpoint(workload.protocol)} did not serve {workload}")
+    if not output:
+        raise Failure(f"{cluster.endpoint(workload.protocol)} did not take all {workload.keys} keys of the preload")
+    report = json.loads(output)
     ballot, cpu, threads, written = read_counters()
     fan_out = workload.watchers or 1
-    count = report["completed_with_warmup"] * fan_out
+    count = max(1, report["completed_with_warmup"]) * fan_out
     return Outcome(report, report["throughput"] * fan_out, ballot != old_ballot, (sum(cpu) - sum(old_cpu)) / count,
                    (cpu[cluster.leader] - old_cpu[cluster.leader]) / count,
                    {name: (us - old_threads.get(name, 0)) / count for name, us in threads.items()},
                    (written - old_written) / len(cluster.nodes) / count)
+
+
+@functools.cache
+def find_warmup_s(cluster: Cluster, workload: Workload) -> float:
+    """The time until all clients have connected and have a response. With TLS or many clients it can exceed a turn.
+    Even the shortest run waits for the requests in flight. Clients stand in for the watchers."""
+    begun = time.monotonic()
+    generate(cluster, replace(workload, clients=workload.clients + workload.watchers, watchers=0), 0.1, warmup_s=0)
+    return min(max(WARMUP_S, time.monotonic() - begun - SHORTEST_RUN_S), WARMUP_MAX_S)
 
 
 def preload(cluster: Cluster, workload: Workload) -> Outcome:

@@ -14,7 +14,8 @@ GET_BYTES = 100 + OVERHEAD_BYTES
 PUT_BYTES = 2 * GET_BYTES  # to both followers
 HANDSHAKE_BYTES = 3000  # an estimate
 PUBLISHED_COLUMNS = ["", f"calculated for {CORES} cores, /s", "network, Gbit/s", "disk, MB/s"]
-COLUMNS = [*PUBLISHED_COLUMNS, "measured, /s", "engine, µs", "front, µs", "busiest other thread, µs", "all threads, µs"]
+COLUMNS = [*PUBLISHED_COLUMNS, "measured, /s", "engine, µs", "front, µs",
+           "busiest other thread, µs", "all threads, µs"]
 
 
 @dataclass(frozen=True)

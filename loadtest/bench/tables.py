@@ -263,7 +263,9 @@ def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
 
     first, *others = heads = [table.first_head or table.systems[0], *table.systems[1:]]
     values = [find_values(samples, row, system) for system in table.systems]
-    cells = {"": format_label(samples, row)} | (dict(zip(heads, map(format_values, values))) if table.has_values else {})
+    cells = {"": format_label(samples, row)}
+    if table.has_values:
+        cells.update(zip(heads, map(format_values, values)))
     if row.ordered and all(pair := [find_values(samples, row, system) for system in row.ordered]):
         return cells | {"target": judge(replace(row, at_most=median(pair[1])), medians(pair[0]), "")}
     if not table.has_ratios or not others:
