@@ -8,16 +8,20 @@
 
 struct shared {
     atomic_size_t reference_count;
+    atomic_bool is_charged;
     struct cs_view view;
     void (*free_owner)(void *owner); // NULL: the bytes are in `copy`
     void *owner;
     uint8_t copy[];
 };
 
+static _Atomic uint64_t charged_bytes;
+
 static struct shared *allocate(size_t copy_bytes)
 {
     struct shared *shared = alloc_bytes(sizeof *shared + copy_bytes);
     atomic_init(&shared->reference_count, 1);
+    atomic_init(&shared->is_charged, false);
     shared->view = view_of(shared->copy, copy_bytes);
     shared->free_owner = NULL;
     shared->owner = NULL;
@@ -56,20 +60,16 @@ struct shared *shared_take_tail(struct cs_buffer *buffer, size_t start)
     return shared_adopt(view_of(data + start, bytes - start), free, data);
 }
 
-static void release_whole(void *owner)
+void shared_charge(struct shared *shared)
 {
-    struct shared *whole = owner;
-    shared_release(&whole);
+    if (!atomic_exchange(&shared->is_charged, true)) {
+        atomic_fetch_add(&charged_bytes, shared->view.bytes);
+    }
 }
 
-struct shared *shared_keep_part(struct shared *whole, struct cs_view part)
+uint64_t shared_charged_bytes(void)
 {
-    if (whole == NULL || whole->view.bytes > 2 * part.bytes) {
-        return shared_copy(part);
-    }
-    CHECK(part.data >= whole->view.data);
-    CHECK(part.data + part.bytes <= whole->view.data + whole->view.bytes);
-    return shared_adopt(part, release_whole, shared_retain(whole));
+    return atomic_load(&charged_bytes);
 }
 
 struct shared *shared_retain(struct shared *shared)
@@ -84,6 +84,9 @@ void shared_release(struct shared **shared)
     *shared = NULL;
     if (self == NULL || atomic_fetch_sub(&self->reference_count, 1) > 1) {
         return;
+    }
+    if (atomic_load(&self->is_charged)) {
+        atomic_fetch_sub(&charged_bytes, self->view.bytes);
     }
     if (self->free_owner != NULL) {
         self->free_owner(self->owner);

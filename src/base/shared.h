@@ -19,11 +19,11 @@ struct shared *shared_take_tail(struct cs_buffer *buffer, size_t start);
 /* Takes bytes that stay valid until the last release calls `free_owner(owner)`. */
 struct shared *
 shared_adopt(struct cs_view bytes, void (*free_owner)(void *owner), void *owner);
-/*
- * Keeps `part`, which lies within `whole`. It is copied if `whole` is NULL or more than twice as
- * large, so the result never holds more than twice its own size.
- */
-struct shared *shared_keep_part(struct shared *whole, struct cs_view part);
+
+/* Adds the bytes to a total of the process until the last release. Further calls add nothing. */
+void shared_charge(struct shared *shared);
+/* That total, for the memory budget (limits/memory.h). */
+uint64_t shared_charged_bytes(void);
 
 struct shared *shared_retain(struct shared *shared);
 /* Accepts a pointer to NULL. */

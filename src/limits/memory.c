@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "base/shared.h"
 
 #include <stdatomic.h>
 
@@ -15,6 +16,8 @@ enum {
     DATA_FIFTHS = 3,   // of the budget
     RESERVE_SHARE = 4, // a quarter of the clients' memory is for transfers alone
     OWNERS_MAX = 8,    // of watches and connections
+    // MEMORY_FIXED_BYTES includes the payloads that a healthy node keeps.
+    FIXED_PAYLOAD_BYTES = LIMIT_RING_BYTES + LIMIT_WINDOW_BYTES,
 };
 
 static _Atomic uint64_t budget_bytes;
@@ -65,9 +68,14 @@ void memory_count(enum memory_part part, uint64_t *counted_bytes, uint64_t bytes
     }
 }
 
+/* A stalled peer or disk keeps further payloads alive. They count as transfers. */
 uint64_t memory_used(enum memory_part part)
 {
-    return atomic_load_explicit(&used_bytes[part], memory_order_relaxed);
+    uint64_t bytes = atomic_load_explicit(&used_bytes[part], memory_order_relaxed);
+    if (part == MEMORY_TRANSFERS) {
+        bytes += minus(shared_charged_bytes(), FIXED_PAYLOAD_BYTES);
+    }
+    return bytes;
 }
 
 uint64_t memory_for_clients(void)

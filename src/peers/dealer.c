@@ -2,8 +2,10 @@
 
 #include "base/check.h"
 #include "base/socket.h"
+#include "base/tsan.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -108,6 +110,35 @@ void dealer_format_endpoint(const struct address *address,
         (void)snprintf(out, DEALER_ENDPOINT_BYTES, "tcp://%s%s", choose_source(address),
                        to);
     }
+}
+
+/* libzmq calls this on the thread that closes the message. */
+static void release_sent(void *data, void *reference)
+{
+    struct shared *bytes = reference;
+    (void)data;
+    TSAN_TAKE_OVER(bytes);
+    shared_release(&bytes);
+}
+
+bool dealer_send_shared(void *dealer, struct shared *bytes)
+{
+    const struct cs_view view = shared_view(bytes);
+    void *data =
+        NULL; // libzmq only reads it, also with CURVE, but takes no const pointer
+    memcpy(&data, &view.data, sizeof data);
+    zmq_msg_t message;
+    shared_charge(bytes);
+    CHECK(zmq_msg_init_data(&message, data, view.bytes, release_sent,
+                            shared_retain(bytes)) == 0);
+    TSAN_HAND_OVER(bytes);
+    while (zmq_msg_send(&message, dealer, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            (void)zmq_msg_close(&message);
+            return false;
+        }
+    }
+    return true;
 }
 
 /* An event has two parts: number and value, then the address. */

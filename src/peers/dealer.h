@@ -24,4 +24,7 @@ void dealer_format_endpoint(const struct address *address,
 /* Returns false if no event is pending. */
 bool dealer_receive_event(void *monitor, uint16_t *out_event, uint32_t *out_value);
 
+/* Never blocks. The bytes are retained, and count against the memory budget, until they leave. */
+bool dealer_send_shared(void *dealer, struct shared *bytes);
+
 #endif

@@ -49,6 +49,7 @@ struct peer {
     bool is_looped;         // a dealer is connected to itself
     bool is_state_logged;   // a node has responded, or its silence was logged
     bool is_secure;         // see peer_is_secure()
+    bool reads_attachments; // valid while is_up
     uint64_t retry_at_ms;   // while it is not heard
     uint64_t now_ms;        // of the last peer_reconnect()
     struct cs_buffer reply; // not taken yet
@@ -100,6 +101,7 @@ static void hang_up(struct peer *peer)
         (void)zmq_disconnect(peer->urgent, peer->dialled);
     }
     peer->dialled[0] = '\0';
+    peer->reads_attachments = false;
 }
 
 /* Connects to the address, replacing any earlier one. */
@@ -219,7 +221,26 @@ bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
     if (frame->bytes < PEER_LARGE_FRAME_BYTES || !may_send(peer)) {
         return peer_send(peer, view_of_buffer(frame));
     }
-    return socket_send_buffer(peer->dealer, frame);
+    struct shared *taken = shared_take_buffer(frame);
+    bool is_sent = dealer_send_shared(peer->dealer, taken);
+    shared_release(&taken);
+    return is_sent;
+}
+
+bool peer_reads_attachments(const struct peer *peer)
+{
+    return peer->is_up && peer->reads_attachments;
+}
+
+/* The queue's limit counts whole messages, so libzmq sends both parts or neither. */
+bool peer_send_attached(struct peer *peer,
+                        struct cs_view frame,
+                        struct shared *attachment)
+{
+    return peer_reads_attachments(peer) &&
+           zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT | ZMQ_SNDMORE) >=
+               0 &&
+           dealer_send_shared(peer->dealer, attachment);
 }
 
 bool peer_send_urgent(struct peer *peer, struct cs_view frame)
@@ -341,6 +362,8 @@ static void drain_dealer(struct peer *peer, void *dealer)
             peer->reply.bytes = 0;
             buffer_append(&peer->reply, response + 1, (size_t)bytes - 1);
         } else if (dealer == peer->dealer) {
+            peer->reads_attachments =
+                zmq_msg_gets(&message, PEER_ATTACHMENTS_PROPERTY) != NULL;
             take_name(peer, response, bytes);
         } else {
             peer->is_looped = true; // no node sends its name on this connection

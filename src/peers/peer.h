@@ -15,16 +15,19 @@
 #ifndef CONSENS_PEERS_PEER_H
 #define CONSENS_PEERS_PEER_H
 
-#include "base/bytes.h"
+#include "base/shared.h"
 #include "config/address.h"
 #include "peers/keys.h"
 
 // Follows the name in the response of a node that accepts only CURVE.
 #define PEER_SECURE_SUFFIX " secure"
 
-// From this size on a frame changes its owner instead of being copied. libzmq gives a received
-// frame its own memory only if it exceeds the read buffer of 8 KiB.
-enum { PEER_LARGE_FRAME_BYTES = 16 * 1024 };
+// A port that reads attachments has this property in its handshake. Releases up to 0.7.0 drop them.
+#define PEER_ATTACHMENTS_PROPERTY "X-Attachments"
+
+// From this size on libzmq gets a reference to a frame or a payload, instead of a copy. A port
+// drops smaller attachments, so the size is part of the protocol.
+enum { PEER_LARGE_FRAME_BYTES = 4 * 1024 };
 
 enum { PEER_REPLY_MARK = 1 };
 enum { PEER_RESPONSES_MAX = 16 }; // names and replies in the queue of one connection
@@ -58,6 +61,12 @@ void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS]
  * memory of a large frame, and leaves its buffer zeroed.
  */
 bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
+/* Known anew for each connection, because the peer may have restarted with another release. */
+bool peer_reads_attachments(const struct peer *peer);
+/* Sends both as one message, and retains the attachment until it has left. False: as above. */
+bool peer_send_attached(struct peer *peer,
+                        struct cs_view frame,
+                        struct shared *attachment);
 /* Sends on the second connection, which bypasses the first one's queue; falls back to the first. */
 bool peer_send_urgent(struct peer *peer, struct cs_view frame);
 

@@ -15,6 +15,7 @@
 #include <string.h>
 
 enum {
+    OPTION_METADATA = 95, // ZMQ_METADATA, which zmq.h declares only as a draft
     LISTEN_BACKLOG = 1024,
     BIND_QUIET_MS =
         2000, // zmq_unbind() frees the port late, so a bind may fail for a while
@@ -49,7 +50,8 @@ struct peer_port {
     char line_id[LINE_ID_LENGTH + 1];    // that key as text
     zmq_msg_t connection;                // of the last frame
     zmq_msg_t frame;
-    uint64_t now_ms; // of the last update
+    zmq_msg_t attachment; // valid if the frame has a further part
+    uint64_t now_ms;      // of the last update
     bool was_bound;
     uint64_t bind_at_ms; // the next attempt, unless it was ever bound
     uint64_t log_bind_at_ms;
@@ -178,6 +180,9 @@ open_router(void *zmq_context, const struct peer_port_settings *settings, bool i
     socket_set(router, ZMQ_RCVHWM, is_plain ? 0 : (int)settings->queue_messages_max);
     socket_set(router, ZMQ_SNDHWM, PEER_RESPONSES_MAX);
     socket_set(router, ZMQ_BACKLOG, LISTEN_BACKLOG);
+    // A libzmq without its draft options refuses this. Peers then send whole frames.
+    static const char PROPERTY[] = PEER_ATTACHMENTS_PROPERTY ":1";
+    (void)zmq_setsockopt(router, OPTION_METADATA, PROPERTY, sizeof PROPERTY);
     return router;
 }
 
@@ -236,6 +241,7 @@ struct peer_port *peer_port_open(void *zmq_context,
     list_bindings(port);
     (void)zmq_msg_init(&port->connection);
     (void)zmq_msg_init(&port->frame);
+    (void)zmq_msg_init(&port->attachment);
     if (settings->keys != NULL) {
         zap_serve(settings->zap, CURVE_PORT_PEER, judge, port);
     }
@@ -265,6 +271,7 @@ void peer_port_close(struct peer_port **port_slot)
     inbox_close(&port->inbox);
     (void)zmq_msg_close(&port->connection);
     (void)zmq_msg_close(&port->frame);
+    (void)zmq_msg_close(&port->attachment);
     free(port);
 }
 
@@ -273,17 +280,18 @@ void *peer_port_socket(const struct peer_port *port)
     return port->router;
 }
 
-/* Discards the remaining parts of a message. Returns true if there were any. */
-static bool skip_rest(struct peer_port *port)
+/* Reads the remaining parts of a message. False: they are anything but one large attachment. */
+static bool receive_rest(struct peer_port *port)
 {
-    bool has_rest = false;
-    while (zmq_msg_more(&port->frame) != 0) {
-        has_rest = true;
-        if (!inbox_receive(port->inbox, port->router, &port->frame)) {
-            break;
+    size_t count = 0;
+    for (zmq_msg_t *part = &port->frame; zmq_msg_more(part) != 0; count++) {
+        part = &port->attachment;
+        if (!inbox_receive(port->inbox, port->router, part)) {
+            return false;
         }
     }
-    return has_rest;
+    return count == 0 ||
+           (count == 1 && zmq_msg_size(&port->attachment) >= PEER_LARGE_FRAME_BYTES);
 }
 
 /* The keys may have changed since the handshake, while the frame waited in the queue. */
@@ -345,7 +353,7 @@ bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
         if (!inbox_receive(port->inbox, port->router, &port->frame)) {
             return false;
         }
-        if (skip_rest(port)) {
+        if (!receive_rest(port)) {
             continue;
         }
         *out_frame = view_of(zmq_msg_data(&port->frame), zmq_msg_size(&port->frame));
@@ -364,14 +372,14 @@ static void free_message(void *message)
     free(message);
 }
 
-struct shared *peer_port_share_frame(struct peer_port *port)
+struct shared *peer_port_take_attachment(struct peer_port *port)
 {
-    if (zmq_msg_size(&port->frame) < PEER_LARGE_FRAME_BYTES) {
+    if (zmq_msg_more(&port->frame) == 0) {
         return NULL;
     }
     zmq_msg_t *message = alloc_bytes(sizeof *message);
     CHECK(zmq_msg_init(message) == 0);
-    CHECK(zmq_msg_copy(message, &port->frame) == 0); // shares the bytes
+    CHECK(zmq_msg_move(message, &port->attachment) == 0);
     return shared_adopt(view_of(zmq_msg_data(message), zmq_msg_size(message)),
                         free_message, message);
 }

@@ -45,8 +45,8 @@ void *peer_port_socket(const struct peer_port *port);
  * frame asks for peer_port_send_name().
  */
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame);
-/* A reference to the memory of the last frame, or NULL if that is small. */
-struct shared *peer_port_share_frame(struct peer_port *port);
+/* Takes the last frame's attachment. NULL: it has none. */
+struct shared *peer_port_take_attachment(struct peer_port *port);
 /* The IP address from which the last frame came. False: it is unknown, or of no use to dial. */
 bool peer_port_read_source(const struct peer_port *port, struct in6_addr *out_ip);
 /* Both respond to the last frame. Its sender asks again if the response is lost. */

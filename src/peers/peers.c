@@ -282,6 +282,23 @@ void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *fra
     count(peers, seat, bytes, is_sent);
 }
 
+bool peers_should_attach(const struct peers *peers, uint32_t seat, size_t payload_bytes)
+{
+    CHECK(seat < PEERS_SEATS_MAX);
+    return payload_bytes >= PEER_LARGE_FRAME_BYTES && peers->others[seat] != NULL &&
+           peer_reads_attachments(peers->others[seat]);
+}
+
+void peers_send_attached(struct peers *peers,
+                         uint32_t seat,
+                         struct cs_view frame,
+                         struct shared *attachment)
+{
+    bool is_sent = may_send(peers, seat, frame) &&
+                   peer_send_attached(peers->others[seat], frame, attachment);
+    count(peers, seat, frame.bytes + shared_view(attachment).bytes, is_sent);
+}
+
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
 {
     bool is_sent =
@@ -310,9 +327,9 @@ bool peers_receive(struct peers *peers, struct cs_view *out_frame)
     return false;
 }
 
-struct shared *peers_share_frame(struct peers *peers)
+struct shared *peers_take_attachment(struct peers *peers)
 {
-    return peer_port_share_frame(peers->port);
+    return peer_port_take_attachment(peers->port);
 }
 
 void peers_reply(struct peers *peers, struct cs_view frame)

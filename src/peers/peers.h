@@ -68,6 +68,13 @@ int peers_descriptor(const struct peers *peers);
  * copying it, and leaves its buffer zeroed.
  */
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
+/* True if the peer reads attachments, and a payload of this size costs more to copy. */
+bool peers_should_attach(const struct peers *peers, uint32_t seat, size_t payload_bytes);
+/* Sends a small frame and its attachment, which is retained instead of copied. */
+void peers_send_attached(struct peers *peers,
+                         uint32_t seat,
+                         struct cs_view frame,
+                         struct shared *attachment);
 /* For a small frame that must not queue behind large ones: it uses a separate connection. */
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame);
 
@@ -80,8 +87,8 @@ struct peers_sent peers_sent_to(const struct peers *peers, uint32_t seat);
 
 /* Returns false if no frame is pending. The frame is valid until the next call. */
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
-/* A reference that keeps that frame valid for longer, or NULL if it is small enough to copy. */
-struct shared *peers_share_frame(struct peers *peers);
+/* Takes that frame's attachment. NULL: it has none. */
+struct shared *peers_take_attachment(struct peers *peers);
 /* Sends a small frame back on the connection of the last one, unless that was a reply itself. */
 void peers_reply(struct peers *peers, struct cs_view frame);
 /* Returns true if a connection to `out_seat` has closed; it may already be back. */

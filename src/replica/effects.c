@@ -22,7 +22,7 @@ static void keep_payloads(struct replica *replica,
     if (event->type == PAXOS_EVENT_PROPOSE && effects->proposed_slot != 0) {
         const struct paxos_entry *entry =
             paxos_entry_at(replica->core, effects->proposed_slot);
-        struct shared *payload = shared_keep_part(given->owner, given->views[0]);
+        struct shared *payload = shared_retain(given->owner);
         payloads_put(&replica->payloads, entry, &payload, &entry->digest);
         return;
     }
@@ -31,7 +31,8 @@ static void keep_payloads(struct replica *replica,
         uint32_t at = effects->taken_first + i;
         const struct paxos_entry *entry = &event->message->entries[at];
         const struct paxos_digest *in_log = digest_in_log(replica, entry->slot);
-        struct shared *payload = shared_keep_part(given->owner, given->views[at]);
+        struct shared *payload = given->owner != NULL ? shared_retain(given->owner)
+                                                      : shared_copy(given->views[at]);
         payloads_put(&replica->payloads, entry, &payload, in_log);
     }
 }

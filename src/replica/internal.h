@@ -113,7 +113,7 @@ void log_repair_note_compacted(struct replica *replica);
 
 struct event_payloads {
     const struct cs_view *views; // one for each entry of the event
-    struct shared *owner;        // of their memory; NULL: they must be copied
+    struct shared *owner;        // of the only one; NULL: they must be copied
 };
 
 /* Passes an event to the core and carries out its effects. `payloads`: NULL without entries. */

@@ -79,12 +79,39 @@ pack(struct replica *replica, const struct paxos_message *message, struct cs_buf
     wire_pack_core(out, message, output->entries, output->views);
 }
 
+/*
+ * Sends the payload without copying it, if the transport wants that. A follower that keeps up gets
+ * each slot in a message of its own, so messages with several entries are rare.
+ */
+static bool maybe_send_attached(struct replica *replica,
+                                const struct paxos_message *message)
+{
+    const struct replica_callbacks *callbacks = &replica->callbacks;
+    if (message->entry_count != 1 || callbacks->should_attach == NULL) {
+        return false;
+    }
+    const struct paxos_entry *entry =
+        paxos_entry_at(replica->core, entries_follow(message) + 1);
+    if (!callbacks->should_attach(callbacks->context, message->to,
+                                  entry->payload_bytes)) {
+        return false;
+    }
+    wire_pack_head(&replica->output.frame, message, entry);
+    callbacks->send_attached(callbacks->context, message->to, &replica->output.frame,
+                             payloads_get(&replica->payloads, entry));
+    return true;
+}
+
 void output_send(struct replica *replica, const struct paxos_message *message)
 {
     const struct replica_callbacks *callbacks = &replica->callbacks;
     struct cs_buffer *frame = &replica->output.frame;
     // A process that proves stale on trial must not be reached there as a learner (Z9).
     if (message->type == PAXOS_MEMBERS && members_is_on_trial(replica, message->to)) {
+        return;
+    }
+    peer_stats_note_sent(replica, message);
+    if (maybe_send_attached(replica, message)) {
         return;
     }
     if (message->type == PAXOS_ROSTER) {
@@ -98,7 +125,6 @@ void output_send(struct replica *replica, const struct paxos_message *message)
     } else {
         pack(replica, message, frame);
     }
-    peer_stats_note_sent(replica, message);
     if (paxos_is_reply(message)) {
         if (callbacks->reply_peer != NULL) {
             callbacks->reply_peer(callbacks->context, view_of_buffer(frame));
@@ -189,6 +215,7 @@ void output_append_slots(struct replica *replica,
     CHECK(record->entry_count <= LIMIT_MESSAGE_ENTRIES);
     for (uint32_t i = 0; i < record->entry_count; i++) {
         replica->output.payloads[i] = shared_copy(payloads[i]);
+        shared_charge(replica->output.payloads[i]);
     }
     append(replica, record, entries);
     for (uint32_t i = 0; i < record->entry_count; i++) {

@@ -98,6 +98,7 @@ void payloads_put(struct payloads *payloads,
     struct stored_payload *stored = alloc_bytes(sizeof *stored);
     stored->slot = entry->slot;
     stored->digest = entry->digest;
+    shared_charge(*payload);
     stored->payload = *payload;
     *payload = NULL;
     struct stored_payload **chain = chain_of(payloads, entry->slot);

@@ -212,7 +212,7 @@ static bool is_for_us(const struct replica *replica,
            mask_has(replica->view.peers, from);
 }
 
-static void receive_core(struct replica *replica, struct shared *owner)
+static void receive_core(struct replica *replica, struct shared *attachment)
 {
     struct paxos_message *message = &replica->frame.core;
     struct paxos_event event = {
@@ -232,7 +232,7 @@ static void receive_core(struct replica *replica, struct shared *owner)
         is_for_us(replica, message->from, message->to, message->cluster_id)) {
         saves_hold_for_fetch(replica, message->from);
     }
-    const struct event_payloads payloads = {replica->frame.payloads, owner};
+    const struct event_payloads payloads = {replica->frame.payloads, attachment};
     effects_step(replica, &event, &payloads);
     peer_addresses_note_message(replica, message);
     if (replica->halt == PAXOS_HALT_NONE && replica->effects.has_entries) {
@@ -242,7 +242,7 @@ static void receive_core(struct replica *replica, struct shared *owner)
 
 void replica_on_frame(struct replica *replica,
                       struct cs_view bytes,
-                      struct shared *owner,
+                      struct shared *attachment,
                       uint64_t now_ms)
 {
     replica->now_ms = now_ms;
@@ -251,7 +251,11 @@ void replica_on_frame(struct replica *replica,
     if (replica->halt != PAXOS_HALT_NONE) {
         return;
     }
-    enum wire_status status = wire_unpack(bytes, frame);
+    struct cs_view attached =
+        attachment != NULL ? shared_view(attachment) : view_of(NULL, 0);
+    enum wire_status status = attachment != NULL
+                                  ? wire_unpack_head(bytes, attached, frame)
+                                  : wire_unpack(bytes, frame);
     if (status != WIRE_OK) {
         replica->stats.frames_dropped++;
         bool is_other = status == WIRE_BAD_VERSION || status == WIRE_BAD_KIND;
@@ -261,9 +265,9 @@ void replica_on_frame(struct replica *replica,
         }
         return;
     }
-    peer_stats_note_received(replica, bytes.bytes);
+    peer_stats_note_received(replica, bytes.bytes + attached.bytes);
     if (frame->kind == WIRE_CORE) {
-        receive_core(replica, owner);
+        receive_core(replica, attachment);
         return;
     }
     const struct wire_forward *forward = &frame->forward;

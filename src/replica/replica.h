@@ -36,6 +36,13 @@ struct replica_callbacks {
     uint64_t (*clock_us)(void);
     // The frame may be lost. The callee may take its memory and leave the buffer zeroed.
     void (*send_peer)(void *context, uint32_t seat, struct cs_buffer *frame);
+    // True if a payload of this size should go to the peer as an attachment. Optional.
+    bool (*should_attach)(void *context, uint32_t seat, size_t payload_bytes);
+    // Like send_peer, for a frame of wire_pack_head(). The callee may retain the attachment.
+    void (*send_attached)(void *context,
+                          uint32_t seat,
+                          struct cs_buffer *frame,
+                          struct shared *attachment);
     // Sends a heartbeat, which should overtake other frames (E9). NULL: send_peer is used.
     void (*send_urgent)(void *context, uint32_t seat, struct cs_view frame);
     // Sends a frame to the sender of the frame that is being handled (Z5). Optional.
@@ -149,10 +156,10 @@ cs_slot replica_replay_past(struct replica *replica, const struct wal_fault *fau
 
 /* ---- events of the network and the disk ---- */
 
-/* The replica may retain `owner`, which holds the bytes. NULL: it copies the parts it keeps. */
+/* The replica may retain the frame's attachment (wire_pack_head()). NULL: it has none. */
 void replica_on_frame(struct replica *replica,
                       struct cs_view bytes,
-                      struct shared *owner,
+                      struct shared *attachment,
                       uint64_t now_ms);
 void replica_on_peer_lost(struct replica *replica, uint32_t seat, uint64_t now_ms);
 /* The record with this token and all earlier ones are durable. */

@@ -26,6 +26,9 @@
  * encoding is minimal; nothing follows; each payload matches its entry's digest; a REFUSED status
  * means "not applied"; the generation, trouble or ticket in a CORE_CHANGED is above 0; and a ROSTER
  * has at most PAXOS_MEMBERS_MAX cards, all valid.
+ *
+ * A frame with an attachment must have exactly one entry, whose payload is empty. The attachment
+ * replaces that payload. The trailer covers it through the entry's digest.
  */
 #include "wire/peer_message.h"
 
@@ -220,6 +223,17 @@ void wire_pack_core(struct cs_buffer *out,
     finish_frame(out);
 }
 
+void wire_pack_head(struct cs_buffer *out,
+                    const struct paxos_message *message,
+                    const struct paxos_entry *entry)
+{
+    CHECK(message->entry_count == 1);
+    const struct cs_view empty = view_of_text("");
+    struct paxos_entry bare = *entry;
+    bare.payload_bytes = 0;
+    wire_pack_core(out, message, &bare, &empty);
+}
+
 /* Packs a frame that consists of the fields of `body`, and of `data` unless that is NULL. */
 static void pack_fields(struct cs_buffer *out,
                         uint32_t kind,
@@ -337,13 +351,20 @@ static enum wire_status take_entries(struct reader *reader, struct wire_frame *f
     }
     for (uint32_t i = 0; i < frame->core.entry_count; i++) {
         struct paxos_entry *entry = &frame->entries[i];
-        struct cs_view *payload = &frame->payloads[i];
         entry->slot = after + 1 + i;
-        take_entry(reader, entry, payload);
+        take_entry(reader, entry, &frame->payloads[i]);
         if (reader->has_failed) {
             return WIRE_MALFORMED;
         }
-        struct paxos_digest digest = wire_digest_payload(*payload);
+    }
+    return WIRE_OK;
+}
+
+static enum wire_status verify_payloads(const struct wire_frame *frame)
+{
+    for (uint32_t i = 0; frame->kind == WIRE_CORE && i < frame->core.entry_count; i++) {
+        const struct paxos_entry *entry = &frame->entries[i];
+        struct paxos_digest digest = wire_digest_payload(frame->payloads[i]);
         if (digest.high != entry->digest.high || digest.low != entry->digest.low) {
             return WIRE_BAD_PAYLOAD_DIGEST;
         }
@@ -499,7 +520,7 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
     }
 }
 
-enum wire_status wire_unpack(struct cs_view bytes, struct wire_frame *out_frame)
+static enum wire_status unpack_frame(struct cs_view bytes, struct wire_frame *out_frame)
 {
     struct reader reader;
     enum wire_status status = open_frame(bytes, &reader);
@@ -510,6 +531,29 @@ enum wire_status wire_unpack(struct cs_view bytes, struct wire_frame *out_frame)
         status = WIRE_MALFORMED;
     }
     return status;
+}
+
+enum wire_status wire_unpack(struct cs_view bytes, struct wire_frame *out_frame)
+{
+    enum wire_status status = unpack_frame(bytes, out_frame);
+    return status == WIRE_OK ? verify_payloads(out_frame) : status;
+}
+
+enum wire_status wire_unpack_head(struct cs_view bytes,
+                                  struct cs_view attachment,
+                                  struct wire_frame *out_frame)
+{
+    enum wire_status status = unpack_frame(bytes, out_frame);
+    if (status != WIRE_OK) {
+        return status;
+    }
+    if (out_frame->kind != WIRE_CORE || out_frame->core.entry_count != 1 ||
+        out_frame->payloads[0].bytes > 0 || attachment.bytes > LIMIT_ENTRY_BYTES) {
+        return WIRE_MALFORMED;
+    }
+    out_frame->payloads[0] = attachment;
+    out_frame->entries[0].payload_bytes = (uint32_t)attachment.bytes;
+    return verify_payloads(out_frame);
 }
 
 bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat)

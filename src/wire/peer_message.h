@@ -165,6 +165,10 @@ void wire_pack_core(struct cs_buffer *out,
                     const struct paxos_message *message,
                     const struct paxos_entry *entries,
                     const struct cs_view *payloads);
+/* Packs a message with one entry, but not its payload, which travels as the frame's attachment. */
+void wire_pack_head(struct cs_buffer *out,
+                    const struct paxos_message *message,
+                    const struct paxos_entry *entry);
 /* wire_pack_core() would pack it without cards. They come from card_pack(). */
 void wire_pack_roster(struct cs_buffer *out,
                       const struct paxos_message *message,
@@ -184,6 +188,10 @@ void wire_pack_rank(struct cs_buffer *out, const struct wire_rank *rank);
  * batch of a FORWARD.
  */
 enum wire_status wire_unpack(struct cs_view bytes, struct wire_frame *out_frame);
+/* The same for a frame of wire_pack_head(). Its payload is `attachment`. */
+enum wire_status wire_unpack_head(struct cs_view bytes,
+                                  struct cs_view attachment,
+                                  struct wire_frame *out_frame);
 
 /*
  * Reads only the seat that the frame names as its sender. Returns false for a ROSTER, which any

@@ -93,17 +93,40 @@ void network_release(struct network *network, uint32_t frame_index)
     }
 }
 
-/* The replica may retain every frame, as it does large ones in a server. */
+/* Half of all payloads are attachments, as the large ones are in a server. */
+bool network_should_attach(void *context, uint32_t to, size_t payload_bytes)
+{
+    (void)context;
+    return (to + payload_bytes) % 2 == 0;
+}
+
+/* Undoes the joining of network_send_attached(). NULL: the frame stays whole. */
+static struct shared *detach(struct cs_buffer *frame)
+{
+    static struct wire_frame contents;
+    if (wire_unpack(view_of_buffer(frame), &contents) != WIRE_OK ||
+        contents.kind != WIRE_CORE || contents.core.entry_count != 1 ||
+        !network_should_attach(NULL, contents.core.to, contents.payloads[0].bytes)) {
+        return NULL;
+    }
+    struct shared *attachment = shared_copy(contents.payloads[0]);
+    wire_pack_head(frame, &contents.core, contents.entries);
+    return attachment;
+}
+
 void network_deliver(struct network *network,
                      uint32_t frame_index,
                      struct replica *replica,
                      uint64_t now_ms)
 {
     network->sender = network->frames[frame_index].from;
-    struct shared *frame =
-        shared_copy(view_of_buffer(&network->frames[frame_index].bytes));
-    replica_on_frame(replica, shared_view(frame), frame, now_ms);
-    shared_release(&frame);
+    const struct cs_buffer *sent = &network->frames[frame_index].bytes;
+    struct cs_buffer frame = {0};
+    buffer_append(&frame, sent->data, sent->bytes);
+    struct shared *attachment = detach(&frame);
+    replica_on_frame(replica, view_of_buffer(&frame), attachment, now_ms);
+    shared_release(&attachment);
+    buffer_fini(&frame);
     network_release(network, frame_index);
 }
 
@@ -270,6 +293,19 @@ void network_send(void *context, uint32_t to, struct cs_buffer *frame)
 {
     send(context, to, false, view_of_buffer(frame));
     buffer_fini(frame); // as a server takes a large one
+}
+
+/* Both parts travel as one frame, so that the faults and the judges need only one form. */
+void network_send_attached(void *context,
+                           uint32_t to,
+                           struct cs_buffer *frame,
+                           struct shared *attachment)
+{
+    static struct wire_frame contents;
+    CHECK(wire_unpack_head(view_of_buffer(frame), shared_view(attachment), &contents) ==
+          WIRE_OK);
+    wire_pack_core(frame, &contents.core, contents.entries, contents.payloads);
+    network_send(context, to, frame);
 }
 
 void network_reply(void *context, struct cs_view bytes)

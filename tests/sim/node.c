@@ -187,6 +187,8 @@ void node_start(struct world *world, struct node *node)
     const struct replica_callbacks callbacks = {
         .context = &contexts[node->index],
         .send_peer = network_send,
+        .should_attach = network_should_attach,
+        .send_attached = network_send_attached,
         .send_urgent = network_send_urgent,
         .reply_peer = network_reply,
         .append_log = append_log,

@@ -4,6 +4,10 @@
  */
 #include "replica/payloads.h"
 
+#include "base/limits.h"
+#include "limits/memory.h"
+#include "wal/queued.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -131,34 +135,49 @@ static void payloads_never_goes_back(void **state)
     payloads_fini(&payloads);
 }
 
-static void count_call(void *count)
-{
-    ++*(int *)count;
-}
-
-static void a_frame_is_kept_only_for_a_payload_of_half_its_size(void **state)
+static void the_budget_counts_a_payload_once_until_log_and_frames_release_it(void **state)
 {
     (void)state;
-    static const char FRAME[] = "headbody";
-    int free_count = 0;
-    struct shared *frame = shared_adopt(view_of_text(FRAME), count_call, &free_count);
-    struct shared *small = shared_keep_part(frame, view_of(FRAME + 5, 3));
-    struct shared *large = shared_keep_part(frame, view_of(FRAME + 4, 4));
-    struct shared *again = shared_retain(large);
-    shared_release(&frame);
-    shared_release(&large);
-    assert_int_equal(free_count, 0);
-    assert_ptr_equal(shared_view(again).data, FRAME + 4);
-    shared_release(&again);
-    assert_int_equal(free_count, 1);
-    assert_true(view_is_text(shared_view(small), "ody"));
-    shared_release(&small);
+    enum { BYTES = 1024 * 1024, FIXED = (LIMIT_RING_BYTES + LIMIT_WINDOW_BYTES) / BYTES };
+    static uint8_t zeros[BYTES];
+    static const struct paxos_config CONFIG;
+    static const struct paxos_watermark WATERMARKS[PAXOS_MEMBERS_MAX];
+    struct shared *frames[FIXED + 2] = {0}; // to a stalled follower
+    struct record_queue hung_disk = {0};
+    struct payloads payloads;
+    payloads_init(&payloads, 64, 0);
+    for (cs_slot slot = 1; slot <= FIXED + 5; slot++) {
+        const struct paxos_entry entry = entry_of(slot, slot, BYTES);
+        const struct paxos_persist persist = {.kind = PAXOS_PERSIST_FETCHED,
+                                              .first_slot = slot,
+                                              .entry_count = 1};
+        struct shared *payload = shared_copy(view_of(zeros, BYTES));
+        struct queued_record *record =
+            queued_record_new(&persist, &entry, &payload, &CONFIG, WATERMARKS);
+        record_queue_push(&hung_disk, &record);
+        if (slot <= FIXED + 2) {
+            frames[slot - 1] = shared_retain(payload);
+            shared_charge(payload);
+        }
+        payloads_put(&payloads, &entry, &payload, NULL);
+    }
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 5 * BYTES);
+    payloads_fini(&payloads);
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 5 * BYTES);
+    record_queue_drop(&hung_disk, hung_disk.bytes);
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 2 * BYTES);
+    for (size_t i = 0; i < FIXED + 2; i++) {
+        shared_release(&frames[i]);
+    }
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
+    assert_int_equal(shared_charged_bytes(), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_frame_is_kept_only_for_a_payload_of_half_its_size),
+        cmocka_unit_test(
+            the_budget_counts_a_payload_once_until_log_and_frames_release_it),
         cmocka_unit_test(payloads_gives_back_what_was_put),
         cmocka_unit_test(payloads_keeps_two_of_one_slot),
         cmocka_unit_test(payloads_puts_the_same_body_once),

@@ -66,6 +66,38 @@ static void every_field_of_every_message_comes_back(void **state)
     buffer_fini(&bytes);
 }
 
+static void a_head_is_valid_only_with_the_payload_of_its_one_entry(void **state)
+{
+    (void)state;
+    static uint8_t huge[LIMIT_ENTRY_BYTES + 1];
+    uint64_t seed = 1;
+    struct cs_buffer bytes = {0};
+    do {
+        draw_frame(&seed, PAXOS_ACCEPT, &bytes);
+    } while (sample.message.entry_count < 2 || sample.payloads[0].bytes == 0);
+    const struct cs_view payload = sample.payloads[0];
+    for (uint32_t count = 0; count <= 2; count++) {
+        sample.message.entry_count = count;
+        pack_sample(&bytes);
+        assert_int_equal(wire_unpack_head(view_of_buffer(&bytes), payload, &frame),
+                         WIRE_MALFORMED);
+    }
+    sample.message.entry_count = 1;
+    wire_pack_head(&bytes, &sample.message, sample.entries);
+    const struct cs_view head = view_of_buffer(&bytes);
+    assert_int_equal(wire_unpack_head(head, payload, &frame), WIRE_OK);
+    assert_entries_equal(1);
+    assert_ptr_equal(frame.payloads[0].data, payload.data);
+    assert_int_equal(wire_unpack_head(head, head, &frame), WIRE_BAD_PAYLOAD_DIGEST);
+    assert_int_equal(wire_unpack_head(head, view_of(huge, sizeof huge), &frame),
+                     WIRE_MALFORMED);
+    assert_int_equal(wire_unpack(head, &frame), WIRE_BAD_PAYLOAD_DIGEST);
+    wire_pack_report(&bytes, &(struct wire_report){0});
+    assert_int_equal(wire_unpack_head(view_of_buffer(&bytes), payload, &frame),
+                     WIRE_MALFORMED);
+    buffer_fini(&bytes);
+}
+
 static void forward_comes_back_as_it_was_packed(void **state)
 {
     (void)state;
@@ -323,6 +355,7 @@ int main(void)
         cmocka_unit_test(forward_comes_back_as_it_was_packed),
         cmocka_unit_test(refused_comes_back_as_it_was_packed),
         cmocka_unit_test(snapshot_frames_come_back_as_they_were_packed),
+        cmocka_unit_test(a_head_is_valid_only_with_the_payload_of_its_one_entry),
         cmocka_unit_test(packing_replaces_what_the_buffer_held),
         cmocka_unit_test(damaged_frame_is_refused_or_packs_to_the_same_bytes),
         cmocka_unit_test(random_bytes_behind_a_valid_trailer_are_refused),

@@ -21,7 +21,7 @@
 enum {
     PATIENCE_MS = 5000,
     MARK_MS = 500,
-    FRAME_BYTES_MAX = PEER_LARGE_FRAME_BYTES,
+    FRAME_BYTES_MAX = 16 * 1024,
     QUEUE_MAX = 100,
     BREAK_MS = 2500
 };
@@ -35,6 +35,7 @@ struct world {
     void *stranger;       // socket of no node; NULL if none
     struct error error;
     struct fault_switch faults; // of node 0
+    uint32_t extra_frame_bytes; // beyond FRAME_BYTES_MAX, for nodes opened from now on
     unsigned marks;             // sent
 };
 
@@ -55,7 +56,7 @@ static void open_node(struct world *world, uint32_t seat)
         .name = NAMES[seat],
         .bind_endpoint = world->list[seat],
         .advertised_endpoint = world->list[seat],
-        .frame_bytes_max = FRAME_BYTES_MAX,
+        .frame_bytes_max = FRAME_BYTES_MAX + world->extra_frame_bytes,
         .queue_messages_max = QUEUE_MAX,
         .faults = seat == 0 ? &world->faults : NULL,
     };
@@ -158,7 +159,7 @@ static void frames_arrive_both_ways(void **state)
     assert_memory_equal(frame.data, "to zero", 7);
 }
 
-static void a_large_frame_changes_its_owner_and_outlives_the_sockets(void **state)
+static void a_large_frame_changes_its_owner(void **state)
 {
     struct world *world = *state;
     struct cs_buffer sent = {0};
@@ -168,18 +169,76 @@ static void a_large_frame_changes_its_owner_and_outlives_the_sockets(void **stat
     assert_null(sent.data);
     open_node(world, 1);
     settle(world, 0);
-    assert_null(peers_share_frame(world->peers[1]));
     memset(buffer_extend(&sent, FRAME_BYTES_MAX), 'y', FRAME_BYTES_MAX);
     peers_send_buffer(world->peers[0], 1, &sent);
     assert_null(sent.data);
     struct cs_view frame = exchange(world, 0, "small"); // it follows the large one
     assert_int_equal(frame.bytes, FRAME_BYTES_MAX);
-    struct shared *kept = peers_share_frame(world->peers[1]);
-    peers_close(&world->peers[1]);
-    assert_ptr_equal(shared_view(kept).data, frame.data);
-    assert_int_equal(shared_view(kept).bytes, FRAME_BYTES_MAX);
     assert_true(frame.data[0] == 'y' && frame.data[FRAME_BYTES_MAX - 1] == 'y');
+    assert_null(peers_take_attachment(world->peers[1]));
+}
+
+/* Runs node 0 until it would attach a large payload for node 1, or would not. */
+static void await_attaching(struct world *world, bool is_expected)
+{
+    uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    uint32_t seat = 0;
+    while (peers_should_attach(world->peers[0], 1, FRAME_BYTES_MAX) != is_expected) {
+        assert_true(clock_now_ms() < deadline_ms);
+        wait_a_little(world->peers[0]);
+        if (world->peers[1] != NULL) {
+            drain(world->peers[1]);
+        }
+        (void)peers_receive_lost(world->peers[0], &seat);
+    }
+}
+
+static struct shared *make_payload(size_t bytes)
+{
+    struct cs_buffer buffer = {0};
+    memset(buffer_extend(&buffer, bytes), 'p', bytes);
+    return shared_take_buffer(&buffer);
+}
+
+static void an_attachment_arrives_with_its_frame_and_outlives_the_sockets(void **state)
+{
+    struct world *world = *state;
+    open_node(world, 1);
+    await_attaching(world, true);
+    assert_false(peers_should_attach(world->peers[0], 1, PEER_LARGE_FRAME_BYTES - 1));
+    struct shared *sent = make_payload(PEER_LARGE_FRAME_BYTES);
+    peers_send_attached(world->peers[0], 1, view_of_text("head"), sent);
+    assert_true(view_is_text(exchange(world, 0, "next"), "head"));
+    struct shared *kept = peers_take_attachment(world->peers[1]);
+    assert_true(view_is_text(exchange(world, 0, "next"), "next"));
+    assert_null(peers_take_attachment(world->peers[1]));
+    peers_close(&world->peers[1]);
+    assert_int_equal(view_compare(shared_view(kept), shared_view(sent)), 0);
     shared_release(&kept);
+    shared_release(&sent);
+    await_attaching(world, false); // it may return with an earlier release
+}
+
+static void frames_to_a_stalled_peer_share_one_counted_payload(void **state)
+{
+    enum { BYTES = 2 * 1024 * 1024 }; // a full queue exceeds all buffers on the way
+    struct world *world = *state;
+    world->extra_frame_bytes = BYTES;
+    open_node(world, 1);
+    await_attaching(world, true);
+    struct shared *payload = make_payload(BYTES);
+    for (int i = 0; i < 2 * QUEUE_MAX; i++) {
+        peers_send_attached(world->peers[0], 1, view_of_text("head"), payload);
+    }
+    shared_release(&payload);
+    assert_int_equal(shared_charged_bytes(), BYTES);
+    assert_true(peers_sent_to(world->peers[0], 1).dropped_frames > 0);
+    peers_close(&world->peers[1]);
+    uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+    while (shared_charged_bytes() > 0) {
+        assert_true(clock_now_ms() < deadline_ms);
+        wait_a_little(world->peers[0]);
+    }
 }
 
 static void frames_of_a_node_that_is_cut_off_are_dropped(void **state)
@@ -268,7 +327,7 @@ static void frame_past_the_limit_never_arrives(void **state)
     assert_int_equal(zmq_connect(stranger, world->list[1]), 0);
     static char large[2 * FRAME_BYTES_MAX];
     assert_int_equal(zmq_send(stranger, large, sizeof large, 0), (int)sizeof large);
-    // Parts beyond one are dropped too; a proper frame after them arrives.
+    // A small second part is no attachment; a proper frame after it arrives.
     assert_int_equal(zmq_send(stranger, "a", 1, ZMQ_SNDMORE), 1);
     assert_int_equal(zmq_send(stranger, "b", 1, 0), 1);
     struct cs_view frame = exchange(world, 0, "proper");
@@ -387,8 +446,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(frames_arrive_both_ways, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_large_frame_changes_its_owner, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(
-            a_large_frame_changes_its_owner_and_outlives_the_sockets, set_up, tear_down),
+            an_attachment_arrives_with_its_frame_and_outlives_the_sockets, set_up,
+            tear_down),
+        cmocka_unit_test_setup_teardown(
+            frames_to_a_stalled_peer_share_one_counted_payload, set_up, tear_down),
         cmocka_unit_test_setup_teardown(frames_of_a_node_that_is_cut_off_are_dropped,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(frames_to_an_absent_peer_are_lost_at_once, set_up,

@@ -4,6 +4,8 @@
  */
 #include "unit/support/nodes.h"
 
+#include "replica/internal.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -188,6 +190,43 @@ static void wiped_node_halts_and_says_no_more(void **state)
     nodes_free(&nodes);
 }
 
+static bool always_attach(void *context, uint32_t seat, size_t payload_bytes)
+{
+    (void)context;
+    (void)seat;
+    (void)payload_bytes;
+    return true;
+}
+
+static void deliver_attached(void *context,
+                             uint32_t seat,
+                             struct cs_buffer *frame,
+                             struct shared *attachment)
+{
+    struct nodes *nodes = ((struct nodes_node *)context)->nodes;
+    replica_on_frame(nodes->node[seat].replica, view_of_buffer(frame), attachment,
+                     nodes->now_ms);
+}
+
+static void neither_leader_nor_follower_copies_an_attached_payload(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new(3);
+    uint32_t seat = nodes_run_until_led(nodes);
+    struct replica *leader = nodes->node[seat].replica;
+    nodes_run(nodes, 300);
+    leader->callbacks.should_attach = always_attach;
+    leader->callbacks.send_attached = deliver_attached;
+    (void)nodes_await(nodes, nodes_put(nodes, seat, "k", "v"), 1000);
+    const struct paxos_entry *entry = paxos_entry_at(leader->core, leader->view.length);
+    for (uint32_t i = 0; i < 3; i++) {
+        assert_ptr_equal(payloads_get(&nodes->node[i].replica->payloads, entry),
+                         payloads_get(&leader->payloads, entry));
+    }
+    nodes_free(&nodes);
+    assert_int_equal(shared_charged_bytes(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +235,7 @@ int main(void)
         cmocka_unit_test(what_rests_on_a_record_is_not_sent_before_it_is_durable),
         cmocka_unit_test(promise_of_a_log_that_was_replaced_since_is_not_sent),
         cmocka_unit_test(node_that_was_away_catches_up_from_the_disk),
+        cmocka_unit_test(neither_leader_nor_follower_copies_an_attached_payload),
         cmocka_unit_test(wiped_node_halts_and_says_no_more),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,6 +22,22 @@ static void send_peer(void *context, uint32_t seat, struct cs_buffer *frame)
     peers_send_buffer(engine->peers, seat, frame);
 }
 
+static bool should_attach(void *context, uint32_t seat, size_t payload_bytes)
+{
+    const struct engine *engine = context;
+    return peers_should_attach(engine->peers, seat, payload_bytes);
+}
+
+static void send_attached(void *context,
+                          uint32_t seat,
+                          struct cs_buffer *frame,
+                          struct shared *attachment)
+{
+    struct engine *engine = context;
+    realm_label(&engine->realm, level_of(engine), frame);
+    peers_send_attached(engine->peers, seat, view_of_buffer(frame), attachment);
+}
+
 static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
 {
     struct engine *engine = context;
@@ -178,6 +194,8 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
         .context = engine,
         .clock_us = clock_now_us,
         .send_peer = send_peer,
+        .should_attach = should_attach,
+        .send_attached = send_attached,
         .send_urgent = send_urgent,
         .reply_peer = reply_peer,
         .route = route,

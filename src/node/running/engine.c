@@ -309,9 +309,10 @@ static void drain_frames(struct engine *engine)
             return;
         }
         bytes += frame.bytes;
-        struct shared *owner = peers_share_frame(engine->peers);
-        peer_discovery_take_call(engine, frame, owner, now_ms);
-        shared_release(&owner);
+        struct shared *attachment = peers_take_attachment(engine->peers);
+        bytes += attachment != NULL ? shared_view(attachment).bytes : 0;
+        peer_discovery_take_call(engine, frame, attachment, now_ms);
+        shared_release(&attachment);
     }
     poll_set_ask(&engine->input.set, engine->input.frames);
 }

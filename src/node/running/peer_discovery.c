@@ -25,7 +25,7 @@ static struct paxos_id cluster_id_of(const struct engine *engine)
 
 void peer_discovery_take_call(struct engine *engine,
                               struct cs_view frame,
-                              struct shared *owner,
+                              struct shared *attachment,
                               uint64_t now_ms)
 {
     if (!realm_admit_token(&engine->realm, &frame, now_ms)) {
@@ -36,7 +36,7 @@ void peer_discovery_take_call(struct engine *engine,
         peers_reply(engine->peers, realm_refusal(&engine->realm));
         return;
     }
-    replica_on_frame(engine->replica, frame, owner, now_ms);
+    replica_on_frame(engine->replica, frame, attachment, now_ms);
     const struct frame_sender sender = replica_last_sender(engine->replica);
     // Founders send no label, and have no cluster id by which to tell them from those of elsewhere.
     if (sender.may_be_dialed &&

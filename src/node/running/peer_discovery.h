@@ -28,7 +28,7 @@ void peer_discovery_fini(struct peer_discovery *discovery);
 /* Pass the frame of peers_receive() or peers_receive_reply() to the replica, if the realm fits. */
 void peer_discovery_take_call(struct engine *engine,
                               struct cs_view frame,
-                              struct shared *owner,
+                              struct shared *attachment,
                               uint64_t now_ms);
 void peer_discovery_take_reply(struct engine *engine,
                                struct cs_view frame,
