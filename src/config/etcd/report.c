@@ -100,8 +100,12 @@ static void report_rows(const struct as_etcd_raw_settings *given,
     if (is_given(given, "peer-auto-tls") && !etcd->is_peer_anonymous) {
         as_etcd_list_add(&ignored, "peer-auto-tls");
     }
+    bool has_timers =
+        is_given(given, "heartbeat-interval") || is_given(given, "election-timeout");
     report(LOG_LEVEL_INFO, "settings_ignored", &ignored,
-           "these settings of etcd have no effect here");
+           has_timers ? "these settings of etcd have no effect here. CONSENS_HEARTBEAT "
+                        "sets the timers of heartbeats and elections"
+                      : "these settings of etcd have no effect here");
     bool has_secret = etcd->peer_secret[0] != '\0';
     report(has_secret ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "peer_certificates_unused",
            &peer_tls,

@@ -32,6 +32,7 @@ listen-peer-urls: $(at https $((i + 2)))
 initial-cluster: Db0.test=$(at https 2),Db1.test=$(at https 3)
 quota-backend-bytes: 200000
 snapshot-count: "10000"
+election-timeout: 5000
 peer-transport-security:
   key-file: pki/peer.key
 END
@@ -43,7 +44,8 @@ run 1
 until_true 20 answers 0 put a 1
 is 'the printed command makes it, and the cluster forms' 0 $?
 [ "$failed" = 0 ] || exit
-like 'one line names the ignored settings' 'settings_ignored names="snapshot-count"' "$(cat node-0.log)"
+like 'one line names the ignored settings' 'settings_ignored names="election-timeout,snapshot-count"' "$(cat node-0.log)"
+like 'and the setting that replaces the timers' 'settings_ignored .*CONSENS_HEARTBEAT' "$(cat node-0.log)"
 
 put_large() { head -c 60000 /dev/zero | tr '\0' x | ctl 0 put "large$1" 2>&1; }
 is 'the data may reach the quota' 'OK OK OK' "$(for i in 1 2 3; do put_large $i; done | xargs)"
