@@ -454,7 +454,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
     core->roster.is_unapplied = event->is_applying;
     log_time_limit(core, event->time_limit_ms);
     if (is_activity(event)) {
-        election_note_activity(core);
+        election_note_activity(core, event);
     }
     switch ((enum paxos_event_type)event->type) {
     case PAXOS_EVENT_TICK:

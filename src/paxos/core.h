@@ -296,7 +296,7 @@ bool round_trips_is_overdue(struct paxos_core *core, uint32_t seat, uint64_t due
 /* ---- election.c ---- */
 void election_tick(struct paxos_core *core);
 /* Ends the long rounds of an idle group. */
-void election_note_activity(struct paxos_core *core);
+void election_note_activity(struct paxos_core *core, const struct paxos_event *event);
 void election_receive_heartbeat(struct paxos_core *core,
                                 const struct paxos_message *message);
 void election_receive_reply(struct paxos_core *core, const struct paxos_message *message);

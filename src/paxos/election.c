@@ -1,11 +1,14 @@
 #include "paxos/core.h"
 
 /*
- * Ballot leader election (E0-E9): heartbeat rounds and the evaluation of their replies. It decides
+ * Ballot leader election (E0-E12): heartbeat rounds and the evaluation of their replies. It decides
  * which node tries to lead. Safety never depends on it.
  */
 
-enum { HEAD_START_ROUNDS = 3 }; // E4: for a node to take over and be heard
+enum {
+    HEAD_START_ROUNDS = 3, // E4: for a node to take over and be heard
+    QUIET_SLOTS = 3,       // E12: between long rounds: an empty slot and two renewals
+};
 
 static bool is_candidate(const struct paxos_core *core)
 {
@@ -173,7 +176,7 @@ static bool is_idle(const struct paxos_core *core)
     const struct election *election = &core->election;
     return core->role >= PAXOS_FOLLOWER && core->role != PAXOS_PREPARING &&
            election->is_happy && election->grace_rounds == 0 &&
-           election->quiet_rounds >= IDLE_ROUNDS && !core->staging.is_active &&
+           election->idle_rounds >= IDLE_ROUNDS && !core->staging.is_active &&
            core->log.decided == core->log.length;
 }
 
@@ -189,11 +192,22 @@ static uint32_t round_length_ms(struct paxos_core *core)
     return is_long ? settings->idle_heartbeat_ms : settings->heartbeat_ms;
 }
 
-void election_note_activity(struct paxos_core *core)
+/* True for the events of a write, including those of an empty slot. */
+static bool is_replication(const struct paxos_event *event)
+{
+    if (event->type == PAXOS_EVENT_MESSAGE) {
+        return event->message->type == PAXOS_ACCEPT ||
+               event->message->type == PAXOS_ACCEPTED;
+    }
+    return event->type == PAXOS_EVENT_PROPOSE;
+}
+
+void election_note_activity(struct paxos_core *core, const struct paxos_event *event)
 {
     struct election *election = &core->election;
     uint64_t end_ms = core->now_ms + core->settings.heartbeat_ms;
-    election->quiet_rounds = 0;
+    election->idle_rounds = 0;
+    election->is_quiet = election->is_quiet && is_replication(event);
     if (election->round_end_ms > end_ms && core->settings.idle_heartbeat_ms > 0) {
         election->round_end_ms = end_ms;
     }
@@ -231,6 +245,9 @@ static void note_told(struct paxos_core *core, cs_slot decided)
 /* A leader reports to itself while a quorum supports it. */
 static void note_own_lead(struct paxos_core *core)
 {
+    if (core->election.asked_all_ms != core->election.round_began_ms) {
+        return; // it began this round as a follower, with reused replies (E12)
+    }
     if (core->role == PAXOS_LEADER && core->log.decided >= core->proposer.sync_length &&
         is_candidate_happy(core)) {
         note_told(core, core->log.decided);
@@ -243,22 +260,74 @@ static bool has_had_round(const struct election *election)
     return election->round % PAXOS_ROUND_HELD != 0;
 }
 
+/* A quiet period begins with a long round, and outlasts a few slots while all nodes are happy. */
+static void judge_quiet(struct paxos_core *core, uint32_t length_ms)
+{
+    struct election *election = &core->election;
+    if (length_ms > core->settings.heartbeat_ms) {
+        election->is_quiet = true;
+        election->idle_length = core->log.length;
+    }
+    uint32_t happy = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        const struct peer *peer = &core->peers[seat];
+        happy |= (uint32_t)(peer->has_replied && peer->reply.happy) << seat;
+    }
+    election->is_quiet = election->is_quiet && election->is_happy &&
+                         happy == known_members_peers(core) &&
+                         core->log.length <= election->idle_length + QUIET_SLOTS;
+}
+
+/*
+ * The mask of the peers whose last replies also count for the next round, which saves most
+ * heartbeats of a quiet cluster (E12). It never includes the leader: that would delay a failover.
+ */
+static uint32_t find_skipped(const struct paxos_core *core, uint32_t length_ms)
+{
+    const struct paxos_settings *settings = &core->settings;
+    const struct election *election = &core->election;
+    // A leader's log time needs frequent replies (T3). A follower's peers must not seem down.
+    uint32_t gap_max_ms = core->role == PAXOS_LEADER
+                              ? settings->idle_heartbeat_ms + settings->heartbeat_ms
+                              : settings->stall_ms / 2;
+    if (!election->is_quiet ||
+        core->now_ms + length_ms >= election->asked_all_ms + gap_max_ms) {
+        return 0;
+    }
+    uint32_t followers =
+        known_members_peers(core) & ~(1u << core_seat_of(core, election->leader));
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (mask_has(followers, seat) &&
+            core->peers[seat].reply.decided != core->log.length) {
+            return 0;
+        }
+    }
+    return followers;
+}
+
 static void start_round(struct paxos_core *core)
 {
     struct election *election = &core->election;
     uint32_t length_ms = round_length_ms(core);
-    election->quiet_rounds += election->quiet_rounds < IDLE_ROUNDS;
-    // A late reply to an earlier process of this node must not match a round of this one (G6).
-    election->round += has_had_round(election) ? 1 : 1 + (core->settings.nonce >> 32);
-    election->round_began_ms = core->now_ms;
+    judge_quiet(core, length_ms);
+    uint32_t skipped = find_skipped(core, length_ms);
+    election->idle_rounds += election->idle_rounds < IDLE_ROUNDS;
     election->is_overtime = false;
     // Up to a tenth longer, so that two nodes do not keep taking over in lockstep.
     election->round_end_ms =
         core->now_ms + length_ms + core_draw(core, length_ms / 10 + 1);
     election_count_heard(core, core->settings.heartbeat_ms);
+    election->heard_now |= skipped | skipped << HEARD_VOTERS;
+    if (skipped != 0 && skipped == known_members_peers(core)) {
+        return; // with no peer to ask, the last round goes on
+    }
+    // A late reply to an earlier process of this node must not match a round of this one (G6).
+    election->round += has_had_round(election) ? 1 : 1 + (core->settings.nonce >> 32);
+    election->round_began_ms = core->now_ms;
+    election->asked_all_ms = skipped == 0 ? core->now_ms : election->asked_all_ms;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        core->peers[seat].has_replied = false;
-        if (mask_has(known_members_peers(core), seat)) {
+        core->peers[seat].has_replied = mask_has(skipped, seat);
+        if (mask_has(known_members_peers(core) & ~skipped, seat)) {
             core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round = election->round;
             round_trips_begin_round(core, seat);
         }

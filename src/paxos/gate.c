@@ -167,6 +167,22 @@ gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t t
     return reply;
 }
 
+/*
+ * True if this Hello needs neither a relay nor START (E12): its process is known, has started, and
+ * all peers report that they hear it. A peer reports a cut link only after the stall time. Where
+ * that is long, relays would resume too late to keep the author from counting as silent (Z9).
+ */
+static bool is_routine(const struct paxos_core *core, const struct paxos_message *message)
+{
+    uint32_t hearing = 1u << message->from;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        hearing |= (uint32_t)mask_has(core->peers[seat].answering, message->from) << seat;
+    }
+    return core->election.is_quiet && hearing == known_members_peers(core) &&
+           core->peers[message->from].relayed_nonce == message->hello.nonce &&
+           core->settings.stall_ms + 2 * HELLO_OPEN_MS <= MEMBER_SILENT_MS;
+}
+
 static void relay_hello(struct paxos_core *core, const struct paxos_message *message)
 {
     struct peer *peer = &core->peers[message->from];
@@ -240,7 +256,8 @@ void gate_receive_hello(struct paxos_core *core, const struct paxos_message *mes
     }
     gate_note(core, hello->author, shown);
     core->peers[hello->author].heard_ms = core->now_ms;
-    if (hello->relayed == 0 && id_equal(hello->cluster_id, core->config.cluster_id)) {
+    if (hello->relayed == 0 && id_equal(hello->cluster_id, core->config.cluster_id) &&
+        !is_routine(core, message)) {
         relay_hello(core, message);
         forming_answer_hello(core, message->from);
     }

@@ -43,7 +43,7 @@ static bool runs_beside_member(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
     return peer->has_replied && peer->reply.gated == 0 &&
-           core->election.round > peer->rival.round;
+           peer->reply.round > peer->rival.round;
 }
 
 /* One rival at a time is observed. */

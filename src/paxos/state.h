@@ -177,7 +177,7 @@ struct peer {
     uint64_t roster_sent_ms;      // to it
     struct paxos_change refused;  // its last request that this node refused
     // election
-    bool has_replied;                   // to the heartbeat of this round
+    bool has_replied;                   // in this round, or it is skipped (E12)
     struct paxos_heartbeat_reply reply; // the latest
     // phase 1
     bool has_promised;
@@ -330,7 +330,10 @@ struct election {
     uint32_t unhappy_rounds; // in a row
     uint32_t grace_rounds;   // in which a new promise keeps the node happy (P1)
     uint32_t fast_rounds;    // short rounds remaining
-    uint32_t quiet_rounds;   // with heartbeats only
+    uint32_t idle_rounds;    // with heartbeats only
+    bool is_quiet;           // all nodes are happy, and at most a few slots pass (E12)
+    cs_slot idle_length;     // of the log, at the last long round
+    uint64_t asked_all_ms;   // when the last round began that skipped no peer
     uint64_t round;
     uint64_t round_began_ms;
     uint64_t round_end_ms;

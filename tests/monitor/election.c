@@ -1,5 +1,5 @@
 /*
- * election.c - ballot leader election: heartbeat rounds, happy, take-overs (E0-E8). A
+ * election.c - ballot leader election: heartbeat rounds, happy, take-overs (E0-E8, E12). A
  * round ends where the next one begins: at the step that sends its HEARTBEATs.
  */
 #include "monitor/model.h"
@@ -142,7 +142,7 @@ bool spec_election_hears_quorum(const struct monitor *monitor)
     const struct paxos_message *message = monitor->message;
     return message != NULL && message->type == PAXOS_HEARTBEAT_REPLY &&
            message->heartbeat_reply.round == monitor->election.round &&
-           is_happy_candidate(monitor);
+           monitor->election.skipped == 0 && is_happy_candidate(monitor);
 }
 
 /* E3: somebody else's. */
@@ -347,6 +347,34 @@ static void note_promise(struct monitor *monitor)
     }
 }
 
+/* E12: a happy node may reuse the recent replies of happy peers, but never that of its leader. */
+static void judge_skipped(struct monitor *monitor)
+{
+    struct model_election *election = &monitor->election;
+    const struct paxos_effects *effects = monitor->step->effects;
+    const struct paxos_view *after = monitor->step->view;
+    uint64_t now_ms = monitor->step->event->now_ms;
+    // A full array drops messages.
+    uint32_t skipped =
+        effects->now_count < PAXOS_MESSAGES_MAX ? monitor->view.peers & after->peers : 0;
+    for (uint32_t i = 0; i < effects->now_count; i++) {
+        const struct paxos_message *message = &effects->messages_now[i];
+        if (message->type == PAXOS_HEARTBEAT && paxos_is_urgent(message)) {
+            skipped &= ~(1u << message->to);
+        }
+    }
+    election->skipped = skipped;
+    election->asked_all_ms = skipped == 0 ? now_ms : election->asked_all_ms;
+    uint64_t age_ms = now_ms - election->asked_all_ms;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        bool may_skip = after->happy && i != after->leader_seat &&
+                        has_seat(election->heard, i) && election->replies[i].happy != 0 &&
+                        age_ms < monitor->settings.stall_ms / 2;
+        EXPECT(monitor, RULE_E12, may_skip || !has_seat(skipped, i),
+               "sends no heartbeat to seat %u, last asked %llu ms ago", i, ull(age_ms));
+    }
+}
+
 void spec_election_judge(struct monitor *monitor)
 {
     struct model_election *election = &monitor->election;
@@ -372,7 +400,8 @@ void spec_election_judge(struct monitor *monitor)
         EXPECT(monitor, RULE_E1, round > election->round, "round %llu after round %llu",
                ull(round), ull(election->round));
         election->round = round;
-        election->heard = 0;
+        judge_skipped(monitor);
+        election->heard = election->skipped;
     }
     // A round that ends in the step that halts is not seen: no heartbeat leaves any more.
     bool is_over = monitor->step->effects->halt != PAXOS_HALT_NONE;

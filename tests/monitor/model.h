@@ -110,6 +110,8 @@ struct model_election {
     struct paxos_ballot highest; // anywhere in any reply
     uint64_t round;              // 0: none begun
     uint32_t heard;              // mask of seats whose reply for this round came
+    uint32_t skipped;            // ... or counts again (E12)
+    uint64_t asked_all_ms;       // the last round that skipped none
     struct paxos_heartbeat_reply replies[PAXOS_MEMBERS_MAX];
     // A lost connection may end a round unjudged: so counts of rounds are ranges.
     uint32_t unhappy_least; // the last round ends, one after the other, that found it so
