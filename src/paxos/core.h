@@ -417,6 +417,7 @@ void handover_pause(struct paxos_core *core);
 void log_time_begin(struct paxos_core *core);
 /* A quorum has just replied to this leader's heartbeat. */
 void log_time_confirm(struct paxos_core *core);
+void log_time_note_skipped(struct paxos_core *core);
 /* Sets the limit of an event. The time for which the previous limit has held is omitted (T5). */
 void log_time_limit(struct paxos_core *core, uint64_t limit_ms);
 

@@ -319,6 +319,7 @@ static void start_round(struct paxos_core *core)
     election_count_heard(core, core->settings.heartbeat_ms);
     election->heard_now |= skipped | skipped << HEARD_VOTERS;
     if (skipped != 0 && skipped == known_members_peers(core)) {
+        log_time_note_skipped(core);
         return; // with no peer to ask, the last round goes on
     }
     // A late reply to an earlier process of this node must not match a round of this one (G6).

@@ -64,6 +64,25 @@ void log_time_confirm(struct paxos_core *core)
     }
 }
 
+/*
+ * A quiet leader sends fewer heartbeats (E12), so its silence counts from the peers' own messages.
+ * Otherwise a short pause after skipped rounds would stop the clock, and delay all expiries.
+ */
+void log_time_note_skipped(struct paxos_core *core)
+{
+    struct log_clock *clock = &core->proposer.clock;
+    uint64_t heard_ms = core->now_ms;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (mask_has(known_members_peers(core), seat) &&
+            core->peers[seat].heard_ms < heard_ms) {
+            heard_ms = core->peers[seat].heard_ms;
+        }
+    }
+    if (core->now_ms <= clock->runs_until_ms) {
+        clock->runs_until_ms = heard_ms + silence_max_ms(core);
+    }
+}
+
 uint64_t paxos_log_time(const struct paxos_core *core, uint64_t now_ms)
 {
     if (core->role != PAXOS_LEADER) {

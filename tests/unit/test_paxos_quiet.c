@@ -105,6 +105,22 @@ static void skipped_peers_count_as_heard_and_no_log_time_is_lost(void **state)
     }
 }
 
+static void a_pause_after_skipped_rounds_loses_no_log_time(void **state)
+{
+    (void)state;
+    const struct paxos_core *leader = core_of(rig.leader);
+    for (int ms = 0; rig.nodes->now_ms < leader->election.asked_all_ms + 170 ||
+                     leader->election.idle_rounds == IDLE_ROUNDS;
+         ms++) {
+        assert_true(ms < 1000);
+        nodes_run(rig.nodes, 1);
+    }
+    uint64_t began_ms = paxos_log_time(leader, rig.nodes->now_ms);
+    rig.nodes->now_ms += 350;
+    nodes_run(rig.nodes, 100);
+    assert_int_equal(paxos_log_time(leader, rig.nodes->now_ms), began_ms + 450);
+}
+
 static void a_reused_reply_confirms_no_log_time(void **state)
 {
     (void)state;
@@ -198,6 +214,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(only_the_leader_is_asked_in_every_round),
         TEST(skipped_peers_count_as_heard_and_no_log_time_is_lost),
+        TEST(a_pause_after_skipped_rounds_loses_no_log_time),
         TEST(a_reused_reply_confirms_no_log_time),
         TEST(a_reused_reply_makes_no_clone_of_a_restarted_member),
         TEST(under_load_every_round_asks_all_peers),
