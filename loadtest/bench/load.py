@@ -8,7 +8,7 @@ from typing import Any
 from clusters import ROOT, Cluster, Consens, Failure, run
 
 BUILD = ROOT / "build/release"
-WARMUP_S, WARMUP_MAX_S = 0.05, 3
+WARMUP_S, WARMUP_MAX_S = 0.05, 2
 SHORTEST_RUN_S = 0.15  # of the load generator, with its start
 NO_RESPONSES = 3  # an exit code of the load generator. A store can stall for a whole turn, which gives the rate 0
 
@@ -69,9 +69,15 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
 def find_warmup_s(cluster: Cluster, workload: Workload) -> float:
     """The time until all clients have connected and have a response. With TLS or many clients it can exceed a turn.
     Even the shortest run waits for the requests in flight. Clients stand in for the watchers."""
-    begun = time.monotonic()
-    generate(cluster, replace(workload, clients=workload.clients + workload.watchers, watchers=0), 0.1, warmup_s=0)
-    return min(max(WARMUP_S, time.monotonic() - begun - SHORTEST_RUN_S), WARMUP_MAX_S)
+    def probe() -> float:
+        begun = time.monotonic()
+        generate(cluster, replace(workload, clients=workload.clients + workload.watchers, watchers=0), 0.1, warmup_s=0)
+        return time.monotonic() - begun - SHORTEST_RUN_S
+
+    seconds = probe()
+    if seconds > SHORTEST_RUN_S:  # one stall must not lengthen all turns
+        seconds = min(seconds, probe(), WARMUP_MAX_S)
+    return max(seconds, WARMUP_S)
 
 
 def preload(cluster: Cluster, workload: Workload) -> Outcome:
