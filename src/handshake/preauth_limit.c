@@ -63,8 +63,8 @@ struct preauth_limit {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all preauth limits
 static struct guard_list guards;
-static _Atomic uint32_t
-    stranger_count; // of all ports; a report reads it without the lock
+// Of all ports. A report reads it without the lock.
+static _Atomic uint32_t stranger_count;
 // recv() compares these with NULL without the lock. An entry may outlive its connection.
 static struct stranger *_Atomic by_descriptor[DESCRIPTORS_MAX];
 

@@ -29,8 +29,9 @@ bool connection_limit_must_close(const struct share *share)
 }
 
 /*
- * Picks the idle connection to close: among the oldest, one of the address that holds most. One
- * that was used within `grace_ms` is preferred only if its address holds most of all connections.
+ * Picks the idle connection to close: among the oldest, one of the largest address. One that was
+ * used within `grace_ms` may have a request on its way, so it goes before an older one only if its
+ * address holds the majority of all connections.
  */
 struct connection *connection_limit_find_idle(struct connection *oldest,
                                               uint32_t grace_ms)

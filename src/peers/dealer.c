@@ -124,8 +124,8 @@ static void release_sent(void *data, void *reference)
 bool dealer_send_shared(void *dealer, struct shared *bytes)
 {
     const struct cs_view view = shared_view(bytes);
-    void *data =
-        NULL; // libzmq only reads it, also with CURVE, but takes no const pointer
+    // libzmq only reads it, also with CURVE, but takes no const pointer.
+    void *data = NULL;
     memcpy(&data, &view.data, sizeof data);
     zmq_msg_t message;
     shared_charge(bytes);

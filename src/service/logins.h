@@ -26,8 +26,7 @@ struct logins {
     // Gets the responses for requesters with is_node. With REQUEST_LOCAL, they need no barrier.
     void (*on_own)(void *context, const struct response *response);
     void *own_context;
-    struct login_queue
-        *queue; // allocated by the first request, and freed with the service
+    struct login_queue *queue; // allocated by the first request
     uint64_t last_number;
     uint64_t check_ms;
     uint64_t key_retry_ms;

@@ -99,9 +99,8 @@ static void add_row(json_t *sum, json_t *row)
 /* One figure for a caller's work, memory and waiting requests, by which the rows are sorted. */
 static uint64_t load_of(const json_t *row)
 {
-    return top_json_load_of(number_of(row, "work_us"),
-
-                            number_of(row, "address_bytes"), number_of(row, "waiting"));
+    return top_json_load_of(number_of(row, "work_us"), number_of(row, "address_bytes"),
+                            number_of(row, "waiting"));
 }
 
 /* Joins the rows of one caller, or of one brake, and keeps the heaviest, in order. */

@@ -34,7 +34,7 @@ void sources_read(const struct target_options *options, struct sources *out)
 /*
  * Loads the settings as a node in this environment would. PORT and CLUSTER do not count: many
  * applications have variables of these names. A script may use the names of the server's other
- * variables too, so invalid ones are skipped where that is safe.
+ * variables too, so invalid ones are skipped, unless they may name a cluster or its secret.
  */
 static bool load_with_variables(const struct sources *sources,
                                 struct settings *out,

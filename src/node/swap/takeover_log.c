@@ -84,7 +84,8 @@ static bool change_alarm(struct takeover_alarm *alarm, uint64_t member, bool is_
 
 /*
  * Tracks both the alarms that etcd obeys and the CORRUPT alarms that it lists. They differ: etcd
- * stops obeying both kinds when the last alarm of either is cleared.
+ * stops obeying both kinds when the last alarm of either is cleared. A listed CORRUPT alarm makes
+ * the takeover refuse this data.
  */
 static void set_alarm(struct execution *run, uint64_t member, uint64_t kind, bool is_on)
 {

@@ -13,7 +13,10 @@ static bool take_kind(struct cs_view *rest, struct cs_view *out_kind)
     return text_take_part(rest, ' ', out_kind) && out_kind->bytes > 0;
 }
 
-/* The member to compare a clock with: the most distant one among those that are in sync, if any. */
+/*
+ * The member to compare a clock with: the most distant one among those that are in sync, if any.
+ * A nearer one would understate the gap that the warning is about.
+ */
 static uint32_t find_reference(const struct overview *overview, uint32_t seat)
 {
     uint32_t in_sync = overview->known & ~overview->out_of_sync;
