@@ -240,6 +240,16 @@ static void receive_core(struct replica *replica, struct shared *attachment)
     }
 }
 
+/* An unknown version or kind points to a peer of another release, which the status reports. */
+static void drop_unreadable(struct replica *replica, enum wire_status status)
+{
+    replica->stats.frames_dropped++;
+    if (status == WIRE_BAD_VERSION || status == WIRE_BAD_KIND) {
+        replica->other_release = status;
+        replica->other_release_ms = replica->now_ms;
+    }
+}
+
 void replica_on_frame(struct replica *replica,
                       struct cs_view bytes,
                       struct shared *attachment,
@@ -257,12 +267,7 @@ void replica_on_frame(struct replica *replica,
                                   ? wire_unpack_head(bytes, attached, frame)
                                   : wire_unpack(bytes, frame);
     if (status != WIRE_OK) {
-        replica->stats.frames_dropped++;
-        bool is_other = status == WIRE_BAD_VERSION || status == WIRE_BAD_KIND;
-        if (is_other) {
-            replica->other_release = status;
-            replica->other_release_ms = now_ms;
-        }
+        drop_unreadable(replica, status);
         return;
     }
     peer_stats_note_received(replica, bytes.bytes + attached.bytes);
