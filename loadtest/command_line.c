@@ -3,6 +3,7 @@
 #include "base/duration.h"
 #include "base/entropy.h"
 #include "base/limits.h"
+#include "base/size.h"
 #include "config/address.h"
 
 #include <errno.h>
@@ -37,7 +38,7 @@ static bool read_number(const char *text, uint64_t max, uint64_t *out_number)
            *out_number <= max;
 }
 
-/* 250ms, 10s, 2m; a bare number is seconds. */
+/* 250ms, 1.5s, 2m30s; a bare number is seconds. */
 static bool read_duration(const char *text, uint64_t *out_ms)
 {
     uint64_t seconds = 0;
@@ -155,7 +156,13 @@ static bool read_mix(struct reading *reading, const char *value)
            refuse(reading, value, "expected shares of put, get, local, delete, cas");
 }
 
-/* 100 or 16..4096 */
+static bool read_size(const char *text, uint64_t *out_bytes)
+{
+    return read_number(text, UINT64_MAX, out_bytes) ||
+           size_parse_bytes(view_of_text(text), out_bytes);
+}
+
+/* 100 or 16..4Ki */
 static bool read_sizes(struct reading *reading, const char *value)
 {
     char item[ITEM_BYTES_MAX];
@@ -168,9 +175,8 @@ static bool read_sizes(struct reading *reading, const char *value)
     }
     memcpy(item, value, bytes);
     item[bytes] = '\0';
-    if (!read_number(item, LIMIT_VALUE_BYTES, &min) ||
-        !read_number(dots == NULL ? item : dots + 2, LIMIT_VALUE_BYTES, &max) ||
-        min < VALUE_STAMP_BYTES || max < min) {
+    if (!read_size(item, &min) || !read_size(dots == NULL ? item : dots + 2, &max) ||
+        min < VALUE_STAMP_BYTES || max < min || max > LIMIT_VALUE_BYTES) {
         return refuse(reading, value, "expected 16 to 1572864 bytes, or MIN..MAX");
     }
     reading->plan->value_bytes_min = (uint32_t)min;
@@ -283,7 +289,7 @@ static const struct flag flags[] = {
      FORM_NUMBER, AT(watchers), 0, PLAN_CLIENTS_MAX, NULL},
     {"rate", "N", "open loop: operations per second, timed from when each is due",
      FORM_BIG, AT(rate), 1, UINT64_C(100000000), NULL},
-    {"duration", "TIME", "length of the measurement: 10s, 500ms, 2m [10s]",
+    {"duration", "TIME", "length of the measurement: 500ms, 1.5s, 2m30s [10s]",
      FORM_TIME, AT(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
     {"warmup", "TIME", "unmeasured load before the measurement [1s]",
      FORM_TIME, AT(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
@@ -291,7 +297,7 @@ static const struct flag flags[] = {
      FORM_TIME, AT(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
     {"mix", "LIST", "shares of put, get, local, delete, cas, list, connect [put]",
      FORM_OWN, 0, 0, 0, read_mix},
-    {"value-size", "N", "value size in bytes, or MIN..MAX [100]",
+    {"value-size", "N", "value size, such as 100 or 4Ki, or MIN..MAX [100]",
      FORM_OWN, 0, 0, 0, read_sizes},
     {"keys", "N", "number of keys [1000]",
      FORM_BIG, AT(key_count), 1, PLAN_KEYS_MAX, NULL},

@@ -279,8 +279,8 @@ struct option_hint option_hint(enum option_id id, bool is_text)
     } else if (row->form == FORM_DURATION && is_text) {
         bool is_long = row->max >= HOUR_MS;
         (void)snprintf(hint.text, sizeof hint.text,
-                       "a duration from %" PRIu64 "ms to %" PRIu64 "%s, such as %s (a "
-                       "whole number and one unit)",
+                       "a duration from %" PRIu64 "ms to %" PRIu64 "%s, such as %s "
+                       "(units: ms, s, m, h, d)",
                        row->min > 1 ? row->min : 1, row->max / (is_long ? HOUR_MS : 1000),
                        is_long ? "h" : "s", id == OPTION_HEARTBEAT ? "1s" : "30s");
     } else {

@@ -1,6 +1,7 @@
 /*
- * duration.h - parses a duration: digits and a unit, such as "500ms", "5s", "1m", "1h" or "7d".
- * Flags, settings and HTTP parameters all use this form.
+ * duration.h - parses a duration: one or more numbers, each with a unit, such as "500ms", "1.5s",
+ * "1h30m" or "7d". This is Go's syntax without a sign, and with days of 24 hours. Flags, settings
+ * and HTTP parameters all use it; src/ui/format.js has the same for the web page.
  *
  * Thread: any.
  */
@@ -12,7 +13,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Returns false if `text` is malformed or the result overflows. */
+/*
+ * Takes the units ms, s, m, h and d. It rounds up, so only zero gives 0. False: `text` is malformed
+ * or longer than DECIMAL_TEXT_BYTES_MAX, or its nanoseconds overflow (584 years).
+ */
 bool duration_parse_ms(struct cs_view text, uint64_t *out_ms);
+
+/* For etcd's flags. As Go does, it also takes us and ns, and any length, and rounds down. */
+bool duration_parse_ns(struct cs_view text, uint64_t *out_ns);
 
 #endif

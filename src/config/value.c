@@ -2,6 +2,7 @@
 
 #include "base/duration.h"
 #include "base/log.h"
+#include "base/size.h"
 #include "base/text.h"
 #include "config/advertised.h"
 #include "config/settings.h"
@@ -15,6 +16,7 @@ enum { DIGITS_MAX = 15, BOUND_BYTES = 32, EXPECTED_BYTES = 160 };
 static const char *const LEVELS[] = {"error", "warn", "info", "debug"}; // enum log_level
 static const char INTERVAL[] = "interval:";
 
+// For printing. base/size.h and base/duration.h accept more.
 struct unit {
     const char *suffix;
     uint64_t factor;
@@ -24,7 +26,7 @@ static const struct unit BYTE_UNITS[] = {{"G", 1U << 30},
                                          {"M", 1U << 20},
                                          {"K", 1U << 10},
                                          {"", 1}};
-// base/duration.h parses durations. Minutes are never printed: 1m is easily misread as 1ms.
+// Minutes are never printed: 1m is easily misread as 1ms.
 static const struct unit TIME_UNITS[] = {{"h", 3600000}, {"s", 1000}, {"ms", 1}};
 enum { BYTE_UNIT_COUNT = 4, TIME_UNIT_COUNT = 3 };
 
@@ -101,25 +103,12 @@ static bool parse_level(const char *text, struct value *out)
     return false;
 }
 
-// Parses digits followed by exactly one of the suffixes.
-static bool parse_number(const char *text,
-                         const struct unit *units,
-                         size_t unit_count,
-                         uint64_t *out_number)
+// Parses digits followed by exactly the suffix.
+static bool parse_number(const char *text, const char *suffix, uint64_t *out_number)
 {
     size_t digits = strspn(text, "0123456789");
-    uint64_t number = 0;
-    if (digits > DIGITS_MAX || !text_parse_u64(view_of(text, digits), &number)) {
-        return false;
-    }
-    for (size_t i = 0; i < unit_count; i++) {
-        bool is_small = number <= UINT64_MAX / units[i].factor;
-        if (is_small && strcmp(text + digits, units[i].suffix) == 0) {
-            *out_number = number * units[i].factor;
-            return true;
-        }
-    }
-    return false;
+    return digits <= DIGITS_MAX && strcmp(text + digits, suffix) == 0 &&
+           text_parse_u64(view_of(text, digits), out_number);
 }
 
 static bool is_in_range(const struct value_rule *rule, uint64_t number)
@@ -132,11 +121,10 @@ static bool is_in_range(const struct value_rule *rule, uint64_t number)
 static bool
 parse_memory(const struct value_rule *rule, const char *text, struct value *out)
 {
-    static const struct unit PERCENT = {"%", 1};
-    if (parse_number(text, &PERCENT, 1, &out->number)) {
+    if (parse_number(text, "%", &out->number)) {
         return out->number >= 1 && out->number <= VALUE_SHARE_MAX;
     }
-    return parse_number(text, BYTE_UNITS, BYTE_UNIT_COUNT, &out->number) &&
+    return size_parse_bytes(view_of_text(text), &out->number) &&
            is_in_range(rule, out->number);
 }
 
@@ -174,10 +162,9 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
     case VALUE_LEVEL:
         return parse_level(text, out);
     case VALUE_COUNT:
-        return parse_number(text, &BYTE_UNITS[BYTE_UNIT_COUNT - 1], 1, &out->number) &&
-               is_in_range(rule, out->number);
+        return parse_number(text, "", &out->number) && is_in_range(rule, out->number);
     case VALUE_BYTES:
-        return parse_number(text, BYTE_UNITS, BYTE_UNIT_COUNT, &out->number) &&
+        return size_parse_bytes(view_of_text(text), &out->number) &&
                is_in_range(rule, out->number);
     case VALUE_MEMORY:
         return parse_memory(rule, text, out);
@@ -239,13 +226,14 @@ static void describe_expected(const struct value_rule *rule, char *out_expected)
         break;
     case VALUE_BYTES:
         (void)snprintf(out_expected, EXPECTED_BYTES,
-                       "a size from %s to %s (units: K, M, G)%s", min, max,
+                       "a size from %s to %s (units: K, M, G or Ki, Mi, Gi)%s", min, max,
                        rule->multiple == 0 ? "" : ", a multiple of 4K");
         break;
     case VALUE_MEMORY:
-        (void)snprintf(out_expected, EXPECTED_BYTES,
-                       "a size from %s (units: K, M, G), or a percentage such as 60%%",
-                       min);
+        (void)snprintf(
+            out_expected, EXPECTED_BYTES,
+            "a size from %s (units: K, M, G or Ki, Mi, Gi), or a percentage such as 60%%",
+            min);
         break;
     case VALUE_DURATION:
         (void)snprintf(out_expected, EXPECTED_BYTES, "a duration from %s to %s%s", min,

@@ -26,6 +26,8 @@ is_there() { "$consens" get "$1" >"$work/out" 2>&1; }
 
 # ---- options of put, get and del; incr
 answers 'a key with a life time' 0 created put hosts/h1 up --ttl 10m
+answers 'durations have parts and fractions' 0 updated put hosts/h1 up --ttl 1h30m --timeout 9.5s
+like 'the parts add up' '"ttl_ms":5400000' "$("$consens" get hosts/h1 --json)"
 answers 'a key that it owns' 0 created put web/h1 10.0.0.1 --owner hosts/h1
 answers 'an owner that is not there is 3' 3 '' put web/h2 x --owner hosts/h2
 answers 'keep and prev' 0 10.0.0.1 put web/h1 10.0.0.2 --keep --prev

@@ -67,8 +67,8 @@ static void hints_state_the_range_in_the_syntax_of_the_front(void **state)
 {
     (void)state;
     assert_string_equal(option_hint(OPTION_TTL, true).text,
-                        "a duration from 1ms to 8784h, such as 30s (a whole number "
-                        "and one unit)");
+                        "a duration from 1ms to 8784h, such as 30s "
+                        "(units: ms, s, m, h, d)");
     assert_string_equal(option_hint(OPTION_WAIT, false).text,
                         "an integer from 0 to 60000");
     assert_string_equal(option_hint(OPTION_ONCE, true).text,

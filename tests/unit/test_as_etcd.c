@@ -236,13 +236,12 @@ static void durations_are_those_of_go(void **state)
     static const struct {
         const char *text;
         int64_t ns;
-    } GOOD[] = {{"0", 0},
-                {"1h1ns", 3600000000001},
-                {"-.5us", -500},
-                {"+2\xc2\xb5s", 2000},
-                {"1.ms", 1000000}};
+    } GOOD[] = {{"0", 0},          {"1h1ns", 3600000000001},
+                {"-.5us", -500},   {"+2\xc2\xb5s", 2000},
+                {"1.ms", 1000000}, {"4.35s", 4350000000},
+                {"0.9ns", 0},      {"2562047h47m16.854775807s", INT64_MAX}};
     static const char *const BAD[] = {"",   "5",   "s",      ".s",   "1e3s",
-                                      "1d", "1s ", "1.2.3s", "0x1s", "9999999h"};
+                                      "1w", "1s ", "1.2.3s", "0x1s", "9999999h"};
     int64_t ns = 0;
     for (size_t i = 0; i < sizeof GOOD / sizeof GOOD[0]; i++) {
         assert_true(as_etcd_parse_duration(GOOD[i].text, &ns));
@@ -253,6 +252,22 @@ static void durations_are_those_of_go(void **state)
     }
     load("--auth-token jwt,ttl=10m,pub-key=k --auth-token-ttl 5");
     assert_int_equal(etcd->login_ttl_s, 600);
+}
+
+static void numbers_of_bytes_and_seconds_may_have_a_unit(void **state)
+{
+    (void)state;
+    load("--quota-backend-bytes 2Gi --auth-token-ttl 1m0.5s --election-timeout 10s "
+         "--heartbeat-interval 0.5s --max-request-bytes 1.5MiB");
+    assert_int_equal(etcd->quota_bytes, UINT64_C(2) << 30);
+    assert_int_equal(etcd->login_ttl_s, 61);
+    assert_int_equal(etcd->lease_min_s, 15);
+    load("--quota-backend-bytes 0x1B");
+    assert_int_equal(etcd->quota_bytes, 27);
+    assert_refused("--quota-backend-bytes 500m", "a size such as 2Gi");
+    assert_refused("--quota-backend-bytes 8388608T", "a size such as 2Gi");
+    assert_refused("--auth-token-ttl 2G", "a duration such as 5s");
+    assert_refused("--snapshot-count 10K", "expected a number");
 }
 
 static void variables_without_effect_are_named_without_their_values(void **state)
@@ -464,7 +479,8 @@ static void the_flags_of_compaction_only_raise_the_retention(void **state)
         {RETENTION "1000 ETCD_AUTO_COMPACTION_MODE=revision", 5, 1000, false},
         {RETENTION "1s --auto-compaction-mode revision", 5, 1000000000, false},
         {RETENTION "1 --auto-compaction-mode daily", 60, 0, true},
-        {RETENTION "7d", 5, 0, true},
+        {RETENTION "7d", 10080, 0, false},
+        {RETENTION "1w", 5, 0, true},
         {RETENTION "-1h", 5, 0, true},
         {RETENTION "-1 --auto-compaction-mode revision", 5, 0, true},
         {YAML, 480, 0, false},
@@ -610,6 +626,7 @@ int main(void)
         cmocka_unit_test(without_settings_the_defaults_are_those_of_etcd),
         cmocka_unit_test(flags_have_the_syntax_of_go),
         cmocka_unit_test(durations_are_those_of_go),
+        cmocka_unit_test(numbers_of_bytes_and_seconds_may_have_a_unit),
         cmocka_unit_test(variables_without_effect_are_named_without_their_values),
         cmocka_unit_test(our_own_settings_add_to_those_of_etcd),
         cmocka_unit_test(urls_are_taken_as_people_write_them),

@@ -97,6 +97,11 @@ static void show_prints_what_holds(void **state)
     assert_non_null(
         strstr(run.out, "\n        n3\n            http = \"127.0.0.1:5000\"\n"));
     assert_non_null(strstr(run.out, "\n    data = \"/x\"\n"));
+    scratch_write("units.cfg", "server\n    limits\n        memory = 1.5Gi\n"
+                               "        retention = 1d12h\n");
+    config("show", "--config=units.cfg", NULL);
+    assert_non_null(strstr(run.out, " memory = 1536M\n"));
+    assert_non_null(strstr(run.out, " retention = 36h\n"));
 }
 
 static void show_refuses_a_node_that_is_not_there(void **state)

@@ -56,6 +56,10 @@ static void a_plan_is_read(void **state)
     assert_true(read_line("--local 1 --duration 1m --warmup 3", &plan));
     assert_int_equal(plan.duration_ms, 60000);
     assert_int_equal(plan.warmup_ms, 3000);
+    assert_true(read_line("--local 1 --duration 1m0.5s --value-size 1.5K..1MiB", &plan));
+    assert_int_equal(plan.duration_ms, 60500);
+    assert_int_equal(plan.value_bytes_min, 1536);
+    assert_int_equal(plan.value_bytes_max, 1048576);
     assert_true(read_line("--protocol etcd --endpoints http://127.0.0.1:2379", &plan));
     assert_int_equal(plan.protocol, PLAN_ETCD);
     assert_true(read_line("--local 3 --protocol http --nemesis kill,partition", &plan));

@@ -189,11 +189,11 @@ static void unusable_values_say_what_to_give(void **state)
     assert_refused(
         "server\n    limits\n        value = 2M\n",
         "three.cfg:3: server/limits/value: \"2M\" is invalid: expected a size from 1 "
-        "to 1536K (units: K, M, G)");
+        "to 1536K (units: K, M, G or Ki, Mi, Gi)");
     assert_refused(
         "server\n    log\n        segment = 1M\n",
         "three.cfg:3: server/log/segment: \"1M\" is invalid: expected a size from 40M "
-        "to 1G (units: K, M, G), a multiple of 4K");
+        "to 1G (units: K, M, G or Ki, Mi, Gi), a multiple of 4K");
     assert_refused(
         "server\n    data =\n",
         "three.cfg:2: server/data: \"\" is invalid: expected 1 to 1023 characters, "

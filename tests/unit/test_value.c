@@ -86,11 +86,12 @@ static void sizes_take_suffixes_and_must_be_multiples(void **state)
     assert_string_equal(again(&BYTES, "1024K"), "1M");
     assert_string_equal(again(&BYTES, "1G"), "1G");
     assert_string_equal(again(&BYTES, "12K"), "12K");
+    assert_string_equal(again(&BYTES, "0.5GiB"), "512M");
     assert_string_equal(
         again(&BYTES, "4097"),
-        "\"4097\" is invalid: expected a size from 4K to 1G (units: K, M, G), a "
-        "multiple of 4K");
-    static const char *const BAD[] = {"2G", "64m",  "64MB",
+        "\"4097\" is invalid: expected a size from 4K to 1G (units: K, M, G or Ki, Mi, "
+        "Gi), a multiple of 4K");
+    static const char *const BAD[] = {"2G", "64m",  "1.1M",
                                       "M",  "64 M", "999999999999999G"};
     for (size_t i = 0; i < sizeof BAD / sizeof BAD[0]; i++) {
         assert_non_null(strstr(again(&BYTES, BAD[i]), "is invalid"));
@@ -107,11 +108,12 @@ static void memory_is_a_size_or_a_share(void **state)
     assert_string_equal(again(&MEMORY, "100%"), "\"100%\"");
     assert_string_equal(again(&MEMORY, "1024K"), "1M");
     assert_string_equal(again(&MEMORY, "3000G"), "3000G");
+    assert_string_equal(again(&MEMORY, "2Gi"), "2G");
     assert_string_equal(
         again(&MEMORY, "60"),
-        "\"60\" is invalid: expected a size from 1M (units: K, M, G), or a percentage "
-        "such as 60%");
-    static const char *const BAD[] = {"0%", "101%", "%", "60 %", "1023K", "0.5G", ""};
+        "\"60\" is invalid: expected a size from 1M (units: K, M, G or Ki, Mi, Gi), or "
+        "a percentage such as 60%");
+    static const char *const BAD[] = {"0%", "101%", "%", "60 %", "1023K", "500m", ""};
     for (size_t i = 0; i < sizeof BAD / sizeof BAD[0]; i++) {
         assert_non_null(strstr(again(&MEMORY, BAD[i]), "is invalid"));
     }
@@ -132,6 +134,8 @@ static void durations_need_a_unit(void **state)
     static const struct value_rule LONG = {.type = VALUE_DURATION, .max = 3600000};
     assert_string_equal(again(&LONG, "1m"), "60s");
     assert_string_equal(again(&LONG, "60m"), "1h");
+    assert_string_equal(again(&LONG, "1m30s"), "90s");
+    assert_string_equal(again(&DURABILITY, "interval:1.5s"), "\"interval:1500ms\"");
     assert_non_null(
         strstr(again(&LONG, "2h"), "expected a duration from 0ms to 1h such as"));
 }

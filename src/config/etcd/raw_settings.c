@@ -2,6 +2,8 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/duration.h"
+#include "base/size.h"
 #include "base/text.h"
 #include "config/variables.h"
 
@@ -60,47 +62,25 @@ static bool parse_number(const char *text, int64_t *out_value)
     return fits;
 }
 
-// Consumes a number and its unit.
-static bool take_duration_part(const char **text, double *out_ns)
-{
-    static const struct {
-        const char *name;
-        double ns;
-    } UNITS[] = {{"ns", 1},   {"us", 1e3}, {"\xc2\xb5s", 1e3}, {"\xce\xbcs", 1e3},
-                 {"ms", 1e6}, {"s", 1e9},  {"m", 60e9},        {"h", 3600e9}};
-    const char *unit = *text + strspn(*text, "0123456789.");
-    size_t unit_bytes = strcspn(unit, "0123456789.");
-    char *end = NULL;
-    double number = strtod(*text, &end);
-    for (size_t i = 0; i < sizeof UNITS / sizeof UNITS[0]; i++) {
-        if (unit != *text && end == unit && strlen(UNITS[i].name) == unit_bytes &&
-            memcmp(UNITS[i].name, unit, unit_bytes) == 0) {
-            *out_ns = number * UNITS[i].ns;
-            *text = unit + unit_bytes;
-            return true;
-        }
-    }
-    return false;
-}
-
 bool as_etcd_parse_duration(const char *text, int64_t *out_ns)
 {
     bool is_negative = text[0] == '-';
     text += is_negative || text[0] == '+' ? 1 : 0;
-    *out_ns = 0;
-    if (strcmp(text, "0") == 0) {
-        return true;
-    }
-    double sum = 0;
-    do {
-        double part = 0;
-        if (!take_duration_part(&text, &part) || sum + part >= NUMBER_MAX) {
-            return false;
-        }
-        sum += part;
-    } while (*text != '\0');
-    *out_ns = (int64_t)(is_negative ? -sum : sum);
-    return true;
+    uint64_t ns = 0;
+    bool is_good = strcmp(text, "0") == 0 ||
+                   (duration_parse_ns(view_of_text(text), &ns) && ns <= INT64_MAX);
+    *out_ns = is_good ? (int64_t)ns * (is_negative ? -1 : 1) : 0;
+    return is_good;
+}
+
+// etcd takes only a bare number for these types. One with a unit is as clear. Rounds up.
+static bool parse_with_unit(enum as_etcd_type type, const char *text, int64_t *out_value)
+{
+    uint64_t value = 0;
+    bool is_good = type == AS_ETCD_BYTES ? size_parse_bytes(view_of_text(text), &value)
+                                         : duration_parse_ms(view_of_text(text), &value);
+    *out_value = (int64_t)(type == AS_ETCD_SECONDS ? (value + 999) / 1000 : value);
+    return is_good && value <= INT64_MAX;
 }
 
 // Returns the expected form if the text does not have it, otherwise NULL.
@@ -112,12 +92,19 @@ static const char *parse_typed(enum as_etcd_type type,
     if (type == AS_ETCD_BOOL) {
         return parse_bool(text, out_value) ? NULL : "true or false";
     }
+    if (type == AS_ETCD_DURATION) {
+        bool is_good = as_etcd_parse_duration(text, out_value) ||
+                       (origin == AS_ETCD_FILE && parse_number(text, out_value)); // in ns
+        return is_good ? NULL : "a duration such as 500ms, 5s or 1h30m";
+    }
     if (type == AS_ETCD_NUMBER) {
         return parse_number(text, out_value) ? NULL : "a number";
     }
-    bool is_good = as_etcd_parse_duration(text, out_value) ||
-                   (origin == AS_ETCD_FILE && parse_number(text, out_value)); // in ns
-    return is_good ? NULL : "a duration such as 500ms, 5s or 1h30m";
+    if (parse_number(text, out_value) || parse_with_unit(type, text, out_value)) {
+        return NULL;
+    }
+    return type == AS_ETCD_BYTES ? "a number, or a size such as 2Gi"
+                                 : "a number, or a duration such as 5s";
 }
 
 bool as_etcd_give(struct as_etcd_raw_settings *given,

@@ -76,7 +76,7 @@ struct as_etcd_label {
 struct as_etcd_label as_etcd_label(const struct as_etcd_raw_settings *given,
                                    const char *name);
 
-/* Go's syntax of a duration, such as 1h30m or 0.5s. */
+/* Go's syntax of a duration, such as 1h30m or -0.5s, and also days. */
 bool as_etcd_parse_duration(const char *text, int64_t *out_ns);
 
 /* Appends to a list of names, with a comma if it is not the first. */

@@ -17,6 +17,9 @@ enum as_etcd_type {
     AS_ETCD_TEXT,
     AS_ETCD_BOOL,
     AS_ETCD_NUMBER,
+    AS_ETCD_BYTES,   // a number, or a size
+    AS_ETCD_MS,      // a number, or a duration
+    AS_ETCD_SECONDS, // the same
     AS_ETCD_DURATION,
     AS_ETCD_ANY, // a switch that takes any value
 };

@@ -1,0 +1,45 @@
+#include "base/decimal.h"
+
+#include "base/text.h"
+
+static struct cs_view take_digits(struct cs_view *text)
+{
+    size_t count = 0;
+    while (count < text->bytes && text->data[count] >= '0' && text->data[count] <= '9') {
+        count++;
+    }
+    const struct cs_view digits = view_of(text->data, count);
+    *text = view_of(text->data + count, text->bytes - count);
+    return digits;
+}
+
+bool decimal_take(struct cs_view *text, struct decimal *out)
+{
+    *out = (struct decimal){0};
+    if (text->bytes == 0) { // its data may be NULL
+        return false;
+    }
+    const struct cs_view whole = take_digits(text);
+    if (text->bytes > 0 && text->data[0] == '.') {
+        *text = view_of(text->data + 1, text->bytes - 1);
+        out->fraction = take_digits(text);
+    }
+    return whole.bytes > 0 ? text_parse_u64(whole, &out->whole) : out->fraction.bytes > 0;
+}
+
+bool decimal_add(struct decimal number, uint64_t factor, uint64_t *sum, bool *is_rounded)
+{
+    // Long multiplication from the last digit, so the carry stays below `factor`.
+    uint64_t carry = 0;
+    for (size_t i = number.fraction.bytes; i-- > 0;) {
+        carry += (uint64_t)(number.fraction.data[i] - '0') * factor;
+        *is_rounded = *is_rounded || carry % 10 != 0;
+        carry /= 10;
+    }
+    const uint64_t room = UINT64_MAX - *sum;
+    if (carry > room || number.whole > (room - carry) / factor) {
+        return false;
+    }
+    *sum += number.whole * factor + carry;
+    return true;
+}
