@@ -14,7 +14,8 @@
     .usage = "usage: consens " command " " arguments " [OPTIONS]\n"
 #define X(NAME, name, number, level, kind, right, takes, returns, state, http, library,  \
           cli)                                                                           \
-    {.operation = (number), .run_client = cli_run_operation, COLUMN_##cli},
+    {.operation = (number), .key_argument = 1, .run_client = cli_run_operation,          \
+     COLUMN_##cli},
 
 static const struct cli_command COMMANDS[] = {
     {.name = "server",
@@ -103,9 +104,15 @@ static const struct cli_command COMMANDS[] = {
       "Prints the keys that begin with PREFIX, or all keys, one per line in byte\n"
       "order. With --json, each line is an object with the value, revisions, TTL and\n"
       "owner. All keys are from one revision, unless a warning says otherwise.\n"
-      "--wait blocks until there is a key.\n",
+      "--wait blocks until there is a key.\n"
+      "\n"
+      "-l prints KEY, TTL, REVISION and VALUE. TTL is the one that was set, or else\n"
+      "owner or lease if the key ends with one, or -. REVISION is the key's own. A\n"
+      "terminal gets a table with long values cut. A pipe gets whole values, tabs\n"
+      "between the fields, and the escapes of printf %b: \\n, \\t, \\\\ and \\xNN.\n",
      .operation = OP_LIST,
      .options = cli_list_options,
+     .key_argument = 1,
      .run_client = cli_run_list},
     {.name = "watch",
      .about = "print changes to keys, or run a command for each",
@@ -123,6 +130,7 @@ static const struct cli_command COMMANDS[] = {
       "A COMMAND that fails is reported on stderr and not repeated; sync repeats it.\n",
      .operation = OP_WATCH,
      .takes_job = true,
+     .key_argument = 1,
      .run_client = cli_run_watch},
     {.name = "sync",
      .about = "keep a directory equal to a prefix, and run a reload",
@@ -142,6 +150,7 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_sync_options,
      .takes_job = true,
      .has_no_output = true,
+     .key_argument = 1,
      .run_client = cli_run_sync},
     {.name = "env",
      .about = "run a program with a prefix as its environment",
@@ -158,6 +167,7 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_env_options,
      .takes_job = true,
      .has_no_output = true,
+     .key_argument = 1,
      .run_client = cli_run_env},
     {.name = "txn",
      .about = "run a transaction",
@@ -181,6 +191,7 @@ static const struct cli_command COMMANDS[] = {
       "compare-and-swap. If the key has changed in the meantime, the exit code is 3\n"
       "and the error names the file that holds your text.\n",
      .takes = TAKES_GUARD,
+     .key_argument = 1,
      .run_client = cli_run_edit},
     {.name = "lock",
      .about = "run a command while holding a distributed lock",
@@ -200,6 +211,7 @@ static const struct cli_command COMMANDS[] = {
       "COMMAND has not run; 6 access denied; 126, 127 COMMAND cannot be run.\n",
      .options = cli_lock_options,
      .takes_job = true,
+     .key_argument = 1,
      .run_client = cli_run_lock},
     {.name = "history",
      .about = "list the changes of a key, with their times",
@@ -209,6 +221,7 @@ static const struct cli_command COMMANDS[] = {
       "Prints the changes in the node's history, newest first: the revision, the time,\n"
       "the event and the value. The time is \"unknown\" if no node has recorded it.\n",
      .options = cli_history_options,
+     .key_argument = 1,
      .run_client = cli_run_history},
     {.name = "export",
      .about = "export keys as JSON lines",
@@ -221,15 +234,17 @@ static const struct cli_command COMMANDS[] = {
       "etcd's API have its ID, which import can keep.\n",
      .takes = TAKES_PAST | TAKES_END,
      .options = cli_export_options,
+     .key_argument = 1,
      .run_client = cli_run_export},
     {.name = "import",
      .about = "import keys from consens, etcd or Consul",
      .example = "app.jsonl",
      .usage = "usage: consens import [FILE] [OPTIONS]\n",
      .notes =
-      "Reads JSON from FILE or stdin: the output of consens export, GET /PREFIX/,\n"
-      "etcdctl get -w json or consul kv export. By default it overwrites keys, and\n"
-      "TTLs restart. Keys whose owner is missing are skipped (exit code 3).\n"
+      "Reads JSON from FILE or stdin: the output of consens export, etcdctl get -w\n"
+      "json or consul kv export, or of GET /PREFIX/ if that was requested as JSON\n"
+      "(Accept: application/json). By default it overwrites keys, and TTLs restart.\n"
+      "Keys whose owner is missing are skipped (exit code 3).\n"
       "An import is not atomic: it writes batches, each with its own revision. If it\n"
       "fails, it reports how many keys it wrote, and is safe to repeat.\n"
       "With --if-absent, the endpoints may be client URLs of etcd's API.\n",
@@ -249,6 +264,7 @@ static const struct cli_command COMMANDS[] = {
       "it saves both states in TMPDIR or /var/tmp, and prints how to resume.\n",
      .takes = TAKES_PAST | TAKES_END | TAKES_GUARD,
      .options = cli_rollback_options,
+     .key_argument = 1,
      .run_client = cli_run_rollback},
     {.name = "undo",
      .about = "revert the write of one revision",
@@ -260,6 +276,7 @@ static const struct cli_command COMMANDS[] = {
       "Without PREFIX it reads all keys. In other respects it works like rollback.\n",
      .takes = TAKES_END | TAKES_GUARD,
      .options = cli_undo_options,
+     .key_argument = 2,
      .run_client = cli_run_undo},
     {.name = "status",
      .about = "show the status of a node",
@@ -268,7 +285,8 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Shows the status of the first endpoint that responds. A terminal gets one\n"
       "screen: the cluster's health in a sentence, the members and the warnings. The\n"
-      "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
+      "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n"
+      "An endpoint may be a client URL of etcd's API.\n",
      .operation = OP_STATUS,
      .options = cli_status_options,
      .run_client = cli_run_status},
@@ -278,9 +296,9 @@ static const struct cli_command COMMANDS[] = {
      .usage = "usage: consens top [OPTIONS]\n",
      .notes =
       "Lists the 100 heaviest callers of all nodes, by user and address: live on a\n"
-      "terminal, and once otherwise. Rates are means over 5 to 10 s. It needs an\n"
-      "administrator. An endpoint may be a client URL of etcd's API, and etcdctl's\n"
-      "variables apply.\n"
+      "terminal until you press q, and once otherwise. Rates are means over 5 to 10 s.\n"
+      "It needs an administrator. An endpoint may be a client URL of etcd's API, and\n"
+      "etcdctl's variables apply.\n"
       "\n"
       "  REQ/S      requests\n"
       "  DENY/S     refused or failed requests, except at a port's own limits, as on\n"
@@ -500,7 +518,10 @@ static const struct cli_command COMMANDS[] = {
       "  consens completion fish | source     # ~/.config/fish/config.fish\n"
       "\n"
       "Run the line to enable completion now, or add it to the file for every new\n"
-      "shell. make install installs the scripts for all users.\n",
+      "shell. make install installs the scripts for all users.\n"
+      "\n"
+      "Tab also completes keys, up to the next /. It asks the cluster that the line and\n"
+      "the environment select, for at most a second, and offers about 200 names.\n",
      .subcommands = "bash zsh fish ",
      .run = cli_run_completion},
     {.name = "help",

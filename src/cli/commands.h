@@ -45,6 +45,7 @@ struct cli_command {
     int (*run_client)(struct remote *remote); // called by cli_run_client()
     uint32_t operation; // enum op, which determines a client's options and arguments
     uint32_t takes;     // enum op_takes, if it has no operation
+    int key_argument;   // the argument that is a key or a prefix, from 1; 0: none
     bool takes_job;     // the arguments after "--" are a command to run
     bool has_no_output; // and therefore no --json
     bool takes_command; // its argument is the name of a command

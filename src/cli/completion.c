@@ -1,12 +1,15 @@
 /*
- * completion.c - `consens completion SHELL`: prints a completion script made from the table of
+ * completion.c - `consens completion SHELL`: prints a completion script made "
+ "from the table of
  * commands.
  *
- * In the lists of words an option that takes a value ends with "=": nothing is offered for the
- * value, except where the scripts name the choices.
+ * In the lists of words an option that takes a value ends with "=": nothing is "
+ "offered for the
+ * value, except where the scripts name the choices. For keys they run keys/complete.c.
  */
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/keys/complete.h"
 #include "cli/options.h"
 
 #include <stdio.h>
@@ -34,7 +37,8 @@ static void print_words(const struct cli_command *command)
     buffer_fini(&words);
 }
 
-/* Ends the line with the command's description, quoted so that zsh and fish both read one word. */
+/* Ends the line with the command's description, quoted so that zsh and fish "
+"both read one word. */
 static void print_about(const struct cli_command *command)
 {
     (void)putchar('\'');
@@ -44,10 +48,38 @@ static void print_about(const struct cli_command *command)
     (void)puts("'");
 }
 
-static void print_bash(void)
+/* It exports the variables that the line uses, because the program expands them. */
+static void print_bash_keys(void)
 {
     (void)printf(
-        "# bash completion of consens\n"
+        "# Fails unless a key belongs at the cursor. $1 is the program, and $2 "
+        "the word.\n"
+        "_consens_keys() {\n"
+        "    local line=${COMP_LINE-} program=${1/#\\~\\//$HOME/} offers rest\n"
+        "    [[ $program == */* ]] || program=consens\n"
+        "    offers=$(\n"
+        "        exec 2>/dev/null\n"
+        "        rest=$line\n"
+        "        while [[ $rest =~ \\$\\{?([A-Za-z_][A-Za-z0-9_]*)(.*) ]]; do\n"
+        "            export \"${BASH_REMATCH[1]}\"\n"
+        "            rest=${BASH_REMATCH[2]}\n"
+        "        done\n"
+        "        printf '%%s\\0%%s' \"${line:0:${COMP_POINT-0}}\" "
+        "\"${line:${COMP_POINT-0}}\" |\n"
+        "            command \"$program\" completion bash keys && echo .\n"
+        "    ) || return\n"
+        "    while IFS= read -r rest; do COMPREPLY+=(\"$2$rest\"); done <<<\"$offers\"\n"
+        "    unset \"COMPREPLY[${#COMPREPLY[@]} - 1]\" # the dot\n"
+        "    [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace 2>/dev/null\n"
+        "    return 0\n"
+        "}\n");
+}
+
+static void print_bash(void)
+{
+    (void)printf("# bash completion of consens\n");
+    print_bash_keys();
+    (void)printf(
         "# Offers the lines of stdin for the word $1. Bash quotes $ and ` only if\n"
         "# a file has that name, and none is named @FILE.\n"
         "_consens_quoted() {\n"
@@ -68,6 +100,7 @@ static void print_bash(void)
         "    local previous=${COMP_WORDS[COMP_CWORD - 1]}\n"
         "    [ \"$previous\" != = ] || previous=${COMP_WORDS[COMP_CWORD - 2]}\n"
         "    COMPREPLY=()\n"
+        "    _consens_keys \"${1-}\" \"$current\" && return\n"
         "    case $COMP_CWORD,${COMP_WORDS[1]} in\n"
         "    1,*) words=\"");
     print_names();
@@ -109,6 +142,32 @@ static void print_bash(void)
         "complete -F _consens consens\n");
 }
 
+static void print_zsh_keys(void)
+{
+    (void)printf(
+        "    local program=${words[1]/#\\~\\//$HOME/} offers rest MATCH MBEGIN MEND\n"
+        "    local -a match mbegin mend assigned=(${(M)${(z)LBUFFER}:#CONSENS_*=*})\n"
+        "    [[ $program == */* ]] || program=consens\n"
+        "    if offers=$(\n"
+        "        exec 2>/dev/null\n"
+        "        rest=\"$assigned $words\"\n"
+        "        while [[ $rest =~ '[$][{]?([A-Za-z_][A-Za-z0-9_]*)(.*)' ]]; do\n"
+        "            (( ! ${(P)+match[1]} )) || export $match[1]\n"
+        "            rest=$match[2]\n"
+        "        done\n"
+        "        printf '%%s\\0 %%s' \"$assigned $words[1,CURRENT]\" "
+        "\"$words[CURRENT+1,-1]\" |\n"
+        "            command $program completion zsh keys\n"
+        "    ); then\n"
+        "        choices=(${(f)offers})\n"
+        "        compset -P '*/'\n"
+        "        compadd -S '' -- ${(M)choices:#*/}\n"
+        "        compadd -- ${choices:#*/}\n"
+        "        (( compstate[nmatches] ))\n"
+        "        return\n"
+        "    fi\n");
+}
+
 /* The file is either the function _consens itself, loaded by compinit, or is sourced. */
 static void print_zsh(void)
 {
@@ -126,8 +185,9 @@ static void print_zsh(void)
                  "    if (( CURRENT == 2 )); then\n"
                  "        _describe command names\n"
                  "        return\n"
-                 "    fi\n"
-                 "    case $words[2] in\n");
+                 "    fi\n");
+    print_zsh_keys();
+    (void)printf("    case $words[2] in\n");
     for (size_t i = 0; i < cli_command_count(); i++) {
         (void)printf("    %s) choices=(", cli_command_at(i)->name);
         print_words(cli_command_at(i));
@@ -176,7 +236,7 @@ static void print_fish_word(const char *command, const char *word, int bytes)
                   {"--log-level=", "-x -a '" LEVELS "'"},
                   {"--durability=", "-x -a '" DURABILITIES "'"}};
     bool has_value = word[bytes - 1] == '=';
-    const char *values = has_value ? "-x" : "";
+    const char *values = has_value ? "-x -a '(__consens_keys)'" : "";
     for (size_t i = 0; i < sizeof VALUES / sizeof VALUES[0]; i++) {
         if (strncmp(word, VALUES[i].option, strlen(VALUES[i].option)) == 0) {
             values = VALUES[i].values;
@@ -190,10 +250,34 @@ static void print_fish_word(const char *command, const char *word, int bytes)
     }
 }
 
+static void print_fish_keys(void)
+{
+    (void)printf(
+        "function __consens_keys\n"
+        "    set -l before (commandline -cp | string collect)\n"
+        "    set -l line (commandline -p | string collect)\n"
+        "    set -l program (string match -r '^.*/consens$' -- (commandline "
+        "-opc)) consens\n"
+        "    set program (string replace -r '^~/' $HOME/ -- $program[1])\n"
+        "    command -q $program; or return\n"
+        "    begin\n"
+        "        for name in (string match -ra '(?<=\\$)\\w+' -- $line)\n"
+        "            set -q $name; and set -fx $name $$name\n"
+        "        end\n"
+        "        set -l start (math (string length -- \"$before\") + 1)\n"
+        "        printf '%%s\\0%%s' \"$before\" (string sub -s $start -- "
+        "\"$line\" | string collect) |\n"
+        "            command $program completion fish keys\n"
+        "    end 2>/dev/null\n"
+        "end\n"
+        "complete -c consens -n 'not __fish_use_subcommand' -a '(__consens_keys)'\n");
+}
+
 static void print_fish(void)
 {
     (void)printf("# fish completion of consens\n"
                  "complete -c consens -f\n");
+    print_fish_keys();
     for (size_t i = 0; i < cli_command_count(); i++) {
         const struct cli_command *command = cli_command_at(i);
         struct cs_buffer words = {0};
@@ -214,7 +298,11 @@ static void print_fish(void)
     print_names();
     (void)printf("'\n"
                  "complete -c consens -F -n '__fish_seen_subcommand_from check save "
-                 "verify restore txn import lock watch sync env'\n"
+                 "verify restore txn import'\n"
+                 "complete -c consens -F -n '__fish_seen_subcommand_from lock watch sync "
+                 "env; and contains -- -- (commandline -opc)'\n"
+                 "complete -c consens -F -n '__fish_seen_subcommand_from sync; and "
+                 "test (commandline -opc)[-1] != sync'\n"
                  "complete -c consens -n '__fish_seen_subcommand_from put; and "
                  "string match -q \"@*\" -- (commandline -ct)' \\\n"
                  "    -a '(string replace -r \"^\" @ -- (__fish_complete_path "
@@ -226,14 +314,20 @@ int cli_run_completion(int argc, char **argv)
     static const struct {
         const char *name;
         void (*print)(void);
-    } shells[] = {{"bash", print_bash}, {"zsh", print_zsh}, {"fish", print_fish}};
+    } shells[] = {[SHELL_BASH] = {"bash", print_bash},
+                  [SHELL_ZSH] = {"zsh", print_zsh},
+                  [SHELL_FISH] = {"fish", print_fish}};
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, NULL, NULL, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    for (size_t i = 0; i < 3 && arguments.count == 1; i++) {
+    bool wants_keys = arguments.count == 2 && strcmp(arguments.values[1], "keys") == 0;
+    for (size_t i = 0; i < 3 && (arguments.count == 1 || wants_keys); i++) {
         if (strcmp(arguments.values[0], shells[i].name) == 0) {
+            if (wants_keys) {
+                return complete_keys((enum shell)i);
+            }
             shells[i].print();
             return CLI_OK;
         }

@@ -26,6 +26,17 @@ void cli_print_help(const struct cli_command *command)
         text_append(&out, "\n");
         text_append(&out, command->notes);
     }
+    if (command->operation == OP_GET) {
+        text_append(&out,
+                    "A terminal gets control characters as \\xNN, and a final newline.\n"
+                    "With --json, item_revision is the key's revision, which a\n"
+                    "compare-and-swap needs, and revision is that of the whole store.\n");
+    }
+    if ((remote_takes_of(command) & TAKES_CONDITION) != 0) {
+        text_append(&out,
+                    "--if-revision takes the item_revision of \"consens get --json\", "
+                    "not its revision.\n");
+    }
     if ((remote_takes_of(command) & TAKES_VALUE) != 0) {
         text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
     }
@@ -58,7 +69,8 @@ void cli_print_connection_help(void)
     text_append(&out,
                 "\nThe first of these selects the cluster: --endpoints, --config,\n"
                 "CONSENS_ENDPOINTS, CONSENS_CONFIG. Commands for keys ignore\n"
-                "ETCDCTL_ENDPOINTS: with only that, they act on the default cluster.\n");
+                "ETCDCTL_ENDPOINTS: with only that, they act on the default cluster.\n"
+                "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
     console_write(out.data, out.bytes);
     buffer_fini(&out);
 }

@@ -30,7 +30,9 @@ void cli_append_option_help(struct cs_buffer *out, const struct cli_option *opti
         char head[NAME_BYTES];
         struct cs_view rest = view_of_text(row->help);
         struct cs_view line;
-        (void)snprintf(head, sizeof head, "  --%s%s%s", row->name,
+        const char short_form[] = {'-', row->letter, ',', ' ', '\0'};
+        (void)snprintf(head, sizeof head, "  %s--%s%s%s",
+                       row->letter != 0 ? short_form : "", row->name,
                        row->kind == CLI_OPTIONAL ? "=" : " ",
                        row->argument != NULL ? row->argument : "");
         if (row->help != NULL && strlen(head) >= HELP_COLUMN) {
@@ -105,7 +107,7 @@ static bool is_exact(int value, char **argv, const struct option *longs)
     const char *name = longs[value == 'h' ? 0 : value - FIRST_VALUE + 1].name;
     CHECK(name != NULL);
     if (strncmp(given, "--", 2) != 0) {
-        return strcmp(given, "-h") == 0 || strcmp(given, "-help") == 0; // not -http-addr
+        return strlen(given) == 2 || strcmp(given, "-help") == 0; // not -http-addr
     }
     size_t name_bytes = strcspn(given + 2, "=");
     return strlen(name) == name_bytes && strncmp(given + 2, name, name_bytes) == 0;
@@ -255,6 +257,27 @@ static void store(enum cli_kind kind, void *field, const char *value)
     }
 }
 
+/* getopt_long(), which here reports the short form of a flag like its long form. */
+static int next_option(int argc,
+                       char **argv,
+                       const struct option *longs,
+                       const struct cli_option *const *named)
+{
+    char shorts[(OPTIONS_MAX + 1) * sizeof "h::"] = ":h::";
+    for (size_t i = 0, used = strlen(shorts); longs[i + 1].name != NULL; i++) {
+        if (named[i]->letter != 0) { // with "::", -limit is one word, and not -l -i ...
+            used += (size_t)snprintf(shorts + used, sizeof shorts - used,
+                                     "%c::", named[i]->letter);
+        }
+    }
+    // No other thread exists yet. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    int value = getopt_long(argc, argv, shorts, longs, NULL);
+    for (size_t i = 0; longs[i + 1].name != NULL; i++) {
+        value = value == named[i]->letter ? longs[i + 1].val : value;
+    }
+    return value;
+}
+
 int cli_parse(int argc,
               char **argv,
               const struct cli_option *options,
@@ -281,8 +304,7 @@ int cli_parse(int argc,
     opterr = 0;
     optind = 0; // resets getopt_long()
     int value = 0;
-    // No other thread exists yet. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    while ((value = getopt_long(argc, argv, ":h::", longs, NULL)) != -1) {
+    while ((value = next_option(argc, argv, longs, named)) != -1) {
         if (value == ':') {
             log_message("consens %s: option %s needs a value", argv[0], argv[optind - 1]);
             return CLI_USAGE;

@@ -36,6 +36,7 @@ struct cli_option {
     enum cli_kind kind;
     const char *help;     // lines, without the last newline; NULL: the prose describes it
     uint32_t subcommands; // for a command that filters its table
+    char letter;          // of a flag that also has a short form, such as -l; or 0
 };
 
 // Initializes `offset` and `kind`, so `help` may follow it.

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "cli/admin/top_keys.h"
 #include "cli/admin/top_view.h"
 #include "cli/console.h"
 #include "cli/remote/etcd_url.h"
@@ -106,13 +107,13 @@ static void print(const struct remote *remote, const json_t *report, struct cs_v
 
 /* ---- top ---- */
 
-/* True if the view refreshes until Ctrl-C. A script gets a single report instead. */
+/* True if the view refreshes until the user ends it. A script gets a single report instead. */
 static bool is_live(const struct remote *remote)
 {
     return !remote->is_json && isatty(STDOUT_FILENO);
 }
 
-static int show_callers(struct link *link)
+static int show_callers(struct link *link, const char *hint)
 {
     json_t *report = NULL;
     int code = ask(link, NULL, &report);
@@ -122,7 +123,7 @@ static int show_callers(struct link *link)
     struct cs_buffer text = {0};
     text_append(&text, "callers of ");
     top_view_add_names(json_object_get(report, "nodes"), &text);
-    text_append(&text, is_live(link->remote) ? "; Ctrl-C ends\n" : "\n");
+    text_append(&text, is_live(link->remote) ? hint : "\n");
     (void)add_unreached(report, &text);
     top_view_add_brakes(report, &text);
     text_append(&text, "\n");
@@ -141,12 +142,17 @@ int cli_run_top(struct remote *remote)
 {
     struct link link;
     int code = open_link(remote, &link);
-    code = code == CLI_OK ? show_callers(&link) : code;
+    bool has_keys = code == CLI_OK && is_live(remote) && top_keys_open();
+    const char *hint = has_keys ? "; q ends\n" : "; Ctrl-C ends\n";
+    code = code == CLI_OK ? show_callers(&link, hint) : code;
     // Once it runs, it outlasts the restart of a node.
     for (bool goes_on = code == CLI_OK && is_live(remote); goes_on;) {
         (void)poll(NULL, 0, REFRESH_MS);
-        code = show_callers(&link);
+        code = show_callers(&link, hint);
         goes_on = code != CLI_DENIED && code != CLI_IO_ERROR;
+    }
+    if (has_keys) {
+        top_keys_close();
     }
     consens_client_destroy(&link.client);
     return code;

@@ -45,7 +45,10 @@ static bool read_value(const struct remote *remote, struct cs_buffer *out)
     return error == 0;
 }
 
-/* Prints a stored value unchanged (escaped on a terminal), and anything else with a newline. */
+/*
+ * Prints a stored value unchanged, and anything else with a newline. A terminal gets the value
+ * escaped, and with a newline if it lacks one, so that the prompt begins a line.
+ */
 static void print(const struct remote *remote, const struct consens_answer *answer)
 {
     enum op_returns returns = op_row_of(remote->operation)->returns;
@@ -61,6 +64,10 @@ static void print(const struct remote *remote, const struct consens_answer *answ
     }
     if (isatty(STDOUT_FILENO) != 0) {
         escape_append_lines(&shown, view_of(bytes, count));
+        if (is_stored &&
+            (count > 0 ? shown.data[shown.bytes - 1] != '\n' : returns == RETURNS_DATA)) {
+            buffer_append(&shown, "\n", 1);
+        }
         bytes = shown.data;
         count = shown.bytes;
     }

@@ -1,5 +1,5 @@
 /*
- * list.c - `consens ls` prints names or sizes; `consens export` prints everything that
+ * list.c - `consens ls` prints names, rows or sizes; `consens export` prints everything that
  * `consens import` needs to recreate the keys.
  */
 #include "cli/keys/list.h"
@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/keys/long_list.h"
 #include "cli/remote/at.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
@@ -24,6 +25,8 @@
 enum { HEADS_AT_ONCE = 250, WRITTEN_BYTES = 64 * 1024 };
 
 const struct cli_option cli_list_options[] = {
+    {"long", NULL, CLI_FIELD(struct remote, shows_all), .letter = 'l',
+     .help = "print each key with its TTL, revision and value"},
     {"sizes", NULL, CLI_FIELD(struct remote, shows_sizes),
      .help = "print the bytes and the number of keys of each group.\n"
              "The default delimiter is /"},
@@ -57,6 +60,8 @@ struct list_output {
     struct cs_buffer group; // --sizes: the name of the present one
     uint64_t group_keys;
     uint64_t group_bytes;
+    bool is_long;
+    struct long_list long_list;
 };
 
 /* Names are printed verbatim, except that control characters are masked on a terminal. */
@@ -120,6 +125,8 @@ static void put_item(struct list_output *listing, const struct response_item *it
     listing->keys++;
     if (listing->remote->shows_sizes) {
         add_to_group(listing, item);
+    } else if (listing->is_long) {
+        long_list_add(&listing->long_list, item, &listing->out);
     } else if (listing->is_json) {
         listing->has_leases |= item->lease != 0;
         response_json_put_exported(&listing->out, item);
@@ -133,6 +140,9 @@ static void write_out(struct list_output *listing)
 {
     if (listing->shows_progress) {
         console_show_progress(listing->keys, UINT64_MAX);
+    }
+    if (listing->out.bytes > 0 && listing->is_long && listing->is_terminal) {
+        long_list_align(&listing->long_list, &listing->out);
     }
     if (listing->out.bytes > 0) {
         (void)fwrite(listing->out.data, 1, listing->out.bytes,
@@ -184,7 +194,7 @@ static int put_with_leases(struct list_output *listing,
         const struct consens_answer *head = consens_future_get(futures[i]);
         struct response_item item = items_convert(items[i]);
         item.lease = head->lease;
-        if (code == CLI_OK && head->code == CONSENS_OK) {
+        if (code == CLI_OK && (head->code == CONSENS_OK || item.is_prefix)) {
             put_item(listing, &item);
         } else if (code == CLI_OK && head->code != CONSENS_NOT_FOUND) {
             code = remote_check(listing->remote, head);
@@ -325,10 +335,28 @@ static bool read_page_options(const struct remote *remote, uint64_t *out_limit)
     return true;
 }
 
+/* Returns false after printing an error. */
+static bool check_long(const struct remote *remote)
+{
+    const char *other = remote->is_json                    ? "json"
+                        : remote->flags[OPTION_COUNT_KEYS] ? "count"
+                        : remote->shows_sizes              ? "sizes"
+                        : remote->backup != NULL           ? "from"
+                                                           : NULL;
+    if (other != NULL) {
+        log_message("consens ls: -l excludes --%s; %s", other,
+                    remote->backup != NULL
+                        ? "\"consens export --from BACKUP\" prints a backup's values"
+                        : "each selects a format, so omit one of them");
+    }
+    return other == NULL;
+}
+
 int cli_run_list(struct remote *remote)
 {
-    struct key_scan scan = {0};
-    if (!read_page_options(remote, &scan.limit)) {
+    const bool is_long = remote->shows_all;
+    struct key_scan scan = {.wants_leases = is_long};
+    if (!read_page_options(remote, &scan.limit) || (is_long && !check_long(remote))) {
         return CLI_USAGE;
     }
     if (remote->shows_sizes ? remote->flags[OPTION_COUNT_KEYS] || scan.limit > 0
@@ -338,13 +366,16 @@ int cli_run_list(struct remote *remote)
                                           : "--from needs --sizes");
         return CLI_USAGE;
     }
-    scan.is_keys_only =
-        !remote->shows_sizes && (!remote->is_json || remote->flags[OPTION_KEYS]);
+    scan.is_keys_only = !remote->shows_sizes &&
+                        (!(remote->is_json || is_long) || remote->flags[OPTION_KEYS]);
     if (remote->flags[OPTION_COUNT_KEYS]) {
         scan = (struct key_scan){.is_keys_only = true, .limit = 1};
     }
     struct list_output listing = {.is_json = remote->is_json,
-                                  .is_terminal = isatty(STDOUT_FILENO) != 0};
+                                  .is_terminal = isatty(STDOUT_FILENO) != 0,
+                                  .shows_leases = is_long,
+                                  .is_long = is_long,
+                                  .long_list.has_values = !scan.is_keys_only};
     return print_keys(remote, &scan, &listing);
 }
 

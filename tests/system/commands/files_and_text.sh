@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Files as people save them, and users' text in Link, terminals and completions.
+# Files as people save them, and users' text in Link, terminals and completions; `ls -l`; the keys of `top`.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 unset CONSENS_FENCE VISUAL
-start_cluster 1 60
+etcd_cluster 1
 is 'the node is ready' 0 $?
 export CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000)) TMPDIR=$work
 
@@ -96,6 +96,55 @@ is '... nor does get' $'\\x1b[m\nz' "$(on_terminal get $'s/\xc2\x9bm')"
 is '... which gives a pipe the bytes' $'\e[m\nz' "$("$consens" get $'s/\xc2\x9bm')"
 like '... nor does export' '"s/\\u009bm"' "$(on_terminal export s/)"
 like '... nor does an error' '\?\[m\?\? cannot be read' "$(on_terminal txn $'\e[m\xc2\x9b')"
+printf 'two\n' | "$consens" put line - --quiet
+is 'get ends its line on a terminal, once' $'v\n.two\n.' "$(on_terminal get /host/a1 && printf . && on_terminal get line && echo .)"
+is '... and so does --prev' $'v\n.' "$(on_terminal put /host/a1 v --prev && echo .)"
+is '... but not in a pipe' v. "$("$consens" get /host/a1 && echo .)"
+
+# ---- ls -l
+"$consens" txn >"$work/out" <<END
+{"then":[["put","m/a","grün\n\t\\\\\u001b",{"ttl_ms":5400500}],["put","m/b\tc",""],["put","m/dir/k","v"],
+         ["put","m/日本","$(printf %0100d 0)",{"owner":"m/a"}]]}
+END
+at=$("$consens" get m/a --json | sed 's/.*"item_revision":\([0-9]*\).*/\1/')
+for call in 'lease/grant {"TTL":900,"ID":7}' 'kv/put {"key":"bS9s","value":"/wA=","lease":7}'; do
+    insist "http://$(etcd_address 0)/v3/${call% *}" -d "${call#* }" >"$work/out"
+done
+long() { "$consens" ls -l "$@" | tr '\t' '|'; }
+is 'ls -l gives a pipe four fields, with whole values' "m/a|1h30m500ms|$at|grün\\n\\t\\\\\\x1b
+m/b\\tc|-|$at|
+m/dir/|-|-|
+m/l|lease|$((at + 1))|\\xff\\x00
+m/日本|owner|$at|$(printf %0100d 0)" "$(long m/ --delimiter /)"
+is '... and a terminal a table' "KEY     TTL    REVISION  VALUE
+m/l     lease  $(printf %-8d $((at + 1)))  \\xff\\x00
+m/日本  owner  $(printf '%-8d  %052d' "$at" 0)..." "$(on_terminal ls m/ --long --after m/dir/k)"
+is '... with one heading for all pages' '1101 1' "$(on_terminal ls -l kept/ | awk '/^KEY/ { n++ } END { print NR, n }')"
+is '... or nothing' '' "$(on_terminal ls -l none/)"
+is '--keys omits the values' "m/l|lease|$((at + 1))" "$(long m/l --keys)"
+is '--limit, --owned-by and --end select' 'm/a m/日本 m/a' \
+    "$({ long m/ --limit 1 && long m/ --owned-by m/a && long m/ --end m/b --local; } | cut -d '|' -f 1 | xargs)"
+is '--revision reads the past' '' "$(long m/l --revision "$at")"
+is '--if-revision takes the revision' updated "$("$consens" put m/dir/k w --if-revision "$(long m/dir/ | cut -d '|' -f 3)")"
+for other in json count sizes from=backup; do
+    run ls -l "--$other"
+    like "-l refuses --$other" "^2 consens ls: -l excludes --${other%=*};" "$code $err"
+done
+run ls -limit 1
+like 'a longer word is not -l' '^2 .*unknown option "-limit"; did you mean "--limit"' "$code $err"
+
+# ---- top: its exit code, and the modes of the terminal
+top_after() { (cd "$work" && PATH=$work:$PATH /usr/bin/python3 -S "$here/commands/keyboard.py" top "$1" 2>&1); }
+ln -s "$consens" "$work/consens"
+is 'q ends top' '0 restored' "$(top_after q)"
+is 'and so does Ctrl-C' '130 restored' "$(top_after ctrl-c)"
+is 'and SIGTERM' '143 restored' "$(top_after term)"
+is 'Ctrl-Z restores the modes, and q works after fg' 'restored 0 restored' "$(top_after ctrl-z)"
+is 'a background job draws, and reads q after fg' 'untouched 0 restored' "$(top_after background)"
+is 'without a terminal at stdin, Ctrl-C ends it' 'untouched 130 restored' "$(top_after no-stdin)"
+kill -STOP "${pids[0]}"
+is 'q does not wait for a frozen node' '0 restored' "$(top_after frozen)"
+kill -CONT "${pids[0]}"
 
 # ---- completion
 mkdir "$work/files"
