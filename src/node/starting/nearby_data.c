@@ -1,9 +1,12 @@
 #include "node/starting/nearby_data.h"
 
+#include "base/check.h"
 #include "base/text.h"
 #include "datadir/inspect.h"
+#include "node/starting/offline_replay.h"
 #include "replica/origin.h"
 #include "wal/small_file.h"
+#include "wal/snapshot_files.h"
 #include "wal/superblock.h"
 
 #include <dirent.h>
@@ -18,6 +21,9 @@ enum {
     PATH_BYTES = 4096 + 2 * NEARBY_DATA_PATH_BYTES,
     NAMES_MAX =
         4096, // read for one pattern, so that a huge directory cannot delay the start
+    // A larger directory counts as written without a replay, which would delay the start.
+    UNWRITTEN_SLOTS_MAX = 256,
+    UNWRITTEN_SNAPSHOT_BYTES_MAX = 64 * 1024,
 };
 
 #define DEFAULT_NAMES "consens-data*"
@@ -167,8 +173,42 @@ bool nearby_data_is_unused(const struct settings *settings,
     return nearby_data_is_node(path.text) && !is_locked(path.text);
 }
 
-/* False if the node was never part of a cluster. One that cannot be read may have been. */
-static bool read_cluster_id(const char *directory, struct paxos_id *out_id)
+static bool is_small(const char *directory, const struct superblock *superblock)
+{
+    char name[FILES_NAME_BYTES];
+    struct stat snapshot = {0};
+    snapshot_name(name, SNAPSHOT_FINISHED, superblock->base.slot);
+    (void)stat(path_of(directory, name).text, &snapshot); // the replay misses it too
+    return superblock->length <= superblock->base.slot + UNWRITTEN_SLOTS_MAX &&
+           snapshot.st_size <= UNWRITTEN_SNAPSHOT_BYTES_MAX;
+}
+
+/*
+ * True if the whole log gives the initial state. The digest covers the revision and the last ids of
+ * sessions and users, so deleted data counts too. Only a cluster's only member can prove
+ * that: any other may lag.
+ */
+static bool is_unwritten(const struct files *files, const struct superblock *superblock)
+{
+    struct offline_replay replay;
+    struct error unused = {0};
+    if (superblock->config.member_count != 1 || superblock->config.is_guest != 0 ||
+        origin_is_one(superblock->base.origin) ||
+        datadir_find_kept(files).text[0] != '\0' ||
+        offline_replay_read_files(files, &replay, &unused) != 0) {
+        return false;
+    }
+    kv_destroy(&replay.kv);
+    struct kv *initial = kv_new();
+    CHECK(initial != NULL);
+    const struct cs_digest digest = kv_digest(initial);
+    kv_destroy(&initial);
+    return !replay.is_torn && replay.damage.text[0] == '\0' &&
+           memcmp(&replay.head.state, &digest, sizeof digest) == 0;
+}
+
+/* False if the node was never part of a cluster, or never written to. In doubt, it has data. */
+static bool has_node_data(const char *directory, struct paxos_id *out_cluster_id)
 {
     struct files files;
     char unused[FILES_NAME_BYTES];
@@ -176,13 +216,16 @@ static bool read_cluster_id(const char *directory, struct paxos_id *out_id)
         return true;
     }
     struct superblock superblock;
-    bool is_valid = datadir_read_superblock(&files, &superblock);
-    files_close_directory(&files);
-    if (!is_valid) {
-        return true;
+    bool has_data = true;
+    if (datadir_read_superblock(&files, &superblock)) {
+        *out_cluster_id = superblock.config.cluster_id;
+        has_data =
+            (superblock.config.member_count > 0 ||
+             origin_is_one(superblock.base.origin)) &&
+            !(is_small(directory, &superblock) && is_unwritten(&files, &superblock));
     }
-    *out_id = superblock.config.cluster_id;
-    return superblock.config.member_count > 0 || origin_is_one(superblock.base.origin);
+    files_close_directory(&files);
+    return has_data;
 }
 
 /* ---- the search ---- */
@@ -224,7 +267,7 @@ static void add_if_data(struct search *search, const char *relative)
     neighbor.is_etcd = !nearby_data_is_node(path.text);
     bool has_data = neighbor.is_etcd
                         ? search->takes_etcd && nearby_data_is_etcd(path.text)
-                        : read_cluster_id(path.text, &neighbor.cluster_id);
+                        : has_node_data(path.text, &neighbor.cluster_id);
     if (has_data && !is_found(search, path.text)) {
         search->found->items[search->found->count++] = neighbor;
     }

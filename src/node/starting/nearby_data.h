@@ -46,7 +46,10 @@ bool nearby_data_has_node(const char *directory);
 /* The directory of `consens server` that is also etcd's, or NULL. */
 const char *nearby_data_find_etcd(const struct settings *settings);
 
-/* Searches around the data directory, which must exist. Directories in use are left out. */
+/*
+ * Searches around the data directory, which must exist. Directories in use are left out, and so is
+ * that of a single node to which no client has ever written.
+ */
 void nearby_data_find(const struct settings *settings, struct nearby_data *out);
 
 /* True if the neighbor is still there, and no process uses it. */
