@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""docs.py: checks the links of all Markdown files, and the size and the content of the manuals.
+"""docs.py: checks the links of all Markdown files, the size and the content of the manuals, and all curl commands.
 docs.py PAGE...: checks only the links of these pages, such as the installed ones.
 
 Prints each fault, and then exits with 1."""
@@ -15,6 +15,12 @@ README_LINES_MAX = 130
 MANUAL_LINES_MAX = 300
 REFERENCES = {"admin-api.md", "etcd.md", "http.md", "protocol.md", "settings.md"}  # of any length
 COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
+# RHEL 9 has curl 7.76. Extend these only with options and variables of that release. All short options are older.
+CURL_OPTIONS = {"cacert", "cert", "data-binary", "data-raw", "data-urlencode", "fail-with-body", "key", "max-time",
+                "oauth2-bearer"}
+CURL_VARIABLES = {"%{http_code}", "%{stderr}"}
+# A command ends with its line, a pipe or a backquote. The web page passes further options as `flags`.
+CURL_COMMAND = re.compile(r"""\bcurl (?!-->)((?:\\\n|"\n *"|'[^'\n]*'|&(?!&)|[^|;&`\n])*)|\bflags: (\[.*?\])""")
 
 
 def read_prose(page):
@@ -66,13 +72,33 @@ def check_manual(page, lines_max):
                 yield f"{page}:{number}: only upgrading.md names commits, such as {commit}"
 
 
+def check_curl(file):
+    text = file.read_text(encoding="utf-8", errors="replace")
+    if "curl" not in text:
+        return
+    found = [(match.start(), match[0]) for match in re.finditer(r"%[a-z]*\{[\w-]+\}", text)
+             if match[0] not in CURL_VARIABLES]
+    commands = [(match.start(), match[0]) for match in CURL_COMMAND.finditer(text)]
+    for start, command in [(0, text)] if file.name == "curl.js" else commands:
+        found += [(start + match.start(), match[0]) for match in re.finditer(r"(?<=[ '])--([a-z][\w.-]*)", command)
+                  if match[1] not in CURL_OPTIONS]
+    for start, word in found:
+        if (file.name, word) == ("http.md", "%header{etag}"):  # two examples that still need 7.84
+            continue
+        number = text.count("\n", 0, start) + 1
+        yield f"{file}:{number}: {word} is not known to work with curl 7.76; if it does, add it to docs.py"
+
+
 def check_tree():
     os.chdir(ROOT)
     yield from check_links(Path("README.md"))
     yield from check_manual(Path("README.md"), README_LINES_MAX)
+    yield from check_curl(Path("README.md"))
     for top in ("config", "loadtest", "src", "tests"):
         for directory, folders, files in os.walk(top):
             folders[:] = sorted(set(folders) - {"node_modules"})
+            for name in sorted(files) if top != "tests" else []:
+                yield from check_curl(Path(directory, name))
             for page in (Path(directory, name) for name in sorted(files) if name.endswith(".md")):
                 yield from check_links(page)
                 if top == "config":

@@ -12,8 +12,8 @@ follow() {
     local command
     sed -n "/^## $1\$/,/^## /s/^\\$ //p" "$recipes" | sed -n "${2:-}p" |
         sed "s/:[34]000/:${ports[0]}/; s/wait=60s/wait=50ms/" | while read -r command; do
-        (cd "$work" && eval "$command -s -m 20 -D head" >/dev/null </dev/null)
-        cut -d' ' -f2 "$work/head" | head -n1
+        # shellcheck disable=SC2317 # eval calls it
+        (cd "$work" && curl() { command curl "$@" -s -m 20 -w '%{stderr}%{http_code}\n'; } && eval "$command" </dev/null 2>&1 >out)
     done | xargs
 }
 statuses() { for path; do code "$(url 0)/$path" && echo; done | xargs; }
