@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the operations manuals as they are written: the file and every command, with the unit, on three machines that are namespaces.
-# The cluster is secure: it is set up, and used by four clients, as config/docs/security.md says.
-# systemctl.py stands in for systemd. A block or command of the pages that is not run here is a failure.
+# It follows "Set up a cluster" of config/docs/security.md, and runs the other pages on that cluster.
+# systemctl.py stands in for systemd. A block or command of the pages that is neither run nor excused is a failure.
 # needs: root
 # shellcheck disable=SC2016 # the machines' shells expand these
 
@@ -10,15 +10,17 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 docs=$here/../../config/docs
-pages=("$docs"/{../README,network,capacity,monitoring,backup,members,recovery,settings}.md)
 cd "$work" || exit 1
 
 # ---- the pages
+sed '/^## Clients/q' "$docs/security.md" >setup.md # clients.sh runs the rest
+sed '/^## Rights/q' "$docs/tokens.md" >tokens.md
+sed -n '/^## Rotate the secret/,$p' "$docs/secret.md" >rotate.md # access/secure_and_rotate.sh runs the rest
+pages=("$work"/{setup,tokens,rotate}.md "$docs"/{../README,network,capacity,monitoring,backup,members,on-call,recovery,settings}.md)
 mkdir blocks used
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "$docs"/{security,tokens}.md
+awk '/^ *```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/upgrading.md"
-block() { # PATTERN [security|upgrading]: prints the one block that matches
+block() { # PATTERN [upgrading]: prints the one block that matches
     local found name
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
     # Two pages may show the same block.
@@ -27,8 +29,10 @@ block() { # PATTERN [security|upgrading]: prints the one block that matches
     for name in "${found[@]}"; do touch "$work/used/${name##*/}"; done
     cat "${found[0]}"
 }
+typed() { block "$1" | sed -n 's/^\$ //p'; } # PATTERN: the commands of a block that also shows their output
+excuse() { block "$1" >out; is "not run, as $2" '' "$(grep 'blocks match' out)"; } # PATTERN REASON
 
-# ---- the machines: 1 to 3 share /usr/local/bin and most of /etc, and have their own network, /var and /run
+# ---- the machines: 1 to 3 share /usr/local/bin and most of /etc, and have their own network, settings, /var and /run
 declare -a machines=()
 on() { nsenter -t "${machines[$1]}" -m -n bash -ec "unset CURL_HOME; cd /root; $2"; } # MACHINE COMMANDS
 follow() {                                                           # MACHINE PATTERN [PAGE]
@@ -37,9 +41,13 @@ follow() {                                                           # MACHINE P
     on "$1" "${commands//n1/n$1}" >>"node-$1.log" 2>&1
 }
 follow_on_all() { # WHAT PATTERN
-    local i codes=
+    local i codes='' jobs=()
     for i in 1 2 3; do
-        follow $i "$2"
+        follow $i "$2" &
+        jobs+=($!)
+    done
+    for i in "${jobs[@]}"; do
+        wait "$i"
         codes+=$?
     done
     is "$1" 000 "$codes"
@@ -48,8 +56,6 @@ is_apart() { [ "$(readlink "/proc/${machines[$1]}/ns/net")" != "$(readlink /proc
 
 cp -a /etc etc
 cp "$consens" program
-touch node && mount --bind "$(command -v node)" node || exit 1
-trap 'umount -l "$work/node"; finish; exit $?' EXIT
 mount --bind etc /etc || exit 1
 rm -f /etc/resolv.conf /etc/hosts
 echo 'nameserver 127.0.0.1' >/etc/resolv.conf # nobody listens there
@@ -60,8 +66,8 @@ sed -i '/^consens:/d' /etc/{passwd,group,shadow,gshadow}
 mount -t tmpfs -o mode=755 none /usr/local/bin || exit 1
 install program /usr/local/bin/consens
 install "$here/manuals/systemctl.py" /usr/local/bin/systemctl
-rm -rf /etc/consens
-mkdir -p /etc/default /etc/systemd/system
+printf '%s\n' '#!/bin/sh' 'exec cat /run/unit/log' | install /dev/stdin /usr/local/bin/journalctl
+mkdir -p /etc/consens /etc/default /etc/systemd/system
 export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 unset TMPDIR http_proxy all_proxy ALL_PROXY
 
@@ -74,15 +80,16 @@ for i in 1 2 3; do
     helpers+=($!)
     until_true 10 is_apart $i || exit 1
     ip link add "port$i" up master switch type veth peer name eth netns "${machines[$i]}"
-    mkdir -p "m$i"/{root,etc/{default,systemd/system},run/{unit,systemd/system},var/{lib,backups,tmp}}
+    mkdir -p "m$i"/{root,etc/{consens,default,systemd/system},run/{unit,systemd/system},var/{lib,backups,tmp}}
     chmod 755 "m$i"/var "m$i"/var/{lib,backups}
     chmod 700 "m$i/root"
-    sed s,/usr/bin/,/usr/local/bin/, "$here/../../config/systemd/consens.service" >"m$i/run/systemd/system/consens.service"
+    cp "$here"/../../config/systemd/*.{service,timer} "m$i/run/systemd/system"
+    sed -i s,/usr/bin/,/usr/local/bin/, "m$i"/run/systemd/system/*
     : >>"node-$i.log"
     ln "node-$i.log" "m$i/run/unit/log"
     # /var comes last, as $work may lie in it.
     on $i "ip link set lo up; ip link set eth up; ip addr add 10.78.0.$i/24 dev eth
-        cd $work/m$i; for to in etc/default etc/systemd/system root run var; do mount -nc --bind \$to /\$to; done" || exit 1
+        cd $work/m$i; for to in etc/consens etc/default etc/systemd/system root run var; do mount -nc --bind \$to /\$to; done" || exit 1
 done
 
 url() { echo "https://10.78.0.$1:3000"; }
@@ -100,10 +107,10 @@ press_ctrl_c() { # MACHINE: ends the process at its HTTP port. Jobs of a script 
 revision_in() { consens snapshot verify "$1" | sed -n 's/^revision: //p'; }
 spread() { # FILE: from the backups of machine 1 to keys.snapshot on all
     cp "m1/var/backups/consens/$1" spread
-    for i in 1 2 3; do install -o consens -m 600 spread "m$i/var/backups/consens/keys.snapshot"; done
+    for i in 1 2 3; do install -m 600 spread "m$i/var/backups/consens/keys.snapshot"; done
 }
 MOVE_ASIDE='\nmv /var/lib'
-START='\Asystemctl start consens\n\z'
+START_NODE='\Achown consens /etc/consens/secret\necho'
 
 # ---- Run a cluster on one machine
 has_three_voters() { [ "$(curl -s -m 5 localhost:3000/-/members | grep -o '"voter"' | wc -l)" = 3 ]; }
@@ -133,72 +140,74 @@ try_out() { # WHAT COMMANDS PORT...: each line in a terminal of its own
     wait "${jobs[@]}"
     rm -rf consens-data*
 }
-cp "$here/../../config/three-nodes.cfg" .
-try_out "three-nodes.cfg" "$(for i in 1 2 3; do block 'three-nodes.cfg' | sed "s/n1/n$i/"; done)" 3000 4000 5000
-like "a new directory in the working directory is pointed out" data_in_working_directory "$(cat node-0.log)"
-try_out "the environment" "$(block '\APORT=')" 3000 4000 5000
-try_out "a node alone" 'consens server' 3000
-try_out "joining" "$(block '--replica')" 3000 4000 5000 6000
+run_on_one_machine() {
+    cp "$here/../../config/three-nodes.cfg" .
+    try_out "three-nodes.cfg" "$(for i in 1 2 3; do block 'three-nodes.cfg' | sed "s/n1/n$i/"; done)" 3000 4000 5000
+    like "a new directory in the working directory is pointed out" data_in_working_directory "$(cat node-0.log)"
+    try_out "the environment" "$(block '\APORT=')" 3000 4000 5000
+    try_out "a node alone" 'consens server' 3000
+    try_out "joining" "$(block '--replica')" 3000 4000 5000 7000
+}
 
-# ---- Run a cluster with systemd, while the name server is away
+# ---- Set up a cluster. Each machine begins as the package leaves it, and one has made a daily backup.
+starting=()
 for i in 1 2 3; do
     sed -i '/^consens:/d' /etc/{passwd,group,shadow,gshadow} # each machine gets the same user
     follow $i '\Auseradd'
     is "machine $i is prepared" 0 $?
 done
-# Machine 1 begins as the package leaves it, and machine 3 with a unit of its own.
-install -m 644 "$here/../../config/debian/consens.cfg" /etc/consens
-follow 1 "$START"
-is "the single node of the package serves" created "$(on 1 'consens put alone 1 --timeout 30s')"
-
-# ---- security.md, from a fourth machine. The nodes find themselves by their addresses.
-scp() { cp "${@:1:$#-1}" /etc/consens/; }
-ssh() { on "${1//[^1-3]/}" "$2"; }
-cp /etc/hosts hosts
-printf '10.78.0.%d kv%d.example.org\n' 1 1 2 2 3 3 >>/etc/hosts
-mkdir desk && cd desk || exit 1
-(set -e && eval "$(block '\Aconsens init' security)") >../out 2>>../node-0.log
-is "five commands lead from nothing to a write with a token" "0 created" "$? $(tail -n 1 ../out)"
-is "they write the file of the page" "$(block '^cluster\n')" "$(grep -v '^#' consens.cfg)"
-eval "$(block '>app.token' security | sed -n 's/^\$ \(.*token add.*\)/\1/p')"
-client() { # PATTERN PROGRAM...
-    local commands
-    commands=$(block "$1" security)
-    (eval "$(block '\Aexport CONSENS_TOKEN' security)" >/dev/null && timeout 60 "${@:2}" "$commands") 2>>../node-0.log
-}
-is "curl uses a token" hello "$(client '\Acurl --cacert "' bash -c)"
-is "Python" hello "$(client urllib /usr/bin/python3 -c)"
-is "Node" hello "$(NODE_EXTRA_CA_CERTS=ca.pem client 'fetch\(' ../node -e)"
-is "pyzmq" hello "$(client 'zmq.DEALER' /usr/bin/python3 -c)"
-is "without one there is no access" 401 "$(code --cacert ca.pem "$(url 2)/app/greeting")"
-export CURL_HOME=$PWD TOKEN
-TOKEN=$(consens token root --config consens.cfg)
-printf '%s\n' "cacert = $PWD/ca.pem" "oauth2-bearer = $TOKEN" >.curlrc
-cd .. && cp desk/ca.pem m1/root && cat hosts >/etc/hosts
-for i in 1 2 3; do on $i "systemctl stop consens; rm -r /var/lib/consens/n$i"; done
-
-cp -p /etc/consens/consens.cfg /etc/consens/secret /etc
-printf '%s\n' '[Unit]' StartLimitIntervalSec=0 '[Service]' User=consens StateDirectory=consens \
-    'ExecStart=/usr/local/bin/consens server --config /etc/consens.cfg --node n3' \
-    Restart=on-failure RestartSec=1 'RestartPreventExitStatus=2 65' >m3/etc/systemd/system/consens.service
-for i in 1 2; do
-    follow $i 'config check'
-    is "machine $i is named" 0 $?
-    follow $i "$START"
-    is "its node starts, although no name resolves yet" 0 $?
+for i in 1 2 3; do
+    install -m 644 "$here/../../config/debian/consens.cfg" "m$i/etc/consens"
+    on $i 'systemctl start consens; consens ready --wait 1m' &
+    starting+=($!)
 done
-follow 3 "$START"
-echo '10.78.0.1 kv1.example.org' >>/etc/hosts
-until_true 60 curl -sfo /dev/null -m 5 "$(url 1)/-/live"
-is "it waits for the names of the others" 0 $?
-printf '10.78.0.%d kv%d.example.org\n' 2 2 3 3 >>/etc/hosts
-until_true 60 all_ready
+wait "${starting[@]}"
+like "the single node of the package serves" '^saved' "$(on 1 'systemctl start consens-backup; rm /var/backups/consens/*' 2>&1)"
+
+# A fourth machine writes the files.
+scp() { [[ ${*: -1} =~ ^root@kv(.)\.example\.org:(.*) ]] && cp "${@:1:$#-1}" "$work/m${BASH_REMATCH[1]}${BASH_REMATCH[2]}"; }
+at_desk() { (cd "$work/desk" && set -e && eval "$1") 2>>node-0.log; } # COMMANDS
+mkdir desk
+at_desk "$(block '\Aconsens init')" >out
+is "the files are written and copied" 0 $?
+follow_on_all "the nodes start, although no name resolves yet" "$START_NODE"
+printf '10.78.0.%d kv%d.example.org\n' 1 1 2 2 3 3 >>/etc/hosts
+follow_on_all "the cluster forms, and is protected" 'join = only/'
+follow 1 'join = only/'
+is "that step can be repeated" 0 $?
+is "a key is written with a token" created "$(at_desk "$(block 'token add web')")"
+
+is_healthy() { [ "$(on "$1" "consens status --config /etc/consens/consens.cfg --node n$1" | grep -cE '^(health: ok|warnings: *|findings: *)$')" = 3 ]; }
+has_no_warning() { [[ $(body_of "$1" /-/status) == *'"warnings":[]'* ]]; }
+is "without a token there is no access" 401 "$(code --cacert desk/ca.pem "$(url 2)/web/greeting")"
+export CURL_HOME=$work/desk
+printf '%s\n' "cacert = $work/desk/ca.pem" "oauth2-bearer = $(consens token root --config desk/consens.cfg)" >desk/.curlrc
+for i in 1 2 3; do
+    until_true 20 is_healthy $i && has_no_warning $i
+    is "n$i is healthy and secure, without a warning" "0 secure" "$? $(field $i security)"
+    is "it has the file of the manual" "$(block '^cluster\n')" "$(grep -v '^#' "m$i/etc/consens/consens.cfg")"
+    is "its timer runs, and there is a first backup" "04:15 0" \
+        "$(cat "m$i/run/unit/timer") $(revision_in "$(compgen -G "m$i/var/backups/consens/consens-*.snapshot" | head -n 1)")"
+done
+is "no node has warned of the single node's data" '' "$(grep -l founded_beside_data node-[123].log)"
 put_until 1 order paid >out
-serves "the cluster forms" paid
-is "without the single node's data, which stays" "not found n1 single" "$(get_until 1 alone) $(on 1 'cd /var/lib/consens; echo *')"
+serves "all nodes serve" paid
+
+# ---- Switch from your own unit
+on 3 'systemctl stop consens; mv /etc/consens/consens.cfg /etc; cp -p /etc/consens/secret /etc; rm /etc/default/consens'
+printf '%s\n' '[Unit]' StartLimitIntervalSec=0 '[Service]' User=consens StateDirectory=consens \
+    'ExecStart=/usr/local/bin/consens server --config /etc/consens.cfg' \
+    Restart=on-failure RestartSec=1 'RestartPreventExitStatus=2 65' >m3/etc/systemd/system/consens.service
+on 3 'systemctl start consens'
+serves "machine 3 runs its own unit, and finds its node by its address" paid
 follow 3 'daemon-reload' upgrading
-is "machine 3 switches to the installed unit" 0 $?
+is "it switches to the installed unit" 0 $?
 serves "and keeps its data" paid
+
+# ---- Tokens
+for pattern in 'token add app' 'token new'; do
+    is "tokens.md: $pattern" "$(block "$pattern" | grep -v '^\$ ')" "$(on 2 "cd /etc/consens; $(typed "$pattern")" 2>&1 | grep -v ^web)"
+done
 
 # ---- Restart and upgrade; Monitor
 follow 2 '\Asystemctl restart'
@@ -208,54 +217,107 @@ follow 3 '\Aconsens leader'
 is "leadership is handed over" "0 leader" "$? $(field 3 role)"
 like "the members are listed" 'n3 .*leader' "$(on 2 "$(block '\Aconsens member ls')")"
 like "the status sums up the cluster" '^summary' "$(on 2 "$(block '\Aconsens status .*\n\z')")"
-like "also before the log is read" '^summary' "$(on 2 "journalctl() { :; }; $(block 'journalctl.*-n 50')")"
+like "also before the log is read" '^summary' "$(on 2 "$(block 'journalctl.*-n 50')" | head -n 100)"
 like "the release is shown" '^consens [0-9]' "$(on 2 'consens version')"
 like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
 scrape=$(block '\Ascrape_configs')
 targets=0
-token=$(on 1 "$(block 'token add prometheus')")
+token=$(on 1 "$(block '\Aconsens token add prometheus')")
 while read -r target; do
     curl -sf -m 5 --oauth2-bearer "$token" "$(sed -n 's/.*scheme: //p' <<<"$scrape")://$target$(sed -n 's/.*metrics_path: //p' <<<"$scrape")" | grep -q '^consens_ready 1' &&
         targets=$((targets + 1))
 done < <(grep -oP "(?<=')[\w.]+:\d+" <<<"$scrape")
 is "Prometheus finds three nodes that are ready" 3 $targets
 
+# ---- On call
+exported=$(block '\Aexport CONSENS_CONFIG\S+\n\z')
+on_call() { on 2 "$exported"$'\n'"$1" 2>&1; } # COMMANDS
+like "on-call.md's status needs no option" '^health: ' "$(on_call 'consens status')"
+heads() { grep -m 1 ^CALLER | xargs; }
+is "top has the columns of the page" "$(block '\ACALLER' | heads)" "$(on_call "$(block '\Aconsens top\n')" | heads)"
+on_call "$(block '\Aconsens brake')" >>node-2.log
+is "a caller is braked and released" 0 $?
+
 # ---- Back up
 backups=m1/var/backups/consens
+printf '{"key":"app/%s","value":"v"}\n' a b | on_call 'consens import' >out
+revision=$(field 2 revision)
 follow 1 'save \S+/keys.snapshot'
-is "a backup is saved" "0 1" "$? $(revision_in $backups/keys.snapshot)"
+is "a backup is saved" "0 $revision" "$? $(revision_in $backups/keys.snapshot)"
 follow 1 '\Aconsens snapshot verify'
 is "and verified" 0 $?
+rm $backups/consens-*.snapshot
 follow 1 ' --keep 7 '
-is "the daily command saves one" "0 1" "$? $(revision_in "$(echo $backups/consens-*.snapshot)")"
-follow 1 '\Acurl'
-is "and so does curl" "0 1" "$? $(revision_in m1/root/keys.snapshot)"
+is "the daily command saves one" "0 $revision" "$? $(revision_in "$(echo $backups/consens-*.snapshot)")"
+follow 1 'curl -fsSo keys.new'
+is "and so does curl" "0 $revision" "$? $(revision_in m1/root/keys.snapshot)"
+
+printf '%s\n' '[offsite]' 'type = alias' 'remote = /var/backups/consens/remote' >m2/root/rclone.conf
+block 'rclone rcat' >m2/root/copy-backup
+follow 2 age-keygen && follow 2 BACKUP_OPTIONS && on 2 'systemctl start consens-backup' &>>node-2.log &&
+    RCLONE_CONFIG=/root/rclone.conf follow 2 'age -d'
+is "the unit makes an encrypted copy, which comes back" "0 $revision" "$? $(revision_in m2/root/keys.snapshot)"
+
+# ---- Undo a deletion; Out of space
+exported=$(block 'journalctl.*-n 50' | grep ^export)
+has_deletion() { on 1 "$(typed keys_deleted)" | grep -q "revision=$deletion clear=\"app/\""; }
+repair() { # WHAT PATTERN OUTPUT: deletes app/, and follows the block with this deletion's revision
+    local commands output
+    deletion=$(on 1 "$exported; consens clear app/ --json" | grep -oP '"revision":\K\d+')
+    until_true 10 has_deletion
+    is "the log has the deletion" 0 $?
+    commands=$(block "$2" | sed "s/5208/$deletion/; s/5207/$((deletion - 1))/; s/14:00/$(date +%T)/")
+    output=$(on 1 "$exported"$'\n'"$commands" 2>&1)
+    like "$1" "^0 $3" "$? ${output//$'\n'/ }"
+}
+repair "undo brings the keys back" '\Aconsens undo' '.*2 created'
+repair "rollback shows them, from the history and from a backup" '\Aconsens rollback' '.*2 to create.*2 to create'
+on 1 "$exported; consens undo $deletion app/ --yes" &>out
+repair "export and import bring them back" '\Aconsens export' '.*2 keys'
+like "the largest prefixes are listed" ' app/$' "$(on 1 "$exported; $(block '--sizes')" | tr '\t' ' ')"
+
+# ---- Back up without a quorum
 put_until 1 order shipped >out
 on 2 'systemctl stop consens'
 on 3 'systemctl stop consens'
-follow 1 '\Acurl'
-is "without a quorum curl fails, and leaves the older file" "22 1" "$? $(revision_in m1/root/keys.snapshot)"
-follow 1 ' --local '
-is "--local saves the state of the last node" "0 2" "$? $(revision_in $backups/local.snapshot)"
+follow 1 'curl -fsSo keys.new'
+is "without a quorum curl fails, and leaves the older file" "22 $revision" "$? $(revision_in m1/root/keys.snapshot)"
+revision=$(field 1 revision)
+follow 1 ' --local ' &
+saving=$!
+CURL_HOME=/nonexistent run_on_one_machine # while that command waits 10 s for the other nodes
+wait $saving
+is "--local saves the state of the last node" "0 $revision" "$? $(revision_in $backups/local.snapshot)"
 
-# ---- Restore
+# ---- All disks are lost; Restore
+waits_for_data() { [[ $(body_of "$1" /-/status) == *'server/join is only'* ]]; }
+on 1 'systemctl stop consens'
+rm -r m?/var/lib/consens/*
+follow_on_all "all nodes start without their disks" "$START_NODE"
+for i in 1 2 3; do
+    until_true 20 waits_for_data $i
+    is "the emptied n$i says why it waits" 0 $?
+done
+is "no empty cluster takes a write" 503 "$(code -XPUT "$(url 1)/order?timeout=1s" -d empty)"
 follow_on_all "the old cluster is moved aside" "$MOVE_ASIDE"
-follow 2 'snapshot restore'
+on 2 "$(block 'snapshot restore' | sed '/^chown/d; s/n1/n2/')" &>>node-2.log
 is "a restore without its file fails, and starts no empty node" "65 stopped" "$? $(is_stopped 2 && echo stopped)"
 spread keys.snapshot
 follow_on_all "the backup is restored" 'snapshot restore'
 serves "the units serve the backup" paid
 rm -rf m?/var/lib/consens/*.old-*
 
-# ---- Replace a member
+# ---- Replace a member without join = only
 put_until 1 order replaced >out
 follow 3 "$MOVE_ASIDE"
-follow 3 "$START"
+sed -i /join/d m3/etc/consens/consens.cfg
+follow 3 "$START_NODE"
 until_true 60 is_stopped 3
 is "an empty node without --join ends, and is not started again" 65 "$(tail -n 1 m3/run/unit/exits)"
 follow 3 ' --join\n' &
 by_hand=$!
 until_true 60 is_by_hand 3
+cp m1/etc/consens/consens.cfg m3/etc/consens
 press_ctrl_c 3
 wait $by_hand
 is "with --join it is filled" 0 $?
@@ -307,6 +369,16 @@ on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/back
 on 1 'consens snapshot save small/backup --config /etc/consens/consens.cfg' 2>out
 is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1 'cd small; cat $(ls -A)')"
 
+# ---- Serve again from one node; Replace a member
+for i in 2 3; do follow $i "$MOVE_ASIDE"; done
+on 1 "$(block 'consens recover' | sed 's,recover /[^ ]*,recover --force,'); systemctl start consens" &>>node-1.log &&
+    until_true 60 is_ready 1
+is "one node serves again" "0 recovered" "$? $(get_until 1 order)"
+for i in 2 3; do follow $i "$START_NODE"; done
+serves "and empty nodes join it" recovered
+until_true 60 has_voters 1 3
+is "as voters" 0 $?
+
 # ---- Remove a node, and add one: n3 stands for n4
 on 1 "$(block '\Aconsens member rm' | sed s/n4/n3/)" >>node-1.log 2>&1
 is "a member is removed" 0 $?
@@ -316,15 +388,35 @@ rm -r m3/var/lib/consens/n3
 on 3 "$(block JOIN=true | sed s/n4/n3/)" >>node-3.log 2>&1
 is "a node is added" 0 $?
 serves "and serves" recovered
+
+# ---- Rotate the secret
+secrets() { on "$1" "$(block secrets_loaded)"; }
+has_loaded() { [ "$(secrets "$1")" != "$earlier" ]; }
+rotate() { # WHAT PATTERN
+    earlier=$(secrets 1)
+    follow 1 "$2" && follow 2 "$2" && follow 3 "$2" &&
+        until_true 20 has_loaded 1 && until_true 20 has_loaded 2 && until_true 20 has_loaded 3
+    local code=$?
+    is "$1" "0 $(secrets 1) $(secrets 1)" "$code $(secrets 2) $(secrets 3)"
+}
+follow 1 'openssl rand' && cp m1/root/new-secret m2/root && cp m1/root/new-secret m3/root
+rotate "all nodes load a second secret" '\Acat new-secret'
+rotate "put it first" '1e cat'
+rotate "and drop the old one" '\Ainstall .* new-secret'
+follow 1 '>ca.new'
+printf '%s\n' "cacert = $work/m1/root/ca.pem" "oauth2-bearer = $(consens token root --config m1/etc/consens/consens.cfg)" >desk/.curlrc
+serves "the cluster serves with the new secret" recovered
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
-grep -lE 'keys_deleted|deleted\.json|--sizes|^consens (undo|rollback)' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # restores/undo.sh runs these
-grep -lE 'backup\.(env|pub|key)' blocks/[0-9]* | sed s/blocks/used/ | xargs touch # backups/offsite.sh and deploy/timer.sh run these
+excuse 'CONSENS_USER=root' "it is for a swap from etcd: deploy/timer.sh"
+excuse '\Aetcdctl get' "it is for nodes that start as etcd: restores/undo.sh"
+excuse '\Aconsens top --endpoints' "it is for nodes that start as etcd, with their certificates"
 is "every block of the pages was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "${pages[@]}" |
     grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force| --newest FILE\.\.\.)?|status|version|snapshot (save|restore|verify))' |
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
-    grep -vxE 'systemctl (enable --now consens-backup.timer|start consens-backup)' | # deploy/timer.sh runs these
+    grep -vxE 'systemctl start consens-backup|consens (ca|help top|brake CALLER off|token (ls|root --config consens.cfg))' |
+    grep -vx 'consens init localhost:3000 localhost:4000 localhost:5000' | # secure_init of lib_secure.sh runs it
     grep -vx 'consens clear' | # rollback/rules.sh runs it
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these

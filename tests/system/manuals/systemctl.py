@@ -4,6 +4,7 @@
 It runs consens.service as systemd would, and refuses a directive that it does not know. It applies
 no sandbox: hosting/unit_sandbox.sh checks those directives.
 /run/unit/exits gets each exit code, and /run/unit/log the node's output.
+It also runs consens-backup.service. Its timer never fires: /run/unit/timer gets its schedule.
 """
 import configparser
 import fcntl
@@ -27,10 +28,19 @@ KNOWN = re.compile(
 STARTS_MAX = 300
 
 
+def find_unit(name):
+    return [path for top in UNIT_PATH if os.path.exists(path := f"{top}/systemd/system/{name}")][0]
+
+
+def read_values(name, key):
+    with open(find_unit(name)) as file:
+        return re.findall(f"^{key}=(.*)", file.read(), re.M)
+
+
 def read_service():
     unit = configparser.ConfigParser(interpolation=None, strict=False)
     unit.optionxform = str
-    unit.read([path for top in UNIT_PATH if os.path.exists(path := top + "/systemd/system/consens.service")][0])
+    unit.read(find_unit("consens.service"))
     service = unit["Service"]
     if not all(map(KNOWN.fullmatch, service)) or service["Restart"] != "on-failure":
         sys.exit("systemctl.py cannot run this unit")
@@ -41,12 +51,12 @@ def read_service():
     return service
 
 
-def read_environment(service):
-    path = service.get("EnvironmentFile", "").lstrip("-")
+def read_environment(path):
+    path = path.lstrip("-")
     if not os.path.exists(path):
         return {}
     with open(path) as file:
-        return dict(re.findall(r"^(\w+)=(.*)", file.read(), re.M))
+        return dict(re.findall(r'^(\w+)="?(.*?)"?$', file.read(), re.M))
 
 
 def supervise(service, report):
@@ -60,7 +70,7 @@ def supervise(service, report):
     notices = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     notices.bind(f"\0notify-{os.getpid()}")
     for _ in range(STARTS_MAX):
-        environment = read_environment(service)
+        environment = read_environment(service.get("EnvironmentFile", ""))
         if service.get("Type") == "notify":
             environment["NOTIFY_SOCKET"] = f"@notify-{os.getpid()}"
         else:
@@ -117,10 +127,25 @@ def stop():
     os.remove(HOME + "stop")
 
 
-STEPS = {"enable": [read_service], "reenable": [read_service], "daemon-reload": [], "start": [start],
-         "stop": [stop], "restart": [stop, start]}
-verb, *names = sys.argv[1:]
-if [name.removesuffix(".service") for name in names] != ([] if verb == "daemon-reload" else ["consens"]):
-    sys.exit("no such unit")
-for step in STEPS[verb]:
+def back_up():
+    name = "consens-backup.service"
+    environment = dict(word.split("=", 1) for line in read_values(name, "Environment") for word in line.split())
+    for path in read_values(name, "EnvironmentFile"):
+        environment |= read_environment(path)
+    command = re.sub(r"\$\{?(\w+)\}?", lambda word: environment[word[1]], read_values(name, "ExecStart")[0])
+    user = pwd.getpwnam(read_values(name, "User")[0])
+    sys.exit(subprocess.call(shlex.split(command), cwd="/", env=environment | {"PATH": os.defpath},
+                             user=user.pw_uid, group=user.pw_gid, extra_groups=[],
+                             umask=int(read_values(name, "UMask")[0], 8)))
+
+
+def start_timer():
+    with open(HOME + "timer", "w") as file:
+        print(*read_values("consens-backup.timer", "OnCalendar"), file=file)
+
+
+STEPS = {"enable consens": [read_service], "reenable consens": [read_service], "daemon-reload": [],
+         "start consens": [start], "stop consens": [stop], "restart consens": [stop, start],
+         "start consens-backup": [back_up], "enable --now consens-backup.timer": [start_timer]}
+for step in STEPS[" ".join(sys.argv[1:]).removesuffix(".service")]:
     step()
