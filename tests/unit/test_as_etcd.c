@@ -369,6 +369,8 @@ static void a_check_of_certificates_works_or_is_named(void **state)
                   "warn event=tls_unused names=\"trusted-ca-file,client-cert-auth\"");
     assert_logged(TLS "--trusted-ca-file ca --listen-client-http-urls http://localhost:2",
                   "warn event=tls_bypassed names=\"127.0.0.1:2\"");
+    scratch_write("no-ca", "");
+    assert_logged(TLS "--trusted-ca-file no-ca", "warn event=client_ca_empty");
 }
 
 /* ---- members ---- */
@@ -555,7 +557,7 @@ static void keys_that_protect_nothing_are_named_or_refused(void **state)
     (void)state;
     load_yaml("colour: red\nclient-cert-auth: true\nclient-transport-securty: {a: "
               "1}\npeer-transport-security: {ca-file: x}\n");
-    assert_has(run.err, "event=settings_unknown names=\"colour");
+    assert_has(run.err, "warn event=settings_unknown names=\"colour");
     assert_has(run.err,
                "names=\"client-cert-auth (outside its section?),client-transport-securty "
                "(client-transport-security?),peer-transport-security/ca-file\"");

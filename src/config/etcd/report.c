@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 static bool is_given(const struct as_etcd_raw_settings *given, const char *name)
@@ -146,6 +147,13 @@ static void report_tls(const struct as_etcd_raw_settings *given,
     report(LOG_LEVEL_WARN, "tls_bypassed", &names,
            "these client URLs have no TLS, so client-cert-auth and trusted-ca-file do "
            "not apply to them");
+    struct stat file;
+    if (stat(settings->tls_client_ca, &file) == 0 && S_ISREG(file.st_mode) &&
+        file.st_size == 0) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=client_ca_empty meaning=\"trusted-ca-file is empty, so all clients of TLS are refused. Put their CA into it\"");
+    }
 }
 
 static void
@@ -176,7 +184,7 @@ void as_etcd_report_sources(const struct as_etcd_raw_settings *given)
             "event=settings_empty meaning=\"config-file sets nothing, so all settings "
             "have their defaults\"");
     }
-    report(LOG_LEVEL_INFO, "settings_unknown", &given->unknown,
+    report(LOG_LEVEL_WARN, "settings_unknown", &given->unknown,
            "etcd has no such settings, so they are ignored");
     report(LOG_LEVEL_WARN, "password_unused", &given->passwords,
            "this variable protects nothing: it sets no password, and every client has "
