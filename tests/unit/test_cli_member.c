@@ -76,7 +76,9 @@ static void members_are_listed_in_columns(void **state)
     assert_memory_equal(run->out, MEMBERS, strlen(MEMBERS));
 }
 
-static const struct scratch_run *change(const char *word, enum cs_status status)
+/* `members` is the list before a removal; NULL: the node refuses to send it. */
+static const struct scratch_run *
+change(const char *word, const char *members, enum cs_status status)
 {
     static struct asking asking;
     struct fake_node node = {0};
@@ -86,6 +88,9 @@ static const struct scratch_run *change(const char *word, enum cs_status status)
         .main_function = cli_main,
         .words = {"consens", "member", "--endpoints", node.endpoint, word, "ls"}};
     assert_int_equal(pthread_create(&thread, NULL, ask, &asking), 0);
+    if (strcmp(word, "rm") == 0) {
+        respond(&node, members);
+    }
     struct fake_call call = fake_node_take(&node);
     assert_true(op_changes_members(call.request.command.op.number));
     assert_true(view_is_text(call.request.command.op.key, "ls"));
@@ -100,16 +105,28 @@ static const struct scratch_run *change(const char *word, enum cs_status status)
 static void a_change_of_members_is_retried_and_has_its_exit_code(void **state)
 {
     (void)state;
-    assert_int_equal(change("demote", CS_OK)->code, 0);
-    assert_int_equal(change("rm", CS_CHANGE_REFUSED)->code, 3);
-    assert_int_equal(change("promote", CS_NOT_FOUND)->code, 1);
-    const struct scratch_run *run = change("rm", CS_NOT_FOUND);
+    assert_int_equal(change("demote", NULL, CS_OK)->code, 0);
+    assert_int_equal(change("rm", MEMBERS, CS_CHANGE_REFUSED)->code, 3);
+    assert_int_equal(change("promote", NULL, CS_NOT_FOUND)->code, 1);
+    const struct scratch_run *run = change("rm", MEMBERS, CS_NOT_FOUND);
     assert_int_equal(run->code, 0);
-    assert_non_null(strstr(run->out, "ls is not a member"));
+    assert_non_null(strstr(run->out, "ls is not a member; "));
     run =
         run_with("{\"members\":[{\"membership\":\"replica\"}]}", "member", "list", NULL);
     assert_non_null(strstr(run->out, "MEMBERSHIP\n"));
     assert_non_null(strstr(run->out, " replica\n"));
+}
+
+static void a_retry_does_not_deny_the_removal_by_the_first_try(void **state)
+{
+    (void)state;
+    const struct scratch_run *run =
+        change("rm", "{\"members\":[{\"name\":\"ls\"}]}", CS_NOT_FOUND);
+    assert_int_equal(run->code, 0);
+    assert_string_equal(run->out, "ls is no longer a member\n");
+    run = change("rm", NULL, CS_NOT_FOUND);
+    assert_int_equal(run->code, 0);
+    assert_non_null(strstr(run->out, "may have removed it"));
 }
 
 static void a_handover_prints_what_came_of_it(void **state)
@@ -230,6 +247,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_listed_in_columns),
         cmocka_unit_test(a_change_of_members_is_retried_and_has_its_exit_code),
+        cmocka_unit_test(a_retry_does_not_deny_the_removal_by_the_first_try),
         cmocka_unit_test(a_handover_prints_what_came_of_it),
         cmocka_unit_test(a_status_has_the_disk_in_one_line),
         cmocka_unit_test(a_terminal_gets_the_summary_first_and_no_control_codes),

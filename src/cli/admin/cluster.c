@@ -26,34 +26,97 @@ static void print_members(const struct remote *remote,
     buffer_fini(&lines);
 }
 
-/* Removing is idempotent: a retry whose first response was lost finds no such member. */
+static consens_future_t *send_request(consens_client_t *client,
+                                      consens_request_t *request)
+{
+    consens_future_t *future = consens_send(client, request);
+    consens_request_destroy(&request);
+    return future;
+}
+
+/* As on the nodes, localhost:PORT stands for the name 127.0.0.1:PORT. */
+static bool is_listed(const struct consens_answer *list, const char *name)
+{
+    static const char LOCAL[] = "localhost:";
+    struct member_rows rows = {0};
+    char numeric[MEMBER_CELL_BYTES];
+    if (strncmp(name, LOCAL, strlen(LOCAL)) == 0) {
+        (void)snprintf(numeric, sizeof numeric, "127.0.0.1:%s", name + strlen(LOCAL));
+        name = numeric;
+    }
+    (void)member_rows_read(view_of(list->value, list->value_bytes), &rows);
+    bool is_found = false;
+    for (uint32_t i = 0; i < rows.count; i++) {
+        is_found = is_found || strcmp(rows.cells[i][0], name) == 0;
+    }
+    return is_found;
+}
+
+/*
+ * A slow removal is retried, and the retry may find that the first try has removed the member. The
+ * list that was requested before it tells this from a name that never was a member's.
+ */
+static void print_absent(const struct remote *remote,
+                         const char *name,
+                         struct consens_answer answer,
+                         consens_future_t *earlier)
+{
+    const struct consens_answer *list = consens_future_get(earlier);
+    bool is_retry = answer.try_count > 1;
+    struct error text = {0};
+    if (is_retry && is_listed(list, name)) {
+        (void)error_set(&text, "%s is no longer a member", name);
+        answer.code = CONSENS_OK;
+        answer.word = consens_code_word(CONSENS_OK);
+        answer.applied = CONSENS_APPLIED_YES;
+        answer.value = text.text;
+        answer.value_bytes = strlen(text.text);
+    } else if (is_retry && (list->code != CONSENS_OK || list->try_count > 1)) {
+        (void)error_set(
+            &text,
+            "%s is not a member now; an earlier attempt of this command may have removed it",
+            name);
+    } else {
+        (void)error_set(&text, "%s is not a member; \"consens member ls\" lists them",
+                        name);
+    }
+    if (remote->is_json) {
+        remote_print_json(remote, &answer);
+    } else {
+        (void)puts(text.text);
+    }
+}
+
+/* Removing is idempotent, so a name that is no member's is no error. */
 static int change_member(struct remote *remote, const char *name)
 {
     consens_client_t *client = NULL;
-    consens_future_t *future = NULL;
     consens_request_t *request =
         request_of(remote->operation, name, strlen(name), NULL, 0);
-    int code = remote_call(remote, request, &client, &future);
+    int code =
+        remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
     if (code != CLI_OK) {
+        consens_request_destroy(&request);
         return code;
     }
-    consens_client_destroy(&client);
+    consens_future_t *earlier =
+        remote->operation == OP_MEMBER_REMOVE
+            ? send_request(client, request_of(OP_MEMBERS, NULL, 0, NULL, 0))
+            : NULL;
+    consens_future_t *future = send_request(client, request);
     const struct consens_answer *answer = consens_future_get(future);
-    bool is_absent =
-        remote->operation == OP_MEMBER_REMOVE && answer->code == CONSENS_NOT_FOUND;
-    code = is_absent ? CLI_OK : remote_check(remote, answer);
-    if (code == CLI_OK) {
-        if (remote->is_json) {
-            remote_print_json(remote, answer);
-        } else if (is_absent) {
-            (void)printf("%s is not a member; \"consens member ls\" lists them\n", name);
-        } else {
-            remote_print_line(remote, answer);
+    consens_client_destroy(&client); // so a list that is still missing causes no wait
+    if (earlier != NULL && answer->code == CONSENS_NOT_FOUND) {
+        print_absent(remote, name, *answer, earlier);
+    } else {
+        code = remote_check(remote, answer);
+        if (code == CLI_OK) {
+            (remote->is_json ? remote_print_json : remote_print_line)(remote, answer);
         }
-        code = console_flush(code);
     }
+    consens_future_destroy(&earlier);
     consens_future_destroy(&future);
-    return code;
+    return code == CLI_OK ? console_flush(code) : code;
 }
 
 /* Returns 0 if there is no such subcommand. */
