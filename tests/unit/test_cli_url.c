@@ -27,11 +27,26 @@ static void urls_mix_with_client_ports(void **state)
     }
 }
 
+static void a_url_without_a_port_has_that_of_its_scheme(void **state)
+{
+    static const uint32_t PORTS[] = {443, 80, 443, 1};
+    struct endpoints list;
+    struct error error = {0};
+    (void)state;
+    assert_true(endpoints_parse_with(
+        url_read_endpoint, "https://a,http://10.0.0.1/,HTTPS://[::1],https://[::1]:1",
+        &list, &error));
+    for (size_t i = 0; i < sizeof PORTS / sizeof *PORTS; i++) {
+        assert_int_equal(list.items[i].address.port, PORTS[i]);
+    }
+}
+
 static void a_malformed_url_fails_the_whole_list(void **state)
 {
     static const char *const ROWS[][2] = {
-        {"tcp://a:1,http://a", "no port; expected http://HOST:PORT"},
-        {"http://", "no port"},
+        {"tcp://a:1,http://", "no port; expected http://HOST:PORT"},
+        {"http://a:", "port"},
+        {"http://3000", "not an IPv4 address"},
         {"http://a:1/-/ui/", "\"http://a:1/...\": it has a path"},
         {"http://a:1//", "a path"},
         {"http://a:1#", "a path"},
@@ -144,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(urls_mix_with_client_ports),
+        cmocka_unit_test(a_url_without_a_port_has_that_of_its_scheme),
         cmocka_unit_test(a_malformed_url_fails_the_whole_list),
         cmocka_unit_test(the_reported_port_is_used_at_the_address_that_responded),
         cmocka_unit_test(a_port_is_never_guessed),

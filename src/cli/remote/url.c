@@ -28,6 +28,13 @@ bool url_is_https(const struct endpoint *endpoint)
     return has_scheme(endpoint, HTTPS);
 }
 
+/* `authority` is HOST or HOST:PORT, where the host may be an IPv6 address in brackets. */
+static bool has_port(const char *authority)
+{
+    const char *bracket = strchr(authority, ']');
+    return strchr(bracket != NULL ? bracket : authority, ':') != NULL;
+}
+
 /* ---- errors ------------------------------------------------------------------------ */
 
 /* Reports that the URL is of no use, however often it is tried. */
@@ -275,8 +282,14 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
     } else if (response.has_alert) {
         refuse(out_host,
                "%s; if it demands a client certificate, pass its client port, "
-               "tcp://HOST:PORT, and --secret",
+               "tcp://HOST:PORT, and --secret or CONSENS_SECRET",
                reason.text);
+    } else if (!has_port(strchr(endpoint->name, '/'))) {
+        refuse(
+            out_host,
+            "%s (a URL without a port means %u; write the node's port, by default 3000)",
+            reason.text, address->port);
+        out_host->is_down = true;
     } else {
         report_down(out_host, address, reason.text);
     }
@@ -321,6 +334,10 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
         return error_set(out_reason, "it has a path or a query; remove that");
     }
     memcpy(text, authority, bytes);
+    if (bytes > 0 && !has_port(text)) { // the same port as for curl and browsers
+        (void)snprintf(text + bytes, sizeof text - bytes, ":%s",
+                       url_is_https(endpoint) ? "443" : "80");
+    }
     if (!address_read("", text, &endpoint->address, out_reason)) {
         error_add(out_reason, "; expected %sHOST:PORT, such as %slocalhost:3000", scheme,
                   scheme);
