@@ -2,6 +2,7 @@
  * The handler without a server. This file replaces etcd/api: a test says what the next turn of
  * the link does to the call.
  */
+#include "etcd/api/status_pages.h"
 #include "etcd/gateway/gateway.h"
 
 #include "limits/memory.h"
@@ -56,6 +57,8 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
 
 const struct etcd_method etcd_metrics_page = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_callers_page = {.request = &pb__put_request__descriptor};
+const struct etcd_method etcd_status_page = {.request = &pb__put_request__descriptor};
+const struct etcd_method etcd_members_page = {.request = &pb__put_request__descriptor};
 const struct etcd_method etcd_brake_page = {.request = &pb__put_request__descriptor};
 const struct etcd_method etcd_backup_page = {.request = &pb__empty__descriptor};
 const struct etcd_method etcd_local_backup_page = {.request = &pb__empty__descriptor};

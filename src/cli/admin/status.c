@@ -8,12 +8,13 @@
 #include "cli/admin/named_node.h"
 #include "cli/commands.h"
 #include "cli/console.h"
-#include "cli/remote/remote.h"
+#include "cli/remote/etcd_url.h"
 #include "client/request.h"
 #include "wire/in_json.h"
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -23,8 +24,23 @@ const struct cli_option cli_status_options[] = {
      .help = "on a terminal, show all warnings and fields"},
     {"node", "NAME", CLI_FIELD(struct remote, node),
      .help = "show the status of this member"},
+    ETCD_URL_OPTIONS,
     {0},
 };
+
+struct source { // the node whose status is shown
+    consens_client_t *client;
+    struct etcd_url *url; // instead of the client, or NULL
+};
+
+/* Returns the page as compact JSON, for free(). */
+static char *text_of(json_t *page)
+{
+    char *text =
+        json_dumps(page, JSON_COMPACT | JSON_ENSURE_ASCII | JSON_REAL_PRECISION(15));
+    json_decref(page);
+    return text;
+}
 
 /* ---- as indented lines ---- */
 
@@ -189,19 +205,35 @@ static void put_text(const char *label, const json_t *value, struct cs_buffer *o
 }
 
 /* False: the node is too old for the request, or has stopped responding. */
-static bool put_table(consens_client_t *client, struct screen *screen)
+static bool fetch_rows(consens_client_t *client, struct member_rows *out)
 {
-    struct member_rows rows = {0};
     consens_request_t *request = request_of(OP_MEMBERS, NULL, 0, NULL, 0);
     consens_request_set_timeout(request, TABLE_TIMEOUT_MS);
     consens_future_t *future = consens_send(client, request);
     consens_request_destroy(&request);
     const struct consens_answer *answer = consens_future_get(future);
-    bool has_rows =
-        answer->code == CONSENS_OK &&
-        member_rows_read(view_of(answer->value, answer->value_bytes), &rows) &&
-        rows.count > 0;
+    bool is_read = answer->code == CONSENS_OK &&
+                   member_rows_read(view_of(answer->value, answer->value_bytes), out);
     consens_future_destroy(&future);
+    return is_read;
+}
+
+static bool fetch_url_rows(struct etcd_url *url, struct member_rows *out)
+{
+    json_t *page = NULL;
+    (void)etcd_url_call(url, "/-/members", NULL, &page);
+    char *text = text_of(page);
+    bool is_read = text != NULL && member_rows_read(view_of_text(text), out);
+    free(text);
+    return is_read;
+}
+
+static bool put_table(struct source source, struct screen *screen)
+{
+    struct member_rows rows = {0};
+    bool has_rows = (source.url != NULL ? fetch_url_rows(source.url, &rows)
+                                        : fetch_rows(source.client, &rows)) &&
+                    rows.count > 0;
     if (has_rows) {
         member_rows_add_units(&rows);
         member_rows_format(&rows, screen->columns, &screen->lines);
@@ -288,7 +320,7 @@ static void print_fields(const struct consens_answer *answer, const char *const 
 
 /* The summary, the table and the warnings, and then the other fields or a footer. */
 static void print_overview(const struct remote *remote,
-                           consens_client_t *client,
+                           struct source source,
                            const struct consens_answer *answer)
 {
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
@@ -304,7 +336,7 @@ static void print_overview(const struct remote *remote,
         put_text("", summary, &screen.lines);
         text_append(&screen.lines, "\n\n");
     }
-    if (put_table(client, &screen)) {
+    if (put_table(source, &screen)) {
         omitted[3] = "members: ";
     }
     size_t hidden =
@@ -340,7 +372,7 @@ static bool is_from_named(const struct remote *remote,
 }
 
 static int print(const struct remote *remote,
-                 consens_client_t *client,
+                 struct source source,
                  const struct consens_answer *answer)
 {
     if (remote->node != NULL && !is_from_named(remote, answer)) {
@@ -349,7 +381,7 @@ static int print(const struct remote *remote,
     if (remote->is_json) {
         remote_print_line(remote, answer);
     } else if (isatty(STDOUT_FILENO) != 0) {
-        print_overview(remote, client, answer);
+        print_overview(remote, source, answer);
     } else {
         print_status(answer);
     }
@@ -357,7 +389,7 @@ static int print(const struct remote *remote,
 }
 
 /* A terminal's table is requested with the same client, so that it is from the same node. */
-int cli_run_status(struct remote *remote)
+static int show_native(const struct remote *remote)
 {
     consens_client_t *client = NULL;
     consens_request_t *request = consens_request_status();
@@ -368,10 +400,63 @@ int cli_run_status(struct remote *remote)
         consens_future_t *future = consens_send(client, request);
         const struct consens_answer *answer = consens_future_get(future);
         code = remote_check(remote, answer);
-        code = code == CLI_OK ? print(remote, client, answer) : code;
+        code = code == CLI_OK ? print(remote, (struct source){.client = client}, answer)
+                              : code;
         consens_future_destroy(&future);
         consens_client_destroy(&client);
     }
     consens_request_destroy(&request);
     return code;
+}
+
+/* Replaces *page by the status of the member in --node, which must be of the same cluster. */
+static int turn_to_named(const struct remote *remote, struct etcd_url *url, json_t **page)
+{
+    json_t *first = *page;
+    *page = NULL;
+    int code = etcd_url_aim(url, remote->node);
+    code = code == CLI_OK ? etcd_url_call(url, "/-/status", NULL, page) : code;
+    if (code == CLI_OK && !json_equal(json_object_get(first, "cluster_id"),
+                                      json_object_get(*page, "cluster_id"))) {
+        log_message(
+            "consens status: the node at the URL that %s advertises is not in this cluster. Give its address with --endpoints, and omit --node",
+            remote->node);
+        code = CLI_NOT_APPLIED;
+    }
+    json_decref(first);
+    return code;
+}
+
+static int show_url(const struct remote *remote, struct etcd_url *url)
+{
+    json_t *page = NULL;
+    etcd_url_use_password(url);
+    int code = etcd_url_call(url, "/-/status", NULL, &page);
+    if (code == CLI_OK && remote->node != NULL &&
+        !view_is_text(in_json_view(json_object_get(page, "node")), remote->node)) {
+        code = turn_to_named(remote, url, &page);
+    }
+    char *text = text_of(page);
+    const struct consens_answer answer = {.value = text,
+                                          .value_bytes = view_of_text(text).bytes};
+    code = code == CLI_OK ? print(remote, (struct source){.url = url}, &answer) : code;
+    free(text);
+    return code;
+}
+
+/* Tries the endpoints as client URLs first: a node started as etcd may have no native port. */
+int cli_run_status(struct remote *remote)
+{
+    const struct value_rule rule = {VALUE_DURATION, .min = 1,
+                                    .max = CONSENS_TIMEOUT_MAX_MS};
+    uint64_t timeout_ms = CONSENS_TIMEOUT_MS;
+    struct etcd_url url;
+    if (!remote_read_number(remote, OPTION_TIMEOUT, rule, &timeout_ms)) {
+        return CLI_USAGE;
+    }
+    int code = etcd_url_find(remote, (uint32_t)timeout_ms, &url);
+    url.request.patience_ms = (uint32_t)timeout_ms;
+    return code == CLI_CONTINUE ? show_native(remote)
+           : code == CLI_OK     ? show_url(remote, &url)
+                                : code;
 }

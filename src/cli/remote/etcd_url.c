@@ -1,24 +1,53 @@
 /*
- * etcd_url.c - a node that was started as etcd may have no native port for libconsens. `top`,
- * `brake`, `import` and `snapshot save` then reach it by HTTP on its client URL, with etcdctl's
- * options and variables. An int result is an exit code, or CLI_CONTINUE for "use the native port".
+ * etcd_url.c - a node that was started as etcd may have no native port for libconsens. `status`,
+ * `top`, `brake`, `import` and `snapshot save` then reach it by HTTP on its client URL, with
+ * etcdctl's options and variables. An int result is an exit code, or CLI_CONTINUE for "use the
+ * native port".
  */
 #include "cli/remote/etcd_url.h"
 
 #include "base/log.h"
 #include "cli/console.h"
 #include "cli/remote/url.h"
+#include "wire/in_json.h"
 
 #include <signal.h>
 #include <stdlib.h>
 
-enum { PATIENCE_MS = 10 * 1000 };
+enum {
+    PATIENCE_MS = 10 * 1000,
+    HEAD_START_MS = 250, // of a node before the next one, as in libconsens
+};
+
+static const char TLS_ADVICE[] =
+    ". The CA comes from --cacert or ETCDCTL_CACERT, and a client certificate from --cert and --key, or ETCDCTL_CERT and ETCDCTL_KEY";
+static const char DENIAL_ADVICE[] =
+    ". Pass a user with the rights for this command: --user NAME:PASSWORD (or ETCDCTL_USER), --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY), or over https:// --token-file (or CONSENS_TOKEN)";
 
 static int fail(const struct etcd_url *url, int code, struct error *why)
 {
     console_sanitize(why->text);
     log_message("consens %s: %s", url->remote->command, why->text);
     return code;
+}
+
+/* A request has failed. With --json, `status` prints that as on the native port. */
+static int
+fail_request(const struct etcd_url *url, enum consens_code code, struct error *why)
+{
+    const struct consens_answer answer = {.code = code,
+                                          .word = consens_code_word(code),
+                                          .applied = CONSENS_APPLIED_NO,
+                                          .is_retryable = code == CONSENS_UNREACHABLE,
+                                          .detail = why->text};
+    return url->remote->is_json && url->remote->operation == OP_STATUS
+               ? remote_check(url->remote, &answer)
+               : fail(url, remote_exit_code(&answer), why);
+}
+
+static enum consens_code code_of(enum fetch_outcome outcome)
+{
+    return outcome == FETCH_REFUSED ? CONSENS_UNAUTHORIZED : CONSENS_UNREACHABLE;
 }
 
 static const char *choose(const char *option, const char *variable, char *storage)
@@ -32,6 +61,13 @@ static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
     return strstr(endpoint->name, "://") != NULL
                ? url_read_endpoint(endpoint, out_reason)
                : address_read("", endpoint->name, &endpoint->address, out_reason);
+}
+
+static bool is_https(const struct etcd_url *url, const struct endpoint *endpoint)
+{
+    return url_is_https(endpoint) ||
+           (endpoint->locate == NULL &&
+            (url->request.authority != NULL || url->request.certificate != NULL));
 }
 
 /*
@@ -50,9 +86,7 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
     bool is_local =
         endpoint->address.name[0] == '\0' && strstr(endpoint->name, "localhost") != NULL;
     request.host = is_local ? "localhost" : endpoint->address.name;
-    request.is_https = url_is_https(endpoint) ||
-                       (endpoint->locate == NULL &&
-                        (request.authority != NULL || request.certificate != NULL));
+    request.is_https = is_https(url, endpoint);
     *out = (struct fetch_response){0};
     (void)address_look_up_all(&endpoint->address, &found, &reason);
     for (uint32_t i = 0; i < found.count && outcome == FETCH_DOWN; i++) {
@@ -61,8 +95,12 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
         request.address.name[0] = '\0';
         outcome = fetch_get(&request, out, &reason);
     }
-    (void)error_set(out_why, "%s: %s%s", endpoint->name, reason.text,
-                    out->has_alert ? "; pass a valid --cert and --key" : "");
+    (void)error_set(
+        out_why, "%s: %s%s", endpoint->name, reason.text,
+        out->has_alert
+            ? "; pass a valid --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY)"
+        : outcome == FETCH_REFUSED && !out->lacks_tls ? TLS_ADVICE
+                                                      : "");
     return outcome;
 }
 
@@ -72,8 +110,10 @@ fetch_any(struct etcd_url *url, struct fetch_response *out, struct error *out_wh
 {
     enum fetch_outcome outcome = fetch(url, out, out_why);
     for (uint32_t i = 1; i < url->endpoints.count && outcome == FETCH_DOWN; i++) {
+        struct error why = {0};
         url->index = (url->index + 1) % url->endpoints.count;
-        outcome = fetch(url, out, out_why);
+        outcome = fetch(url, out, &why);
+        error_add(out_why, "; %s", why.text);
     }
     return outcome;
 }
@@ -91,15 +131,17 @@ static int refuse(const struct etcd_url *url, struct fetch_response *response)
                      strstr(message, "user name is empty") != NULL ||
                      strstr(message, "authentication failed") != NULL;
     struct error why = {0};
-    (void)error_set(
-        &why, "%s: %s%s", url->endpoints.items[url->index].name, message,
-        is_denied ? ". Pass --user NAME:PASSWORD or --cert, of a user with the "
-                    "rights for this command"
-        : response->status != 404   ? ""
-        : url->request.sink != NULL ? ". Pass a client URL of consens 0.8.0 or later"
-                                    : ". Pass a client URL of consens 0.7.0 or later");
+    (void)error_set(&why, "%s: %s%s", url->endpoints.items[url->index].name, message,
+                    is_denied                 ? DENIAL_ADVICE
+                    : response->status != 404 ? ""
+                    : url->only_reads ? ". Pass a client URL of consens 0.8.0 or later"
+                                      : ". Pass a client URL of consens 0.7.0 or later");
     json_decref(response->body);
-    return fail(url, is_denied ? CLI_DENIED : CLI_NOT_APPLIED, &why);
+    return fail_request(url,
+                        response->status == 403 ? CONSENS_FORBIDDEN
+                        : is_denied             ? CONSENS_UNAUTHORIZED
+                                                : CONSENS_UNREACHABLE,
+                        &why);
 }
 
 /* Returns CLI_OK for any HTTP response. A POST without one may have been applied: CLI_UNKNOWN. */
@@ -115,13 +157,17 @@ static int exchange(struct etcd_url *url,
     if (outcome == FETCH_OK) {
         return CLI_OK;
     }
-    int silent_code = body != NULL ? CLI_UNKNOWN : CLI_NOT_APPLIED;
-    return fail(url, outcome == FETCH_REFUSED ? CLI_DENIED : silent_code, &why);
+    return outcome == FETCH_DOWN && body != NULL && !url->only_reads
+               ? fail(url, CLI_UNKNOWN, &why)
+               : fail_request(url, code_of(outcome), &why);
 }
 
 /* Exchanges the password for a token. A cluster with authentication disabled needs none. */
 static int log_in(struct etcd_url *url)
 {
+    if (url->account.name[0] == '\0') {
+        return CLI_OK;
+    }
     struct fetch_response response;
     json_t *login =
         json_pack("{ssss}", "name", url->account.name, "password", url->account.password);
@@ -189,6 +235,36 @@ static bool prepare(const struct remote *remote, const char *list, struct etcd_u
     return true;
 }
 
+/* True if etcd itself has sent the response to the probe. Its other paths are not ours. */
+static bool is_from_etcd(struct etcd_url *url, const struct fetch_response *probed)
+{
+    struct fetch_response response = {0};
+    struct error ignored = {0};
+    if (probed->status == 404 && probed->body == NULL) {
+        url->request.path = "/version";
+        (void)fetch(url, &response, &ignored);
+        url->request.path = "/-/live";
+    }
+    bool has_version = json_object_get(response.body, "etcdserver") != NULL;
+    json_decref(response.body);
+    return has_version;
+}
+
+/* The first round is short, so that a node that hangs does not delay a command for long. */
+static enum fetch_outcome
+fetch_first(struct etcd_url *url, struct fetch_response *out, struct error *out_why)
+{
+    uint32_t patience_ms = url->request.patience_ms;
+    enum fetch_outcome outcome = FETCH_DOWN;
+    if (url->endpoints.count > 1 && patience_ms > HEAD_START_MS) {
+        url->request.patience_ms = HEAD_START_MS;
+        outcome = fetch_any(url, out, out_why);
+        url->request.patience_ms = patience_ms;
+        url->index = outcome == FETCH_DOWN ? 0 : url->index;
+    }
+    return outcome == FETCH_DOWN ? fetch_any(url, out, out_why) : outcome;
+}
+
 /*
  * Finds out whether the endpoints serve etcd's API, whose error for this path has a gRPC code. The
  * probe carries no credential, so only later requests verify the certificate. `is_meant`: the user
@@ -198,11 +274,24 @@ static int probe(struct etcd_url *url, bool is_meant)
 {
     struct fetch_response response;
     struct error why = {0};
-    enum fetch_outcome outcome = fetch_any(url, &response, &why);
+    enum fetch_outcome outcome = fetch_first(url, &response, &why);
+    // While a cluster is moving, some of its members are still etcd.
+    while (url->only_reads && outcome == FETCH_OK && is_from_etcd(url, &response)) {
+        struct endpoint *other = &url->endpoints.items[url->index];
+        if (--url->endpoints.count == 0) {
+            (void)error_set(&why,
+                            "%s is served by etcd, not by consens; use etcdctl for it",
+                            other->name);
+            return fail(url, CLI_USAGE, &why);
+        }
+        memmove(other, other + 1, (url->endpoints.count - url->index) * sizeof *other);
+        url->index = 0;
+        outcome = fetch_first(url, &response, &why);
+    }
     bool is_etcd = json_is_integer(json_object_get(response.body, "code")); // of gRPC
     json_decref(response.body);
     if (outcome != FETCH_OK && (is_meant || response.has_alert)) {
-        return fail(url, outcome == FETCH_REFUSED ? CLI_DENIED : CLI_NOT_APPLIED, &why);
+        return fail_request(url, code_of(outcome), &why);
     }
     url->request.patience_ms = PATIENCE_MS;
     url->request.verifies = !url->remote->tls.trusts_any;
@@ -231,7 +320,7 @@ int etcd_url_open(const struct remote *remote, struct etcd_url *out)
     if (code == CLI_OK || (code == CLI_CONTINUE && own == NULL)) {
         code = find_credential(out);
     }
-    return code == CLI_OK && out->account.name[0] != '\0' ? log_in(out) : code;
+    return code == CLI_OK ? log_in(out) : code;
 }
 
 /* The request must be safe to repeat. A 401 causes one new login: the token may have expired. */
@@ -263,7 +352,7 @@ int etcd_url_call(struct etcd_url *url,
 
 /* ---- one node at a time ---- */
 
-/* Probes without logging in, for `snapshot save`, which then selects a node itself. */
+/* Probes without logging in, because the command may then select another node. */
 int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd_url *out)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
@@ -272,16 +361,65 @@ int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd
     }
     bool has_tls = out->request.certificate != NULL || remote->tls.trusts_any ||
                    out->request.authority != remote->target.ca;
+    out->only_reads = true;
     out->request.patience_ms =
         patience_ms < FETCH_PATIENCE_MS ? patience_ms : FETCH_PATIENCE_MS;
     int code = probe(out, has_tls && !target_is_usable(&remote->target));
     return code == CLI_OK ? find_credential(out) : code;
 }
 
-/*
- * Turns failover off, because the caller must know which node it reads. A lost login has changed no
- * data, so its outcome is not reported as unknown.
- */
+void etcd_url_use_password(struct etcd_url *url)
+{
+    (void)snprintf(url->login, sizeof url->login, "%s:%s", url->account.name,
+                   url->account.password);
+    url->request.login = url->account.name[0] != '\0' ? url->login : NULL;
+}
+
+/* A credential that the user sends over TLS must not follow an advertised URL without it. */
+static void
+take_urls(const struct etcd_url *url, const json_t *urls, struct endpoints *out)
+{
+    bool needs_tls = is_https(url, &url->endpoints.items[url->index]);
+    for (size_t i = 0; i < json_array_size(urls) && out->count < CONSENS_ENDPOINTS_MAX;
+         i++) {
+        const char *text = json_string_value(json_array_get(urls, i));
+        struct endpoints one;
+        struct error ignored;
+        if (text != NULL &&
+            endpoints_parse_with(url_read_endpoint, text, &one, &ignored) &&
+            (url_is_https(&one.items[0]) || !needs_tls)) {
+            out->items[out->count++] = one.items[0];
+        }
+    }
+}
+
+/* The list needs no quorum. A login is valid on every node. */
+int etcd_url_aim(struct etcd_url *url, const char *member)
+{
+    json_t *reply = NULL;
+    struct endpoints found = {0};
+    struct error why = {0};
+    int code = etcd_url_call(url, "/v3/cluster/member/list", "{}", &reply);
+    const json_t *members = json_object_get(reply, "members");
+    (void)error_set(&why, "no member is named %s; `etcdctl member list` lists them",
+                    member);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *entry = json_array_get(members, i);
+        if (view_is_text(in_json_view(json_object_get(entry, "name")), member)) {
+            take_urls(url, json_object_get(entry, "clientURLs"), &found);
+            (void)error_set(
+                &why,
+                "%s advertises no client URL of this kind. Give its address with --endpoints, and omit --node",
+                member);
+        }
+    }
+    json_decref(reply);
+    url->endpoints = found;
+    url->index = 0;
+    return code == CLI_OK && found.count == 0 ? fail(url, CLI_USAGE, &why) : code;
+}
+
+/* Turns failover off, because the caller must know which node it reads. */
 int etcd_url_select(struct etcd_url *url,
                     const struct endpoint *endpoint,
                     uint32_t patience_ms)
@@ -292,8 +430,7 @@ int etcd_url_select(struct etcd_url *url,
     url->request.patience_ms = patience_ms;
     int code = exchange(url, "/-/live", NULL, &response);
     json_decref(response.body);
-    code = code == CLI_OK && url->account.name[0] != '\0' ? log_in(url) : code;
-    return code == CLI_UNKNOWN ? CLI_NOT_APPLIED : code;
+    return code == CLI_OK ? log_in(url) : code;
 }
 
 /* Tells a busy node from a dead one. It works on a copy, because a download is using `url`. */

@@ -28,10 +28,12 @@
 struct etcd_url {
     const struct remote *remote;
     struct endpoints endpoints;
-    uint32_t index; // of the endpoint in use
+    uint32_t index;  // of the endpoint in use
+    bool only_reads; // it is from etcd_url_find(), so no outcome is unknown
     struct fetch_request request;
     struct account_text account;
     char token[TOKEN_TEXT_BYTES + FETCH_LOGIN_BYTES];
+    char login[FETCH_LOGIN_BYTES]; // NAME:PASSWORD
     char variables[3][ENVIRONMENT_TEXT_BYTES];
 };
 
@@ -47,12 +49,16 @@ int etcd_url_call(struct etcd_url *url,
                   json_t **out_reply);
 
 /*
- * Like etcd_url_open(), for a command that chooses the node itself. It ignores ETCDCTL_ENDPOINTS,
- * which in the scripts of earlier releases may name another cluster.
+ * Like etcd_url_open(), for a command that only reads, and chooses the node itself. It ignores
+ * ETCDCTL_ENDPOINTS, which in the scripts of earlier releases may name another cluster.
  */
 int etcd_url_find(const struct remote *remote,
                   uint32_t patience_ms,
                   struct etcd_url *out);
+/* Sends the user's password with each request. A node that refuses that causes a login. */
+void etcd_url_use_password(struct etcd_url *url);
+/* Replaces the endpoints by the client URLs that this member advertises. */
+int etcd_url_aim(struct etcd_url *url, const char *member);
 /* Replaces the endpoints by this one, checks that it responds, and logs in there. */
 int etcd_url_select(struct etcd_url *url,
                     const struct endpoint *endpoint,

@@ -16,9 +16,9 @@
 #include "etcd/gateway/paths.h"
 #include "etcd/gateway/scrape.h"
 #include "etcd/gateway/stream.h"
-#include "etcd/proto/json.h"
 #include "net/host.h"
 #include "wire/cluster.h"
+#include "wire/password.h"
 
 #include <stdlib.h>
 
@@ -408,26 +408,27 @@ static void put_probe(struct exchange *exchange)
     }
 }
 
-// Calls take only etcd's messages, so a native body travels as the value of a PutRequest.
-static void read_page_body(struct exchange *exchange)
+// A password counts as a login, so that guesses do not take the places of health checks.
+static bool begin_page(struct exchange *exchange)
 {
-    struct cs_buffer message = {0};
-    if (exchange->target.page == PAGE_CALLERS) {
-        struct json json = json_over(&message);
-        json_open_object(&json, NULL);
-        json_put_base64(&json, "value", exchange->request->body);
-        json_close_object(&json);
+    struct cs_view user =
+        exchange->target.page == PAGE_NATIVE
+            ? scrape_user_of(exchange->caller.token, &exchange->password)
+            : view_of(NULL, 0);
+    if (user.bytes == 0) {
+        return open_unpooled_call(exchange);
     }
-    json_call_read_body(&exchange->json_call, view_of_buffer(&message));
-    buffer_fini(&message);
+    uint64_t timeout_ms =
+        http_begin_login(exchange->request, user) ? 0 : PASSWORD_NO_WAIT_MS;
+    return open_call(exchange, &exchange->session->unpooled, timeout_ms);
 }
 
 static enum http_step serve_page(struct exchange *exchange)
 {
     const struct gateway_target *target = &exchange->target;
     if (target->method != NULL && !exchange->is_running) {
-        if (open_unpooled_call(exchange)) {
-            read_page_body(exchange);
+        if (begin_page(exchange)) {
+            json_call_read_page(&exchange->json_call, exchange->request->body);
         } else if (target->page != PAGE_PROBE) {
             return HTTP_STEP_FAILED;
         }
@@ -439,7 +440,7 @@ static enum http_step serve_page(struct exchange *exchange)
         put_probe(exchange);
     } else if (target->page == PAGE_METRICS) {
         exchange->reply = scrape_reply(&exchange->json_call);
-    } else if (target->page == PAGE_CALLERS) {
+    } else if (target->page == PAGE_NATIVE) {
         put_output(exchange);
     } else {
         exchange->reply = (struct http_reply){.status = 200,
@@ -447,16 +448,6 @@ static enum http_step serve_page(struct exchange *exchange)
                                               .body = view_of_text(PATHS_VERSION)};
     }
     return HTTP_STEP_DONE;
-}
-
-// A single renewal is an ordinary request, whose connection can be used again.
-static bool needs_stream(const struct etcd_method *method, struct cs_view body)
-{
-    if (method->is_lasting || !method->takes_stream || body.bytes == 0) {
-        return method->is_lasting;
-    }
-    size_t first_bytes = json_first_bytes(body);
-    return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
 }
 
 // Ends the wait for the engine to name the user, against whose limits a stream counts.
@@ -488,7 +479,7 @@ static enum http_step serve(struct exchange *exchange)
         return serve_page(exchange);
     }
     if ((exchange->is_running && !exchange->is_identifying) ||
-        !needs_stream(method, exchange->request->body)) {
+        !stream_is_needed(method, exchange->request->body)) {
         return serve_call(exchange);
     }
     uint64_t user = 0;

@@ -342,3 +342,17 @@ void json_call_close(struct json_call *adapter)
     buffer_fini(&adapter->output);
     *adapter = (struct json_call){0};
 }
+
+// Calls take only etcd's messages, so a native body travels as the value of a PutRequest.
+void json_call_read_page(struct json_call *adapter, struct cs_view body)
+{
+    struct cs_buffer message = {0};
+    if (adapter->method->request == &pb__put_request__descriptor) {
+        struct json json = json_over(&message);
+        json_open_object(&json, NULL);
+        json_put_base64(&json, "value", body);
+        json_close_object(&json);
+    }
+    json_call_read_body(adapter, view_of_buffer(&message));
+    buffer_fini(&message);
+}

@@ -47,6 +47,8 @@ void json_call_open(struct json_call *adapter,
                     const struct etcd_caller *caller);
 /* Decodes the first request, and keeps the later ones of a stream. Nothing is sent yet. */
 void json_call_read_body(struct json_call *adapter, struct cs_view body);
+/* The same for a page, whose body is no message of etcd. */
+void json_call_read_page(struct json_call *adapter, struct cs_view body);
 /* Passes on a request, or continues the call. False: that has changed nothing. */
 bool json_call_step(struct json_call *adapter);
 /* The same, or takes a response from its own link. False: it must wait for that link. */

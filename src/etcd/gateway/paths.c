@@ -2,6 +2,7 @@
 #include "etcd/gateway/paths.h"
 
 #include "base/text.h"
+#include "etcd/api/status_pages.h"
 #include "net/http.h"
 
 static bool refuse_path(struct cs_view path, struct refusal *refusal)
@@ -26,20 +27,25 @@ static bool refuse_method(const char *allowed, struct refusal *refusal)
     return refuse(refusal, CS_METHOD, "this path takes only %s", allowed);
 }
 
+static const struct etcd_method *find_native(struct cs_view path)
+{
+    return view_is_text(path, "/-/status")    ? &etcd_status_page
+           : view_is_text(path, "/-/members") ? &etcd_members_page
+           : view_is_text(path, "/-/callers") ? &etcd_callers_page
+           : view_is_text(path, "/-/brake")   ? &etcd_brake_page
+                                              : NULL;
+}
+
 static struct gateway_target find_page(struct cs_view path, struct cs_view query)
 {
-    struct gateway_target target = {0};
-    if (view_is_text(path, "/version")) {
+    struct gateway_target target = {.method = find_native(path)};
+    if (target.method != NULL) {
+        target.page = PAGE_NATIVE;
+    } else if (view_is_text(path, "/version")) {
         target.page = PAGE_VERSION;
     } else if (view_is_text(path, "/metrics")) {
         target =
             (struct gateway_target){.method = &etcd_metrics_page, .page = PAGE_METRICS};
-    } else if (view_is_text(path, "/-/callers")) {
-        target =
-            (struct gateway_target){.method = &etcd_callers_page, .page = PAGE_CALLERS};
-    } else if (view_is_text(path, "/-/brake")) {
-        target =
-            (struct gateway_target){.method = &etcd_brake_page, .page = PAGE_CALLERS};
     } else if (view_is_text(path, "/-/snapshot")) {
         target.is_backup = true;
         target.method = view_is_text(query, "consistency=local") ? &etcd_local_backup_page

@@ -18,7 +18,7 @@ enum gateway_page {
     PAGE_VERSION,
     PAGE_PROBE,
     PAGE_METRICS,
-    PAGE_CALLERS, // and brakes
+    PAGE_NATIVE, // JSON of the native API, for the commands
 };
 
 struct gateway_target {

@@ -18,6 +18,15 @@ struct cs_view scrape_token_of(struct cs_view field, struct cs_buffer *storage)
     return rest;
 }
 
+struct cs_view scrape_user_of(struct cs_view field, struct cs_buffer *storage)
+{
+    struct cs_view name = {0};
+    (void)scrape_token_of(field, storage);
+    struct cs_view decoded = view_of_buffer(storage);
+    (void)text_take_part(&decoded, ':', &name);
+    return name;
+}
+
 struct http_reply scrape_reply(const struct json_call *json_call)
 {
     struct http_reply reply = json_call_head(json_call);

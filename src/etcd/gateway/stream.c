@@ -9,6 +9,7 @@
 #include "etcd/api/failure.h"
 #include "etcd/gateway/errors.h"
 #include "etcd/gateway/json_call.h"
+#include "etcd/proto/json.h"
 #include "limits/memory.h"
 
 #include <stdlib.h>
@@ -152,4 +153,14 @@ struct http_stream *stream_open(struct etcd *etcd,
     json_call_open(&stream->json_call, etcd, stream->link, method, &holder);
     json_call_read_body(&stream->json_call, request->body);
     return &stream->http;
+}
+
+// A single renewal is an ordinary request, whose connection can be used again.
+bool stream_is_needed(const struct etcd_method *method, struct cs_view body)
+{
+    if (method->is_lasting || !method->takes_stream || body.bytes == 0) {
+        return method->is_lasting;
+    }
+    size_t first_bytes = json_first_bytes(body);
+    return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
 }

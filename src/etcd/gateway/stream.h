@@ -18,4 +18,7 @@ struct http_stream *stream_open(struct etcd *etcd,
 /* The caller may append header lines for the reply, until the server has the stream. */
 struct cs_buffer *stream_fields(struct http_stream *stream);
 
+/* True if a call with this body lasts, or has several responses. */
+bool stream_is_needed(const struct etcd_method *method, struct cs_view body);
+
 #endif
