@@ -472,7 +472,7 @@ static void refuse(struct calls *calls,
                    uint64_t now_ms)
 {
     struct client_call *call = &future->call;
-    struct outcome refusal = outcome_from_reply(response, calls_endpoint_of(calls, call));
+    struct outcome refusal = complete_copy_refusal(calls, call, response);
     bool is_expired =
         response->result.status == CS_SESSION_EXPIRED && call->sequence != 0;
     // In an expired session this try was not applied. Earlier tries may have been.

@@ -103,6 +103,28 @@ void complete_unknown(struct calls *calls,
     complete(calls, future, &outcome);
 }
 
+static void add_advice(const struct calls *calls, struct error *detail)
+{
+    if (calls->links.credential.advice != NULL) {
+        error_add(detail, ". %s", calls->links.credential.advice);
+    }
+}
+
+struct outcome complete_copy_refusal(const struct calls *calls,
+                                     const struct client_call *call,
+                                     const struct response *response)
+{
+    struct response advised = *response;
+    struct error detail;
+    if (response->result.status == CS_UNAUTHORIZED && response->detail.bytes > 0) {
+        (void)error_set(&detail, "%.*s", (int)response->detail.bytes,
+                        (const char *)response->detail.data);
+        add_advice(calls, &detail);
+        advised.detail = view_of_text(detail.text);
+    }
+    return outcome_from_reply(&advised, calls_endpoint_of(calls, call));
+}
+
 void complete_refused(struct calls *calls,
                       struct consens_future *future,
                       struct outcome *refusal)
@@ -124,6 +146,7 @@ void complete_denied(struct calls *calls, struct consens_future *future)
 {
     struct error detail = {"no node accepted the connection"};
     links_add_errors(&calls->links, &detail);
+    add_advice(calls, &detail);
     struct outcome refusal =
         outcome_of(CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO, detail.text, NULL);
     complete_refused(calls, future, &refusal);

@@ -25,6 +25,10 @@ void complete(struct calls *calls,
 void complete_unknown(struct calls *calls,
                       struct consens_future *future,
                       const char *reason);
+/* Copies a node's refusal. One for lack of a credential gets the credential's advice. */
+struct outcome complete_copy_refusal(const struct calls *calls,
+                                     const struct client_call *call,
+                                     const struct response *response);
 /* Completes a call with a refusal, or as unknown if an earlier try may have been applied. */
 void complete_refused(struct calls *calls,
                       struct consens_future *future,

@@ -22,6 +22,7 @@ struct client_credential {
     uint32_t key_count; // 0: the client connects in plain
     struct credential_key keys[SERVER_KEYS_MAX];
     const char *mismatch; // the error if no server key fits; a constant
+    const char *advice;   // a constant sentence that follows each denial; or NULL
     bool has_ca_keys;     // the server keys are from a CA file
     char file[CREDENTIAL_PATH_BYTES];
     // Replaces the keys by those of `file`, or keeps them if it has none. NULL: there is no file.

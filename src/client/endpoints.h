@@ -25,6 +25,7 @@ struct endpoint {
     char name[ENDPOINT_BYTES]; // as the caller wrote it
     struct address address;    // may be a host name
     endpoint_locator *locate;  // NULL: `address` is the client port
+    const char *advice;        // a constant sentence that follows its error; or NULL
     bool has_credential;       // for `locate`: the port must speak CURVE
     bool is_located_again;     // for `locate`: an earlier result has led nowhere
 };

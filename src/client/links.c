@@ -544,4 +544,7 @@ void links_add_errors(const struct links *links, struct error *message)
             separator = "; ";
         }
     }
+    if (links->names[0].endpoint.advice != NULL && links->items[0].error[0] != '\0') {
+        error_add(message, ". %s", links->names[0].endpoint.advice);
+    }
 }

@@ -165,9 +165,14 @@ find_endpoints(struct given *given, struct endpoints *out, struct error *out_err
     if (list == NULL && !describes_node(&given->source)) {
         list = environment_read("CONSENS_ENDPOINTS", text);
     }
-    return (list != NULL || find_own_url(&given->source, text, out_error)) &&
-           endpoints_parse_with(read_endpoint, list != NULL ? list : text, out,
-                                out_error);
+    bool is_found =
+        (list != NULL || find_own_url(&given->source, text, out_error)) &&
+        endpoints_parse_with(read_endpoint, list != NULL ? list : text, out, out_error);
+    if (list == NULL && given->source.http == NULL && !describes_node(&given->source)) {
+        out->items[0].advice =
+            "That is the default node; name another with --endpoints or CONSENS_ENDPOINTS, or with --config and --node";
+    }
+    return is_found;
 }
 
 /* ---- waiting ---- */
@@ -282,10 +287,13 @@ int cli_run_ready(int argc, char **argv)
     struct endpoints endpoints;
     struct value wait = {0};
     struct error error = {0};
-    if (read_wait(given.wait, &wait, &error) &&
-        find_endpoints(&given, &endpoints, &error) &&
-        is_any_ready(&endpoints, wait.number, &error)) {
+    bool is_valid = read_wait(given.wait, &wait, &error) &&
+                    find_endpoints(&given, &endpoints, &error);
+    if (is_valid && is_any_ready(&endpoints, wait.number, &error)) {
         return CLI_OK;
+    }
+    if (is_valid && endpoints.items[0].advice != NULL) {
+        error_add(&error, ". %s", endpoints.items[0].advice);
     }
     console_sanitize(error.text);
     log_message("consens ready: %s", error.text);

@@ -12,7 +12,7 @@ static bool ask_for_password(struct account_text *account, struct error *out_err
     char *typed = isatty(STDIN_FILENO) ? getpass("Password: ") : NULL;
     if (typed == NULL) {
         return error_set(out_error, "the user has no password; set CONSENS_PASSWORD, or "
-                                    "write NAME:PASSWORD");
+                                    "write --user NAME:PASSWORD");
     }
     (void)snprintf(account->password, sizeof account->password, "%s", typed);
     explicit_bzero(typed, strlen(typed));

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/remote/advice.h"
 #include "cli/remote/input.h"
 #include "cli/remote/sources.h"
 #include "cli/remote/url.h"
@@ -190,9 +191,11 @@ int target_load_secrets(const char *command,
                         sources.config);
         return fail(command, CLI_USAGE, &error);
     }
-    return secrets_load(settings.secret, out_secrets, &error)
-               ? CLI_OK
-               : fail(command, CLI_DENIED, &error);
+    if (!secrets_load(settings.secret, out_secrets, &error)) {
+        error_add(&error, ". " ADVICE_SECRET);
+        return fail(command, CLI_DENIED, &error);
+    }
+    return CLI_OK;
 }
 
 /* ---- the credential ---------------------------------------------------------------- */
@@ -234,6 +237,7 @@ static bool act_as_root(const struct settings *settings,
                    settings->secret);
     if (!load_root(out_credential, out_error)) {
         error_add(out_error,
+                  ". " ADVICE_SECRET
                   ". Without the secret, pass a token in CONSENS_TOKEN or with "
                   "--token-file");
         return false;
@@ -264,6 +268,7 @@ static bool use_token(const struct sources *sources,
                       struct error *out_error)
 {
     if (!credential_from_token(sources->token, sources->ca, out_credential, out_error)) {
+        error_add(out_error, ". " ADVICE_TOKEN);
         return false;
     }
     if (!out_credential->has_ca_keys && settings_security(settings) != SETTINGS_OPEN &&
@@ -299,7 +304,7 @@ static bool use_account(const struct sources *sources,
     if (expects_encryption && !has_secret) {
         return error_set(
             out_error,
-            "commands would send the password unencrypted. Add --secret, or use a token "
+            "commands would send the password unencrypted. Add --secret or CONSENS_SECRET, or use a token "
             "instead of a user, or the HTTPS port with curl -u, or etcdctl");
     }
     return (!has_secret || act_as_root(settings, &target->credential, out_error)) &&
@@ -353,6 +358,11 @@ static bool read_named_endpoints(const struct sources *sources,
         sources->secret != NULL && sources->token == NULL) {
         return false;
     }
+    if (sources->endpoints[strspn(sources->endpoints, ", \t\n")] == '\0') {
+        return error_set(
+            out_error,
+            "no endpoint is given in --endpoints or CONSENS_ENDPOINTS; expected http://HOST:PORT,... or tcp://HOST:PORT,...");
+    }
     return endpoints_parse_with(url_read_endpoint, sources->endpoints, out_endpoints,
                                 out_error);
 }
@@ -372,7 +382,7 @@ static bool read_own_endpoints(const struct sources *sources,
     if (!out_settings->is_file_cluster && sources->config != NULL) {
         return error_set(out_error,
                          "%s lists no nodes; pass their URLs with "
-                         "--endpoints http://HOST:PORT,...",
+                         "--endpoints http://HOST:PORT,... or in CONSENS_ENDPOINTS",
                          sources->config);
     }
     list_endpoints(out_settings,
@@ -387,7 +397,11 @@ static bool read_own_endpoints(const struct sources *sources,
                          "\"consens token root\" prints",
                          sources->config != NULL ? sources->config : "the environment");
     }
-    return endpoints_parse(list, out_endpoints, out_error);
+    bool is_parsed = endpoints_parse(list, out_endpoints, out_error);
+    if (sources->config == NULL && strcmp(list, CONSENS_DEFAULT_ENDPOINT ",") == 0) {
+        out_endpoints->items[0].advice = advice_for_default_endpoint();
+    }
+    return is_parsed;
 }
 
 static int
@@ -404,7 +418,14 @@ find(const struct target_options *options, struct target *target, struct error *
     if (!is_found) {
         return CLI_USAGE;
     }
-    return find_credential(&sources, &settings, target, out_error) ? CLI_OK : CLI_DENIED;
+    if (!find_credential(&sources, &settings, target, out_error)) {
+        return CLI_DENIED;
+    }
+    target->credential.advice = sources.account != NULL            ? ADVICE_USER
+                                : sources.token != NULL            ? ADVICE_TOKEN
+                                : target->credential.key_count > 0 ? ADVICE_SECRET
+                                                                   : ADVICE_NO_CREDENTIAL;
+    return CLI_OK;
 }
 
 /* Prints no error, because the caller is still choosing between the native port and etcd's API. */
@@ -515,6 +536,7 @@ int target_read_credential(const char *command, struct target_options *options)
         return read_account(command, options);
     }
     if (!parse_token_file(options->token_file, &token, &error)) {
+        error_add(&error, ". " ADVICE_TOKEN);
         return fail(command, CLI_DENIED, &error);
     }
     token_format(&token, options->token);

@@ -40,3 +40,20 @@ like 'likewise CONSENS_CLIENT' '^0 named ' "$(run 'ETCD=1 CLIENT=tcp://127.0.0.1
 like 'a command that needs no node ignores the list' '^0 cs1_' "$(run NODES=127.0.0.1:4000 token root --secret secret)"
 like 'an invalid secret is never skipped' '^2  .*CONSENS_SECRET' "$(run "SECRET=$(tail -n 1 secret)" get k)"
 is 'the default node is untouched' default "$(get 0 k)"
+
+# ---- the default node is down, and a file in the usual place names another cluster
+kill_nine 0
+advice='--endpoints or CONSENS_ENDPOINTS.*--config'
+for command in status 'put k x' 'snapshot save backup'; do
+    # shellcheck disable=SC2086 # several words
+    like "$command names the options" "^4  .*$advice" "$(run '' $command --timeout 300ms)"
+done
+like 'so does ready' "^1  .*$advice" "$(run '' ready)"
+is 'a named endpoint needs no such advice' 0 "$(run '' get k --endpoints tcp://127.0.0.1:23000 --timeout 300ms | grep -c -e --config)"
+mkdir consens-dev && { printf 'cluster\n    node\n' && node_entry n1 4000; } >consens-dev/consens.cfg
+like 'the file is suggested, not used' '^4  .*try --config ./consens-dev/consens.cfg' "$(run '' get k --timeout 300ms)"
+is 'and leads to its node' '0 named ' "$(run '' get k --config ./consens-dev/consens.cfg)"
+like "so is the package's" '--config /etc/consens/consens.cfg' "$(unshare --mount sh -c \
+    'mount -t tmpfs none /etc && mkdir /etc/consens && touch /etc/consens/consens.cfg && exec "$@"' - "$consens" get k --timeout 300ms 2>&1)"
+like 'an empty list names its sources' '^2  .*--endpoints or CONSENS_ENDPOINTS' "$(run '' get k --endpoints ,)"
+like 'a URL without a port says which one it means' '^4  .*means 80.*3000' "$(run '' get k --endpoints http://localhost --timeout 1s)"

@@ -90,6 +90,17 @@ gives 2 'has a user name' consens get web/k --endpoints "https://web:$(cat web.t
 gives 2 "port of etcd's API" with web consens get web/k --endpoints "https://$(etcd_address 0)"
 gives 6 'needs a token' consens get web/k --endpoints "${urls[0]}"
 
+# ---- the status needs the same rights on etcd's port
+root token add watcher --monitor >watcher.token
+for endpoint in "${urls[0]}" "https://$(etcd_address 0)"; do
+    gives 0 'node: n2' with watcher consens status --endpoints "$endpoint" --ca ca.pem --node n2
+    gives 0 'node: n1' with ops consens status --endpoints "$endpoint" --ca ca.pem
+    gives 6 '"code":"forbidden"' with web consens status --endpoints "$endpoint" --ca ca.pem --json
+    gives 6 'token-file.*CONSENS_TOKEN|CONSENS_TOKEN.*token-file' consens status --endpoints "$endpoint" --ca ca.pem
+    is "$endpoint/-/members refuses both too" '4 403' \
+        "$(code "$endpoint/-/members" | head -c 1) $(code --oauth2-bearer "$(cat web.token)" "$endpoint/-/members")"
+done
+
 # ---- missing rights
 gives 6 forbidden with web consens put shared/x 1
 gives 6 '"code":"forbidden"' with web consens get other --json
@@ -106,14 +117,20 @@ gives 6 'CONSENS_TOKEN takes precedence' with web root token add mine --admin
 mkdir other && (cd other && consens init 127.0.0.1 >/dev/null 2>&1)
 consens token root --config other/consens.cfg >foreign.token
 echo "cs1_$(printf '%064d' 7)_${root_token##*_}" >unknown.token
-gives 6 'needs a token' consens get web/k
-gives 6 'unknown, revoked' with unknown consens put web/k 1
+gives 6 'needs a token.*--token-file or CONSENS_TOKEN.*--config' consens get web/k
+gives 6 '--secret or CONSENS_SECRET' consens get web/k --user app:word
+gives 2 'CONSENS_PASSWORD.*--user' consens get web/k --user app </dev/null
+gives 6 'none.*--secret, CONSENS_SECRET' consens get web/k --secret none
+gives 6 'none.*--secret, CONSENS_SECRET' consens token root --secret none
+gives 6 'none.*--token-file or CONSENS_TOKEN' consens get web/k --token-file none
+gives 6 'none.*--ca or CONSENS_CA' with web consens get web/k --ca none
+gives 6 'unknown, revoked.*--token-file or CONSENS_TOKEN' with unknown consens put web/k 1
 gives 6 'HTTPS only' with browser consens get web/k
-gives 6 'token belongs to another cluster' with foreign consens get web/k
+gives 6 'token belongs to another cluster.*--ca or CONSENS_CA' with foreign consens get web/k
 gives 6 'token belongs to another cluster' with foreign consens get web/k --endpoints "${urls[0]}"
 gives 6 'server keys in the CA file' with web consens get web/k --ca other/ca.pem
-gives 6 'does not follow from the secret' consens status --config other/consens.cfg --endpoints "${endpoints[0]}"
-gives 6 'does not begin with cs1_' env CONSENS_TOKEN=password consens get web/k
+gives 6 'does not follow from the secret.*--secret, CONSENS_SECRET' consens status --config other/consens.cfg --endpoints "${endpoints[0]}"
+gives 6 'does not begin with cs1_.*CONSENS_TOKEN' env CONSENS_TOKEN=password consens get web/k
 
 # ---- the load test
 # The preload writes each key. The measurement is so short that a busy machine may answer nothing

@@ -1,0 +1,22 @@
+/* advice.c - chooses the advice for a command that was given no endpoint. */
+#include "cli/remote/advice.h"
+
+#include <stdbool.h>
+#include <unistd.h>
+
+#define DEV_FILE     "./consens-dev/consens.cfg"
+#define PACKAGE_FILE "/etc/consens/consens.cfg"
+#define OTHER_NODES                                                                      \
+    "That is the default endpoint; name others with --endpoints or CONSENS_ENDPOINTS, "  \
+    "or a cluster's file with --config or CONSENS_CONFIG"
+
+const char *advice_for_default_endpoint(void)
+{
+    bool has_package = access(PACKAGE_FILE, F_OK) == 0;
+    if (access(DEV_FILE, F_OK) == 0) {
+        return has_package ? OTHER_NODES ": try --config " DEV_FILE
+                                         " or --config " PACKAGE_FILE
+                           : OTHER_NODES ": try --config " DEV_FILE;
+    }
+    return has_package ? OTHER_NODES ": try --config " PACKAGE_FILE : OTHER_NODES;
+}
