@@ -33,6 +33,7 @@ enum {
     PROBE_EVERY_MS = 100,
     SLOW_SYNC_MS = 200,
     COMMAND_BYTES = 128,
+    X11_PORT = 6000, // n4's by default; the Fetch standard forbids it
 };
 
 #define COMMANDS "add, add replica, rm NAME, promote NAME, demote NAME or ls"
@@ -89,6 +90,11 @@ static const struct dev_node *member_at(const struct dev *dev, uint32_t index)
     return node;
 }
 
+static const char *remark_on_port(const struct dev_node *node)
+{
+    return node->port == X11_PORT ? "  (browsers refuse this port)" : "";
+}
+
 static void print_etcd(const struct dev *dev)
 {
     (void)printf("\netcd's API is at ");
@@ -107,9 +113,9 @@ static void print_ready(const struct run *run)
     (void)printf("\n%u %s ready.\n\n", count, count == 1 ? "node is" : "nodes are");
     for (uint32_t i = 0; i < count; i++) {
         const struct dev_node *node = member_at(dev, i);
-        (void)printf("  %s  http://localhost:%u  tcp://localhost:%u  pid %ld\n",
+        (void)printf("  %s  http://localhost:%u  tcp://localhost:%u  pid %ld%s\n",
                      node->name, node->port, node->port + MEMBERS_CLIENT_STEP,
-                     (long)node->pid);
+                     (long)node->pid, remark_on_port(node));
     }
     (void)printf("\nIn a browser:\n\n  http://localhost:%u/-/ui/\n", first->port);
     (void)printf("\nIn another terminal:\n\n"
@@ -342,8 +348,9 @@ static void probe_joining(struct run *run)
         struct dev_node *node = &run->dev->nodes[i];
         if (node->is_joining && dev_node_is_ready(node)) {
             node->is_joining = false;
-            report(run, "%s has joined: http://localhost:%u  tcp://localhost:%u",
-                   node->name, node->port, node->port + MEMBERS_CLIENT_STEP);
+            report(run, "%s has joined: http://localhost:%u  tcp://localhost:%u%s",
+                   node->name, node->port, node->port + MEMBERS_CLIENT_STEP,
+                   remark_on_port(node));
         }
     }
 }

@@ -30,14 +30,29 @@ run_dev() { # command
     is "$1" 0 $?
 }
 
-run_dev "$(sed -n '/^run:/{n;s/^\t@//p}' "$here/../../Makefile")"
-paste_block 'curl -XPUT'
-paste_block 'consens put'
-for _ in 1 2; do
+names_victim() { bash -c "$(grep -oP 'build/consens status --[^\x60]+' "$readme")" >status.out 2>&1 && grep -q "^summary: .*n$victim" status.out; }
+count_pages() { # of the section's addresses that lead to the web page
+    sed -n '/^## If you have curl/,/^## If you run/p' "$readme" | grep -oP '<\Khttp://[^>]+' | while read -r page; do
+        curl -sL -H 'Sec-Fetch-Mode: navigate' "$page" | grep -im1 '<!doctype html'
+    done | wc -l
+}
+
+# Each round but the first also shows that the restart has brought the last victim back.
+for victim in 1 2 3; do
+    run_dev "$(sed -n '/^run:/{n;s/^\t@//p}' "$here/../../Makefile")"
+    paste_block 'curl -XPUT'
+    [ $victim != 1 ] || paste_block 'consens put' # its key exists afterwards
     paste_block --join
     is 'three members are left' 3 "$(curl -s localhost:3000/-/members | jq '.members | length')"
+    pid=$(sed -n "s/^  n$victim .* pid //p" dev.out)
+    is_own "$pid" && kill -9 "$pid"
+    until_true 30 names_victim
+    like "the status names n$victim after its death" "^summary: .*n$victim" "$(<status.out)"
+    like 'an address leads to the web page' '^[12]$' "$(count_pages)"
+    [ $victim != 1 ] || like 'without the file, a command suggests it' 'try --config ./consens-dev/consens.cfg' \
+        "$(build/consens status --timeout 300ms 2>&1)"
+    kill "$dev" && wait "$dev"
 done
-kill "$dev" && wait "$dev"
 run_dev "$(grep -o 'build/consens dev 3 --etcd' "$readme")"
 paste_block etcdctl
 kill "$dev" && wait "$dev"
