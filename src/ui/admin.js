@@ -133,7 +133,7 @@ const CHANGES = [
  * @param {(value: T) => string} label
  * @param {(value: T) => void} select
  */
-function radioGroup(title, values, label, select) {
+export function radioGroup(title, values, label, select) {
   const choices = values.map((value, index) =>
     h('label', { class: 'choice' },
       h('input', { type: 'radio', name: title, checked: index === 0, onchange: () => select(value) }), label(value)));

@@ -72,7 +72,7 @@ function fact(label, value, format, note) {
   const isKnown = value !== null && value !== undefined;
   return h('div', {},
     h('dt', {}, label),
-    h('dd', {}, isKnown ? format(value) : '–', isKnown && note && h('span', { class: 'hint' }, ` ${note}`)));
+    h('dd', {}, isKnown ? format(value) : '–', ...(isKnown && note ? [' ', h('span', { class: 'hint' }, note)] : [])));
 }
 
 /** @param {Status | null} status */

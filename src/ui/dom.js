@@ -154,6 +154,20 @@ export function emptyState(name, title, ...children) {
 }
 
 /**
+ * @param {string} label
+ * @param {string} hint
+ */
+export function textField(label, hint) {
+  const id = `hint-${label}`;
+  const input = h('input', {
+    class: 'input mono', spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off', 'aria-describedby': id,
+  });
+  const element = h('div', { class: 'field' },
+    h('label', { class: 'field' }, label, input), h('span', { class: 'hint', id }, hint));
+  return { input, element };
+}
+
+/**
  * A row of buttons, of which one is pressed.
  * @template T
  * @param {string} label

@@ -41,3 +41,34 @@ export function formatDuration(ms) {
   if (hours === 0) return `${minutes} min ${seconds % 60} s`;
   return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
+
+const UNITS_MS = new Map([['d', 86_400_000], ['h', 3_600_000], ['m', 60_000], ['s', 1000], ['ms', 1]]);
+const DURATION_PART = /(?=\.?\d)(\d*)(?:\.(\d*))? *(ms|s|m|h|d) */gy;
+const DURATION_LENGTH_MAX = 64;
+
+/**
+ * A duration as the API takes it, such as "90m".
+ * @param {number} ms
+ */
+export function durationText(ms) {
+  const [unit, size] = [...UNITS_MS].find(([, each]) => ms % each === 0) ?? ['ms', 1];
+  return `${ms / size}${unit}`;
+}
+
+/**
+ * Reads what src/base/duration.h does, such as "1.5s" or "1h30m", and also allows spaces.
+ * @param {string} typed
+ * @returns {number} milliseconds, rounded up, or 0 if the text is no duration
+ */
+export function parseDuration(typed) {
+  const text = typed.trim();
+  if (text.length > DURATION_LENGTH_MAX || text.replace(DURATION_PART, '') !== '') return 0;
+  // Floating point would turn 1.1h into 3960001 ms.
+  const scale = 10n ** BigInt(DURATION_LENGTH_MAX);
+  let sum = 0n;
+  for (const [, whole, fraction = '', unit] of text.matchAll(DURATION_PART)) {
+    sum += BigInt(whole + fraction.padEnd(DURATION_LENGTH_MAX, '0')) * BigInt(UNITS_MS.get(unit) ?? 0);
+  }
+  const ms = Number((sum + scale - 1n) / scale);
+  return Number.isSafeInteger(ms) ? ms : 0;
+}

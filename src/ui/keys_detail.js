@@ -3,13 +3,13 @@
 import { ApiError, connection, explain } from './api.js';
 import { curlBox } from './curl.js';
 import { emptyState, fill, h, icon, notice, update } from './dom.js';
-import { formatDuration, plural } from './format.js';
+import { durationText, formatDuration, plural } from './format.js';
 import { openDelete, ownedList } from './keys_delete.js';
 import { openEditor } from './keys_editor.js';
 import { openHistory } from './keys_history.js';
 import { describeLock, hasEtcdLease, isQueued, readQueue } from './keys_locks.js';
 import { folderOf, keyLink, keyName, rootsOf } from './keys_names.js';
-import { durationText, ownedRequest, readKey, readOwned, readRequest } from './keys_requests.js';
+import { ownedRequest, readKey, readOwned, readRequest } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
 import { covers } from './session.js';
 

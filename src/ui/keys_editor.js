@@ -2,13 +2,14 @@
 // Each keystroke goes into a draft, which only a successful save or the user removes.
 
 import { display, toText } from './bytes.js';
-import { fill, h, notice, openDialog, toast } from './dom.js';
+import { fill, h, notice, openDialog, textField, toast } from './dom.js';
+import { durationText, parseDuration } from './format.js';
 import { diffView } from './keys_diff.js';
 import { DRAFTS_MAX, drafts } from './keys_drafts.js';
 import { ValueInput } from './keys_input.js';
 import { isJsonDocument } from './keys_json.js';
 import { isSame, keyAddress, keyName, parseKey } from './keys_names.js';
-import { durationText, parseDuration, putRequest, readKey } from './keys_requests.js';
+import { putRequest, readKey } from './keys_requests.js';
 import { ValueView } from './keys_value.js';
 import { WriteDialog, randomId } from './keys_write.js';
 import { navigate } from './router.js';
@@ -32,20 +33,6 @@ const DIFF_DELAY_MS = 200;
 
 /**
  * @param {string} label
- * @param {string} hint
- */
-function textField(label, hint) {
-  const id = `hint-${label}`;
-  const input = h('input', {
-    class: 'input mono', spellcheck: 'false', autocomplete: 'off', autocapitalize: 'off', 'aria-describedby': id,
-  });
-  const element = h('div', { class: 'field' },
-    h('label', { class: 'field' }, label, input), h('span', { class: 'hint', id }, hint));
-  return { input, element };
-}
-
-/**
- * @param {string} label
  * @param {() => void} onclick
  */
 function choice(label, onclick, kind = '') {
@@ -54,7 +41,7 @@ function choice(label, onclick, kind = '') {
 
 class Editor {
   #name = textField('Key', 'Slashes make folders. \\xff is any byte, and \\\\ a backslash.');
-  #ttl = textField('TTL', 'Optional, such as 30s, 10m or 24h.');
+  #ttl = textField('TTL', 'Optional, such as 30s, 1h30m or 7d.');
   #owner = textField('Owner', 'Optional. The key is deleted with its owner.');
   #lifetime = h('div', { class: 'pair' }, this.#ttl.element, this.#owner.element);
   #kept = h('p', { class: 'hint' }, 'The key keeps its TTL and its owner. Saving restarts its own TTL.');
@@ -184,7 +171,7 @@ class Editor {
     }
     const ttlText = this.#lifetime.hidden ? '' : this.#ttl.input.value.trim();
     const ownerText = this.#lifetime.hidden ? '' : this.#owner.input.value;
-    if (ttlText && !parseDuration(ttlText)) throw new Error('A TTL is a whole number with one unit: ms, s, m, h or d.');
+    if (ttlText && !parseDuration(ttlText)) throw new Error('A TTL needs units, as in 500ms, 1.5s, 1h30m or 7d.');
     return putRequest({
       key,
       value: this.#value.bytes(),

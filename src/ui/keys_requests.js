@@ -3,6 +3,7 @@
 
 import { ApiError, json, send } from './api.js';
 import { fromJson, hex, percentDecode, toJson, toText } from './bytes.js';
+import { durationText } from './format.js';
 
 /** @typedef {import('./api.js').ApiRequest} ApiRequest */
 /** @typedef {import('./bytes.js').JsonBytes} JsonBytes */
@@ -327,24 +328,4 @@ export function watchRequest(prefix, since = 0) {
   if (prefix.length > 0) options.push(['prefix', prefix]);
   if (since > 0) options.push(`since=${since}`);
   return target(null, options);
-}
-
-const UNITS_MS = new Map([['d', 86_400_000], ['h', 3_600_000], ['m', 60_000], ['s', 1000], ['ms', 1]]);
-
-/**
- * A duration as the API takes it, such as "90m".
- * @param {number} ms
- */
-export function durationText(ms) {
-  const [unit, size] = [...UNITS_MS].find(([, each]) => ms % each === 0) ?? ['ms', 1];
-  return `${ms / size}${unit}`;
-}
-
-/**
- * @param {string} text
- * @returns {number} milliseconds, or 0 if the text is no duration
- */
-export function parseDuration(text) {
-  const [, count = '0', unit = ''] = /^(\d{1,12}) *([a-z]+)$/.exec(text) ?? [];
-  return Number(count) * (UNITS_MS.get(unit) ?? 0);
 }

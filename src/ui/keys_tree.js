@@ -3,9 +3,9 @@
 import { ApiError, explain } from './api.js';
 import { display } from './bytes.js';
 import { emptyState, h, icon, notice, update } from './dom.js';
+import { durationText } from './format.js';
 import { Listing } from './keys_listing.js';
 import { address, folderOf, foldersOf, idOf } from './keys_names.js';
-import { durationText } from './keys_requests.js';
 import { navigate } from './router.js';
 
 /** @typedef {import('./keys_listing.js').Row} Row */
