@@ -74,7 +74,8 @@ static void print_absent(const struct remote *remote,
     } else if (is_retry && (list->code != CONSENS_OK || list->try_count > 1)) {
         (void)error_set(
             &text,
-            "%s is not a member now; an earlier attempt of this command may have removed it",
+            "%s is not a member now; an earlier attempt of this command may have "
+            "removed it",
             name);
     } else {
         (void)error_set(&text, "%s is not a member; \"consens member ls\" lists them",

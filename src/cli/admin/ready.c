@@ -170,7 +170,8 @@ find_endpoints(struct given *given, struct endpoints *out, struct error *out_err
         endpoints_parse_with(read_endpoint, list != NULL ? list : text, out, out_error);
     if (list == NULL && given->source.http == NULL && !describes_node(&given->source)) {
         out->items[0].advice =
-            "That is the default node; name another with --endpoints or CONSENS_ENDPOINTS, or with --config and --node";
+            "That is the default node; name another with --endpoints or "
+            "CONSENS_ENDPOINTS, or with --config and --node";
     }
     return is_found;
 }

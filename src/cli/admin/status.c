@@ -419,7 +419,8 @@ static int turn_to_named(const struct remote *remote, struct etcd_url *url, json
     if (code == CLI_OK && !json_equal(json_object_get(first, "cluster_id"),
                                       json_object_get(*page, "cluster_id"))) {
         log_message(
-            "consens status: the node at the URL that %s advertises is not in this cluster. Give its address with --endpoints, and omit --node",
+            "consens status: the node at the URL that %s advertises is not in this "
+            "cluster. Give its address with --endpoints, and omit --node",
             remote->node);
         code = CLI_NOT_APPLIED;
     }

@@ -20,9 +20,12 @@ enum {
 };
 
 static const char TLS_ADVICE[] =
-    ". The CA comes from --cacert or ETCDCTL_CACERT, and a client certificate from --cert and --key, or ETCDCTL_CERT and ETCDCTL_KEY";
+    ". The CA comes from --cacert or ETCDCTL_CACERT, and a client certificate from "
+    "--cert and --key, or ETCDCTL_CERT and ETCDCTL_KEY";
 static const char DENIAL_ADVICE[] =
-    ". Pass a user with the rights for this command: --user NAME:PASSWORD (or ETCDCTL_USER), --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY), or over https:// --token-file (or CONSENS_TOKEN)";
+    ". Pass a user with the rights for this command: --user NAME:PASSWORD (or "
+    "ETCDCTL_USER), --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY), or over "
+    "https:// --token-file (or CONSENS_TOKEN)";
 
 static int fail(const struct etcd_url *url, int code, struct error *why)
 {
@@ -409,7 +412,8 @@ int etcd_url_aim(struct etcd_url *url, const char *member)
             take_urls(url, json_object_get(entry, "clientURLs"), &found);
             (void)error_set(
                 &why,
-                "%s advertises no client URL of this kind. Give its address with --endpoints, and omit --node",
+                "%s advertises no client URL of this kind. Give its address with "
+                "--endpoints, and omit --node",
                 member);
         }
     }

@@ -302,10 +302,10 @@ static bool use_account(const struct sources *sources,
             expects_encryption || url_is_https(&target->endpoints.items[i]);
     }
     if (expects_encryption && !has_secret) {
-        return error_set(
-            out_error,
-            "commands would send the password unencrypted. Add --secret or CONSENS_SECRET, or use a token "
-            "instead of a user, or the HTTPS port with curl -u, or etcdctl");
+        return error_set(out_error,
+                         "commands would send the password unencrypted. Add --secret or "
+                         "CONSENS_SECRET, or use a token "
+                         "instead of a user, or the HTTPS port with curl -u, or etcdctl");
     }
     return (!has_secret || act_as_root(settings, &target->credential, out_error)) &&
            credential_add_password(sources->account->name, sources->account->password,
@@ -361,7 +361,8 @@ static bool read_named_endpoints(const struct sources *sources,
     if (sources->endpoints[strspn(sources->endpoints, ", \t\n")] == '\0') {
         return error_set(
             out_error,
-            "no endpoint is given in --endpoints or CONSENS_ENDPOINTS; expected http://HOST:PORT,... or tcp://HOST:PORT,...");
+            "no endpoint is given in --endpoints or CONSENS_ENDPOINTS; expected "
+            "http://HOST:PORT,... or tcp://HOST:PORT,...");
     }
     return endpoints_parse_with(url_read_endpoint, sources->endpoints, out_endpoints,
                                 out_error);

@@ -152,7 +152,8 @@ static void report_tls(const struct as_etcd_raw_settings *given,
         file.st_size == 0) {
         log_line(
             LOG_LEVEL_WARN,
-            "event=client_ca_empty meaning=\"trusted-ca-file is empty, so all clients of TLS are refused. Put their CA into it\"");
+            "event=client_ca_empty meaning=\"trusted-ca-file is empty, so all clients "
+            "of TLS are refused. Put their CA into it\"");
     }
 }
 
