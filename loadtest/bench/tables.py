@@ -129,13 +129,13 @@ TABLES: tuple[Table, ...] = (
         Row("Median latency of a watched put, ms", "watch.put_ms"),
         Row("From `kill -9` of the leader to the next acknowledged write, ms", "failover.ms"))),
     Table("A million keys", "million", (OURS, BASE), (
-        Row("Batched puts/s", "million_put.rate"),
+        Detail("Batched puts/s", "million_put.rate"),
         Row("Batched gets/s", "million_get.rate"),
-        Row("Batched gets/s with only 1,000 keys", "thousand_get.rate"),
-        Detail("CPU of a put, relative to 1,000 keys", "million_put.cpu_us", at_most=1.3, is_absolute=True,
-               over="thousand_put.cpu_us"),
-        Detail("CPU of a get, relative to 1,000 keys", "million_get.cpu_us", at_most=1.3, is_absolute=True,
-               over="thousand_get.cpu_us"),
+        Detail("Batched gets/s with only 1,000 keys", "thousand_get.rate"),
+        Row("CPU time of a batched put, relative to 1,000 keys", "million_put.cpu_us", at_most=1.3, is_absolute=True,
+            over="thousand_put.cpu_us"),
+        Row("CPU time of a batched get, relative to 1,000 keys", "million_get.cpu_us", at_most=1.3, is_absolute=True,
+            over="thousand_get.cpu_us"),
         Row("Memory of the largest node, MB", "million.memory_mb"),
         Row("From the start of a killed follower to its first read, ms", "million.start_ms"))),
     Table("Changes of members", "members", (OURS,), has_ratios=False, rows=(
@@ -196,9 +196,9 @@ TABLES: tuple[Table, ...] = (
           rows=tuple(Row(fault.label, f"gray_{name}.cells", ordered=(f"{OURS}, lost leases", "etcd, lost leases"))
                      for name, fault in FAULTS.items())),
     Table("Back-pressure", "overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
-        Detail("sent / peak", "overload.sent"),
-        Row("Served / peak", "overload.rate", at_least=0.9),
-        Row("Refused / peak", "overload.refused"),
+        Detail("sent", "overload.sent"),
+        Row("Served", "overload.rate", at_least=0.9),
+        Row("Refused", "overload.refused"),
         Detail("time to a refusal, p50, ms", "overload.p50_ms"),
         Detail("time to a refusal, p99, ms", "overload.p99_ms"),
         Detail("neither served nor refused, /s", "overload.lost"),
