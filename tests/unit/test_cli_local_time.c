@@ -33,6 +33,7 @@ static void times_and_ages_are_local_and_rounded_down(void **state)
     expect("UTC", "2026-01-05T14:00:00-00:30", "2026-01-05T14:30:00Z");
     expect("UTC", "2016-12-31T23:59:60Z", "2016-12-31T23:59:59Z");
     expect("UTC", "10m", "2026-01-05T23:20:00Z");
+    expect("UTC", "1.5h500ms", "2026-01-05T21:59:59Z");
     expect("UTC", "2d1h30m5s", "2026-01-03T21:59:55Z");
 }
 
@@ -54,8 +55,7 @@ static void anything_else_is_invalid(void **state)
                                       "5",
                                       "m",
                                       "-5m",
-                                      "5ms",
-                                      "1m1h",
+                                      "1h30",
                                       "99999d",
                                       "24:00",
                                       "14:60",

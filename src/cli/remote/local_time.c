@@ -2,6 +2,7 @@
 #define _DEFAULT_SOURCE 1 // NOLINT: tm_gmtoff
 #include "cli/remote/local_time.h"
 
+#include "base/duration.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -23,26 +24,15 @@ struct timestamp local_time_format(uint64_t time_s)
     return timestamp_format(time_s, offset_at((time_t)time_s));
 }
 
-/*
- * Parses an age such as 1h30m, with its units in descending order, into the Unix time that long
- * ago.
- */
+/* Parses an age such as 1h30m into the Unix time that long ago, rounded down. */
 static bool parse_age(const char *text, uint64_t now_s, uint64_t *out_s)
 {
-    static const char UNITS[] = "dhms";
-    static const uint64_t UNITS_S[] = {DAY_S, 3600, 60, 1};
-    const char *rest = text;
-    *out_s = now_s;
-    for (size_t i = 0; UNITS[i] != '\0'; i++) {
-        size_t digits = strspn(rest, "0123456789");
-        uint64_t count = 0;
-        if (rest[digits] == UNITS[i] && text_parse_u64(view_of(rest, digits), &count) &&
-            count < *out_s / UNITS_S[i]) {
-            *out_s -= count * UNITS_S[i];
-            rest += digits + 1;
-        }
+    uint64_t age_ms = 0;
+    if (!duration_parse_ms(view_of_text(text), &age_ms) || age_ms / 1000 >= now_s) {
+        return false;
     }
-    return rest != text && *rest == '\0';
+    *out_s = now_s - (age_ms + 999) / 1000;
+    return true;
 }
 
 /*
