@@ -13,6 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 README_LINES_MAX = 130
 MANUAL_LINES_MAX = 300
+WORDS_MAX = 43000  # of README, the manuals and the benchmark page together, as `wc -w` counts them
 REFERENCES = {"admin-api.md", "etcd.md", "http.md", "protocol.md", "settings.md"}  # of any length
 COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
 # RHEL 9 has curl 7.76. Extend these only with options and variables of that release. All short options are older.
@@ -83,14 +84,20 @@ def check_curl(file):
         found += [(start + match.start(), match[0]) for match in re.finditer(r"(?<=[ '])--([a-z][\w.-]*)", command)
                   if match[1] not in CURL_OPTIONS]
     for start, word in found:
-        if (file.name, word) == ("http.md", "%header{etag}"):  # two examples that still need 7.84
-            continue
         number = text.count("\n", 0, start) + 1
         yield f"{file}:{number}: {word} is not known to work with curl 7.76; if it does, add it to docs.py"
 
 
+def check_words():
+    pages = [Path("README.md"), Path("loadtest/results.md"), *Path("config").rglob("*.md")]
+    words = sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
+    if words > WORDS_MAX:
+        yield f"README, the manuals and the benchmark page have {words} words, and the limit is {WORDS_MAX}"
+
+
 def check_tree():
     os.chdir(ROOT)
+    yield from check_words()
     yield from check_links(Path("README.md"))
     yield from check_manual(Path("README.md"), README_LINES_MAX)
     yield from check_curl(Path("README.md"))
