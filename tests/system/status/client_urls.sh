@@ -90,3 +90,25 @@ users "$secure"
 like "an ordinary user's certificate is refused" '^6 .*permission denied' "$(status)"
 like 'a password takes precedence' '^0 node: m1 ' "$(status --user root:secret)"
 like "root's certificate is accepted" '^0 node: m1 ' "$(status --cert root.pem --key root.key)"
+
+/usr/bin/python3 -u - "$secure" "$metrics" >port <<'END' &
+import http.server, json, ssl, sys
+page = {"code": 5, "node": "m0", "cluster_id": "other",
+        "members": [{"name": "m%d" % i, "clientURLs": [sys.argv[i]]} for i in (1, 2)]}
+class Node(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(page).encode())
+    do_POST = do_GET
+server = http.server.HTTPServer(("127.0.0.1", 0), Node)
+tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+tls.load_cert_chain("node.pem", "node.key")
+server.socket = tls.wrap_socket(server.socket, server_side=True)
+print(server.server_port)
+server.serve_forever()
+END
+helpers+=($!)
+until_true 30 test -s port
+CONSENS_ENDPOINTS=https://127.0.0.1:$(<port)
+like '--node shows no namesake in another cluster' '^4 .*not in this cluster' "$(status --user root:secret --node m1)"
+like 'and follows no URL without TLS' '^2 .*advertises no client URL' "$(status --user root:secret --node m2)"
