@@ -80,7 +80,7 @@ struct remote {
     struct tls_options tls;
     const char *duration; // brake --for
     const char *node;     // status --node
-    bool shows_all;       // status --all
+    bool shows_all;       // status --all, ls -l
     bool shows_sizes;     // ls --sizes
     bool keeps_leases;    // import --keep-leases
     const char *backup;   // --from
