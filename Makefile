@@ -19,7 +19,7 @@ LTO     ?= 1
 PREFIX  ?= /usr/local
 LIBDIR  ?= $(PREFIX)/lib
 DESTDIR ?=
-STATIC  := # set by `make dist`
+STATIC  := # set by `make dist`, to the libraries that the static ones need
 RELEASE  = $(shell sed -n 's/.*define RELEASE_VERSION "\(.*\)"/\1/p' src/base/level.h)
 JOBS    ?= $(shell nproc 2>/dev/null || echo 1)
 
@@ -105,7 +105,7 @@ COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
 LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
-    -lyaml -lcrypt $(if $(STATIC),-lzmq -lsodium -lstdc++) -lpthread -lm
+    -lyaml -lcrypt $(if $(STATIC),$(STATIC) -Xlinker --wrap=_IO_new_fopen) -lpthread -lm
 
 # `make run` and `make demo` report each fifth of the build, not each file.
 ifeq ($(filter run demo,$(MAKECMDGOALS)),)
@@ -120,27 +120,25 @@ $(B)/flags: FORCE
 	@printf '%s\n' '$(COMPILE) $(SHARED) $(LINK)' >$@.$$PPID
 	@if cmp -s $@.$$PPID $@; then rm $@.$$PPID; else mv $@.$$PPID $@; fi
 
-# A missing library is reported once, before anything is compiled.
-missing = $(shell $(CC) --version >/dev/null 2>&1 && for header in $(1); do \
-    echo "\#include <$$header>" | $(CC) $(CFLAGS) -E -x c - >/dev/null 2>&1 || echo $$header; done)
-require = $(if $(call missing,$(1)),$(error The compiler does not find $(call missing,$(1)). \
-    `make $(2)` installs the packages that are missing))
+# What is missing is reported once, before anything is compiled. config/deps.sh has the list.
+DEPS = $(foreach name,CC CFLAGS LDFLAGS,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
 $(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
-	@$(call require,zmq.h czmq.h msgpack.h civetweb.h jansson.h xxhash.h openssl/ssl.h \
-	    nghttp2/nghttp2.h protobuf-c/protobuf-c.h yaml.h crypt.h,deps)touch $@
+	@$(DEPS) --check run
+	@touch $@
 
 # The C types of etcd's messages. All variants share them.
 generated: $(GENERATED)/etcd.pb-c.h
 $(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/etcd/proto/%.proto
-	@$(if $(shell command -v protoc-c),,$(error protoc-c is missing. `make deps` installs it))
+	@$(DEPS) --check run
 	@mkdir -p $(@D)
 	@$(call report,GEN  $<)
-	@protoc-c -I$(<D) --c_out=$(@D) $<
+	@$$(command -v protoc-c >/dev/null && echo protoc-c || echo protoc) -I$(<D) --c_out=$(@D) $<
 
 # ---- the program and libconsens -----------------------------------------------------------
 
 objects = $(patsubst %.c,$(B)/%.o,$(wildcard $(1)))
-MAIN    := $(call objects,src/main.c src/overrides/getpid.c $(if $(STATIC),src/overrides/standalone.c))
+MAIN    := $(call objects,src/main.c src/overrides/getpid.c \
+    $(if $(STATIC),src/overrides/standalone.c src/overrides/nsswitch.c))
 OBJECTS := $(filter-out $(MAIN),$(call objects,src/*/*.c src/*/*/*.c)) $(B)/etcd.pb-c.o $(B)/assets.o
 ARCHIVE := $(B)/libconsens-all.a
 PROGRAM := $(B)/consens
@@ -235,8 +233,8 @@ $(B)/$(SONAME): $(B)/libconsens.o
 
 # ---- running and installing ---------------------------------------------------------------
 
-deps: ## install the Debian packages that building and running need
-	@config/deps.sh run
+deps: ## look for what building and running need; on Debian's family, install what is missing
+	@$(DEPS) run $(filter demo,$(MAKECMDGOALS))
 
 # These goals install missing packages first. A plain `make` never installs anything.
 $(B)/has-headers $(GENERATED)/etcd.pb-c.h $(GENERATED)/etcd.pb-c.c: \
@@ -254,8 +252,15 @@ deb: ## build the Debian packages consens, libconsens0 and libconsens-dev into b
 	@config/debian/build.sh $(RELEASE)
 
 dist: ## build archives with a static program for any Linux into build/dist; ARCHES='amd64 arm64'
-	@config/deps.sh dist
 	@config/scripts/dist.sh $(RELEASE) $(or $(ARCHES),amd64 arm64)
+
+# Unlike bash, dash and zsh pass PREFIX=~/.local on with its tilde. The shell expands ~ and ~USER here.
+tilde = $(filter ~%,$(firstword $(subst /, /,$(1))))
+home  = $(or $(filter-out ~%,$(shell echo $(1))),$(error $(1) is no home directory. Give an absolute path))
+untilded = $(if $(call tilde,$(1)),$(subst ^$(call tilde,$(1)),$(call home,$(call tilde,$(1))),^$(1)),$(1))
+override PREFIX  := $(call untilded,$(PREFIX))
+override LIBDIR  := $(call untilded,$(LIBDIR))
+override DESTDIR := $(call untilded,$(DESTDIR))
 
 # Paths may have spaces: they are quoted, and never goals.
 TO     = $(DESTDIR)$(PREFIX)

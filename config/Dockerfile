@@ -1,8 +1,9 @@
-# The image of consens. In the root of the source tree:
+# The image of consens, or its static program. In the root of the source tree:
 #
 #   docker build -f config/Dockerfile -t consens .
+#   docker build -f config/Dockerfile --target static --output build/dist .
 
-FROM debian:13 AS build
+FROM debian:13 AS sources
 WORKDIR /consens
 COPY config/deps.sh config/deps.sh
 RUN config/deps.sh run image
@@ -11,7 +12,20 @@ COPY config config
 COPY include include
 COPY src src
 COPY tests/tests.mk tests/tests.mk
+#
+FROM sources AS build
 RUN make -j"$(nproc)" program && config/image.sh build/consens /image
+#
+# BuildKit runs this stage only for --target static. The classic builder, which has no --output, runs every stage. It
+# sets no TARGETARCH, and so compiles nothing here.
+FROM sources AS dist
+ARG TARGETARCH
+COPY tests/interop/vectors.json tests/interop/vectors.json
+RUN mkdir /static && if [ -n "$TARGETARCH" ]; then make dist ARCHES="$TARGETARCH" && \
+    cp build/dist/* build/static/*/consens-*/bin/consens /static; fi
+#
+FROM scratch AS static
+COPY --from=dist /static /
 
 # With --target etcd: a stand-in for etcd's image. Like that, it runs as root.
 FROM scratch AS etcd

@@ -7,28 +7,29 @@
 # ---- packages -----------------------------------------------------------------------------
 
 deps-check: ## install also those of `make test` and `make check`
-	@config/deps.sh run check
+	@$(DEPS) run check
 
 deps-check-full: ## install also those of `make check-full`
-	@config/deps.sh run check check-full
+	@$(DEPS) run check check-full
 
 deps-check-release: ## install also those of `make check-release`
-	@config/deps.sh run check check-full check-release
+	@$(DEPS) run check check-full check-release
 
 deps-soak: ## install also those of `make soak`
-	@config/deps.sh run check check-full soak
+	@$(DEPS) run check check-full soak
 
 deps-ui: ## install also Chromium and Node, for `make ui`
-	@config/deps.sh run check ui
+	@$(DEPS) run check ui
 
 deps-kubernetes: ## install also Debian's packages for `make kubernetes`
-	@config/deps.sh run check kubernetes
+	@$(DEPS) run check kubernetes
 
 deps-bench: ## install also etcd and Redis, which `make bench` measures beside us
-	@config/deps.sh run bench
+	@$(DEPS) run bench
 
 $(B)/has-test-headers: $(B)/has-headers
-	@$(call require,cmocka.h,deps-check)touch $@
+	@$(DEPS) --check test
+	@touch $@
 
 # ---- building -----------------------------------------------------------------------------
 
@@ -58,7 +59,8 @@ released: ## build the earlier releases that system tests run beside this one
 
 # The product uses only the inline functions of msgpack-c. Tests also use its library, whose name
 # changed with version 6.
-MSGPACK   = $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so)),msgpack-c,msgpackc)
+MSGPACK   = $(eval MSGPACK := $(shell $(CC) $(CFLAGS) $(LDFLAGS) -shared -o /dev/null -lmsgpack-c 2>/dev/null && \
+    echo msgpack-c || echo msgpackc))$(MSGPACK)
 TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS) $(FAST_LINKER)
 # gold links a test program in about half the time.
 # The compiler is asked once, and only if a test is linked.

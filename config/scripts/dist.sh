@@ -11,50 +11,62 @@ umask 022
 # Prints `SOURCE VERSION COPYRIGHT_FILE` for each source package that has code in the program.
 # shellcheck disable=SC2016 # fields of dpkg
 contents() {
-    local package
-    for package in "$base"/sources/lib*.deb; do
+    local package gcc
+    for package in "$base"/sources/{lib,zlib}*.deb; do
+        [ -e "$package" ] || continue
         dpkg-deb -W --showformat '${source:Package} ${source:Version} '"$root"'/usr/share/doc/${Package}/copyright\n' "$package"
     done
-    package=$(dpkg-query -S "$("$triplet-gcc" -print-file-name=libstdc++.a)")
-    dpkg-query -W -f 'gcc-12 ${Version} /usr/share/doc/gcc-12-base/copyright\n' "${package%: *}" | sed -E 's/cross[0-9]+ / /'
+    package=$(dpkg-query -S "$(realpath "$("$triplet-gcc" -print-file-name=libstdc++.a)")")
+    gcc=gcc-$("$triplet-gcc" -dumpversion)
+    dpkg-query -W -f "$gcc \${Version} /usr/share/doc/$gcc-base/copyright\n" "${package%: *}" | sed -E 's/cross[0-9]+ / /'
 }
 
 add_licenses() { # DIRECTORY
     local source file
     install -D -m 644 LICENSE "$1/consens"
     contents | while read -r source _ file; do cp "$file" "$1/$source"; done
-    cp /usr/share/common-licenses/{Apache-2.0,GPL-2,GPL-3,LGPL-2.1,LGPL-3,MPL-2.0} "$1" # Debian's files refer to these
+    cp /usr/share/common-licenses/* "$1" # Debian's files refer to these
 }
 
 bill_of_materials() {
-    contents | jq -Rn --arg version "$version" '{bomFormat: "CycloneDX", specVersion: "1.4", version: 1,
+    contents | jq -Rn --arg version "$version" --arg debian "$debian" '{bomFormat: "CycloneDX", specVersion: "1.4", version: 1,
         metadata: {component: {type: "application", name: "consens", $version}},
-        components: [{type: "operating-system", name: "debian", version: "12"}, (inputs | split(" ") |
-            {type: "library", name: .[0], version: .[1], purl: "pkg:deb/debian/\(.[0])@\(.[1] | @uri)?distro=debian-12"})]}'
+        components: [{type: "operating-system", name: "debian", version: $debian}, (inputs | split(" ") |
+            {type: "library", name: .[0], version: .[1], purl: "pkg:deb/debian/\(.[0])@\(.[1] | @uri)?distro=debian-\($debian)"})]}'
 }
 
-grep -qs '^12\.' /etc/debian_version || { echo "make dist needs Debian 12; a container or a chroot will do" >&2 && exit 1; }
+debian=$(grep -soE '^1[23]\b' /etc/debian_version) || {
+    echo "make dist takes its libraries from Debian 12 or 13, and this is another system. Docker builds the same archive:
+  docker build -f config/Dockerfile --target static --output build/dist ." >&2
+    exit 1
+}
+for arch in "${@:2}"; do
+    [[ $arch =~ ^(amd64|arm64)$ ]] || { echo "ARCHES=$arch: known are amd64 and arm64" >&2 && exit 2; }
+done
+config/deps.sh dist "${@:2}"
+indirect='-lzmq -lsodium -lstdc++'
+[ "$debian" = 12 ] || indirect+=' -lz -lzstd' # for OpenSSL
+
 archives=()
 for arch in "${@:2}"; do
     case $arch in
     amd64) machine=x86_64 page_bytes=4096 ;;
     arm64) machine=aarch64 page_bytes=65536 ;; # the largest that a kernel may have
-    *) echo "ARCHES=$arch: known are amd64 and arm64" >&2 && exit 2 ;;
     esac
     triplet=$machine-linux-gnu base=build/static/$arch name=consens-$version-linux-$arch
     root=$base/root tree=$base/$name emulator=qemu-$machine
     [ "$machine" != "$(uname -m)" ] || emulator=
-    config/scripts/dist-libraries.sh "$arch" "$triplet"
+    config/scripts/dist-libraries.sh "$arch" "$triplet" "$debian"
 
     # make does not see that a library has changed. -B and -L override the cross compiler's own glibc, which gets no
     # security updates. The linker warns of each function that can load NSS modules, which standalone.c turns off.
     rm -rf "$tree" "$base/objects/consens"
-    make install-program B="$base/objects" STATIC=1 LTO=1 CC="$triplet-gcc" \
+    make install-program B="$base/objects" STATIC="$indirect" LTO=1 CC="$triplet-gcc" \
         CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
         LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -static-pie \
             -Wl,--gc-sections,-z,now,-z,common-page-size=$page_bytes,-Map=$base/link.map" \
         DESTDIR= PREFIX=/usr/local TO="$tree" COMPLETER="$emulator $base/objects/consens" -s 2>&1 |
-        sed -u '/: in function /d; /in statically linked applications requires at runtime/d'
+        sed -u '/: in function /d; /in statically linked applications requires at runtime/d; /note: the message above/d'
     "$triplet-strip" "$tree/bin/consens"
     install -D -m 644 config/systemd/consens.sysusers "$tree/lib/sysusers.d/consens.conf"
     sed 's,/usr/share,/usr/local/share,' config/debian/consens.cfg >"$tree/share/doc/consens/consens.cfg"

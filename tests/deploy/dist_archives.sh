@@ -1,21 +1,23 @@
 #!/usr/bin/env bash
-# The archives are complete, and the commands of config/docs/install.md install one. It needs root.
-[ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mn bash "$0"
+# dist_archives.sh [amd64]: the archives are complete, and the commands of config/docs/install.md install one. It needs root.
+[ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mn bash "$0" "$@"
 ip link set lo up
 # shellcheck source=tests/deploy/lib_dist.sh
 . "$(dirname "$0")/lib_dist.sh"
 cd "$project" || exit 1
-unpack arm64
+arches=(amd64)
+[ "${1:-}" = amd64 ] || { arches+=(arm64) && unpack arm64; }
 
-is 'both checksums are right' 2 "$(cd build/dist && sha256sum -c SHA256SUMS | grep -c ': OK$')"
+is 'the checksums are right' ${#arches[@]} "$(cd "$built/dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')"
 declare -A sources=([c]=glibc [m]=glibc [ssl]=openssl [crypto]=openssl [crypt]=libxcrypt [zmq]=zeromq3 [sodium]=libsodium
-    [yaml]=libyaml [stdc++]=gcc-12 [gcc]=gcc-12 [gcc_eh]=gcc-12)
-for pair in amd64:X86-64 arm64:AArch64; do
-    arch=${pair%:*}
+    [yaml]=libyaml [z]=zlib [zstd]=libzstd)
+declare -A machines=([amd64]=X86-64 [arm64]=AArch64) debians=([gcc-12]=12 [gcc-14]=13)
+version_of() { jq -r --arg name "$1" '.components[] | select(.name == $name).version' "$doc/consens.cdx.json"; }
+for arch in "${arches[@]}"; do
     program=$work/$arch/bin/consens doc=$work/$arch/share/doc/consens
     headers=$(readelf -hldW "$program")
     below "$arch: bytes" 15000001 "$(stat -c %s "$program")"
-    like "$arch: the machine" "Machine: .*${pair#*:}" "$headers"
+    like "$arch: the machine" "Machine: .*${machines[$arch]}" "$headers"
     is "$arch: no loader, no library and no executable stack" '' "$(grep -E 'INTERP|NEEDED| RWE ' <<<"$headers")"
     like "$arch: it loads at a random address" 'Flags: NOW PIE' "$headers"
     for file in lib/systemd/system/consens{.service,-backup.service,-backup.timer} share/{man/man1/consens.1,bash-completion/completions/consens} \
@@ -24,19 +26,23 @@ for pair in amd64:X86-64 arm64:AArch64; do
     done
     is "$arch: the links between the manuals resolve" '' "$(tests/tools/docs.py "$doc"/*.md 2>&1)"
 
-    linked=$(grep -oP '^\S+/lib\S+\.a(?=\()' "build/static/$arch/link.map" | sort -u)
+    linked=$(grep -oP '^\S+/lib\S+\.a(?=\()' "$built/static/$arch/link.map" | sort -u)
     is "$arch: only the compiler's libraries are this machine's" 'libgcc.a libgcc_eh.a libstdc++.a' \
         "$(grep -v "build/static/$arch/" <<<"$linked" | xargs basename -a | LC_ALL=C sort | xargs)"
+    gcc=gcc-$(grep -oP '\d+(?=/libgcc\.a$)' <<<"$linked")
+    sources+=([stdc++]=$gcc [gcc]=$gcc [gcc_eh]=$gcc)
+    is "$arch: the bill of materials names the Debian of $gcc" "${debians[$gcc]}" "$(version_of debian)"
+    is "$arch: and the OpenSSL that was linked" "$(version_of openssl | cut -d - -f 1)" \
+        "$(sed -n 's/^Version: //p' "$built/static/$arch"/root/usr/lib/*/pkgconfig/libcrypto.pc)"
     while read -r library; do
         source=${sources[$library]:-$library}
-        like "$arch: lib$library has a version and a license" '^[0-9]' "$(test -s "$doc/licenses/$source" &&
-            jq -r --arg name "$source" '.components[] | select(.name == $name).version' "$doc/consens.cdx.json")"
+        like "$arch: lib$library has a version and a license" '^[0-9]' "$(test -s "$doc/licenses/$source" && version_of "$source")"
     done < <(sed -E 's,.*/lib,,; s/(-[0-9.]+)?\.a$//' <<<"$linked")
 done
 
 # ---- the manual's commands, on private copies of the directories that they change
 mkdir "$work/download"
-cp build/dist/{SHA256SUMS,*amd64.tar.gz} "$work/download"
+cp "$built"/dist/{SHA256SUMS,*amd64.tar.gz} "$work/download"
 # shellcheck disable=SC2016 # Markdown
 commands=$(sed -n '/^```sh/,/^```$/{/^```/!p}' config/docs/install.md)
 cd "$work/download" || exit 1

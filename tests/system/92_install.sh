@@ -143,10 +143,10 @@ cp -r --parents Makefile config include src/main.c src/base src/client src/etcd/
     tests/tests.mk tests/interop tests/unit/support tests/lincheck loadtest "$tree"
 cat >"$work/tools/cc" <<'SH'
 #!/bin/sh
-# Understands -E, --version and -o. Finds what `make deps` installs, once that has run.
+# Understands --version and -o.
 case " $* " in
 *' --version '* | *' -dumpmachine '* | *' -print-'* | *' -Wl,--help '*) exit 0 ;;
-*' -E '*) read -r line && [ -e "$CALLS.deps" ] && [ "${line#*cmocka}" = "$line" ]; exit ;;
+*' -o /dev/null '*) exit 0 ;;
 esac
 echo "$*" >>"$CALLS"
 while [ "$1" != -o ]; do shift; done
@@ -155,14 +155,19 @@ SH
 printf '#!/bin/sh\n[ "$1" != -r ] || touch "$3"\n' >"$work/tools/ld"
 printf '#!/bin/sh\n' >"$work/tools/objcopy"
 chmod +x "$work"/tools/*
-printf '#!/bin/sh\ntouch "$CALLS.deps"\n' >"$tree/config/deps.sh"
+cat >"$tree/config/deps.sh" <<'SH'
+#!/bin/sh
+# Finds what `make deps` installs, once that has run. tools/deps.sh tests the real one.
+[ "$1" = --check ] || touch "$CALLS.deps"
+[ -e "$CALLS.deps" ] && [ "$*" != '--check test' ] || { echo "missing: $*" && exit 1; }
+SH
 export CALLS=$work/calls
 own() { (unset MAKEFLAGS MAKELEVEL MFLAGS WERROR VARIANT && cd "$tree" &&
     PATH=$work/tools:$PATH make --no-print-directory "$@") >"$work/own.log" 2>&1; }
 
 own CC=cc
 is 'without the packages make fails' 2 $?
-like '... and names make deps, last of all' 'zmq.h.*`make deps` installs' "$(tail -n 1 "$work/own.log")"
+is '... and says so once' 'missing: --check run' "$(grep missing "$work/own.log")"
 is '... before it compiles anything' no "$([ -e "$CALLS" ] && echo yes || echo no)"
 own -j2 run CC="$work/tools/cc" CFLAGS='-O3 -DMINE="a b"'
 is 'make run installs them first' 0 $?
@@ -186,7 +191,23 @@ like 'what has changed since is compiled with the first flags' '-O3 -DMINE=a b .
     "$(tail -n +$((calls + 1)) "$CALLS")"
 others_own uninstall
 is 'make uninstall finds all of it' '' "$(find "$here_to" -type f -o -type l)"
-own -n CC="$work/tools/cc" build/loadtest
+
+# The quotes keep the tilde, as dash does.
+mkdir "$work/my home"
+for places in 'PREFIX=~/.local:.local/bin/consens' 'PREFIX=~:lib/libconsens.a' 'DESTDIR=~/root:root/usr/local/bin/consens' \
+    'LIBDIR=~/lib64:lib64/libconsens.a' 'PREFIX=~/a~:a~/bin/consens'; do
+    HOME="$work/my home" own install "${places%:*}"
+    is "make install ${places%:*}" yes "$([ -f "$work/my home/${places#*:}" ] && [ ! -e "$tree/~" ] && echo yes)"
+    is '... writes no tilde into a file' '' "$(grep -rhE '^(prefix|libdir|ExecStart)="?~' "$work/my home" $to)"
+    HOME="$work/my home" own uninstall "${places%:*}"
+    is '... and make uninstall finds it' '' "$(find "$work/my home" -type f -o -type l)"
+done
+own -n install 'PREFIX=~root/x'
+like "another user's home" "install -d \"$(echo ~root)/x/bin\"" "$(cat "$work/own.log")"
+own install 'PREFIX=~no-such-user/x'
+like 'an unknown user is refused' '~no-such-user is no home directory' "$(cat "$work/own.log")"
+
+own CC="$work/tools/cc" build/loadtest
 is 'the packages of make deps are enough for build/loadtest' 0 $?
-own -n CC="$work/tools/cc" build/release/tests/unit/support/nodes.o
-like 'tests need more, and say so' 'cmocka.h.*`make deps-check` installs' "$(tail -n 1 "$work/own.log")"
+own CC="$work/tools/cc" build/release/tests/unit/support/nodes.o
+is 'tests need more, and say so' 'missing: --check test' "$(grep missing "$work/own.log")"

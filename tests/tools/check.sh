@@ -73,6 +73,7 @@ tier_check_full() {
 tier_check_release() {
     local piece pieces=12
     local with_dist=(sh -c 'make --no-print-directory dist && exec "$@"' -)
+    local with_dist13=(sh -c 'tests/deploy/packages/debian13.sh --dist && BUILT=build/debian13/home/tester/consens/build exec "$@"' -)
     be_strict
     prerequisite build "${make[@]}" programs explorers released
     step sim counts "${make[@]}" SEEDS=3000 sim
@@ -119,6 +120,7 @@ tier_check_release() {
     step chart counts tests/deploy/containers/helm.sh files life
     step chart-rescue counts tests/deploy/containers/helm.sh rescue
     step dockerfile counts tests/deploy/containers/dockerfile.sh
+    step dockerfile-static counts tests/deploy/containers/dockerfile.sh static
     step many-watches counts env CONNECTIONS=17500 WATCHES=500000 bash tests/system/watches/many_watches.sh
     step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/disks/slow_disks.sh
     step waiting-nodes counts env FAULTS=all bash tests/system/restores/recover_while_nodes_wait.sh
@@ -162,6 +164,9 @@ tier_check_release() {
     done
     step debian13-build counts tests/deploy/packages/debian13.sh tests/tools/check.sh check 'build*'
     step debian13-check counts tests/deploy/packages/debian13.sh make check
+    step debian13-dist counts "${with_dist13[@]}" tests/deploy/dist_archives.sh amd64
+    step debian13-dist-hosts counts "${with_dist13[@]}" tests/deploy/dist_hosts.sh
+    step debian13-dist-old-kernel counts "${with_dist13[@]}" tests/deploy/dist_old_kernel.sh
     step clang-tidy plain "${make[@]}" clang-tidy
     step cppcheck plain "${make[@]}" cppcheck
 
@@ -213,7 +218,9 @@ usage() {
 is_listing=
 [ "${1:-}" != --list ] || { is_listing=1 && shift; }
 [[ ${1:-} =~ ^(test|check|check-full|check-release|soak)$ && $minutes =~ ^[1-9][0-9]*$ ]] || usage
-[ "$1" = test ] || unset CC VARIANT # system tests run build/consens
+# System tests run build/consens, which only the release variant of a gcc writes.
+[ "$1" = test ] || unset VARIANT
+[ "$1" = test ] || [[ $1 = check && ${CC:-} != *clang* ]] || unset CC
 case $is_listing$1 in
 1*) list_tier "$@" ;;
 check-release) resume_tier "$@" ;;

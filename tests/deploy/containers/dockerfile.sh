@@ -1,8 +1,12 @@
 #!/usr/bin/env bash
-# Runs the first stage of config/Dockerfile in a new minimal root of the Debian release that it names, and then the compose
-# test on the files that the last stage copies. The packages come from the mirror that apt uses here. It needs root.
+# dockerfile.sh [static]: runs the commands of config/Dockerfile in a new minimal root of the Debian release that it names.
+# Like the classic builder it runs every stage, and then the compose test on the image's files. With `static` it runs only
+# the stages that this target needs, like BuildKit, and tests the exported files. The stages share one root. The packages
+# come from the mirror that apt uses here. It needs root.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
+goal=${1:-}
+[[ $goal =~ ^(static)?$ ]] || { echo 'usage: dockerfile.sh [static]' >&2 && exit 2; }
 root=$(mktemp -d "${TMPDIR:-/var/tmp}/consens-builder.XXXXXX")
 trap 'rm -rf --one-file-system "$root"' EXIT
 chmod 755 "$root"
@@ -12,12 +16,26 @@ mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | awk 'NR =
 proxy=${http_proxy:-}
 eval "$(apt-config shell proxy Acquire::http::Proxy)"
 
-from() {
-    [ "$1" != scratch ] || return 0
-    [ "$1" = debian:13 ]
+# Prints the instructions, one a line. With a goal, only those of its stage and of the stages that it refers to.
+instructions() {
+    sed -e '/^#/d' -e ':a;/\\$/{N;s/\\\n//;ba}' config/Dockerfile | tac | awk -v goal="$goal" '
+        BEGIN { needed[goal] }
+        { lines = lines $0 "\n" }
+        sub(/^--from=/, "", $2) { used[$2] }
+        $1 == "FROM" {
+            if (goal == "" || $4 in needed) { printf "%s", lines; needed[$2]; for (name in used) needed[name] }
+            lines = ""; split("", used)
+        }' | tac
+}
+
+from() { # BASE [AS NAME]
+    arguments=()
+    [ "$1" = debian:13 ] || { [ "$1" = scratch ] || grep -q "^FROM .* AS $1\$" config/Dockerfile; return; }
     http_proxy=$proxy unshare -m debootstrap --variant=minbase trixie "$root" "$mirror" >/dev/null
     cp /etc/hosts /etc/resolv.conf "$root/etc"
     rm -rf "$root"/var/lib/apt/lists/* # the base image has none
+    printf '%s\n' 'Dir::Cache::pkgcache "";' 'Dir::Cache::srcpkgcache "";' 'Acquire::GzipIndexes "true";' \
+        >"$root/etc/apt/apt.conf.d/docker" # and these settings
 }
 
 copy() { # SOURCE... TARGET
@@ -36,7 +54,19 @@ while read -r instruction rest; do
     FROM) from "${words[@]}" ;;
     WORKDIR) directory=$rest && mkdir -p "$root$directory" ;;
     COPY) copy "${words[@]}" ;;
-    RUN) chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" sh -c "$rest" </dev/null | tail -n 3 ;;
+    ARG) [ "$rest" = TARGETARCH ] || exit 1; arguments=(${goal:+TARGETARCH=amd64}) ;;
+    RUN) chroot "$root" env -i -C "$directory" PATH=/usr/sbin:/usr/bin http_proxy="$proxy" "${arguments[@]}" \
+        sh -c "$rest" </dev/null | tail -n 3 ;;
     esac
-done <config/Dockerfile
-IMAGE=$image bash tests/system/hosting/compose.sh
+done < <(instructions)
+
+built=$root$directory/build
+if [ -z "$goal" ]; then
+    [ ! -e "$built/static" ] || { echo 'FAIL the classic builder would compile the static program' && exit 1; }
+    IMAGE=$image bash tests/system/hosting/compose.sh
+else
+    [ ! -e "$built/release" ] || { echo "FAIL --target static would compile the image's program" && exit 1; }
+    (cd "$image" && sha256sum --check SHA256SUMS && tar -xOf consens-*.tar.gz --wildcards '*/bin/consens' | cmp - consens)
+    CONSENS=$image/consens config/scripts/demo.sh
+    BUILT=$built tests/deploy/dist_archives.sh amd64
+fi

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # debian13.sh [COMMAND...]: runs the command on Debian 13, as an ordinary user without a network, in a
 # copy of this tree. Without a command it only prepares the root, with the packages of `make check`.
+# With --dist it runs `make dist ARCHES=amd64` there, as that user but with the network.
 # The root and its objects are kept in build/debian13. It needs root, and the mirror that apt uses here.
 set -eu
 cd "$(dirname "$0")/../../.."
@@ -63,4 +64,8 @@ eval "$(apt-config shell proxy Acquire::http::Proxy)"
 cp /etc/hosts /etc/resolv.conf "$root/etc"
 copy_tree
 as_root $tree/config/deps.sh run check
+if [ "${1:-}" = --dist ]; then
+    as_root $tree/config/deps.sh dist amd64
+    exec chroot --userspec=tester:tester "$root" env -i -C $tree PATH=/usr/bin http_proxy="$proxy" make dist ARCHES=amd64
+fi
 [ $# = 0 ] || exec unshare -mnupf --kill-child bash tests/deploy/packages/debian13.sh "$@"
