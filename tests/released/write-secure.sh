@@ -78,9 +78,13 @@ cp -r consens-data written
 
 must begin
 must cli root snapshot save backup.snapshot
-must kill "${pids[0]}" # a stop saves the history
+# The node records its revision once a second. Tests read at this time.
+is_recorded() { cli root get after/plain --at "$(<recorded-at)" >/dev/null 2>&1; }
+date -u -d '2 seconds' +%FT%TZ >recorded-at
+must until_true 10 is_recorded
+must kill "${pids[0]}" # a stop saves the history and the times
 must wait "${pids[0]}"
 pids[0]=
 mv consens-data stopped
-tar --sparse --owner=0 --group=0 -cJf "$archive" written stopped backup.snapshot secret root tokens
+tar --sparse --owner=0 --group=0 -cJf "$archive" written stopped backup.snapshot secret root tokens recorded-at
 is "$archive is written" 0 $?
