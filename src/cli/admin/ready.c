@@ -35,6 +35,7 @@ struct given {
 // For the threads that ask, which may outlast the command. Set before they start.
 static const char *own_certificate;
 static const char *own_key;
+static char own_name[SETTINGS_NAME_BYTES]; // "": any node may respond
 
 /* ---- one node ---- */
 
@@ -42,8 +43,15 @@ static void describe(const struct fetch_response *response,
                      char out_reason[HOST_ERROR_BYTES])
 {
     const char *detail = json_string_value(json_object_get(response->body, "detail"));
-    if (response->status == 200 &&
-        json_is_true(json_object_get(response->body, "ready"))) {
+    const char *node = json_string_value(json_object_get(response->body, "node"));
+    bool is_ready =
+        response->status == 200 && json_is_true(json_object_get(response->body, "ready"));
+    if (is_ready && node != NULL && own_name[0] != '\0' && strcmp(node, own_name) != 0) {
+        (void)snprintf(out_reason, HOST_ERROR_BYTES,
+                       "the node there is named %.100s, not %s. Restart it with these "
+                       "settings, or correct --node or CONSENS_NODE",
+                       node, own_name);
+    } else if (is_ready) {
         out_reason[0] = '\0';
     } else if (response->status == 503 && detail != NULL && detail[0] != '\0') {
         (void)snprintf(out_reason, HOST_ERROR_BYTES, "%s", detail);
@@ -146,6 +154,10 @@ static bool find_own_url(struct settings_source *source,
     members_format_local(settings_security(&settings) == SETTINGS_SECURE ? "https://"
                                                                          : "http://",
                          settings.nodes[settings.node_index].http, out_url);
+    // The nodes of a file often have the same port, and so may the package's single node.
+    if (source->node != NULL) {
+        memcpy(own_name, settings.nodes[settings.node_index].name, sizeof own_name);
+    }
     return true;
 }
 

@@ -72,7 +72,9 @@ serve 3 CONSENS_NODE=extra "CONSENS_HTTP=127.0.0.1:${ports[3]}" CONSENS_REPLICA=
 until_true 30 has_members 1 replica
 is 'a node that is not listed joins, although its name sorts first' 0 $?
 
-# ---- ready and hung nodes
+# ---- ready, other nodes and hung nodes
+like 'another node at the address does not count' 'named n1, not x.* \(1\)' \
+    "$(CONSENS_NODES=x=127.0.0.1:${ports[0]} said "$consens" ready --node x | tr '\n' ' ')"
 kill -STOP "${pids[3]}"
 hung=https://127.0.0.1:${ports[3]}
 "$consens" ready --endpoints "$hung" >silence 2>&1 &
