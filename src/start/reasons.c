@@ -161,7 +161,7 @@ static const struct {
 [WHY_EMPTY_JOINS_ONLY] = {.text =
     "the data directory {directory} is empty, and server/join is only, so this node "
     "waits for a member. If no member has data left, set server/restore. To begin "
-    "empty, set server/join = 1"},
+    "empty, set server/join = 1 and restart the node"},
 [WHY_EMPTY_BESIDE_KEPT] = {.text =
     "this node waits to join a cluster, and founds none, because {directory}/{kept} "
     "holds its earlier data. consens recover FILE saves that. To begin empty, move it "

@@ -14,7 +14,7 @@ enum kind { // of the data directory at a member's address
     MEMBER, // votes in this node's cluster, or is forming one with it
     COPY,   // has data of this cluster, but may be outdated and cannot vote (M1)
     EMPTY,
-    AWAITING,     // empty, with server/restore (C11), which this node lacks or has used
+    AWAITING,     // empty, and founds no empty cluster (C11), as with server/restore
     RESTORED,     // has no Config, and cannot form a cluster with this node
     OTHER_BACKUP, // likewise, and both were restored
     OTHER_WORD,
@@ -157,7 +157,7 @@ static void add_findings(const struct replica *replica,
     static const char *const FINDINGS[KINDS] = {
         [COPY] = ": copied or outdated directory",
         [EMPTY] = ": empty directory",
-        [AWAITING] = ": empty directory with server/restore",
+        [AWAITING] = ": empty directory that waits for data",
         [RESTORED] = ": restored from a backup",
         [OTHER_BACKUP] = ": different backup",
         [OTHER_WORD] = ": different --word",
@@ -207,8 +207,8 @@ static void add_forming_steps(const struct replica *replica,
     if (survey->restores || survey->seats[AWAITING] != 0) {
         error_add(out,
                   ". Give all founders the same readable backup as server/restore, or "
-                  "remove that setting from all. They then go on by themselves, "
-                  "unless the status of one says why it founds no cluster");
+                  "remove that setting from any that has it. If one waits for another "
+                  "reason, such as join = only, its own status says what to do");
         return;
     }
     if (survey->is_begun) {

@@ -78,6 +78,14 @@ explain_trouble(const struct overview *overview, uint32_t seat, struct error *ou
     }
 }
 
+/* Only members exchange reports. The warnings explain a node that has not joined or founded yet. */
+static bool should_have_reported(const struct replica *replica, uint32_t seat)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    return config->started != 0 && config->is_guest == 0 &&
+           !paxos_member_of(replica_core(replica), seat).is_guest;
+}
+
 /* Adds the findings about one peer: its faults or its unknown state, and a differing release. */
 static void write_peer(const struct overview *overview, uint32_t seat, struct json *json)
 {
@@ -88,7 +96,7 @@ static void write_peer(const struct overview *overview, uint32_t seat, struct js
     if (mask_has(overview->unready | overview->warning, seat)) {
         explain_trouble(overview, seat, &text);
         json_put_text(json, NULL, text.text);
-    } else if (mask_has(overview->unknown, seat)) {
+    } else if (mask_has(overview->unknown, seat) && should_have_reported(replica, seat)) {
         (void)error_set(
             &text,
             "the state of %s is unknown: its release is older than 0.8.0, its "

@@ -29,7 +29,7 @@ rm -r d
 begin 0 --join
 begin_with file1 1
 begin_with file2 2
-says 'a founder without the setting waits' 0 'n1, n2: empty directory with server/restore'
+says 'a founder without the setting waits' 0 'n1, n2: empty directory that waits for data'
 says 'the others name it' 1 'This node waits for n0' status
 kill_nine 0
 cp wrong file0

@@ -21,6 +21,11 @@ rm -r d
 
 CONSENS_JOIN=only begin_all
 founds_nothing 'join = only' 'server/join is only'
+begin 0 && begin 1 && CONSENS_JOIN=only begin 2
+says 'one such founder is named by the others' 0 'n2: empty directory that waits for data.*join = only' status
+is '... who expect no reports yet' '[]' "$(body_of 0 /-/status | jq -c .findings)"
+end 0 1 2
+rm -r d
 begin_all --adopt
 founds_nothing --adopt 'nothing to adopt'
 mkdir -p d/n0/before-recovery-1
