@@ -4,6 +4,7 @@
 #include "base/check.h"
 
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -62,7 +63,12 @@ void task_start(struct task *task)
     CHECK(pthread_attr_init(&attributes) == 0);
     CHECK(pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0);
     atomic_store(&task->state, RUNNING);
+    sigset_t all; // the thread inherits the mask, and so leaves signals to its owner
+    sigset_t before;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     int error = pthread_create(&thread, &attributes, run, task);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (error != 0) {
         atomic_store(&task->state, DONE);
     }

@@ -1,7 +1,9 @@
 /*
  * status.c - `consens status`: all fields for a pipe, and one screen for a terminal.
  */
+#include "base/clock.h"
 #include "base/escape.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/admin/member_rows.h"
@@ -389,7 +391,7 @@ static int print(const struct remote *remote,
 }
 
 /* A terminal's table is requested with the same client, so that it is from the same node. */
-static int show_native(const struct remote *remote)
+static int show_native(const struct remote *remote, uint32_t timeout_ms)
 {
     consens_client_t *client = NULL;
     consens_request_t *request = consens_request_status();
@@ -397,6 +399,7 @@ static int show_native(const struct remote *remote)
                : remote->node != NULL               ? named_node_connect(remote, &client)
                                                     : remote_connect(remote, &client);
     if (code == CLI_OK) {
+        consens_request_set_timeout(request, timeout_ms);
         consens_future_t *future = consens_send(client, request);
         const struct consens_answer *answer = consens_future_get(future);
         code = remote_check(remote, answer);
@@ -455,9 +458,11 @@ int cli_run_status(struct remote *remote)
     if (!remote_read_number(remote, OPTION_TIMEOUT, rule, &timeout_ms)) {
         return CLI_USAGE;
     }
+    const uint64_t until_ms = clock_now_ms() + timeout_ms;
     int code = etcd_url_find(remote, (uint32_t)timeout_ms, &url);
+    const uint32_t left_ms = (uint32_t)larger(minus(until_ms, clock_now_ms()), 1);
     url.request.patience_ms = (uint32_t)timeout_ms;
-    return code == CLI_CONTINUE ? show_native(remote)
+    return code == CLI_CONTINUE ? show_native(remote, left_ms)
            : code == CLI_OK     ? show_url(remote, &url)
                                 : code;
 }

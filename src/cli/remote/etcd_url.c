@@ -6,25 +6,30 @@
  */
 #include "cli/remote/etcd_url.h"
 
+#include "base/clock.h"
 #include "base/log.h"
+#include "base/task.h"
 #include "cli/console.h"
 #include "cli/remote/url.h"
 #include "wire/in_json.h"
 
+#include <openssl/crypto.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 
 enum {
     PATIENCE_MS = 10 * 1000,
     HEAD_START_MS = 250, // of a node before the next one, as in libconsens
+    POLL_MS = 1,
 };
 
 static const char TLS_ADVICE[] =
     ". The CA comes from --cacert or ETCDCTL_CACERT, and a client certificate from "
     "--cert and --key, or ETCDCTL_CERT and ETCDCTL_KEY";
 static const char DENIAL_ADVICE[] =
-    ". Pass a user with the rights for this command: --user NAME:PASSWORD (or "
-    "ETCDCTL_USER), --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY), or over "
+    ". Pass a user with the rights for this command, such as root: --user NAME:PASSWORD "
+    "(or ETCDCTL_USER), --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY), or over "
     "https:// --token-file (or CONSENS_TOKEN)";
 
 static int fail(const struct etcd_url *url, int code, struct error *why)
@@ -104,6 +109,11 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
             ? "; pass a valid --cert and --key (or ETCDCTL_CERT and ETCDCTL_KEY)"
         : outcome == FETCH_REFUSED && !out->lacks_tls ? TLS_ADVICE
                                                       : "");
+    if (outcome == FETCH_DOWN && url_lacks_port(endpoint)) {
+        error_add(out_why,
+                  " (a URL without a port means %u; etcd's API usually has 2379)",
+                  endpoint->address.port);
+    }
     return outcome;
 }
 
@@ -220,6 +230,7 @@ static int find_credential(struct etcd_url *url)
 /* False: the list cannot be one of client URLs. */
 static bool prepare(const struct remote *remote, const char *list, struct etcd_url *out)
 {
+    static char variables[3][ENVIRONMENT_TEXT_BYTES]; // a probe may outlast `out`
     const struct tls_options *tls = &remote->tls;
     struct error ignored = {0};
     *out = (struct etcd_url){.remote = remote};
@@ -232,13 +243,25 @@ static bool prepare(const struct remote *remote, const char *list, struct etcd_u
         .path = "/-/live",
         .patience_ms = FETCH_PATIENCE_MS,
         .authority = choose(tls->authority != NULL ? tls->authority : remote->target.ca,
-                            "ETCDCTL_CACERT", out->variables[0]),
-        .certificate = choose(tls->certificate, "ETCDCTL_CERT", out->variables[1]),
-        .key = choose(tls->key, "ETCDCTL_KEY", out->variables[2])};
+                            "ETCDCTL_CACERT", variables[0]),
+        .certificate = choose(tls->certificate, "ETCDCTL_CERT", variables[1]),
+        .key = choose(tls->key, "ETCDCTL_KEY", variables[2])};
     return true;
 }
 
-/* True if etcd itself has sent the response to the probe. Its other paths are not ours. */
+/* ---- the probe ---- */
+
+enum server { SERVER_SILENT, SERVER_ETCD, SERVER_NATIVE_PORT, SERVER_ETCD_PORT };
+
+struct sighting { // the data of one endpoint's task
+    struct etcd_url url;
+    enum fetch_outcome outcome;
+    enum server server;
+    bool has_alert;
+    struct error why;
+};
+
+/* True if etcd itself has sent this response. Its other paths are not ours. */
 static bool is_from_etcd(struct etcd_url *url, const struct fetch_response *probed)
 {
     struct fetch_response response = {0};
@@ -246,60 +269,135 @@ static bool is_from_etcd(struct etcd_url *url, const struct fetch_response *prob
     if (probed->status == 404 && probed->body == NULL) {
         url->request.path = "/version";
         (void)fetch(url, &response, &ignored);
-        url->request.path = "/-/live";
     }
     bool has_version = json_object_get(response.body, "etcdserver") != NULL;
     json_decref(response.body);
     return has_version;
 }
 
-/* The first round is short, so that a node that hangs does not delay a command for long. */
-static enum fetch_outcome
-fetch_first(struct etcd_url *url, struct fetch_response *out, struct error *out_why)
+/* Runs on a task's thread. The etcd port's error for /-/live has a gRPC code. */
+static void look(void *data)
 {
-    uint32_t patience_ms = url->request.patience_ms;
-    enum fetch_outcome outcome = FETCH_DOWN;
-    if (url->endpoints.count > 1 && patience_ms > HEAD_START_MS) {
-        url->request.patience_ms = HEAD_START_MS;
-        outcome = fetch_any(url, out, out_why);
-        url->request.patience_ms = patience_ms;
-        url->index = outcome == FETCH_DOWN ? 0 : url->index;
+    struct sighting *seen = data;
+    struct fetch_response response;
+    seen->outcome = fetch(&seen->url, &response, &seen->why);
+    seen->has_alert = response.has_alert;
+    if (seen->url.only_reads && is_from_etcd(&seen->url, &response)) {
+        seen->server = SERVER_ETCD;
+        (void)error_set(&seen->why,
+                        "%s is served by etcd, not by consens; use etcdctl for it",
+                        seen->url.endpoints.items[seen->url.index].name);
+    } else if (json_is_integer(json_object_get(response.body, "code"))) {
+        seen->server = SERVER_ETCD_PORT;
+    } else if (seen->outcome != FETCH_DOWN) {
+        seen->server = SERVER_NATIVE_PORT;
     }
-    return outcome == FETCH_DOWN ? fetch_any(url, out, out_why) : outcome;
+    json_decref(response.body);
 }
 
 /*
- * Finds out whether the endpoints serve etcd's API, whose error for this path has a gRPC code. The
- * probe carries no credential, so only later requests verify the certificate. `is_meant`: the user
- * clearly wants a client URL, so silence is an error, and no reason to try the native port.
+ * Waits for the first node of consens in the list, but skips those that hang. Returns its index, or
+ * `count` if there is none. `out_seen` gets the sightings that are complete.
+ */
+static uint32_t
+await_node(struct task **tasks, uint32_t count, const struct sighting **out_seen)
+{
+    const uint64_t patient_until_ms = clock_now_ms() + HEAD_START_MS;
+    for (;; (void)poll(NULL, 0, POLL_MS)) {
+        bool is_pending = false;
+        for (uint32_t i = 0; i < count; i++) {
+            int error = 0;
+            if (out_seen[i] == NULL && task_take(tasks[i], &error)) {
+                out_seen[i] = task_data(tasks[i]);
+            }
+            enum server server =
+                out_seen[i] != NULL ? out_seen[i]->server : SERVER_SILENT;
+            // For a native port, libconsens gives the head start.
+            bool may_pass =
+                !is_pending || clock_now_ms() >= patient_until_ms ||
+                (server == SERVER_NATIVE_PORT && out_seen[i]->outcome == FETCH_OK);
+            if (server >= SERVER_NATIVE_PORT && may_pass) {
+                return i;
+            }
+            is_pending = is_pending || out_seen[i] == NULL;
+        }
+        if (!is_pending) {
+            return count;
+        }
+    }
+}
+
+/* No endpoint is a node of consens that responds. */
+static int
+give_up(const struct etcd_url *url, const struct sighting *const *seen, bool is_meant)
+{
+    struct error why = {0};
+    bool is_all_etcd = true;
+    for (uint32_t i = 0; i < url->endpoints.count; i++) {
+        is_all_etcd = is_all_etcd && seen[i]->server == SERVER_ETCD;
+        error_add(&why, "%s%s", i > 0 ? "; " : "", seen[i]->why.text);
+    }
+    return is_all_etcd ? fail(url, CLI_USAGE, &why)
+           : is_meant  ? fail_request(url, CONSENS_UNREACHABLE, &why)
+                       : CLI_CONTINUE;
+}
+
+/* Selects the node, and drops the members that are still etcd while a cluster is moving. */
+static int select_node(struct etcd_url *url,
+                       const struct sighting *const *seen,
+                       uint32_t index,
+                       bool is_meant)
+{
+    const struct sighting *node = seen[index];
+    const uint32_t count = url->endpoints.count;
+    if (node->outcome != FETCH_OK && (is_meant || node->has_alert)) {
+        struct error why = node->why;
+        return fail_request(url, code_of(node->outcome), &why);
+    }
+    url->endpoints.count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        url->index = i == index ? url->endpoints.count : url->index;
+        if (seen[i] == NULL || seen[i]->server != SERVER_ETCD) {
+            url->endpoints.items[url->endpoints.count++] = url->endpoints.items[i];
+        }
+    }
+    return node->server == SERVER_ETCD_PORT ? CLI_OK : CLI_CONTINUE;
+}
+
+/*
+ * Finds out whether the endpoints serve etcd's API. It asks all at once, so that those that hang do
+ * not add up. The probe carries no credential, so only later requests verify the certificate.
+ * `is_meant`: the user clearly wants a client URL, so silence is an error, and no reason to try the
+ * native port.
  */
 static int probe(struct etcd_url *url, bool is_meant)
 {
-    struct fetch_response response;
-    struct error why = {0};
-    enum fetch_outcome outcome = fetch_first(url, &response, &why);
-    // While a cluster is moving, some of its members are still etcd.
-    while (url->only_reads && outcome == FETCH_OK && is_from_etcd(url, &response)) {
-        struct endpoint *other = &url->endpoints.items[url->index];
-        if (--url->endpoints.count == 0) {
-            (void)error_set(&why,
-                            "%s is served by etcd, not by consens; use etcdctl for it",
-                            other->name);
-            return fail(url, CLI_USAGE, &why);
-        }
-        memmove(other, other + 1, (url->endpoints.count - url->index) * sizeof *other);
-        url->index = 0;
-        outcome = fetch_first(url, &response, &why);
+    const uint32_t count = url->endpoints.count;
+    struct task *tasks[CONSENS_ENDPOINTS_MAX] = {0};
+    const struct sighting *seen[CONSENS_ENDPOINTS_MAX] = {0};
+    // A task may still run when the command exits, so OpenSSL must not clean up then.
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+    for (uint32_t i = 0; i < count; i++) {
+        tasks[i] = task_new(look, sizeof(struct sighting));
+        struct sighting *sighting = task_data(tasks[i]);
+        sighting->url = *url;
+        sighting->url.index = i;
+        (void)error_set(&sighting->why, "%s: no thread could be started for it",
+                        url->endpoints.items[i].name);
+        task_start(tasks[i]);
     }
-    bool is_etcd = json_is_integer(json_object_get(response.body, "code")); // of gRPC
-    json_decref(response.body);
-    if (outcome != FETCH_OK && (is_meant || response.has_alert)) {
-        return fail_request(url, code_of(outcome), &why);
+    uint32_t index = await_node(tasks, count, seen);
+    int code = index < count ? select_node(url, seen, index, is_meant)
+                             : give_up(url, seen, is_meant);
+    for (uint32_t i = 0; i < count; i++) {
+        task_destroy(&tasks[i]);
     }
     url->request.patience_ms = PATIENCE_MS;
     url->request.verifies = !url->remote->tls.trusts_any;
-    return is_etcd ? CLI_OK : CLI_CONTINUE;
+    return code;
 }
+
+/* ---- any node ---- */
 
 /* The endpoints given for consens, as opposed to etcdctl's. --config overrides the variable. */
 static const char *own_endpoints(const struct target_options *target, char *storage)

@@ -34,7 +34,6 @@ struct etcd_url {
     struct account_text account;
     char token[TOKEN_TEXT_BYTES + FETCH_LOGIN_BYTES];
     char login[FETCH_LOGIN_BYTES]; // NAME:PASSWORD
-    char variables[3][ENVIRONMENT_TEXT_BYTES];
 };
 
 /* CLI_OK: an endpoint is such a URL. CLI_CONTINUE: use the native port. Else a printed error. */

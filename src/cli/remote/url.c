@@ -35,6 +35,12 @@ static bool has_port(const char *authority)
     return strchr(bracket != NULL ? bracket : authority, ':') != NULL;
 }
 
+bool url_lacks_port(const struct endpoint *endpoint)
+{
+    const char *slashes = strchr(endpoint->name, '/');
+    return slashes != NULL && !has_port(slashes);
+}
+
 /* ---- errors ------------------------------------------------------------------------ */
 
 /* Reports that the URL is of no use, however often it is tried. */
@@ -284,7 +290,7 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
                "%s; if it demands a client certificate, pass its client port, "
                "tcp://HOST:PORT, and --secret or CONSENS_SECRET",
                reason.text);
-    } else if (!has_port(strchr(endpoint->name, '/'))) {
+    } else if (url_lacks_port(endpoint)) {
         refuse(
             out_host,
             "%s (a URL without a port means %u; write the node's port, by default 3000)",

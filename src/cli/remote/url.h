@@ -24,6 +24,8 @@
 /* An endpoint_reader for tcp://, http:// and https://. Call it before any other use of OpenSSL. */
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
 bool url_is_https(const struct endpoint *endpoint);
+/* True for a URL whose port is only that of its scheme. */
+bool url_lacks_port(const struct endpoint *endpoint);
 
 /* Sets the addresses of `out_host`, or its error, from the response that came from `reached`. */
 void url_take_response(const struct endpoint *endpoint,

@@ -53,6 +53,8 @@ is 'no other path takes a password' 401 "$(code -u root:secret "$(at 0)/v3/kv/ra
 
 kill -STOP "${pids[1]}"
 like 'a hung node is skipped' "^0 node: $(name 2) " "$(status --endpoints "$(at 1),$(at 2)" --user root:secret)"
+like 'and so are many' "^0 node: $(name 2) " \
+    "$(status --endpoints "$(for _ in {1..15}; do printf '%s,' "$(at 1)"; done)$(at 2)" --user root:secret)"
 kill_nine 1
 like 'no other node responds in the name of a dead one' '^4 \{"code":"unreachable".*refused' \
     "$(status --endpoints "$(at 0)" --user root:secret --node "$(name 1)" --json)"
