@@ -521,7 +521,8 @@ static const struct cli_command COMMANDS[] = {
       "shell. make install installs the scripts for all users.\n"
       "\n"
       "Tab also completes keys, up to the next /. It asks the cluster that the line and\n"
-      "the environment select, for at most a second, and offers about 200 names.\n",
+      "the environment select, for at most a second, and offers about 200 names.\n"
+      "Bash hides assignments before the command, so export such variables.\n",
      .subcommands = "bash zsh fish ",
      .run = cli_run_completion},
     {.name = "help",

@@ -66,11 +66,12 @@ void cli_print_connection_help(void)
                 "Connection options: how a command finds the cluster and logs in\n\n"
                 "example: consens ls --endpoints http://localhost:3000\n\n");
     cli_append_option_help(&out, options);
-    text_append(&out,
-                "\nThe first of these selects the cluster: --endpoints, --config,\n"
-                "CONSENS_ENDPOINTS, CONSENS_CONFIG. Commands for keys ignore\n"
-                "ETCDCTL_ENDPOINTS: with only that, they act on the default cluster.\n"
-                "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
+    text_append(
+        &out,
+        "\nThe first of these selects the cluster: --endpoints, --config,\n"
+        "CONSENS_ENDPOINTS, CONSENS_CONFIG. Only top and brake read\n"
+        "ETCDCTL_ENDPOINTS: with only that, the others act on the default cluster.\n"
+        "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
     console_write(out.data, out.bytes);
     buffer_fini(&out);
 }

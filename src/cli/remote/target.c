@@ -335,7 +335,8 @@ static bool find_credential(const struct sources *sources,
         if (url_is_https(&target->endpoints.items[i])) {
             return error_set(out_error,
                              "%s needs a token, but none was given; set CONSENS_TOKEN, "
-                             "or use --token-file or --config",
+                             "or use --token-file or --config. If it is a client URL of "
+                             "etcd's API, pass the node's native port instead",
                              target->endpoints.items[i].name);
         }
     }
