@@ -3,7 +3,7 @@
 #include "replica/internal.h"
 
 enum {
-    BRIDGED_MS = 300, // see has_missed_leader()
+    BRIDGED_MS = 600, // see has_missed_leader()
     UNFED_STALLS = 2, // stall times without an entry: a large one may just be slow
 };
 
@@ -31,8 +31,9 @@ bool replica_lacks_quorum(const struct replica *replica)
 /*
  * True if a leader has served others but not this node for `patience_ms` and a margin. The margin
  * keeps clients from noticing an outage that TCP bridges: its third retransmission comes after 1.4
- * s, and the heartbeats miss a leader after 0.15 s at the earliest. The wait is at least the stall
- * time, because with slow heartbeats peers follow a dead leader for longer.
+ * s, and the follower then needs up to 0.3 s to serve again. The heartbeats miss a leader after
+ * 0.15 s at the earliest. The wait is at least the stall time, because with slow heartbeats peers
+ * follow a dead leader for longer.
  */
 static bool has_missed_leader(const struct replica *replica, uint64_t patience_ms)
 {

@@ -133,7 +133,7 @@ static void requests_wait_through_an_outage_that_tcp_would_bridge(void **state)
     (void)state;
     rig.is_cut = true;
     uint64_t get = send_to(rig.follower, get_of(REQUEST_LINEARIZABLE));
-    nodes_run(rig.nodes, 1250);
+    nodes_run(rig.nodes, 1550); // until after the third retransmission
     rig.is_cut = false;
     assert_int_equal(await(get, 500), CS_NOT_FOUND);
 }
@@ -158,7 +158,7 @@ static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void *
     rig.loses_forwards = rig.loses_markers = true;
     uint64_t lost = send_to(rig.follower, put_of(1));
     mtu_probe_note_closed(rig.nodes->node[rig.follower].replica, rig.leader);
-    nodes_run(rig.nodes, 1600);
+    nodes_run(rig.nodes, 1900);
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
 
     rig.loses_forwards = rig.loses_markers = false;
