@@ -350,7 +350,9 @@ static int select_node(struct etcd_url *url,
 {
     const struct sighting *node = seen[index];
     const uint32_t count = url->endpoints.count;
-    if (node->outcome != FETCH_OK && (is_meant || node->has_alert)) {
+    // ETCDCTL_CERT may be for another cluster. A native port refuses it, but needs none.
+    bool is_inherited = url->request.certificate != url->remote->tls.certificate;
+    if (node->outcome != FETCH_OK && (is_meant || (node->has_alert && !is_inherited))) {
         struct error why = node->why;
         return fail_request(url, code_of(node->outcome), &why);
     }

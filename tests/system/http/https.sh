@@ -68,6 +68,8 @@ logs "a foreign client certificate is logged" "${failed_for}client_certificate .
     curl -sS -m 10 --cert other.pem --key other.key "$(url 0)/"
 like "and the client is told" "unknown ca" "$(cat output)"
 is "no other failure is logged" 7 "$(count_lines event=tls_failed)"
+like "status ignores etcdctl's certificate for another cluster" '^node: n1' \
+    "$(ETCDCTL_CERT=other.pem ETCDCTL_KEY=other.key "$consens" status --endpoints "$(url 0)" --secret secret 2>&1)"
 
 like "the manual's client certificate names its user" '"name":"alice"' "$(run_block 3)"
 
