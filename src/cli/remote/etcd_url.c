@@ -6,6 +6,7 @@
  */
 #include "cli/remote/etcd_url.h"
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/task.h"
@@ -334,6 +335,7 @@ give_up(const struct etcd_url *url, const struct sighting *const *seen, bool is_
     struct error why = {0};
     bool is_all_etcd = true;
     for (uint32_t i = 0; i < url->endpoints.count; i++) {
+        CHECK(seen[i] != NULL);
         is_all_etcd = is_all_etcd && seen[i]->server == SERVER_ETCD;
         error_add(&why, "%s%s", i > 0 ? "; " : "", seen[i]->why.text);
     }
