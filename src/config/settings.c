@@ -272,9 +272,10 @@ static bool parse_join(const struct settings_source *source,
     struct value value = {0};
     struct error ignored = {0};
     if (!value_parse(&rule, text, &value, &ignored)) {
-        return error_set(out_error,
-                         "%s=%.64s is invalid: expected true, false or a member's URL",
-                         name, text);
+        return error_set(
+            out_error,
+            "%s=%.64s is invalid: expected true, false, only or a member's URL", name,
+            text);
     }
     if (value.number == 0) {
         settings->is_join = false;

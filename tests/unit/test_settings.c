@@ -228,7 +228,7 @@ static void join_is_true_or_false_and_needs_others(void **state)
     assert_false(settings.is_join);
     source.join = "yes";
     assert_refused(&source,
-                   "JOIN=yes is invalid: expected true, false or a member's URL");
+                   "JOIN=yes is invalid: expected true, false, only or a member's URL");
     assert_refused(
         &(struct settings_source){.join = "true"},
         "JOIN=true, but this node is alone and has no cluster to join; pass a member's "
