@@ -104,10 +104,19 @@ back_up() {
 }
 
 is_voter() { admin member ls | grep -qE "^n$1 .*voter"; }
+# Go's client dials an endpoint that has long been down only every two minutes. It must not lose its last node before.
+is_dialed() { # NODE: by every etcdctl
+    local pid connections
+    connections=$(ss -Htnp state established dst "$(etcd_address "$1")")
+    for pid in "${clients[@]}"; do
+        [[ $(<"/proc/$pid/comm") != etcdctl || $connections == *"pid=$pid,"* ]] || return 1
+    done
+}
 replace_members() { # each old one leads when it is removed
     local old new
     for ((old = 0, new = 3; old < replaced_count; old++, new++)); do
         "add_to_$cluster" $new && members+=("$new") && on_all is_ready && until_true $PATIENCE_S is_voter $new &&
+            { [ $old -lt 2 ] || until_true 150 is_dialed $new; } &&
             admin leader "n$old" && admin member rm "n$old" && until_true $PATIENCE_S has_exited $old || return 1
         members=("${members[@]:1}")
     done
