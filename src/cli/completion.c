@@ -326,7 +326,7 @@ int cli_run_completion(int argc, char **argv)
     for (size_t i = 0; i < 3 && (arguments.count == 1 || wants_keys); i++) {
         if (strcmp(arguments.values[0], shells[i].name) == 0) {
             if (wants_keys) {
-                return complete_keys((enum shell)i);
+                return complete_keys((enum shell)i, cli_find_command);
             }
             shells[i].print();
             return CLI_OK;

@@ -171,11 +171,12 @@ static int take_assignments(const struct shell_line *line)
     return index;
 }
 
-static int complete_line(const struct shell_line *line)
+static int complete_line(const struct shell_line *line,
+                         complete_find_command *find_command)
 {
     int first = take_assignments(line) + 1;
     const struct cli_command *command =
-        first < line->current ? cli_find_command(line->words[first]) : NULL;
+        first < line->current ? find_command(line->words[first]) : NULL;
     const char *word = line->words[line->current];
     for (int i = first; i < line->current; i++) {
         completion.follows_dashes |= strcmp(line->words[i], "--") == 0;
@@ -209,7 +210,7 @@ static void give_up(int number)
     _exit(CLI_OK);
 }
 
-int complete_keys(enum shell shell)
+int complete_keys(enum shell shell, complete_find_command *find_command)
 {
     struct cs_buffer typed = {0};
     // One limit for all that can hang: a file, a name server, a node.
@@ -223,5 +224,5 @@ int complete_keys(enum shell shell)
         is_read &&
         shell_line_split(shell, view_of(typed.data, typed.bytes - 1), &completion.line);
     buffer_fini(&typed);
-    return is_split ? complete_line(&completion.line) : CLI_NOT_FOUND;
+    return is_split ? complete_line(&completion.line, find_command) : CLI_NOT_FOUND;
 }
