@@ -232,8 +232,8 @@ static void a_revoked_token_ends_the_command_with_exit_code_6(void **state)
                               .touches_max = UINT32_MAX};
     (void)hold(&locking, "exec sleep 20");
     assert_int_equal(locking.run.code, 6);
-    assert_non_null(
-        strstr(locking.run.err, "revoked); it is left to expire; terminating"));
+    assert_non_null(strstr(locking.run.err, "revoked. Pass a token with --token-file"));
+    assert_non_null(strstr(locking.run.err, "); it is left to expire; terminating"));
     assert_int_equal(locking.deletes, 0);
 }
 

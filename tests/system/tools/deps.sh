@@ -14,7 +14,8 @@ real awk bash cat cmp curl env find flock grep head id jq ldd make mkdir mktemp 
 mock protoc-c 'exit 0'
 mock gcc "CCACHE_DISABLE=1 PATH='$PATH' exec ${CC:-gcc} \"\$@\""
 user=()
-[ "$(id -u)" != 0 ] || { user=(setpriv --reuid=61234 --regid=61234 --clear-groups) && chown -R 61234 "$work"; }
+# Not the user of 40_start_errors.sh, which limits that user's processes.
+[ "$(id -u)" != 0 ] || { user=(setpriv --reuid=61235 --regid=61235 --clear-groups) && chown -R 61235 "$work"; }
 
 try() { # ARGUMENT... of make: sets $out and $code
     out=$("${user[@]}" env -u MAKEFLAGS -u MAKELEVEL -u CC TMPDIR="$state" PATH="$work/bin" CPATH="$state/include${CPATH:+:$CPATH}" \
