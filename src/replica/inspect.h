@@ -110,6 +110,8 @@ struct replica_liveness {
     // PAXOS_MEMBERS_MAX.
     uint32_t missed_leader;
     uint64_t missed_ms;
+    // A leader has been missed, and has not fed this node since. Heartbeats alone do not end that.
+    bool is_in_outage;
 };
 
 const struct replica_liveness *replica_liveness_of(const struct replica *replica);

@@ -105,14 +105,17 @@ void liveness_note_step(struct replica *replica,
     if (decided_before == length_before || view->decided > decided_before) {
         liveness->progress_ms = replica->now_ms;
     }
-    if (liveness->missed_leader == NO_SEAT) {
+    if (!liveness->is_in_outage) {
         liveness->missed_ms = replica->now_ms;
     }
-    if (view->decided > decided_before || view->length > length_before ||
-        !awaits_entries(replica)) {
+    bool is_fed = view->decided > decided_before || view->length > length_before ||
+                  !awaits_entries(replica);
+    if (is_fed) {
         liveness->fed_ms = replica->now_ms;
     }
     liveness->missed_leader = find_missed_leader(replica);
+    liveness->is_in_outage =
+        liveness->missed_leader != NO_SEAT || (liveness->is_in_outage && !is_fed);
     // On a flapping link that time runs on while the heartbeats fail too.
     liveness->missed_ms = smaller(liveness->missed_ms, forward_disconnected_ms(replica));
 }

@@ -152,6 +152,27 @@ static void a_follower_refuses_while_heartbeats_pass_but_no_entries(void **state
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 1), CS_NO_LEADER);
 }
 
+static void heartbeats_that_return_without_entries_do_not_restart_the_wait(void **state)
+{
+    (void)state;
+    const struct replica *follower = rig.nodes->node[rig.follower].replica;
+    rig.is_cut = true;
+    rig.bytes_max = PACKET_BYTES;
+    assert_int_equal(await(send_to(rig.leader, put_of(LARGE_BYTES)), 100), CS_CREATED);
+    nodes_run(rig.nodes, 1400);
+    rig.is_cut = false;
+    nodes_run(rig.nodes, 1000); // the link may just be slow
+    assert_false(replica_is_cut_off(follower));
+    nodes_run(rig.nodes, 1300);
+    assert_true(replica_is_cut_off(follower));
+
+    rig.bytes_max = 0;
+    nodes_run(rig.nodes, 500);
+    rig.is_cut = true; // another outage, with a wait of its own
+    nodes_run(rig.nodes, 1400);
+    assert_false(replica_is_cut_off(follower));
+}
+
 static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void **state)
 {
     (void)state;
@@ -345,6 +366,7 @@ int main(void)
         TEST(a_follower_refuses_within_2_s_while_its_peer_has_the_leader),
         TEST(requests_wait_through_an_outage_that_tcp_would_bridge),
         TEST(a_follower_refuses_while_heartbeats_pass_but_no_entries),
+        TEST(heartbeats_that_return_without_entries_do_not_restart_the_wait),
         TEST(a_follower_refuses_while_only_its_heartbeats_have_reconnected),
         TEST(a_follower_whose_disk_hangs_is_not_cut_off),
         TEST(requests_wait_through_a_slow_failover),
