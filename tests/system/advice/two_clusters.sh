@@ -66,14 +66,29 @@ recover_twice() { # n0 and n1, each while the other is down
     ack 0 new
 }
 
-case_the_smaller_recovery_stops() {
-    recover_twice
+meet_the_grown_recovery() { # n0 gets three voters, and then dials the recovered n1
     begin 1 --data spare --join
     begin 2 --join
     await has_voters 0 3
     end 1
     CONSENS_RECOVER=n1:$lost_id:n0,n2 begin 1 --join
+}
+
+case_two_recoveries_serve() { # both have gained members, so neither stops
+    recover_twice
+    end 0
+    CONSENS_RECOVER=n1:$lost_id:n0,n2 begin 1 --join
+    add_replica 3 1
+    end 1 3
+    CONSENS_RECOVER=n0:$lost_id:n1,n2 begin 0 --join
+    meet_the_grown_recovery
     sees 0 'a second recovered cluster runs'
+    give_up 0 1
+}
+
+case_the_smaller_recovery_stops() { # it may exit before the larger one hears it
+    recover_twice
+    meet_the_grown_recovery
     exits 1 'this node serves no more' 'consens recover FILE saves them' 'with an empty directory'
     save 1
     move_aside 1
