@@ -51,6 +51,12 @@ static BIO *dial(const struct address *address, uint32_t patience_ms)
     return stream;
 }
 
+/* A proxy chooses its certificate and its backend by this name, in SNI and in the Host field. */
+static bool has_tls_name(const struct fetch_request *request)
+{
+    return request->is_https && request->host != NULL && request->host[0] != '\0';
+}
+
 /* Trusts only the secret's CA. That signs nothing but members, so the host name is not checked. */
 static void require_authority(SSL_CTX *context, const struct secret *secret)
 {
@@ -130,6 +136,9 @@ static enum fetch_outcome shake_hands(BIO **stream,
     BIO *tls = BIO_new_ssl(context, 1);
     CHECK(tls != NULL && BIO_get_ssl(tls, &ssl) == 1);
     SSL_CTX_free(context);
+    if (has_tls_name(request)) {
+        CHECK(SSL_set_tlsext_host_name(ssl, request->host) == 1);
+    }
     *stream = BIO_push(tls, *stream);
     ERR_clear_error();
     errno = 0;
@@ -164,7 +173,7 @@ static enum fetch_outcome shake_hands(BIO **stream,
 
 static void send_request(BIO *stream, const struct fetch_request *request)
 {
-    char host[ADDRESS_TEXT_BYTES];
+    char host[ADDRESS_NAMED_TEXT_BYTES];
     char credential[TOKEN_TEXT_BYTES + 2 * FETCH_LOGIN_BYTES] = "";
     const char *field = NULL;
     if (request->is_https && request->secret != NULL) {
@@ -181,6 +190,9 @@ static void send_request(BIO *stream, const struct fetch_request *request)
         field = "Authorization: Basic ";
     }
     address_format("", &request->address, host, sizeof host);
+    if (has_tls_name(request)) {
+        (void)snprintf(host, sizeof host, "%s:%u", request->host, request->address.port);
+    }
     char length[48] = "";
     if (request->body != NULL) {
         (void)snprintf(length, sizeof length, "Content-Length: %zu\r\n",

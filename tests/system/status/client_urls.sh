@@ -75,7 +75,7 @@ kill_nine 0
 
 certify() { openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" "${@:2}" 2>out; }
 certify ca
-for user in node app root; do certify $user -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1; done
+for user in node app root; do certify $user -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1,DNS:localhost; done
 secure=https://127.0.0.1:${spare[2]} metrics=http://127.0.0.1:${spare[3]}
 spawn_node 4 "$consens" etcd --name m1 --bcrypt-cost 4 --listen-client-urls "$secure" --advertise-client-urls "$secure" \
     --listen-metrics-urls "$metrics" --listen-peer-urls "http://127.0.0.1:${spare[4]}" --cert-file node.pem \
@@ -99,18 +99,24 @@ page = {"code": 5, "node": "m0", "cluster_id": "other",
         "members": [{"name": "m%d" % i, "clientURLs": [sys.argv[i]]} for i in (1, 2)]}
 class Node(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
+        print(self.connection.asked_name, self.headers["Host"])
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(page).encode())
     do_POST = do_GET
 server = http.server.HTTPServer(("127.0.0.1", 0), Node)
 tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 tls.load_cert_chain("node.pem", "node.key")
+tls.sni_callback = lambda connection, name, _: setattr(connection, "asked_name", name)
 server.socket = tls.wrap_socket(server.socket, server_side=True)
 print(server.server_port)
 server.serve_forever()
 END
 helpers+=($!)
 until_true 30 test -s port
-CONSENS_ENDPOINTS=https://127.0.0.1:$(<port)
+mock_port=$(<port)
+CONSENS_ENDPOINTS=https://127.0.0.1:$mock_port
 like '--node shows no namesake in another cluster' '^4 .*not in this cluster' "$(status --user root:secret --node m1)"
 like 'and follows no URL without TLS' '^2 .*advertises no client URL' "$(status --user root:secret --node m2)"
+is 'an address is not sent as a name' "None 127.0.0.1:$mock_port" "$(tail -n 1 port)"
+CONSENS_ENDPOINTS=https://localhost:$mock_port status >out
+is "a proxy gets the URL's name in SNI and Host" "localhost localhost:$mock_port" "$(tail -n 1 port)"
