@@ -34,20 +34,13 @@ static consens_future_t *send_request(consens_client_t *client,
     return future;
 }
 
-/* As on the nodes, localhost:PORT stands for the name 127.0.0.1:PORT. */
 static bool is_listed(const struct consens_answer *list, const char *name)
 {
-    static const char LOCAL[] = "localhost:";
     struct member_rows rows = {0};
-    char numeric[MEMBER_CELL_BYTES];
-    if (strncmp(name, LOCAL, strlen(LOCAL)) == 0) {
-        (void)snprintf(numeric, sizeof numeric, "127.0.0.1:%s", name + strlen(LOCAL));
-        name = numeric;
-    }
     (void)member_rows_read(view_of(list->value, list->value_bytes), &rows);
     bool is_found = false;
     for (uint32_t i = 0; i < rows.count; i++) {
-        is_found = is_found || strcmp(rows.cells[i][0], name) == 0;
+        is_found = is_found || member_rows_is_name(name, rows.cells[i][0]);
     }
     return is_found;
 }

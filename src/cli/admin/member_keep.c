@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "cli/admin/member_rows.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
@@ -101,17 +102,6 @@ static struct error describe_failure(const struct keep *keep)
 
 /* ---- the member list ---- */
 
-/* A node that was started with PORT is named after its numeric address. */
-static bool is_same_name(const char *given, const char *name)
-{
-    static const char HOST[] = "localhost:";
-    static const char NUMERIC[] = "127.0.0.1:";
-    return strcmp(given, name) == 0 ||
-           (strncmp(given, HOST, sizeof HOST - 1) == 0 &&
-            strncmp(name, NUMERIC, sizeof NUMERIC - 1) == 0 &&
-            strcmp(given + sizeof HOST - 1, name + sizeof NUMERIC - 1) == 0);
-}
-
 static bool has_text(const json_t *object, const char *field, const char *text)
 {
     return view_is_text(in_json_view(json_object_get(object, field)), text);
@@ -144,7 +134,7 @@ static bool read_member(const struct keep *keep,
     *out = (struct member){.is_replica = has_text(row, "membership", "replica")};
     memcpy(out->name, name, strlen(name) + 1);
     for (int i = 0; i < keep->names.count; i++) {
-        out->is_named = out->is_named || is_same_name(keep->names.values[i], name);
+        out->is_named = out->is_named || member_rows_is_name(keep->names.values[i], name);
     }
     // The leader is asked even about a replica: its demotion may not be settled yet (Z4).
     out->rank = !out->is_named ? rank_other(keep, body, row, name)
@@ -214,8 +204,8 @@ add_strangers(const struct keep *keep, const struct member_list *list, struct er
     for (int i = 0; i < keep->names.count; i++) {
         bool is_member = false;
         for (uint32_t at = 0; at < list->count; at++) {
-            is_member =
-                is_member || is_same_name(keep->names.values[i], list->members[at].name);
+            is_member = is_member || member_rows_is_name(keep->names.values[i],
+                                                         list->members[at].name);
         }
         if (!is_member) {
             error_add(out, "%s\"%.64s\"", count++ > 0 ? ", " : "", keep->names.values[i]);

@@ -53,6 +53,16 @@ bool member_rows_read(struct cs_view json, struct member_rows *out)
     return is_read;
 }
 
+bool member_rows_is_name(const char *given, const char *name)
+{
+    static const char HOST[] = "localhost:";
+    static const char NUMERIC[] = "127.0.0.1:";
+    return strcmp(given, name) == 0 ||
+           (strncmp(given, HOST, sizeof HOST - 1) == 0 &&
+            strncmp(name, NUMERIC, sizeof NUMERIC - 1) == 0 &&
+            strcmp(given + sizeof HOST - 1, name + sizeof NUMERIC - 1) == 0);
+}
+
 void member_rows_add_units(struct member_rows *rows)
 {
     for (uint32_t row = 0; row < rows->count; row++) {

@@ -18,6 +18,9 @@ struct member_rows {
 /* Parses the response to `members` into zeroed rows. False: the JSON is malformed. */
 bool member_rows_read(struct cs_view json, struct member_rows *out);
 
+/* True if a person means `name` by `given`. As on the nodes, localhost:PORT is 127.0.0.1:PORT. */
+bool member_rows_is_name(const char *given, const char *name);
+
 /* For a terminal; the output to a pipe has plain numbers. */
 void member_rows_add_units(struct member_rows *rows);
 

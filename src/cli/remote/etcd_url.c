@@ -14,7 +14,6 @@
 #include "cli/remote/url.h"
 #include "wire/in_json.h"
 
-#include <openssl/crypto.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -379,8 +378,6 @@ static int probe(struct etcd_url *url, bool is_meant)
     const uint32_t count = url->endpoints.count;
     struct task *tasks[CONSENS_ENDPOINTS_MAX] = {0};
     const struct sighting *seen[CONSENS_ENDPOINTS_MAX] = {0};
-    // A task may still run when the command exits, so OpenSSL must not clean up then.
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     for (uint32_t i = 0; i < count; i++) {
         tasks[i] = task_new(look, sizeof(struct sighting));
         struct sighting *sighting = task_data(tasks[i]);

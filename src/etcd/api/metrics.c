@@ -85,17 +85,6 @@ const struct etcd_method etcd_metrics_page = {
 
 /* ---- callers and brakes ---- */
 
-static void
-take_callers(struct etcd_call *call, void *context, const struct response *response)
-{
-    (void)context;
-    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
-    if (out != NULL) {
-        buffer_append(out, response->result.value.data, response->result.value.bytes);
-    }
-    call_end(call, FAILURE_NONE);
-}
-
 /* Serves `consens top` and `consens brake` on etcd's port. A PutRequest only carries the body. */
 static void ask_callers(struct etcd_call *call, const ProtobufCMessage *message)
 {
@@ -105,7 +94,7 @@ static void ask_callers(struct etcd_call *call, const ProtobufCMessage *message)
         request.command.op =
             (struct operation){.number = OP_BRAKE, .value = view_of(body.data, body.len)};
     }
-    (void)call_ask_now(call, &request, take_callers, NULL);
+    (void)call_ask_now(call, &request, call_end_with_value, NULL);
 }
 
 static const struct etcd_handler CALLERS_HANDLER = {.receive = ask_callers};

@@ -25,17 +25,6 @@ static void read_password(struct etcd_call *call, const struct etcd_caller *call
     buffer_fini(&decoded);
 }
 
-static void
-take_page(struct etcd_call *call, void *context, const struct response *response)
-{
-    (void)context;
-    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
-    if (out != NULL) {
-        buffer_append(out, response->result.value.data, response->result.value.bytes);
-    }
-    call_end(call, FAILURE_NONE);
-}
-
 /* Without the option `etcd`, the engine checks the native rights, and needs no leader. */
 static void ask_page(struct etcd_call *call, const ProtobufCMessage *message)
 {
@@ -48,7 +37,7 @@ static void ask_page(struct etcd_call *call, const ProtobufCMessage *message)
     }
     struct request request = {
         .command.op.number = call->method == &etcd_status_page ? OP_STATUS : OP_MEMBERS};
-    (void)call_ask_now(call, &request, take_page, NULL);
+    (void)call_ask_now(call, &request, call_end_with_value, NULL);
 }
 
 static const struct etcd_handler HANDLER = {.state_bytes = sizeof(struct credential),
