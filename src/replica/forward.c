@@ -20,6 +20,8 @@
 #include "base/check.h"
 #include "replica/internal.h"
 
+enum { SMALL_BATCH_BYTES = MTU_PROBE_SMALL_BYTES + BATCH_ELEMENT_HEAD_BYTES_MAX };
+
 /* ---- the follower ---- */
 
 static bool may_forward(const struct replica *replica)
@@ -69,31 +71,45 @@ static void send_forward(struct replica *replica)
 }
 
 /*
- * Refuses the large queued writes while the link to the leader loses large frames: they would not
- * arrive, and would block the connection for the small ones (E11). Writes that were lost before are
- * refused too, because together they would make a large frame.
+ * Refuses the queued writes that do not fit into one small frame, while the link to the leader
+ * loses large ones. Those would block the connection, and a large entry could stop the log (E11).
  */
-static void refuse_large(struct replica *replica)
+static void refuse_excess(struct replica *replica)
 {
+    size_t room = SMALL_BATCH_BYTES;
     for (uint32_t left = replica->writes.own_count; left > 0; left--) {
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
+        size_t bytes = item->command_bytes + BATCH_ELEMENT_HEAD_BYTES_MAX;
         write_queue_remove(&replica->writes, item);
-        if (item->command_bytes > MTU_PROBE_SMALL_BYTES || item->is_repeated) {
+        if (bytes > room) {
             replica->observer.write_refused(replica->observer.context,
                                             item->origin.request_id, CS_NO_LEADER);
         } else {
+            room -= bytes;
             write_queue_push(&replica->writes, item);
         }
     }
 }
 
+/* True if the queue makes a large frame, and a test is about to show whether that would arrive. */
+static bool awaits_verdict(const struct replica *replica)
+{
+    const struct write_queue *queue = &replica->writes;
+    uint64_t heads = (uint64_t)queue->own_count * BATCH_ELEMENT_HEAD_BYTES_MAX;
+    return queue->bytes + heads > SMALL_BATCH_BYTES &&
+           mtu_probe_is_deciding(replica, replica->view.leader_seat);
+}
+
 void forward_queue(struct replica *replica)
 {
     CHECK(replica->writes.foreign_count == 0);
-    if (may_forward(replica) && mtu_probe_is_losing(replica, replica->view.leader_seat)) {
-        refuse_large(replica);
+    if (!may_forward(replica)) {
+        return;
     }
-    while (!TAILQ_EMPTY(&replica->writes.items) && may_forward(replica)) {
+    if (mtu_probe_is_losing(replica, replica->view.leader_seat)) {
+        refuse_excess(replica);
+    }
+    while (!TAILQ_EMPTY(&replica->writes.items) && !awaits_verdict(replica)) {
         send_forward(replica);
     }
 }

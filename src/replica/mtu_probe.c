@@ -282,6 +282,12 @@ bool mtu_probe_admit(struct replica *replica, const struct paxos_message *messag
     return false;
 }
 
+bool mtu_probe_is_deciding(const struct replica *replica, uint32_t seat)
+{
+    enum mtu_path_stage stage = replica->paths[seat].stage;
+    return stage == MTU_PATH_PADDING ? may_pad(replica, seat) : stage != MTU_PATH_IDLE;
+}
+
 /* True if a large frame would probably be lost now, so that large writes are better refused. */
 bool mtu_probe_is_losing(const struct replica *replica, uint32_t seat)
 {

@@ -46,6 +46,8 @@ bool mtu_probe_admit(struct replica *replica, const struct paxos_message *messag
 /* True for the marker of a test and for its response. Both are sent like heartbeats. */
 bool mtu_probe_is_marker(const struct paxos_message *message);
 
+/* True while a test of the link makes progress. A sound link passes it within two markers. */
+bool mtu_probe_is_deciding(const struct replica *replica, uint32_t seat);
 /* True if the link has failed a test, and a connection over it has closed in the last seconds. */
 bool mtu_probe_is_losing(const struct replica *replica, uint32_t seat);
 /* Mask of the peers whose links have lately failed repeated tests, and have passed none since. */

@@ -20,6 +20,7 @@ static struct {
     bool loses_forwards; // of the follower
     bool loses_markers;  // which take the same connection
     size_t bytes_max;    // larger frames from and to the follower are lost; 0: no limit
+    bool is_blocked;     // by a lost test frame: the marker behind it is lost too
     uint32_t large_forwards;
     struct cs_buffer lost; // the first FORWARD frame that was lost
 } rig;
@@ -39,9 +40,10 @@ static bool passes(void *context, const struct nodes_frame *frame)
     bool is_leader = frame->from == rig.leader || frame->to == rig.leader;
     bool is_forward = frame->kind == WIRE_FORWARD;
     bool is_lost =
-        (rig.is_cut && is_follower && is_leader) || (rig.loses_forwards && is_forward) ||
-        (rig.loses_markers && is_marker(frame)) ||
+        rig.is_blocked || (rig.is_cut && is_follower && is_leader) ||
+        (rig.loses_forwards && is_forward) || (rig.loses_markers && is_marker(frame)) ||
         (rig.bytes_max > 0 && is_follower && frame->bytes.bytes > rig.bytes_max);
+    rig.is_blocked = is_lost && frame->kind == WIRE_REFUSED;
     rig.large_forwards += is_forward && frame->bytes.bytes > PACKET_BYTES;
     if (is_lost && is_forward && rig.lost.bytes == 0) {
         buffer_append(&rig.lost, frame->bytes.data, frame->bytes.bytes);
@@ -314,6 +316,64 @@ static void a_link_that_is_losing_large_frames_gets_only_small_writes(void **sta
     assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 20), CS_UPDATED);
 }
 
+static void small_writes_make_no_large_frame_on_a_losing_link(void **state)
+{
+    (void)state;
+    uint64_t tickets[40];
+    rig.nodes->node[rig.follower].replica->paths[rig.leader] =
+        (struct mtu_path){.losses = 1, .closed_ms = rig.nodes->now_ms};
+    for (size_t i = 0; i < 40; i++) {
+        struct request put = put_of(80);
+        put.ticket = tickets[i] = ++rig.nodes->last_ticket;
+        put.timeout_ms = TIMEOUT_MS;
+        nodes_request(rig.nodes, rig.follower, &put);
+    }
+    assert_int_equal(await(tickets[0], 20), CS_CREATED);
+    assert_int_equal(await(tickets[39], 1), CS_NO_LEADER);
+    assert_int_equal(rig.large_forwards, 0);
+}
+
+static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
+{
+    struct cs_buffer copy = {0};
+    buffer_append(&copy, frame.data, frame.bytes);
+    rig.nodes->node[rig.follower].replica->callbacks.send_peer(context, seat, &copy);
+    buffer_fini(&copy);
+}
+
+/* A node tests its links only if it has a connection for heartbeats. */
+static void begin_test_of_link(void)
+{
+    struct replica *follower = rig.nodes->node[rig.follower].replica;
+    follower->callbacks.send_urgent = send_urgent;
+    mtu_probe_note_closed(follower, rig.leader);
+    assert_true(mtu_probe_is_deciding(follower, rig.leader));
+}
+
+static void a_large_write_waits_for_the_verdict_of_a_test(void **state)
+{
+    (void)state;
+    begin_test_of_link();
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_CREATED);
+    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 300), CS_UPDATED);
+
+    rig.bytes_max = PACKET_BYTES;
+    rig.large_forwards = 0;
+    begin_test_of_link();
+    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 500),
+                     CS_NO_LEADER);
+    assert_int_equal(rig.large_forwards, 0);
+}
+
+static void a_large_write_does_not_wait_for_a_test_that_no_quorum_can_spare(void **state)
+{
+    (void)state;
+    nodes_kill(rig.nodes, rig.other);
+    nodes_run(rig.nodes, 1000);
+    begin_test_of_link();
+    assert_int_equal(await(send_to(rig.follower, put_of(LARGE_BYTES)), 300), CS_CREATED);
+}
+
 static void a_cancelled_write_that_was_lost_stays_lost(void **state)
 {
     (void)state;
@@ -377,6 +437,9 @@ int main(void)
         TEST(a_large_write_is_refused_after_its_second_loss),
         TEST(a_large_write_is_repeated_again_once_its_link_passes_a_test),
         TEST(a_link_that_is_losing_large_frames_gets_only_small_writes),
+        TEST(small_writes_make_no_large_frame_on_a_losing_link),
+        TEST(a_large_write_waits_for_the_verdict_of_a_test),
+        TEST(a_large_write_does_not_wait_for_a_test_that_no_quorum_can_spare),
         TEST(a_cancelled_write_that_was_lost_stays_lost),
         TEST(a_txn_that_is_cancelled_before_it_is_lost_stays_lost),
     };
