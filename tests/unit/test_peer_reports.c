@@ -76,6 +76,8 @@ static void start(uint32_t count)
     service_of(0)->peer_reports.wall_us = wall_us_of_n1;
     service_of(1)->peer_reports.wall_us = wall_us_of_n2;
     service_of(2)->peer_reports.wall_us = wall_us_of_n3;
+    service_of(0)->reads.times.wall_us = wall_us_of_n1;
+    service_of(1)->reads.times.wall_us = wall_us_of_n2;
     (void)nodes_run_until_led(rig.nodes);
     nodes_run(rig.nodes, 500);
     const struct request lead = {
@@ -271,6 +273,50 @@ static void a_step_of_the_own_clock_blames_no_peer(void **state)
     expect(2, OP_STATUS, "the clock of n3 is out of sync");
 }
 
+/* The seconds that the node maps to a revision, from `first_s` to the present of its clock. */
+static uint32_t count_recorded(uint32_t seat, uint64_t first_s)
+{
+    const struct timeline *timeline = &service_of(seat)->reads.times.timeline;
+    uint32_t count = 0;
+    for (uint64_t s = first_s; s <= wall_us_of(seat) / 1000000; s++) {
+        count += timeline_find_revision(timeline, s).verdict == TIMELINE_KNOWN;
+    }
+    return count;
+}
+
+static void a_clock_that_steps_is_not_recorded_before_it_is_compared(void **state)
+{
+    (void)state;
+    start(3);
+    nodes_run(rig.nodes, 11000);
+    for (int sign = -1; sign <= 1; sign += 2) {
+        rig.clock_ms[0] = sign * HOUR_MS;
+        uint64_t step_s = wall_us_of(0) / 1000000;
+        for (int i = 0; i < 15; i++) {
+            nodes_run(rig.nodes, 1000);
+            assert_int_equal(count_recorded(0, step_s), 0);
+        }
+    }
+    rig.clock_ms[0] = 0;
+    nodes_run(rig.nodes, 15000);
+    assert_int_equal(count_recorded(0, wall_us_of(0) / 1000000 - 2), 3);
+}
+
+static void a_clock_that_is_wrong_from_the_start_leaves_no_record(void **state)
+{
+    (void)state;
+    rig.clock_ms[0] = -HOUR_MS;
+    rig.mute = 7;
+    start(3);
+    nodes_run(rig.nodes, 2000);
+    uint64_t first_s = wall_us_of(0) / 1000000 - 60;
+    assert_true(count_recorded(0, first_s) > 0);
+    rig.mute = 0;
+    nodes_run(rig.nodes, 8000);
+    assert_int_equal(count_recorded(0, first_s), 0);
+    assert_true(count_recorded(1, wall_us_of(1) / 1000000 - 60) >= 9);
+}
+
 static void the_newest_backup_ages_on_all_nodes(void **state)
 {
     (void)state;
@@ -414,6 +460,10 @@ int main(void)
         cmocka_unit_test_teardown(every_node_names_a_cut_link_to_the_leader, end),
         cmocka_unit_test_teardown(a_cut_between_releases_without_reports_counts, end),
         cmocka_unit_test_teardown(a_step_of_the_own_clock_blames_no_peer, end),
+        cmocka_unit_test_teardown(
+            a_clock_that_steps_is_not_recorded_before_it_is_compared, end),
+        cmocka_unit_test_teardown(a_clock_that_is_wrong_from_the_start_leaves_no_record,
+                                  end),
         cmocka_unit_test_teardown(the_newest_backup_ages_on_all_nodes, end),
         cmocka_unit_test_teardown(another_release_is_named, end),
         cmocka_unit_test_teardown(a_voter_that_cannot_serve_counts_as_failed, end),

@@ -9,7 +9,10 @@
 #include "base/timestamp.h"
 #include "kv/history/history.h"
 
-enum { CONFIRM_MS = 600 }; // above two idle rounds of the default heartbeat
+enum {
+    CONFIRM_MS = 600,        // above two idle rounds of the default heartbeat
+    COMPARED_MS = 10 * 1000, // the peers' reports reveal a wrong clock within 8 s (H5)
+};
 
 /* When to ask for a read barrier, because the last proof of being caught up is getting old. */
 uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
@@ -22,7 +25,10 @@ uint64_t timekeeper_next_ms(const struct timekeeper *keeper)
                   keeper->barrier_id != 0 ? keeper->asked_ms + TIMELINE_LAG_MS : 0);
 }
 
-/* Runs in each turn. A sample is confirmed only by a proof from after the clock's last jump. */
+/*
+ * Runs in each turn. After a step the record pauses until the clock has been compared with the
+ * peers'. After a start it does not, but is voided if that comparison fails.
+ */
 void timekeeper_sample(struct timekeeper *keeper)
 {
     if (keeper->wall_us == NULL) {
@@ -42,10 +48,14 @@ void timekeeper_sample(struct timekeeper *keeper)
     const uint64_t now_ms = sample.steady_ms;
     keeper->fresh_ms =
         larger(keeper->fresh_ms, now_ms - smaller(replica_lag_ms(replica), now_ms));
-    if (timeline_is_jump(&keeper->timeline, &sample)) {
-        keeper->jumped_ms = now_ms; // the machine may have been suspended
+    if (keeper->timeline.last.wall_ms == 0) {
+        keeper->started_ms = now_ms;
+    } else if (timeline_is_step(&keeper->timeline, &sample)) {
+        keeper->trusted_ms = now_ms + COMPARED_MS;
+    } else if (keeper->is_out_of_sync && now_ms < keeper->started_ms + COMPARED_MS) {
+        timeline_void_run(&keeper->timeline);
     }
-    if (keeper->fresh_ms > keeper->jumped_ms && !keeper->is_out_of_sync) {
+    if (keeper->fresh_ms > keeper->trusted_ms && !keeper->is_out_of_sync) {
         sample.confirmed_ms = sample.wall_ms - (now_ms - keeper->fresh_ms);
     }
     timeline_add(&keeper->timeline, &sample);

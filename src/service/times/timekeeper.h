@@ -20,7 +20,8 @@ struct timekeeper {
     uint64_t barrier_id; // that it waits for; 0: none
     uint64_t asked_ms;   // when it asked for the last barrier
     uint64_t fresh_ms; // the state has all writes that were acknowledged before this time
-    uint64_t jumped_ms; // when the wall clock last jumped ahead
+    uint64_t started_ms; // of the first sample
+    uint64_t trusted_ms; // after a step of the wall clock, nothing is recorded until then
 };
 
 /* Takes a sample, and asks for a barrier if one is due. Call it in each turn. */

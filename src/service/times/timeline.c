@@ -99,13 +99,14 @@ static bool is_current(const struct timeline_sample *sample, uint64_t wall_ms)
            wall_ms - sample->confirmed_ms <= TIMELINE_LAG_MS;
 }
 
-/* True if the wall clock has outrun the monotonic one: it was set ahead, or the machine slept. */
-bool timeline_is_jump(const struct timeline *timeline,
+/* True if the wall clock was set back, or has outrun the monotonic one, as after a suspend. */
+bool timeline_is_step(const struct timeline *timeline,
                       const struct timeline_sample *sample)
 {
     const struct timeline_sample *last = &timeline->last;
     const uint64_t expected_ms = last->wall_ms + sample->steady_ms - last->steady_ms;
-    return last->wall_ms != 0 && sample->wall_ms > expected_ms + TIMELINE_LAG_MS;
+    return sample->wall_ms / 1000 < last->wall_ms / 1000 ||
+           (last->wall_ms != 0 && sample->wall_ms > expected_ms + TIMELINE_LAG_MS);
 }
 
 /* Records the revision with which a new second began. Seconds in which the node lags stay gaps. */
@@ -114,7 +115,7 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
     const struct timeline_sample *last = &timeline->last;
     const uint32_t now_s = (uint32_t)(sample->wall_ms / 1000);
     const uint32_t last_s = (uint32_t)(last->wall_ms / 1000);
-    if (last->wall_ms == 0 || now_s < last_s || timeline_is_jump(timeline, sample)) {
+    if (last->wall_ms == 0 || timeline_is_step(timeline, sample)) {
         begin_run(timeline, now_s);
     } else if (now_s > last_s && is_current(last, sample->wall_ms)) {
         // The new sample's revision may have been applied after the second began.
@@ -127,6 +128,12 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
     }
     timeline->runs[timeline->run_count - 1].last_s = now_s;
     timeline->last = *sample;
+}
+
+void timeline_void_run(struct timeline *timeline)
+{
+    timeline->spans.bytes =
+        timeline->runs[timeline->run_count - 1].value * sizeof(struct period);
 }
 
 /* ---- searching ---- */
@@ -174,8 +181,10 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
             match.before_s = larger(match.before_s, span->last_s);
         }
     }
-    return seen_count > 1 ? (struct timeline_match){.verdict = TIMELINE_AMBIGUOUS}
-                          : match;
+    if (seen_count > 1) {
+        return (struct timeline_match){.verdict = TIMELINE_AMBIGUOUS};
+    }
+    return match;
 }
 
 /* The second in which this node applied the revision; 0 if that fell into a gap. */

@@ -64,11 +64,13 @@ struct timeline_match {
 };
 
 void timeline_fini(struct timeline *timeline);
-/* True if the wall clock has outrun the monotonic one since the last sample. */
-bool timeline_is_jump(const struct timeline *timeline,
+/* True if the wall clock has stepped since the last sample. */
+bool timeline_is_step(const struct timeline *timeline,
                       const struct timeline_sample *sample);
 /* Call it several times a second; a longer pause leaves a gap. */
 void timeline_add(struct timeline *timeline, const struct timeline_sample *sample);
+/* Makes a gap of the seconds since the last start or step. A sample must have been added. */
+void timeline_void_run(struct timeline *timeline);
 struct timeline_match timeline_find_revision(const struct timeline *timeline,
                                              uint64_t time_s);
 /* The second during which the node applied this revision; 0: unknown. */
