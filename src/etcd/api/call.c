@@ -204,18 +204,6 @@ bool call_check(struct etcd_call *call, const struct response *response)
     return !call->has_ended;
 }
 
-void call_end_with_value(struct etcd_call *call,
-                         void *context,
-                         const struct response *response)
-{
-    (void)context;
-    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
-    if (out != NULL) {
-        buffer_append(out, response->result.value.data, response->result.value.bytes);
-    }
-    call_end(call, FAILURE_NONE);
-}
-
 bool call_pass(struct etcd_call *call, struct failure failure)
 {
     if (failure.code != ETCD_OK) {

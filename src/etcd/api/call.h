@@ -144,8 +144,6 @@ struct failure call_failure_of(const struct etcd_call *call,
 void call_refuse(struct etcd_call *call, const struct response *response);
 /* True unless response_is_error(); otherwise it calls call_refuse(). not_found is no error. */
 bool call_check(struct etcd_call *call, const struct response *response);
-/* For a page that is the value of one response, as it is. */
-call_callback call_end_with_value;
 
 /* True if the failure is FAILURE_NONE; otherwise it ends the call. */
 bool call_pass(struct etcd_call *call, struct failure failure);

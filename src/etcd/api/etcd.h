@@ -85,9 +85,6 @@ extern const struct etcd_method etcd_metrics_page; // Prometheus's text format
 // One byte of enum cluster_trouble (wire/cluster.h). Only the full probe finds TROUBLE_UNREADY.
 extern const struct etcd_method etcd_local_probe;
 extern const struct etcd_method etcd_full_probe;
-// The JSON of the native API. These take a PutRequest, whose value is the request's body.
-extern const struct etcd_method etcd_callers_page;
-extern const struct etcd_method etcd_brake_page;
 // A native backup. These announce its size, and pause while the sink is full.
 extern const struct etcd_method etcd_backup_page;
 extern const struct etcd_method etcd_local_backup_page;

@@ -1,6 +1,6 @@
 /*
- * metrics.c - the calls behind /metrics, /-/callers, /-/brake and the health checks. They are no
- * methods of etcd's API, and respond with plain bytes.
+ * metrics.c - the calls behind /metrics and the health checks. They are no methods of etcd's API,
+ * and respond with plain bytes.
  */
 #include "base/check.h"
 #include "etcd/api/counters.h"
@@ -82,26 +82,6 @@ const struct etcd_method etcd_metrics_page = {
     .request = &pb__empty__descriptor,
     .serves_early = true,
     .handler = &(const struct etcd_handler){.receive = receive_metrics}};
-
-/* ---- callers and brakes ---- */
-
-/* Serves `consens top` and `consens brake` on etcd's port. A PutRequest only carries the body. */
-static void ask_callers(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const ProtobufCBinaryData body = ((const Pb__PutRequest *)message)->value;
-    struct request request = {.command.op.number = OP_CALLERS};
-    if (call->method == &etcd_brake_page) {
-        request.command.op =
-            (struct operation){.number = OP_BRAKE, .value = view_of(body.data, body.len)};
-    }
-    (void)call_ask_now(call, &request, call_end_with_value, NULL);
-}
-
-static const struct etcd_handler CALLERS_HANDLER = {.receive = ask_callers};
-const struct etcd_method etcd_callers_page = {.request = &pb__put_request__descriptor,
-                                              .handler = &CALLERS_HANDLER};
-const struct etcd_method etcd_brake_page = {.request = &pb__put_request__descriptor,
-                                            .handler = &CALLERS_HANDLER};
 
 /* ---- health checks ---- */
 

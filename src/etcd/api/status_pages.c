@@ -1,4 +1,4 @@
-/* status_pages.c - passes /-/status and /-/members to the engine as native requests. */
+/* status_pages.c - passes /-/status, /-/members, /-/callers and /-/brake to the engine. */
 #include "etcd/api/status_pages.h"
 
 #include "base/json.h"
@@ -25,6 +25,17 @@ static void read_password(struct etcd_call *call, const struct etcd_caller *call
     buffer_fini(&decoded);
 }
 
+static void
+take_page(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    struct cs_buffer *out = call_check(call, response) ? call_extend(call) : NULL;
+    if (out != NULL) {
+        buffer_append(out, response->result.value.data, response->result.value.bytes);
+    }
+    call_end(call, FAILURE_NONE);
+}
+
 /* Without the option `etcd`, the engine checks the native rights, and needs no leader. */
 static void ask_page(struct etcd_call *call, const ProtobufCMessage *message)
 {
@@ -37,7 +48,7 @@ static void ask_page(struct etcd_call *call, const ProtobufCMessage *message)
     }
     struct request request = {
         .command.op.number = call->method == &etcd_status_page ? OP_STATUS : OP_MEMBERS};
-    (void)call_ask_now(call, &request, call_end_with_value, NULL);
+    (void)call_ask_now(call, &request, take_page, NULL);
 }
 
 static const struct etcd_handler HANDLER = {.state_bytes = sizeof(struct credential),
@@ -47,3 +58,21 @@ const struct etcd_method etcd_status_page = {.request = &pb__put_request__descri
                                              .handler = &HANDLER};
 const struct etcd_method etcd_members_page = {.request = &pb__put_request__descriptor,
                                               .handler = &HANDLER};
+
+/* Serves `consens top` and `consens brake` on etcd's port. A PutRequest only carries the body. */
+static void ask_callers(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const ProtobufCBinaryData body = ((const Pb__PutRequest *)message)->value;
+    struct request request = {.command.op.number = OP_CALLERS};
+    if (call->method == &etcd_brake_page) {
+        request.command.op =
+            (struct operation){.number = OP_BRAKE, .value = view_of(body.data, body.len)};
+    }
+    (void)call_ask_now(call, &request, take_page, NULL);
+}
+
+static const struct etcd_handler CALLERS_HANDLER = {.receive = ask_callers};
+const struct etcd_method etcd_callers_page = {.request = &pb__put_request__descriptor,
+                                              .handler = &CALLERS_HANDLER};
+const struct etcd_method etcd_brake_page = {.request = &pb__put_request__descriptor,
+                                            .handler = &CALLERS_HANDLER};

@@ -1,5 +1,5 @@
 /*
- * status_pages.h - the calls behind /-/status and /-/members, for `consens status`.
+ * status_pages.h - the calls behind `consens status`, `top` and `brake` on etcd's port.
  *
  * Thread: that of the call's link.
  */
@@ -8,8 +8,10 @@
 
 #include "etcd/api/etcd.h"
 
-// Like etcd_callers_page, they respond with the JSON of the native API.
+// The JSON of the native API. These take a PutRequest, whose value is the request's body.
 extern const struct etcd_method etcd_status_page;
 extern const struct etcd_method etcd_members_page;
+extern const struct etcd_method etcd_callers_page;
+extern const struct etcd_method etcd_brake_page;
 
 #endif
