@@ -121,7 +121,7 @@ $(B)/flags: FORCE
 	@if cmp -s $@.$$PPID $@; then rm $@.$$PPID; else mv $@.$$PPID $@; fi
 
 # What is missing is reported once, before anything is compiled. config/deps.sh has the list.
-DEPS = $(foreach name,CC CFLAGS LDFLAGS,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
+DEPS = $(foreach name,CC CFLAGS LDFLAGS AR OBJCOPY,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
 $(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
 	@$(DEPS) --check run
 	@touch $@
@@ -261,6 +261,10 @@ untilded = $(if $(call tilde,$(1)),$(subst ^$(call tilde,$(1)),$(call home,$(cal
 override PREFIX  := $(call untilded,$(PREFIX))
 override LIBDIR  := $(call untilded,$(LIBDIR))
 override DESTDIR := $(call untilded,$(DESTDIR))
+# The units and consens.pc need absolute paths.
+absolute = $(if $(or $(DESTDIR),$(filter /%,$(firstword $(1) /))),,$(CURDIR)/)$(1)
+override PREFIX := $(call absolute,$(PREFIX))
+override LIBDIR := $(call absolute,$(LIBDIR))
 
 # Paths may have spaces: they are quoted, and never goals.
 TO     = $(DESTDIR)$(PREFIX)
@@ -287,6 +291,7 @@ install: install-program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/loc
 	install -m 644 include/consens/client.h "$(TO)/include/consens"
 	printf '%s\n' 'prefix=$(PREFIX)' 'libdir=$(subst $(PREFIX)/,$${prefix}/,$(LIBDIR))' \
 	    'version=$(RELEASE)' | cat - config/consens.pc >"$(TO_LIB)/pkgconfig/consens.pc"
+	chmod 644 "$(TO_LIB)/pkgconfig/consens.pc"
 	$(LDCONFIG)
 
 install-program: program
@@ -303,7 +308,8 @@ install-program: program
 	@if $(COMPLETER) version >/dev/null 2>&1; then \
 	    $(COMPLETER) completion bash >"$(BASH)/consens" && \
 	    $(COMPLETER) completion zsh >"$(ZSH)/_consens" && \
-	    $(COMPLETER) completion fish >"$(FISH)/consens.fish"; \
+	    $(COMPLETER) completion fish >"$(FISH)/consens.fish" && \
+	    chmod 644 "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish"; \
 	else echo "No completions were installed: $(COMPLETER) does not run on this machine." \
 	    "COMPLETER=PROGRAM names a consens that does." >&2; fi
 

@@ -4,7 +4,7 @@
 # prints one message and fails. It compiles as make does, with CC, CFLAGS and LDFLAGS.
 set -eu
 set -f
-: "${CC:=gcc}" "${CFLAGS:=}" "${LDFLAGS:=}"
+: "${CC:=gcc}" "${CFLAGS:=}" "${LDFLAGS:=}" "${AR:=ar}" "${OBJCOPY:=objcopy}"
 python=/usr/bin/python3 # the tests name this one, because it has the distribution's modules
 
 # PURPOSE KIND WHAT PACKAGE NAME. A library is HEADER or HEADER:LIBRARY. Of the packages `a|b` one is enough, and apt
@@ -17,21 +17,24 @@ run   library czmq.h:czmq                        libczmq-dev         CZMQ
 run   library msgpack.h                          $msgpack_package    msgpack-c
 run   library civetweb.h:civetweb                libcivetweb-dev     CivetWeb
 run   library jansson.h:jansson                  libjansson-dev      Jansson
-run   library xxhash.h:xxhash                    libxxhash-dev       xxHash
+run   library xxhash.h:xxhash                    libxxhash-dev       xxHash 0.8 or later
 run   library bsd/sys/tree.h                     libbsd-dev          libbsd
 run   library openssl/core_names.h:ssl           libssl-dev          OpenSSL 3
-run   library nghttp2/nghttp2.h:nghttp2          libnghttp2-dev      nghttp2
+run   library nghttp2/nghttp2.h:nghttp2          libnghttp2-dev      nghttp2 1.48 or later
 run   library protobuf-c/protobuf-c.h:protobuf-c libprotobuf-c-dev   protobuf-c
 run   library yaml.h:yaml                        libyaml-dev         LibYAML
 run   library crypt.h:crypt                      libcrypt-dev        libxcrypt
 run   protoc  -                                  protobuf-c-compiler protobuf-c's compiler
+run   program ${AR%% *}                          binutils            ar
+run   program ${OBJCOPY%% *}                     binutils            objcopy
+run   program od                                 coreutils           od
 run   program awk                                mawk                awk
 run   program cmp                                diffutils           diffutils
 demo  program bash                               bash                Bash
 demo  program curl                               curl                curl
 test  library cmocka.h:cmocka                    libcmocka-dev       cmocka
 test  library msgpack.h:$msgpack_library         $msgpack_package    msgpack-c's library
-check program $python                            python3             Python 3
+check program $python                            python3             Python 3, at exactly this path
 check module  zmq                                python3-zmq         pyzmq
 check module  msgpack                            python3-msgpack     msgpack for Python
 check program find                               findutils           findutils
@@ -102,17 +105,27 @@ trap 'rm -rf "$scratch"' EXIT
 
 has() { command -v "$1" >/dev/null; }
 
-# builds HEADER[:LIBRARY]...: the compiler finds all of them. Its complaints go to $scratch/compiler.
+# builds HEADER[:LIBRARY]...: the compiler finds all of them, and they are new enough. Its complaints go to $scratch/compiler.
 builds() {
     libraries=
     for each; do
         echo "#include <${each%:*}>"
         [ "$each" = "${each#*:}" ] || libraries="$libraries -l${each#*:}"
     done >"$scratch/headers.c"
+    cat >>"$scratch/headers.c" <<END
+#if (defined NGHTTP2_VERSION_NUM && NGHTTP2_VERSION_NUM < 0x013000) || (defined XXH_VERSION_NUMBER && XXH_VERSION_NUMBER < 800)
+#error too old
+#endif
+END
     echo 'int main(void) { return 0; }' >"$scratch/main.c"
     eval "$CC $CFLAGS -w -E \"\$scratch/headers.c\" -o \"\$scratch/headers.i\" &&
-        $CC $CFLAGS $LDFLAGS -w \"\$scratch/main.c\" -o \"\$scratch/main\" $libraries"
+        $CC $CFLAGS $LDFLAGS -w \"\$scratch/main.c\" -o \"\$scratch/main\" -Wl,--no-as-needed $libraries"
 } >"$scratch/compiler" 2>&1 </dev/null
+
+# Prints a library that the program of `builds` does not find when it starts. A plain make may build for another place.
+find_unloadable() {
+    [ -z "$may_install" ] || "$scratch/main" 2>&1 </dev/null | sed -n 's/.*error while loading shared libraries: \([^:]*\):.*/\1/p'
+}
 
 lacks() { # PACKAGE LINE
     packages="$packages $1"
@@ -128,6 +141,8 @@ probe() {
     # shellcheck disable=SC2046 # a list of words
     if [ "$probed" = none ] || builds $(rows | while read -r _ kind what _; do [ "$kind" != library ] || echo "$what"; done); then
         has_libraries=yes
+        unloadable=$(find_unloadable)
+        [ -z "$unloadable" ] || lacks '' "the path of a library when a program starts ($unloadable)"
     elif ! builds stdio.h; then
         has_compiler=
         case $CC in gcc | clang) package=$CC ;; cc) package=gcc ;; *) package= ;; esac
@@ -194,11 +209,11 @@ give_up() { # [REASON]: why nothing was installed
     if [ -n "$missing" ]; then
         echo "As root, run: apt-get update && apt-get satisfy --no-install-recommends '$missing'"
     elif is_debian; then
-        echo "Debian's packages for them are installed, so check CC, CFLAGS, LDFLAGS and PATH."
+        echo "This system's packages for them are installed. They are too old, or CC, CFLAGS, LDFLAGS or PATH hides them."
     else
         echo "Install them with this system's package manager, the libraries with their headers."
     fi
-    [ -z "$report" ] || echo "If they are in another place, name it in CFLAGS (-I), LDFLAGS (-L), PATH or PYTHONPATH."
+    [ -z "$report" ] || echo "If they are in another place, name it: CFLAGS=-IDIR, LDFLAGS='-LDIR -Wl,-rpath,DIR', PATH or PYTHONPATH."
     name_docker_and_fail
 } >&2
 

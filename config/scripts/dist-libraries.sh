@@ -21,7 +21,7 @@ done | sort -u >apt/sources.list
 touch apt/status
 apt=(apt-get -qq -o "Dir::Etc::sourcelist=$PWD/apt/sources.list" -o Dir::Etc::sourceparts=- -o "Dir::Cache=$PWD/apt/cache"
     -o Dir::Cache::pkgcache=packages.bin -o "Dir::State::lists=$PWD/apt/lists" -o "Dir::State::status=$PWD/apt/status"
-    -o "APT::Architecture=$arch" -o "APT::Architectures=$arch" -o "APT::Sandbox::User=$(id -un)" -o Acquire::Languages=none)
+    -o "APT::Architecture=$arch" -o "APT::Architectures=$arch" -o "APT::Sandbox::User=$(id -un 2>/dev/null || :)" -o Acquire::Languages=none)
 "${apt[@]}" update
 recipe+=$("${apt[@]}" download --print-uris "${binaries[@]}")
 [ "$recipe" != "$(cat root/recipe 2>/dev/null)" ] || exit 0

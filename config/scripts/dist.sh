@@ -35,11 +35,14 @@ bill_of_materials() {
             {type: "library", name: .[0], version: .[1], purl: "pkg:deb/debian/\(.[0])@\(.[1] | @uri)?distro=debian-\($debian)"})]}'
 }
 
-debian=$(grep -soE '^1[23]\b' /etc/debian_version) || {
-    echo "make dist takes its libraries from Debian 12 or 13, and this is another system. Docker builds the same archive:
+give_up() { # WHY
+    echo "$1 Docker builds the same archive:
   docker build -f config/Dockerfile --target static --output build/dist ." >&2
     exit 1
 }
+
+debian=$(command -v apt-get >/dev/null && grep -soE '^1[23]\b' /etc/debian_version) ||
+    give_up 'make dist takes its libraries from Debian 12 or 13 with apt-get, and this is another system.'
 for arch in "${@:2}"; do
     [[ $arch =~ ^(amd64|arm64)$ ]] || { echo "ARCHES=$arch: known are amd64 and arm64" >&2 && exit 2; }
 done
@@ -56,7 +59,8 @@ for arch in "${@:2}"; do
     triplet=$machine-linux-gnu base=build/static/$arch name=consens-$version-linux-$arch
     root=$base/root tree=$base/$name emulator=qemu-$machine
     [ "$machine" != "$(uname -m)" ] || emulator=
-    config/scripts/dist-libraries.sh "$arch" "$triplet" "$debian"
+    config/scripts/dist-libraries.sh "$arch" "$triplet" "$debian" ||
+        give_up "make dist could not fetch or build the static libraries (see above). It needs a mirror of Debian."
 
     # make does not see that a library has changed. -B and -L override the cross compiler's own glibc, which gets no
     # security updates. The linker warns of each function that can load NSS modules, which standalone.c turns off.

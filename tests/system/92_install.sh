@@ -12,8 +12,9 @@ cp -a /etc "$work/etc" && mount --bind "$work/etc" /etc # the loader's cache is 
 variant=$(basename "$(dirname "$(readlink -f "${CONSENS:-build/release/consens}")")")
 build=(make --no-print-directory WERROR="${WERROR:-}" VARIANT="$variant" CC="${CC:-gcc}"
     CFLAGS="${CFLAGS:-}" LDFLAGS="${LDFLAGS:-}")
-"${build[@]}" install >"$work/install.log" 2>&1
+(umask 077 && "${build[@]}" install) >"$work/install.log" 2>&1
 is 'make install' 0 $?
+is 'everybody can read it, whatever the umask' '' "$(find "$to" ! -type l ! -perm -o=r)"
 [ -x "$to/bin/consens" ] || cat "$work/install.log"
 is 'the program runs' "$("$consens" version)" "$("$to/bin/consens" version)"
 like 'the unit starts that program' "^ExecStart=\"$to/bin/consens\" server" "$(cat "$to/lib/systemd/system/consens.service")"
@@ -204,6 +205,8 @@ for places in 'PREFIX=~/.local:.local/bin/consens' 'PREFIX=~:lib/libconsens.a' '
 done
 own -n install 'PREFIX=~root/x'
 like "another user's home" "install -d \"$(echo ~root)/x/bin\"" "$(cat "$work/own.log")"
+own -n install PREFIX=near/by
+like 'a relative prefix becomes absolute' "prefix=/.*/near/by'" "$(cat "$work/own.log")"
 own install 'PREFIX=~no-such-user/x'
 like 'an unknown user is refused' '~no-such-user is no home directory' "$(cat "$work/own.log")"
 

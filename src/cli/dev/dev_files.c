@@ -50,7 +50,7 @@ bool dev_check_ports(const struct dev_node *node)
         if (error != 0) {
             log_message("consens dev: port %u of %s (%s) cannot be used: %s. "
                         "Stop the process that listens there, or choose other "
-                        "ports with --port BASE (n1 uses BASE, the next node "
+                        "ports: consens dev --port BASE (n1 uses BASE, the next node "
                         "BASE + %d)",
                         ports[i], node->name, USES[i],
                         error == EADDRINUSE ? "it is in use" : files_strerror(error).text,

@@ -20,7 +20,11 @@ enum {
     STRANGER_GRACE_MS = 2000, // from its GOAWAY until it is closed
 };
 
-// Only newer versions of nghttp2 have it, and the library may be newer than its header.
+// Only newer versions of nghttp2 have these, and the library may be newer than its header.
+__attribute__((weak)) void
+set_reset_limit(nghttp2_option *option,
+                uint64_t burst,
+                uint64_t rate) __asm__("nghttp2_option_set_stream_reset_rate_limit");
 __attribute__((weak)) void
 set_glitch_limit(nghttp2_option *option,
                  uint64_t burst,
@@ -203,7 +207,9 @@ static void open_http2(struct grpc_session *session)
     nghttp2_option_set_no_closed_streams(option, 1);
     // The credit replaces its limits of resets, pings and refusals, which busy clients exceed.
     nghttp2_option_set_max_outbound_ack(option, SIZE_MAX);
-    nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
+    if (set_reset_limit != NULL) {
+        set_reset_limit(option, UINT32_MAX, UINT32_MAX);
+    }
     if (set_glitch_limit != NULL) {
         set_glitch_limit(option, UINT32_MAX, UINT32_MAX);
     }

@@ -10,7 +10,7 @@ state=$work/state
 mock() { printf '#!/bin/sh\n%s\n' "$2" >"$work/new" && chmod 755 "$work/new" && mv "$work/new" "$work/bin/$1"; }
 real() { for name; do ln -sf "$(type -P "$name")" "$work/bin/$name"; done; }
 hide() { for name; do rm -f "$work/bin/$name"; done; }
-real awk bash cat cmp curl env find flock grep head id jq ldd make mkdir mktemp mv openssl pgrep rm sed sort tar touch tr true uname xz
+real ar objcopy od awk bash cat cmp curl env find flock grep head id jq ldd make mkdir mktemp mv openssl pgrep rm sed sort tar touch tr true uname xz
 mock protoc-c 'exit 0'
 mock gcc "CCACHE_DISABLE=1 PATH='$PATH' exec ${CC:-gcc} \"\$@\""
 user=()
@@ -50,6 +50,24 @@ try generated CFLAGS="-I'$work/my headers' ${CFLAGS:-}"
 is 'CFLAGS finds a header, and protoc stands in for protoc-c' '0 -Isrc/etcd/proto --c_out=build/generated src/etcd/proto/etcd.proto' \
     "$code $(cat "$state/protoc")"
 
+rm "$state/include/yaml.h"
+mkdir "$state/include/nghttp2"
+echo '#define NGHTTP2_VERSION_NUM 0x012b00' >"$state/include/nghttp2/nghttp2.h"
+hide objcopy
+try deps
+refuses 'an old library, and no objcopy' 'nghttp2 1.48 or later,objcopy'
+rm -r "$state/include/nghttp2"
+real objcopy
+
+${CC:-gcc} -shared -Wl,-soname,libelsewhere.so.1 -o "$state/lib/libyaml.so" -x c /dev/null
+ln -s libyaml.so "$state/lib/libelsewhere.so.1"
+try deps
+refuses 'a library that only the linker finds' 'the path of a library when a program starts'
+LDFLAGS="-Wl,-rpath,$state/lib ${LDFLAGS:-}" try deps
+is '... and its advice is enough' '0 ' "$code $out"
+rm "$state"/lib/lib{yaml.so,elsewhere.so.1}
+lose_yaml
+
 # From here on a quicker compiler, which fails only for the hidden header.
 quick='for word; do case $word in *.c) [ ! -e "${CPATH%%:*}/yaml.h" ] || ! grep -q yaml.h "$word" || exit 1 ;; esac; done'
 mock gcc "$quick"
@@ -88,7 +106,7 @@ refuses 'a plain make' LibYAML
 like '... and names make deps' '`make deps` installs' "$out"
 echo 'installed libyaml-dev' >"$state/installed"
 try deps
-like 'an installed package is not advised again' '^2 .*are installed, so check CC' "$code ${out//$'\n'/ }"
+like 'an installed package is not advised again' '^2 .*are installed. They are too old, or CC' "$code ${out//$'\n'/ }"
 rm "$state/installed"
 is 'nothing was installed so far' no "$([ -e "$state/apt" ] || echo no)"
 try deps
