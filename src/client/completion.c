@@ -115,7 +115,7 @@ struct outcome complete_copy_refusal(const struct calls *calls,
                                      const struct response *response)
 {
     struct response advised = *response;
-    struct error detail;
+    struct error detail = {0};
     if (response->result.status == CS_UNAUTHORIZED && response->detail.bytes > 0) {
         (void)error_set(&detail, "%.*s", (int)response->detail.bytes,
                         (const char *)response->detail.data);

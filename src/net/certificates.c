@@ -288,7 +288,7 @@ static void report(struct source *source,
                    int64_t now_s,
                    struct cert_expiry_report *out)
 {
-    struct error warning;
+    struct error warning = {0};
     uint32_t state = cert_expiry_find_state(source->validity, now_s);
     atomic_store(&out->until_s, source->validity.until_s);
     atomic_store(&out->is_stale, source->is_stale);

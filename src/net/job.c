@@ -73,7 +73,7 @@ static enum job_outcome send_unsent(struct job *job)
 
 static enum job_outcome fetch_more(struct job *job)
 {
-    struct refusal ignored;
+    struct refusal ignored = {0};
     enum http_step step =
         tls_check_client(job->connection->tls, &ignored) && !job->connection->is_reset
             ? job->handler->read_more(job->exchange, &job->unsent)

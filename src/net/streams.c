@@ -387,7 +387,8 @@ static void destroy_ended(struct streams *all)
         memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
                      all->unsent_bytes - stream->counted_bytes);
         all->held_bytes -= stream->memory.amount;
-        memory_count(MEMORY_CONNECTIONS, &(uint64_t){stream->memory.amount}, 0);
+        uint64_t counted_bytes = stream->memory.amount;
+        memory_count(MEMORY_CONNECTIONS, &counted_bytes, 0);
         limit_return(&stream->memory);
         limit_return(&stream->file);
         // close() is not enough: the worker may still have the connection's first descriptor.
@@ -537,7 +538,8 @@ bool streams_add(struct streams *streams,
                               .tls = connection->tls,
                               .is_chunked = is_chunked};
     connection->tls = NULL;
-    memory_count(MEMORY_CONNECTIONS, &(uint64_t){0}, memory.amount);
+    uint64_t counted_bytes = 0;
+    memory_count(MEMORY_CONNECTIONS, &counted_bytes, memory.amount);
     if (stream->tls != NULL) {
         tls_move(stream->tls, descriptor);
     }

@@ -18,7 +18,7 @@ struct item {
 
 struct mailbox {
     pthread_mutex_t lock; // of `items`
-    STAILQ_HEAD(, item) items;
+    STAILQ_HEAD(item_list, item) items;
     size_t message_bytes;
     int descriptor;
 };

@@ -88,6 +88,7 @@ static bool read_next(struct export_reader *reader, struct error *out_error)
  */
 int states_take(struct states *states, struct import_key out_keys[STATE_COUNT])
 {
+    const struct import_key absent = {0};
     const int count =
         states->readers[STATE_NOW].input.file != NULL ? STATE_COUNT : STATE_NOW;
     struct cs_view least = {0};
@@ -107,7 +108,7 @@ int states_take(struct states *states, struct import_key out_keys[STATE_COUNT])
     for (int id = 0; id < count; id++) {
         struct export_reader *reader = &states->readers[id];
         reader->has_next = view_compare(reader->next.key, least) != 0;
-        out_keys[id] = reader->has_next ? (struct import_key){0} : reader->next;
+        out_keys[id] = reader->has_next ? absent : reader->next;
     }
     out_keys[STATE_NOW] = out_keys[count - 1];
     return least.bytes > 0 ? CLI_CONTINUE : CLI_OK;

@@ -97,7 +97,7 @@ static void open_link(struct stream *stream)
 // Only the engine can verify a token, so the call waits for its user. False: later, or never.
 static bool take_share(struct stream *stream)
 {
-    struct refusal refusal;
+    struct refusal refusal = {0};
     uint64_t user = 0;
     if (!etcd_call_identify(stream->call, &user) || stream->has_ended) {
         return stream->link == NULL &&

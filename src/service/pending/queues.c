@@ -222,12 +222,12 @@ static struct group *find_satisfied(const struct blocked_groups *blocked,
     while (group != NULL && !kv_holds(kv, &group->condition)) {
         struct condition exceeded = group->condition;
         exceeded.relation = RELATION_GREATER;
-        struct group *smaller = RB_LEFT(group, by_operand);
+        struct group *left = RB_LEFT(group, by_operand);
         uint32_t relation = group->condition.relation;
         bool needs_larger = relation == RELATION_LESS ||
-                            (relation == RELATION_UNEQUAL && smaller == NULL) ||
+                            (relation == RELATION_UNEQUAL && left == NULL) ||
                             (relation == RELATION_EQUAL && kv_holds(kv, &exceeded));
-        group = needs_larger ? RB_RIGHT(group, by_operand) : smaller;
+        group = needs_larger ? RB_RIGHT(group, by_operand) : left;
     }
     return group;
 }
