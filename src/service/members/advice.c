@@ -272,7 +272,8 @@ void advice_add_recover_value(const struct replica *replica, struct error *out)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     const struct paxos_view *view = replica_view(replica);
-    if (config->member_count == 0 || view->length == 0) {
+    if (config->member_count == 0 || view->length == 0 ||
+        replica_rejoin(replica)->is_replaced) {
         return;
     }
     // Beside a successor, that value would make this node join it instead (Z13).

@@ -30,6 +30,14 @@ bool errors_add_learners(const struct replica *replica, struct error *out)
 
 void errors_add_no_quorum(const struct replica *replica, struct error *out)
 {
+    if (replica_rejoin(replica)
+            ->is_replaced) { // it ignores its peers, which may well run
+        error_add(out,
+                  "%s no longer votes, because its cluster was recovered on another "
+                  "node. Use the new cluster; /-/status here has the steps for this node",
+                  replica_own_name(replica));
+        return;
+    }
     struct error names = {0};
     uint32_t voters = replica_view(replica)->voters;
     uint32_t unreachable =

@@ -37,6 +37,8 @@ for i in 1 2; do CONSENS_REJOIN=1 begin $i; done
 says 'with server/rejoin the replaced member runs' $noted 'cluster was recovered' status
 put_until $((3 - noted)) split 1 >out
 like '... but gives the other one no quorum' '^50.$' "$(code -XPUT "$(url $((3 - noted)))/split?timeout=1s" -d 1)"
+says '... and says why it has none itself' $noted 'no longer votes' status
+is '... without advice to start nodes, or to recover again' '' "$(field $noted warnings | grep -E 'Start or reconnect|CONSENS_RECOVER=')"
 end 1 2
 begin 0
 for i in 1 2; do CONSENS_RECOVER=n0:$lost: begin $i --join; done
