@@ -3,6 +3,7 @@
  * Writes that accumulate while the core's window is full share the next slot (A7).
  */
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/level.h"
 #include "paxos/log_time.h"
 #include "paxos/sync_times.h"
@@ -231,7 +232,9 @@ uint64_t replica_log_time_ms(const struct replica *replica)
         return paxos_log_time(replica->core, replica->now_ms);
     }
     uint64_t passed_ms = replica->now_ms - replica->applied_at_ms;
-    return replica->applied_time_ms + (passed_ms < UNLOGGED_MS ? passed_ms : UNLOGGED_MS);
+    // A read can see a part of the next slot (Q1), whose TTLs count from that slot's time.
+    return larger(replica->applied_time_ms + smaller(passed_ms, UNLOGGED_MS),
+                  replica->backlog.is_begun ? replica->backlog.run.time_ms : 0);
 }
 
 uint64_t proposals_next_expiry_ms(const struct replica *replica)

@@ -237,7 +237,8 @@ static void judge_read(struct world *world,
         return;
     }
     judge_state(world, call, response);
-    if (response->result.ttl_left_ms > ETCD_LIFE_MAX_MS) {
+    uint64_t ttl_ms = response->result.ttl_ms; // 0 for a key that ends with another's TTL
+    if (response->result.ttl_left_ms > (ttl_ms != 0 ? ttl_ms : ETCD_LIFE_MAX_MS)) {
         etcd_fail(world, call, "K1", "more time is left than its TTL has");
     }
     if (call->request.wait_ms > 0) {
