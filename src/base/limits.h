@@ -64,6 +64,7 @@ enum {
     LIMIT_WINDOW_BYTES = 8 * 1024 * 1024,
     LIMIT_RING_ENTRIES = 4096,          // slots whose digests the core keeps
     LIMIT_RING_BYTES = 8 * 1024 * 1024, // decided payloads, for slightly lagging peers
+    LIMIT_SEGMENT_BYTES_MIN = 40 * 1024 * 1024, // half of it must hold the longest record
 
     /* ---- the log on disk ---- */
     // A snapshot is taken when the log after the last one exceeds this size plus twice the size of

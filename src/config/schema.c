@@ -86,10 +86,9 @@ static const struct schema_key KEYS[] = {
     {"server/tls/certificate", AT(tls_certificate), PATH, ""},
     {"server/tls/key", AT(tls_key), PATH, ""},
     {"server/tls/client-ca", AT(tls_client_ca), PATH, ""},
-    // A segment holds four of the log's largest blocks (8 MiB plus headers).
     {"server/log/segment",
      AT(log_segment_bytes),
-     {VALUE_BYTES, 40 * MIB, GIB, 4 * KIB},
+     {VALUE_BYTES, LIMIT_SEGMENT_BYTES_MIN, GIB, 4 * KIB},
      "64M"},
     {"server/log/durability",
      AT(log_durability),

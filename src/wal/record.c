@@ -38,11 +38,14 @@ enum { RECORD_ALIGN_BYTES = 8 };
 
 // A SYNC record is atomic, so the longest one must fit into one block. It holds the
 // decided entries of the ring and the undecided ones of the window, plus one of each.
-_Static_assert(WAL_BLOCK_BODY_MAX >= LIMIT_RING_BYTES + LIMIT_WINDOW_BYTES +
-                                         2 * LIMIT_ENTRY_BYTES +
-                                         LIMIT_RING_ENTRIES * RECORD_ENTRY_BYTES +
-                                         RECORD_HEAD_BYTES + RECORD_STATE_BYTES_MAX,
-               "the longest SYNC record");
+enum {
+    SYNC_BYTES_MAX = LIMIT_RING_BYTES + LIMIT_WINDOW_BYTES + 2 * LIMIT_ENTRY_BYTES +
+                     LIMIT_RING_ENTRIES * RECORD_ENTRY_BYTES + RECORD_HEAD_BYTES +
+                     RECORD_STATE_BYTES_MAX
+};
+_Static_assert(SYNC_BYTES_MAX <= (int)WAL_BLOCK_BODY_MAX &&
+                   SYNC_BYTES_MAX <= LIMIT_SEGMENT_BYTES_MIN / 2,
+               "the longest SYNC record fits into a block");
 
 static size_t aligned(size_t bytes)
 {

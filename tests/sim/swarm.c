@@ -322,6 +322,10 @@ static void draw_etcd(struct swarm *swarm, uint64_t seed)
     struct random random;
     random_init(&random, seed, 18);
     swarm->has_etcd = true;
+    // Its long keys outgrow the estimate of draw_server(), so a whole message must fit.
+    while (swarm->segment_bytes < 3 * swarm->core.message_bytes) {
+        swarm->segment_bytes *= 2;
+    }
     swarm->has_tokens = false;
     swarm->option_permille = 0;
     swarm->session_permille = 0;
