@@ -64,9 +64,9 @@ enum {
     LIMIT_WINDOW_BYTES = 8 * 1024 * 1024,
     LIMIT_RING_ENTRIES = 4096,          // slots whose digests the core keeps
     LIMIT_RING_BYTES = 8 * 1024 * 1024, // decided payloads, for slightly lagging peers
-    LIMIT_SEGMENT_BYTES_MIN = 40 * 1024 * 1024, // half of it must hold the longest record
 
     /* ---- the log on disk ---- */
+    LIMIT_SEGMENT_BYTES_MIN = 40 * 1024 * 1024, // half of it must hold the longest record
     // A snapshot is taken when the log after the last one exceeds this size plus twice the size of
     // the state (S1).
     LIMIT_LOG_BYTES = 32 * 1024 * 1024,

@@ -30,8 +30,8 @@ bool errors_add_learners(const struct replica *replica, struct error *out)
 
 void errors_add_no_quorum(const struct replica *replica, struct error *out)
 {
-    if (replica_rejoin(replica)
-            ->is_replaced) { // it ignores its peers, which may well run
+    // A replaced node ignores its peers, which may well run.
+    if (replica_rejoin(replica)->is_replaced) {
         error_add(out,
                   "%s no longer votes, because its cluster was recovered on another "
                   "node. Use the new cluster; /-/status here has the steps for this node",
