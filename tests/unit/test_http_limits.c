@@ -26,6 +26,7 @@ static const char *const inner[] = {
     "window_bytes",
     "ring_entries",
     "ring_bytes",
+    "segment_bytes_min",
     "peer_queue_messages",
     "step_trace_bytes",
     // They follow from limits on the page, or only make clients wait.
