@@ -76,6 +76,7 @@ static void revisit(struct discovery *discovery, struct links *links, uint64_t n
     discovery->revisit_ms = now_ms + REVISIT_MS;
     for (uint32_t i = 0; i < links->given_count; i++) {
         links_maybe_connect(links, i, now_ms);
+        links->items[i].report.is_revisited = true;
         ask(&links->items[i], now_ms);
     }
 }
@@ -203,6 +204,8 @@ bool discovery_receive(struct discovery *discovery,
     struct link *link = &links->items[index];
     struct endpoints_report report = {0};
     bool is_learned = links_is_learned(links, index);
+    bool is_revisited = link->report.is_revisited;
+    link->report.is_revisited = false;
     link->report.asked_ms = 0;
     link->report.has_responded = true;
     const struct node_tags *tags = links_awaited_tags(links, index);
@@ -224,7 +227,8 @@ bool discovery_receive(struct discovery *discovery,
     if (!link->report.is_member) {
         return false;
     }
-    if (!is_learned && report.is_ready && links_is_learned(links, links->preferred)) {
+    // Any other poll may have followed a call that this node has just refused.
+    if (is_revisited && report.is_ready && links_is_learned(links, links->preferred)) {
         links->preferred = index;
     }
     uint32_t address_count = links->address_count;

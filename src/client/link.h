@@ -55,6 +55,7 @@ struct link_report {     // the responses to `endpoints` on this connection (dis
     uint64_t asked_ms;   // of the request that has no response yet; 0: none
     bool has_responded;  // to any such request
     bool is_unsupported; // by the node's release
+    bool is_revisited;   // the next response may bring the client back to this link
     bool is_member;      // of the client's cluster
     bool is_confirmed;   // it is the node at its URL, or of that node's cluster
     const char *refusal; // why the link must be closed; NULL: no reason

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 enum { NODES = 3, CLUSTER = 77, LIMIT_MS = 20 * 1000 };
+enum { SLOW_TRIES = 6 }; // after so many, the back-off is at its maximum
 
 struct world {
     struct fake_node nodes[NODES];
@@ -95,18 +96,29 @@ static void serve(uint32_t node)
     fake_call_fini(&call);
 }
 
-static enum consens_code get(uint32_t timeout_ms)
+static consens_future_t *send_get(uint32_t timeout_ms)
 {
     consens_request_t *request = consens_request_get("k", 1);
     consens_request_set_timeout(request, timeout_ms);
     consens_future_t *future = consens_send(world.client, request);
     consens_request_destroy(&request);
-    for (uint32_t turn = 0; !consens_future_wait(future, 0); turn++) {
+    return future;
+}
+
+static enum consens_code await_code(consens_future_t **future)
+{
+    for (uint32_t turn = 0; !consens_future_wait(*future, 0); turn++) {
         serve(turn % NODES);
     }
-    enum consens_code code = consens_future_get(future)->code;
-    consens_future_destroy(&future);
+    enum consens_code code = consens_future_get(*future)->code;
+    consens_future_destroy(future);
     return code;
+}
+
+static enum consens_code get(uint32_t timeout_ms)
+{
+    consens_future_t *future = send_get(timeout_ms);
+    return await_code(&future);
 }
 
 /* Sends gets, none of which may fail, until the client has handled a further poll of the node. */
@@ -223,6 +235,25 @@ static void the_client_returns_to_a_given_node_once_it_is_ready(void **state)
     fake_node_close(&other);
 }
 
+/* Once retries are slower than polls, a poll follows each try to the same node. */
+static void a_ready_node_that_refuses_does_not_keep_the_client(void **state)
+{
+    (void)state;
+    report(0, 1, 1);
+    report(1, 2, 3);
+    await_poll(0);
+    world.statuses[0] = CS_OVERLOADED;
+    world.gets[0] = 0;
+    consens_future_t *future = send_get(LIMIT_MS);
+    while (world.gets[0] < SLOW_TRIES) {
+        assert_false(consens_future_wait(future, 0));
+        serve(0);
+    }
+    report(0, 2, 3);
+    assert_int_equal(await_code(&future), CONSENS_NOT_FOUND);
+    assert_int_equal(world.gets[1], 1);
+}
+
 static void a_report_may_have_further_fields_but_must_be_whole(void **state)
 {
     (void)state;
@@ -296,6 +327,7 @@ int main(void)
         TEST(the_port_of_a_url_must_show_its_cluster_or_its_process),
         TEST(an_earlier_release_is_asked_once),
         CLIENT_HAND_TEST(the_client_returns_to_a_given_node_once_it_is_ready),
+        TEST(a_ready_node_that_refuses_does_not_keep_the_client),
         cmocka_unit_test(a_report_may_have_further_fields_but_must_be_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
