@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/spare.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -46,6 +47,7 @@ void *task_data(struct task *task)
 static void *run(void *context)
 {
     struct task *task = context;
+    thread_set_name("task");
     task->run(task->data);
     if (atomic_exchange(&task->state, DONE) == ABANDONED) {
         free(task);

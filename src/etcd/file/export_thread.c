@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/spare.h"
 #include "etcd/file/writer.h"
 #include "kv/records/record.h"
 #include "limits/resources.h"
@@ -187,6 +188,7 @@ static enum export_thread_state convert(struct export_thread *exporter,
 
 static void *run(void *context)
 {
+    thread_set_name("export");
     struct export_thread *exporter = context;
     struct snapshot_file file;
     struct snapshot_reader reader;

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/spare.h"
 #include "wire/exposition.h"
 
 #include <dirent.h>
@@ -76,6 +77,7 @@ static void let_go(struct disk_usage *usage)
 static void *run(void *context)
 {
     struct disk_usage *usage = context;
+    thread_set_name("disk-usage");
     write_disk(&usage->metrics, usage->directory);
     (void)atomic_fetch_sub(&running_count, 1);
     atomic_store(&usage->is_done, true);

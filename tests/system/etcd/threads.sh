@@ -8,6 +8,7 @@ with_threads 4
 loadtest=${LOADTEST:-$here/../../build/loadtest}
 
 count_threads() { cat /proc/"${pids[0]}"/task/*/comm | grep -cx "$1"; }
+are_named() { [ "$(count_threads grpc) $(count_threads engine)" = '4 1' ]; }
 load() {
     "$loadtest" --quiet --protocol grpc --warmup 1ms --duration 1s --timeout 30s --json - \
         --endpoints "https://$(etcd_address 0)" --ca "$work/ca.pem" "$@" 2>>"$work/node-load.log" |
@@ -24,8 +25,9 @@ ulimit -n 700
 export CONSENS_THREADS=4 CONSENS_HTTP_THREADS=16
 CONSENS_INSECURE=1 secure_etcd_cluster 1 # the load has no token
 is 'the node is ready' 0 $?
-is 'threads have names, and the process keeps its own' "4 1 $(basename "$consens" | cut -c -15)" \
-    "$(count_threads grpc) $(count_threads engine) $(<"/proc/${pids[0]}/comm")"
+until_true 10 are_named # a thread has its parent's name until it first runs
+is 'threads have names' 0 $?
+is '... and the process keeps its own' "$(basename "$consens" | cut -c -15)" "$(<"/proc/${pids[0]}/comm")"
 like 'handshakes' '^True 0$' "$(load --mix connect --clients 16 --connections 16)"
 like '... run in a pool' '^[1-4]$' "$(count_threads tls)"
 like 'watchers on all threads get every event' '^True 0$' "$(load --prefix w- --watchers 40 --connections 8 --clients 2)"
