@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # check.sh [--list] TIER [PATTERN...]: runs a tier of the tests (test, check, check-full, check-release
-# or soak), or the steps of it whose names match. One line a step; a failing step shows the last 40
-# lines it printed, and the rest still runs. runner.sh has the mechanism, this file the steps.
+# or soak), or the steps of it whose names match. One line a step; a failing step shows its failures and
+# its last 40 lines, and the rest still runs. runner.sh has the mechanism, this file the steps.
 #
 # Steps run one after the other: a compiler or a simulator beside a test with deadlines makes that
 # test fail for nothing.

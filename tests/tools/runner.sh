@@ -149,7 +149,13 @@ count() {
     fi
 }
 
-show_end() { grep -av '^ok ' "$1" | tail -n 40 | sed 's/^/     /'; }
+# The end may be all logs of nodes, so the failures before it are named first.
+show_end() {
+    {
+        grep -av '^ok ' "$1" | head -n -40 | grep -aE -m 20 '^ *FAIL'
+        grep -av '^ok ' "$1" | tail -n 40
+    } | sed 's/^/     /'
+}
 
 # ---- stamps and findings
 
