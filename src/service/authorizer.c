@@ -330,7 +330,8 @@ static bool may_be_ahead(struct authorizer *authorizer, const struct request *re
                replica_lag_ms(authorizer->replica) > BEHIND_MS;
     }
     return caller_has_login(caller) && caller->credential.bytes == LOGIN_BYTES &&
-           !login_tokens_is_signed(&authorizer->callers->logins, caller->credential);
+           login_tokens_find_signer(&authorizer->callers->logins, caller->credential) ==
+               0;
 }
 
 /*

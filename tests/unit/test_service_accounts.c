@@ -186,6 +186,28 @@ static void a_new_login_key_ends_the_watches_of_the_old_one(void **state)
     assert_pending(kept);
 }
 
+static uint64_t watch_as(struct caller caller)
+{
+    uint64_t id = secure_send(secure.follower, accounts_request(caller, OP_WATCH, "pg/"));
+    assert_pending(id);
+    return id;
+}
+
+static void a_dropped_secret_ends_the_watches_of_its_logins_only(void **state)
+{
+    (void)state;
+    secure_set_roots("old", NULL);
+    uint64_t of_old = watch_as(accounts_log_in("pg", "pg"));
+    uint64_t of_certificate = watch_as(certificate("pg"));
+    secure_set_roots("new", "old");
+    uint64_t of_new = watch_as(accounts_log_in("pg", "pg"));
+    assert_pending(of_old);
+    secure_set_roots("new", NULL);
+    assert_true(accounts_await(of_old, CS_UNAUTHORIZED, "revoked")->reply.is_retryable);
+    assert_pending(of_new);
+    assert_pending(of_certificate);
+}
+
 static void an_account_may_ask_only_about_itself(void **state)
 {
     (void)state;
@@ -265,6 +287,7 @@ int main(void)
         ACCOUNTS_TEST(a_lost_right_ends_the_requests_that_need_it),
         ACCOUNTS_TEST(enable_ends_the_watches_of_strangers_only),
         ACCOUNTS_TEST(a_new_login_key_ends_the_watches_of_the_old_one),
+        ACCOUNTS_TEST(a_dropped_secret_ends_the_watches_of_its_logins_only),
         ACCOUNTS_TEST(an_account_may_ask_only_about_itself),
         ACCOUNTS_TEST(tokens_work_beside_accounts_on_a_cluster_with_a_secret),
         ACCOUNTS_TEST(a_mixed_node_lets_no_stranger_make_an_admin),

@@ -48,17 +48,7 @@ void callers_set_account(const struct callers *callers,
 {
     identity->user = account->user->id;
     identity->generation = generation;
-    identity->checked = (uint32_t)kv_auth_changes(replica_state(callers->replica));
-}
-
-/*
- * The first bytes of the key that signs login tokens, or 0. An identity keeps them, so that a new
- * key ends the watches and waiting requests of the old one.
- */
-static uint32_t login_key_of(const struct kv *kv)
-{
-    const uint8_t *key = kv_login_key(kv);
-    return key != NULL ? load_u32(key) : 0;
+    identity->checked = (uint32_t)callers_generation(callers);
 }
 
 static const struct user *find_account(struct callers *callers,
@@ -71,9 +61,13 @@ static const struct user *find_account(struct callers *callers,
     if (!kv_auth_is_enabled(kv)) {
         return NULL;
     }
+    const uint32_t signer =
+        caller_has_login(caller)
+            ? login_tokens_find_signer(&callers->logins, caller->credential)
+            : 0;
     if (caller->kind == CREDENTIAL_NAME) {
         account = kv_account_by_name(kv, caller->credential);
-    } else if (login_tokens_is_signed(&callers->logins, caller->credential)) {
+    } else if (signer != 0) {
         const struct login_claim claim = login_claim_of(caller->credential);
         account = kv_account_by_id(kv, claim.account);
         generation = claim.generation;
@@ -86,7 +80,7 @@ static const struct user *find_account(struct callers *callers,
         return NULL;
     }
     callers_set_account(callers, account, generation, out_identity);
-    out_identity->login_key = login_key_of(kv);
+    out_identity->signer = signer;
     return account->user;
 }
 
@@ -166,7 +160,7 @@ static bool is_account_revoked(const struct callers *callers,
         return account == NULL;
     }
     return identity->generation != account->generation ||
-           identity->login_key != login_key_of(kv);
+           !login_tokens_has_signer(&callers->logins, identity->signer);
 }
 
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity)
@@ -186,8 +180,7 @@ bool callers_must_check_again(const struct callers *callers,
                               const struct identity *identity)
 {
     return identity->generation != 0 &&
-           identity->checked !=
-               (uint32_t)kv_auth_changes(replica_state(callers->replica));
+           identity->checked != (uint32_t)callers_generation(callers);
 }
 
 bool callers_may_still_run(const struct callers *callers,
@@ -205,7 +198,7 @@ bool callers_may_still_run(const struct callers *callers,
                           &missing))) {
         return false;
     }
-    identity->checked = (uint32_t)kv_auth_changes(kv);
+    identity->checked = (uint32_t)callers_generation(callers);
     return true;
 }
 

@@ -20,12 +20,11 @@ struct identity {        // stays with a request or a watch until it ends
     uint64_t user;       // 0: root, or a caller without a credential
     uint32_t root;       // the serial number of root's token; 0: not root
     uint32_t generation; // of an account, as in struct command; otherwise 0
-    uint32_t
-        checked; // kv_auth_changes() when that account's rights were found to suffice
-    uint32_t login_key; // with a login token: the first bytes of the key that signed it
-    uint16_t row;       // usage.h
-    uint8_t sight;      // enum sight
-    bool is_etcd : 1;   // the request has that option
+    uint32_t checked;    // callers_generation() when that account's rights last sufficed
+    uint32_t signer;     // of a login token (login_tokens.h)
+    uint16_t row;        // usage.h
+    uint8_t sight;       // enum sight
+    bool is_etcd : 1;    // the request has that option
     bool awaits_leader : 1; // without a quorum the request waits, up to its deadline
     bool is_node : 1; // the service has made the request, so nobody gets the response
 };

@@ -40,6 +40,7 @@ void login_tokens_init(struct login_tokens *tokens,
     *tokens = (struct login_tokens){
         .replica = replica,
         .callbacks = callbacks,
+        .secret_count = 1,
         .valid_ms = ttl_s != 0 ? ttl_s * UINT64_C(1000) : LOGIN_VALID_MS,
         .idle_ms = ttl_s != 0 ? ttl_s * UINT64_C(1000) : LOGIN_IDLE_MS};
     TAILQ_INIT(&tokens->by_age);
@@ -70,7 +71,7 @@ void login_tokens_set_secrets(struct login_tokens *tokens,
     for (uint32_t i = 0; i < count; i++) {
         memcpy(tokens->secrets[i], secrets[i].hash, CREDENTIAL_BYTES);
     }
-    tokens->secret_count = count;
+    tokens->secret_count = count > 0 ? count : 1;
     memset(tokens->verified, 0, sizeof tokens->verified);
 }
 
@@ -106,30 +107,47 @@ void login_tokens_sign(const struct login_tokens *tokens,
     compute_mac(tokens, 0, out_token, out_token + LOGIN_CLAIM_BYTES);
 }
 
-bool login_tokens_is_signed(struct login_tokens *tokens, struct cs_view token)
+static uint32_t signer_of(const uint8_t *key, const uint8_t *secret)
+{
+    return (load_u32(key) ^ load_u32(secret)) | UINT32_C(1) << 31; // never 0
+}
+
+bool login_tokens_has_signer(const struct login_tokens *tokens, uint32_t signer)
 {
     const uint8_t *key = kv_login_key(replica_state(tokens->replica));
-    if (key == NULL || token.bytes != LOGIN_BYTES || load_u64(token.data) == 0) {
-        return false; // an empty place of `verified` has the id 0
+    for (uint32_t secret = 0; key != NULL && secret < tokens->secret_count; secret++) {
+        if (signer_of(key, tokens->secrets[secret]) == signer) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint32_t login_tokens_find_signer(struct login_tokens *tokens, struct cs_view token)
+{
+    const uint8_t *key = kv_login_key(replica_state(tokens->replica));
+    if (key == NULL || token.bytes != LOGIN_BYTES) {
+        return 0;
     }
     if (memcmp(tokens->verified_key, key, LOGIN_KEY_BYTES) != 0) {
         memset(tokens->verified, 0, sizeof tokens->verified);
         memcpy(tokens->verified_key, key, LOGIN_KEY_BYTES);
     }
-    uint8_t *known =
-        tokens->verified[digest_64(token.data, LOGIN_CLAIM_BYTES, 0) % LOGIN_VERIFIED];
-    if (CRYPTO_memcmp(known, token.data, LOGIN_BYTES) == 0) {
-        return true;
+    struct verified_login *known =
+        &tokens->verified[digest_64(token.data, LOGIN_CLAIM_BYTES, 0) % LOGIN_VERIFIED];
+    if (CRYPTO_memcmp(known->token, token.data, LOGIN_BYTES) == 0) {
+        return known->signer; // 0 in an empty place
     }
-    for (uint32_t secret = 0; secret == 0 || secret < tokens->secret_count; secret++) {
+    for (uint32_t secret = 0; secret < tokens->secret_count; secret++) {
         uint8_t mac[MAC_BYTES];
         compute_mac(tokens, secret, token.data, mac);
         if (CRYPTO_memcmp(mac, token.data + LOGIN_CLAIM_BYTES, MAC_BYTES) == 0) {
-            memcpy(known, token.data, LOGIN_BYTES);
-            return true;
+            memcpy(known->token, token.data, LOGIN_BYTES);
+            known->signer = signer_of(key, tokens->secrets[secret]);
+            return known->signer;
         }
     }
-    return false;
+    return 0;
 }
 
 struct login_claim login_claim_of(struct cs_view signed_token)

@@ -28,15 +28,20 @@ struct login_claim {
     uint32_t generation;
 };
 
+struct verified_login {
+    uint8_t token[LOGIN_BYTES];
+    uint32_t signer;
+};
+
 struct login_tokens {
     const struct replica *replica;
     const struct service_callbacks *callbacks;
     uint64_t valid_ms;
     uint64_t idle_ms;
-    uint32_t secret_count;
+    uint32_t secret_count; // a cluster without a secret has one of zeros
     uint8_t secrets[SERVICE_ROOTS_MAX][CREDENTIAL_BYTES];
     uint8_t verified_key[LOGIN_KEY_BYTES];
-    uint8_t verified[LOGIN_VERIFIED][LOGIN_BYTES]; // by their digest
+    struct verified_login verified[LOGIN_VERIFIED]; // by their digest
     RB_HEAD(login_use_tree, login_use) uses;
     TAILQ_HEAD(login_use_list, login_use) by_age;
     uint32_t use_count;
@@ -57,8 +62,13 @@ void login_tokens_set_secrets(struct login_tokens *tokens,
 void login_tokens_sign(const struct login_tokens *tokens,
                        struct login_claim claim,
                        uint8_t out_token[LOGIN_BYTES]);
-/* True if it was signed with the key that this node's state has. It may have expired. */
-bool login_tokens_is_signed(struct login_tokens *tokens, struct cs_view token);
+/*
+ * A fingerprint of the login key and the secret that signed the token; 0 unless this node has both.
+ * The token may have expired.
+ */
+uint32_t login_tokens_find_signer(struct login_tokens *tokens, struct cs_view token);
+/* False once that key has been replaced, or that secret dropped. */
+bool login_tokens_has_signer(const struct login_tokens *tokens, uint32_t signer);
 struct login_claim login_claim_of(struct cs_view signed_token);
 /* Counts a use of a signed token, unless it has expired. A kept one does not expire. */
 bool login_tokens_use(struct login_tokens *tokens, const struct caller *caller);
