@@ -63,6 +63,19 @@ static void return_to_promised(struct paxos_core *core)
     }
 }
 
+/*
+ * True if entries of the best log are still in flight (A11), and giving up has not helped before.
+ * Each new ballot requests them again, so on a slow link no ballot would ever get them (E2).
+ */
+static bool must_await_entries(const struct paxos_core *core, uint64_t waited_ms)
+{
+    const struct proposer *proposer = &core->proposer;
+    bool was_lost = proposer->fetch_sent_ms > proposer->progress_ms;
+    return proposer->phase == PHASE_FETCH && !proposer->fetch_waits && !was_lost &&
+           proposer->earlier_length > core->log.decided &&
+           waited_ms < (uint64_t)core->settings.stall_ms << STALL_DOUBLINGS_MAX;
+}
+
 /* Phase 1 waits for this node's disk, too, unless other nodes would be much faster (E10). */
 static bool is_phase_one_stalled(const struct paxos_core *core)
 {
@@ -72,7 +85,7 @@ static bool is_phase_one_stalled(const struct paxos_core *core)
         !mask_has(election_heard(core), proposer->best_seat)) {
         return waited_ms >= core->settings.stall_ms; // no disk explains this wait
     }
-    return waited_ms >= paxos_stall_ms(core) &&
+    return waited_ms >= paxos_stall_ms(core) && !must_await_entries(core, waited_ms) &&
            (sync_times_is_late(core) ||
             waited_ms >= paxos_member_stall_ms(core, core->settings.seat));
 }

@@ -83,7 +83,11 @@ void proposer_take_over(struct paxos_core *core)
     core->stream = (struct follower_stream){0};
     core->fetch.is_active = false;
     core->role = PAXOS_PREPARING;
+    const struct proposer *last = &core->proposer;
+    cs_slot earlier_length =
+        last->phase == PHASE_FETCH ? last->sync_length : last->earlier_length;
     core->proposer = (struct proposer){.phase = PHASE_COLLECT,
+                                       .earlier_length = earlier_length,
                                        .ballot = ballot,
                                        .progress_ms = core->now_ms,
                                        .handover_target = NO_SEAT};
@@ -457,6 +461,7 @@ void proposer_receive_entries(struct paxos_core *core,
         log->from != staging_end(staging) || !staging->is_active) {
         return;
     }
+    proposer->progress_ms = core->now_ms;
     bool is_same = digest_equal(log->from_chain, staging_chain(staging));
     if (!is_same && staging->count == 0 && staging->from > core->log.decided) {
         stage_after(core, core->log.decided); // the logs differ before that slot
@@ -467,7 +472,6 @@ void proposer_receive_entries(struct paxos_core *core,
         give_up_overtaken(core);
         return;
     }
-    proposer->progress_ms = core->now_ms;
     cs_slot last = log->from + message->entry_count;
     if (staging->count == 0 && log->decided >= last && message->entry_count > 0 &&
         last <= proposer->sync_length) {

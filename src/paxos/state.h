@@ -28,7 +28,7 @@ enum {
     HELLO_OPEN_MS = 1000, // between Hellos after the startup check (G4)
     TWIN_ALIVE_MS = 3000, // a process heard within this time is alive (G4)
     COOL_DOWN_MS = 1000,  // E5: after resigning
-    STALL_DOUBLINGS_MAX = 5,      // E6: while a voter adopts the log
+    STALL_DOUBLINGS_MAX = 5,      // E2, E6: while a node adopts a log
     HANDOVER_PAUSE_MS = 1000,     // E8: after a failed handover; doubles each time
     HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
     PATIENCE_TRIPS = 4,           // E9: round trips that a round waits for a reply
@@ -265,6 +265,7 @@ struct proposer {
     struct paxos_config config; // of this ballot, once the best log is chosen
     cs_slot sync_length;        // S_b
     struct paxos_digest sync_chain;
+    cs_slot earlier_length; // of the best log that an earlier ballot of this node chose
     uint64_t fetch_sent_ms;
     bool fetch_waits;     // for the disk to catch up
     cs_slot durable_seen; // of the log: while it grows, the disk is making progress

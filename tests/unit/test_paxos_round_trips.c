@@ -19,6 +19,7 @@ struct world {
     cs_slot decided;              // there
     uint64_t trip_ms;
     bool is_silent;
+    bool is_unhappy;
     bool is_clogged; // markers do not come back
     uint64_t rounds[QUEUE_MAX];
     uint64_t due_ms[QUEUE_MAX];
@@ -64,7 +65,7 @@ static void run(struct world *world, uint64_t ms)
                 .round = world->rounds[world->first++ % QUEUE_MAX],
                 .my_ballot = world->ballot,
                 .leader = world->followed,
-                .happy = 1,
+                .happy = !world->is_unhappy,
                 .decided = world->decided,
                 .decided_chain = paxos_rig_chain(world->decided, 1),
             };
@@ -304,6 +305,47 @@ static void a_question_to_a_far_leader_outlasts_two_of_its_rounds(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+enum { STALL_MS = 1000 };
+
+static uint64_t run_until_new_ballot(struct world *world)
+{
+    uint32_t round = world->rig.view.promised.round;
+    uint64_t ms = 0;
+    for (; world->rig.view.promised.round == round && ms < 60000; ms++) {
+        run(world, 1);
+    }
+    paxos_rig_persisted(&world->rig);
+    return ms;
+}
+
+/* Seat 1 promises with a longer log, whose entries never arrive. */
+static uint64_t measure_candidacy_ms(struct world *world)
+{
+    struct paxos_message promise = paxos_rig_promise_from(&world->rig, LEADER);
+    promise.promise.accepted = world->ballot;
+    promise.promise.length = 3;
+    promise.promise.length_chain = paxos_rig_chain(3, 1);
+    paxos_rig_receive(&world->rig, &promise);
+    assert_non_null(paxos_rig_sent_now(&world->rig, PAXOS_FETCH, LEADER));
+    return run_until_new_ballot(world);
+}
+
+static void a_candidate_gives_up_only_once_on_entries_in_flight(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    world.is_unhappy = world.is_clogged = true;
+    (void)run_until_new_ballot(&world);
+    assert_in_range(measure_candidacy_ms(&world), STALL_MS, 2 * STALL_MS);
+    // A ballot without a promise, which is queued behind those entries.
+    assert_in_range(run_until_new_ballot(&world), STALL_MS, 2 * STALL_MS);
+    assert_in_range(measure_candidacy_ms(&world), 32 * STALL_MS, 33 * STALL_MS);
+    world.is_clogged = false; // a marker now shows that they were lost
+    assert_in_range(measure_candidacy_ms(&world), STALL_MS, 2 * STALL_MS);
+    paxos_rig_fini(&world.rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +360,7 @@ int main(void)
         cmocka_unit_test(a_fetch_is_repeated_only_when_a_later_marker_has_come_back),
         cmocka_unit_test(a_far_node_is_asked_ahead_and_a_near_one_is_not),
         cmocka_unit_test(a_question_to_a_far_leader_outlasts_two_of_its_rounds),
+        cmocka_unit_test(a_candidate_gives_up_only_once_on_entries_in_flight),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
