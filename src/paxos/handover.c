@@ -114,6 +114,9 @@ static void maybe_resign(struct paxos_core *core)
     if (heir == NO_SEAT || proposer->handover_target != NO_SEAT) {
         return; // without a successor the leader stays (E6)
     }
+    if (!core->election.is_happy && !core->election.is_resigning) {
+        return; // the majority may have another leader, which the successor would unseat (E6)
+    }
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have free space.
     bool is_burdened =

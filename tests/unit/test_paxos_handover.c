@@ -90,6 +90,41 @@ static void leader_takes_the_wish_of_a_member_under_its_own_ballot(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* A leader of five decides nothing for 2 s, while seats 1 to `heard_count` answer its heartbeats. */
+static bool hands_over_in_a_stall(uint32_t heard_count)
+{
+    struct paxos_rig rig;
+    paxos_rig_init(&rig, 0, 5);
+    paxos_rig_start(&rig);
+    paxos_rig_open_gate(&rig);
+    paxos_rig_lead(&rig);
+    cs_slot slot = paxos_rig_propose(&rig);
+    paxos_rig_persisted(&rig);
+    struct paxos_message message = paxos_rig_accepted_from(&rig, 1, slot);
+    paxos_rig_receive(&rig, &message);
+    bool has_asked = false;
+    for (uint64_t end_ms = rig.now_ms + 2000; rig.now_ms < end_ms && !has_asked;) {
+        paxos_rig_tick(&rig);
+        has_asked = paxos_rig_sent_now(&rig, PAXOS_HANDOVER, 1) != NULL;
+        const struct paxos_message *asked = paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 1);
+        uint64_t round = asked != NULL ? asked->heartbeat.round : 0;
+        for (uint32_t seat = 1; seat <= heard_count && round != 0; seat++) {
+            message = paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, &rig);
+            message.heartbeat_reply.round = round;
+            paxos_rig_receive(&rig, &message);
+        }
+    }
+    paxos_rig_fini(&rig);
+    return has_asked;
+}
+
+static void leader_of_a_minority_does_not_hand_over(void **state)
+{
+    (void)state;
+    assert_true(hands_over_in_a_stall(2));
+    assert_false(hands_over_in_a_stall(1));
+}
+
 static void members_are_known_by_their_answers(void **state)
 {
     (void)state;
@@ -132,6 +167,7 @@ int main(void)
         cmocka_unit_test(leader_that_handed_over_for_a_client_may_lead_again_at_once),
         cmocka_unit_test(follower_passes_the_wish_on_to_the_leader),
         cmocka_unit_test(leader_takes_the_wish_of_a_member_under_its_own_ballot),
+        cmocka_unit_test(leader_of_a_minority_does_not_hand_over),
         cmocka_unit_test(members_are_known_by_their_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
