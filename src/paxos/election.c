@@ -132,6 +132,11 @@ static void judge_happiness(struct paxos_core *core)
                  ballot_equal(election->leader, election->my_ballot) &&
                  ballot_equal(core->promised, election->my_ballot);
     election->is_happy = leads ? is_candidate_happy(core) : is_follower_happy(core);
+    if (leads && core->role == PAXOS_PREPARING && is_phase_one_stalled(core)) {
+        uint64_t others =
+            mask_count(known_members_voters(core) & known_members_peers(core));
+        election->yield_until_ms = core->now_ms + others * core->settings.stall_ms;
+    }
     if (!leads && election->grace_rounds > 0) {
         election->grace_rounds--;
         election->is_happy = true;
@@ -157,11 +162,23 @@ static uint32_t count_yielded_rounds(const struct paxos_core *core)
     return sync_times_is_slow(core, core->settings.seat) ? rounds : 0;
 }
 
+/*
+ * A node whose links pass only heartbeats could outbid the others in every election. So the more
+ * recently its phase 1 has stalled, the longer it waits, and the voters take turns (E4).
+ */
+static uint64_t count_back_off_rounds(const struct paxos_core *core)
+{
+    uint64_t until_ms = core->election.yield_until_ms;
+    uint64_t left_ms = until_ms > core->now_ms ? until_ms - core->now_ms : 0;
+    return HEAD_START_ROUNDS *
+           ((left_ms + core->settings.stall_ms - 1) / core->settings.stall_ms);
+}
+
 /* True if all nodes heard are unhappy and form a quorum (E4). */
 static bool should_take_over(const struct paxos_core *core)
 {
-    bool is_due =
-        core->election.unhappy_rounds >= TAKEOVER_ROUNDS + count_yielded_rounds(core);
+    uint64_t extra_rounds = count_yielded_rounds(core) + count_back_off_rounds(core);
+    bool is_due = core->election.unhappy_rounds >= TAKEOVER_ROUNDS + extra_rounds;
     if (!is_due || !election_is_eligible(core)) {
         return false;
     }

@@ -115,7 +115,7 @@ static void maybe_resign(struct paxos_core *core)
         return; // without a successor the leader stays (E6)
     }
     if (!core->election.is_happy && !core->election.is_resigning) {
-        return; // the majority may have another leader, which the successor would unseat (E6)
+        return; // the successor could unseat the majority's new leader (E6)
     }
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have free space.

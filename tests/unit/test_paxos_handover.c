@@ -90,7 +90,7 @@ static void leader_takes_the_wish_of_a_member_under_its_own_ballot(void **state)
     paxos_rig_fini(&rig);
 }
 
-/* A leader of five decides nothing for 2 s, while seats 1 to `heard_count` answer its heartbeats. */
+/* A leader of five decides nothing for 2 s, while seats 1 to `heard_count` answer heartbeats. */
 static bool hands_over_in_a_stall(uint32_t heard_count)
 {
     struct paxos_rig rig;

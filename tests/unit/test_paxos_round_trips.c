@@ -346,6 +346,37 @@ static void a_candidate_gives_up_only_once_on_entries_in_flight(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+/* Seat 1 leads for this time, and then becomes unhappy. Returns the rounds until seat 0 stands. */
+static uint32_t count_rounds_after_a_stall(uint64_t led_ms)
+{
+    struct world world;
+    begin(&world, 1);
+    world.is_unhappy = true;
+    (void)run_until_new_ballot(&world);
+    uint32_t round = world.rig.view.promised.round;
+    run(&world, STALL_MS + 5 * (uint64_t)world.rig.settings.heartbeat_ms);
+    assert_false(world.rig.view.happy);
+    assert_int_equal(world.rig.view.promised.round, round);
+
+    world.ballot = world.followed = paxos_rig_ballot(round + 1, LEADER);
+    world.is_unhappy = false;
+    paxos_rig_promise(&world.rig, world.ballot);
+    run(&world, led_ms);
+    world.is_unhappy = true;
+    world.round_count = 0;
+    (void)run_until_new_ballot(&world);
+    paxos_rig_fini(&world.rig);
+    return world.round_count;
+}
+
+static void the_later_a_candidate_has_stalled_the_longer_it_yields(void **state)
+{
+    (void)state;
+    assert_in_range(count_rounds_after_a_stall(200), 8, 9);
+    assert_in_range(count_rounds_after_a_stall(STALL_MS + 200), 5, 6);
+    assert_in_range(count_rounds_after_a_stall(2 * STALL_MS + 200), 2, 3);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -361,6 +392,7 @@ int main(void)
         cmocka_unit_test(a_far_node_is_asked_ahead_and_a_near_one_is_not),
         cmocka_unit_test(a_question_to_a_far_leader_outlasts_two_of_its_rounds),
         cmocka_unit_test(a_candidate_gives_up_only_once_on_entries_in_flight),
+        cmocka_unit_test(the_later_a_candidate_has_stalled_the_longer_it_yields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

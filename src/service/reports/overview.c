@@ -23,9 +23,9 @@ static bool are_all_linked(uint32_t seats, const uint32_t *cuts)
 }
 
 /*
- * True if these voters are sure to elect a leader. A leader needs only its own links. But an
- * election may never find the one node that has them, as when the failed links still pass
- * heartbeats. So only a fully linked quorum counts.
+ * True if these voters are sure to elect a leader. A leader needs only its own links. But it may
+ * take several elections to find that node, and a failed link can hide the report of another.
+ * So only a fully linked quorum counts.
  */
 static bool can_elect(uint32_t voters, uint32_t quorum, const uint32_t *cuts)
 {
