@@ -53,8 +53,21 @@ start_kubernetes() {
         "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}'
 }
 
+uids() { command kubectl get pod --ignore-not-found --no-headers -o custom-columns=:.metadata.uid "$@"; }
+are_gone() { ! uids | grep -qxF "$1" || ! sleep 0.5; } # UIDS
+# kubectl's own wait can hang when a pod is recreated under the same name (Kubernetes issue 135562).
+delete_pods() {
+    local doomed
+    doomed=$(uids "$@")
+    command kubectl delete pod --wait=false "$@" && until_true 120 are_gone "$doomed" && return
+    is 'the deleted pods go away' 0 1 >&2
+}
 kubectl() {
-    if [ "$1" = exec ]; then bash "$work/pods/store.$2" "${@:4}"; else command kubectl "$@"; fi
+    case "$1 ${2:-}" in
+    exec\ *) bash "$work/pods/store.$2" "${@:4}" ;;
+    'delete pod') delete_pods "${@:3}" ;;
+    *) command kubectl "$@" ;;
+    esac
 }
 inside() { kubectl exec "consens-$1" -- consens "${@:2}"; } # POD, ARGUMENT...
 upgrade() { helm upgrade consens config/chart -f values.yaml --wait "$@" >/dev/null; }
