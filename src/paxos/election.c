@@ -135,7 +135,7 @@ static void judge_happiness(struct paxos_core *core)
     if (leads && core->role == PAXOS_PREPARING && is_phase_one_stalled(core)) {
         uint64_t others =
             mask_count(known_members_voters(core) & known_members_peers(core));
-        election->yield_until_ms = core->now_ms + others * core->settings.stall_ms;
+        election->back_off_until_ms = core->now_ms + others * core->settings.stall_ms;
     }
     if (!leads && election->grace_rounds > 0) {
         election->grace_rounds--;
@@ -168,7 +168,7 @@ static uint32_t count_yielded_rounds(const struct paxos_core *core)
  */
 static uint64_t count_back_off_rounds(const struct paxos_core *core)
 {
-    uint64_t until_ms = core->election.yield_until_ms;
+    uint64_t until_ms = core->election.back_off_until_ms;
     uint64_t left_ms = until_ms > core->now_ms ? until_ms - core->now_ms : 0;
     return HEAD_START_ROUNDS *
            ((left_ms + core->settings.stall_ms - 1) / core->settings.stall_ms);

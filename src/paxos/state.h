@@ -347,9 +347,9 @@ struct election {
     uint64_t told_ms;
     cs_slot told_decided;
     uint64_t cool_until_ms;
-    uint64_t yield_until_ms; // after its phase 1 has stalled, others stand first (E4)
-    bool is_resigning;       // shutting down: the node never leads again
-    bool has_handed_over;    // and the successor has sent nothing as leader yet
+    uint64_t back_off_until_ms; // after a stalled phase 1, others stand first (E4)
+    bool is_resigning;          // shutting down: the node never leads again
+    bool has_handed_over;       // and the successor has sent nothing as leader yet
     uint64_t handover_pause_ms;
     uint64_t handover_again_ms; // no disk-related handover before this time (E8)
     cs_slot stalled_decided;    // log.decided when it last resigned in a stall (E6)
