@@ -120,8 +120,14 @@ $(B)/flags: FORCE
 	@printf '%s\n' '$(COMPILE) $(SHARED) $(LINK)' >$@.$$PPID
 	@if cmp -s $@.$$PPID $@; then rm $@.$$PPID; else mv $@.$$PPID $@; fi
 
+# A copy that came through Windows or a zip file would otherwise fail with "not found".
+CHECK_TREE = $(if $(shell test -x config/deps.sh && grep -q '^set -eu$$' config/deps.sh && echo ok),, \
+    $(error The scripts here cannot run: they have CRLF line ends or no permission to execute. \
+    Clone or unpack consens again on Linux, on a file system without noexec))
+
 # What is missing is reported once, before anything is compiled. config/deps.sh has the list.
-DEPS = $(foreach name,CC CFLAGS LDFLAGS AR OBJCOPY,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
+DEPS = $(CHECK_TREE) \
+    $(foreach name,CC CFLAGS LDFLAGS AR OBJCOPY,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
 $(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
 	@$(DEPS) --check run
 	@touch $@
@@ -151,10 +157,13 @@ all: program $(LIBCONSENS) ## build the program, build/consens, and libconsens
 	@$(if $(LIBCONSENS),printf 'define %s\n%s\nendef\n' $(foreach name,CC VARIANT WERROR \
 	    LTO CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
 
+# A make that is killed must not leave a half-written file, which the next one would accept.
+FINISH = mv $@.new $@
+
 # Only the plain release build is copied to build/consens.
 program: $(if $(filter build/release,$(B)),build/consens,$(PROGRAM))
 build/consens: build/release/consens
-	@cp $< $@.new && mv $@.new $@
+	@cp $< $@.new && $(FINISH)
 
 $(B)/src/%.o: src/%.c $(B)/flags | $(B)/has-headers
 	@mkdir -p $(@D)
@@ -170,15 +179,15 @@ $(B)/assets.list: FORCE
 	@echo '$(ASSETS)' | cmp -s - $@ || echo '$(ASSETS)' >$@
 $(B)/assets.c: config/scripts/embed.sh $(ASSETS) $(B)/assets.list
 	@$(call report,GEN  $@)
-	@config/scripts/embed.sh $(ASSETS) >$@
+	@config/scripts/embed.sh $(ASSETS) >$@.new && $(FINISH)
 $(B)/assets.o: $(B)/assets.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -c $< -o $@
 -include $(OBJECTS:.o=.d) $(MAIN:.o=.d)
 
 # A thin archive only names its objects, so the linker can tell which of them a test uses.
 $(ARCHIVE): $(OBJECTS)
-	@rm -f $@
-	@$(AR) rcsT $@ $^
+	@rm -f $@.new
+	@$(AR) rcsT $@.new $^ && $(FINISH)
 
 # gcc's release build compiles the files that every put and get passes a second time, for link-time
 # optimization, and links them before the archive. Tests and libconsens use only the archive.
@@ -215,21 +224,21 @@ MILESTONES := $(PROGRAM)=95 $(shell echo $(MAIN) $(LTO_OBJECTS) $(OBJECTS) | \
 
 $(PROGRAM): $(MAIN) $(LTO_OBJECTS) $(ARCHIVE)
 	@$(call report,LINK $@)
-	@$(LINK) $(if $(LTO_OBJECTS),$(LTO_FLAGS) -flto-partition=one) -o $@ $^ $(LIBS)
+	@$(LINK) $(if $(LTO_OBJECTS),$(LTO_FLAGS) -flto-partition=one) -o $@.new $^ $(LIBS) && $(FINISH)
 
 # libconsens is src/client and the objects that it needs from the archive, joined into one.
 $(B)/libconsens.o: $(filter $(B)/src/client/%,$(OBJECTS)) $(ARCHIVE)
-	@$(LD) -r -o $@ $^
-	@$(OBJCOPY) --localize-hidden $@
+	@$(LD) -r -o $@.new $^
+	@$(OBJCOPY) --localize-hidden $@.new && $(FINISH)
 
 $(B)/libconsens.a: $(B)/libconsens.o
-	@rm -f $@
-	@$(AR) rcs $@ $<
+	@rm -f $@.new
+	@$(AR) rcs $@.new $< && $(FINISH)
 
 # nodelete: after dlclose(), a thread may still be waiting for a name server.
 $(B)/$(SONAME): $(B)/libconsens.o
 	@$(call report,LINK $@)
-	@$(LINK) -shared -Wl,-soname,$(SONAME) -Wl,-z,defs,-z,nodelete -o $@ $< -lzmq
+	@$(LINK) -shared -Wl,-soname,$(SONAME) -Wl,-z,defs,-z,nodelete -o $@.new $< -lzmq && $(FINISH)
 
 # ---- running and installing ---------------------------------------------------------------
 

@@ -33,6 +33,21 @@ lose_yaml() { echo '#include <hidden.h>' >"$state/include/yaml.h"; }
 try deps-check
 is 'with everything there, nothing is said' '0 ' "$code $out"
 
+chmod -x config/deps.sh
+try run
+like 'lost permissions are named' '^2 .*no permission to execute' "$code $out"
+chmod +x config/deps.sh
+sed -i 's/$/\r/' Makefile tests/tests.mk config/deps.sh
+try run
+like 'and so are the line ends of Windows' '^2 .*CRLF' "$code $out"
+sed -i 's/\r$//' Makefile tests/tests.mk config/deps.sh
+
+# This linker kills its make when it has begun the file.
+mock killed-cc 'while [ "$1" != -o ]; do shift; done; touch "$2"; kill -9 "$MAKE_PID"; exit 1'
+"${user[@]}" mkdir -p build/release
+try build/release/consens MAIN= ARCHIVE= LTO=0 'LINK=MAKE_PID=$$PPID killed-cc'
+is 'a killed build leaves no broken program' '137 build/release/consens.new' "$code $(echo build/release/consens*)"
+
 lose_yaml
 echo 'INPUT(-lhidden)' >"$state/lib/libjansson.so"
 echo 'raise ImportError' >"$state/python/zmq.py"
