@@ -28,6 +28,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "replica/inspect.h"
 #include "replica/mtu_probe.h"
 
@@ -76,6 +77,27 @@ void inflight_forget(struct inflight *inflight, struct write_item *item)
     }
 }
 
+static struct sent_write sent_write_of(const struct write_item *item)
+{
+    return (struct sent_write){.request_id = item->origin.request_id,
+                               .sequence = item->state == WRITE_SENT ? item->sequence : 0,
+                               .ballot = item->ballot};
+}
+
+/*
+ * A request may end early, by its timeout or by the leader's result (T6). Its write must still
+ * settle the frames before it, because the leader now ignores their repetition.
+ */
+void inflight_withdraw(struct inflight *inflight, struct write_item *item)
+{
+    struct sent_write sent = sent_write_of(item);
+    if (sent.sequence >
+        larger(inflight->applied_sequence, inflight->withdrawn.sequence)) {
+        inflight->withdrawn = sent;
+    }
+    inflight_forget(inflight, item);
+}
+
 /* True if this step decided a slot that was proposed under view->accepted. */
 static bool decides_own_slot(const struct inflight *inflight,
                              const struct paxos_view *view,
@@ -114,15 +136,16 @@ void inflight_note_step(struct inflight *inflight,
 void inflight_note_applied(struct inflight *inflight, uint64_t request_id)
 {
     const struct write_item *item = inflight_find(inflight, request_id);
-    if (item == NULL || item->state != WRITE_SENT) {
+    struct sent_write sent = item != NULL ? sent_write_of(item) : inflight->withdrawn;
+    if (sent.sequence == 0 || sent.request_id != request_id) {
         return;
     }
-    if (item->sequence > inflight->applied_sequence + 1) {
-        inflight->gap_ballot = item->ballot;
-        inflight->gap_sequence = item->sequence;
+    if (sent.sequence > inflight->applied_sequence + 1) {
+        inflight->gap_ballot = sent.ballot;
+        inflight->gap_sequence = sent.sequence;
         inflight->has_risen = true;
     }
-    inflight->applied_sequence = item->sequence;
+    inflight->applied_sequence = sent.sequence;
 }
 
 static bool is_sent_under(const struct write_item *item, struct paxos_ballot ballot)

@@ -14,13 +14,20 @@ enum { INFLIGHT_BUCKETS = 4096 }; // request ids are consecutive, so the chains 
 
 LIST_HEAD(write_chain, write_item);
 
+struct sent_write { // a forwarded write and its frame
+    uint64_t request_id;
+    uint64_t sequence; // 0: none
+    struct paxos_ballot ballot;
+};
+
 struct inflight {
     struct write_chain buckets[INFLIGHT_BUCKETS]; // the writes in flight, by request id
     uint32_t count;
-    struct paxos_ballot accepted;   // view.accepted after the last step
-    cs_slot accepted_length;        // the length of the log when that changed
-    struct paxos_ballot settled;    // writes under smaller ballots are settled
-    uint64_t applied_sequence;      // of the last FORWARD frame with an applied write
+    struct paxos_ballot accepted; // view.accepted after the last step
+    cs_slot accepted_length;      // the length of the log when that changed
+    struct paxos_ballot settled;  // writes under smaller ballots are settled
+    uint64_t applied_sequence;    // of the last FORWARD frame with an applied write
+    struct sent_write withdrawn;  // the latest whose request ended before it was applied
     struct paxos_ballot gap_ballot; // under this ballot, the writes of the frames ...
     uint64_t gap_sequence;          // ... before this one are settled
     bool has_risen; // `settled` or `gap_sequence` has, since inflight_requeue()
@@ -41,6 +48,8 @@ void inflight_add(struct inflight *inflight,
 struct write_item *inflight_find(const struct inflight *inflight, uint64_t request_id);
 /* Makes a write in flight idle. */
 void inflight_forget(struct inflight *inflight, struct write_item *item);
+/* The same for a write whose request has ended, and which may still be applied. */
+void inflight_withdraw(struct inflight *inflight, struct write_item *item);
 
 /* Call after each step of the core. `decided_before`: view.decided before the step. */
 void inflight_note_step(struct inflight *inflight,

@@ -38,7 +38,7 @@ void replica_withdraw(struct replica *replica, struct write_item *item)
     if (item->state == WRITE_QUEUED) {
         write_queue_remove(&replica->writes, item);
     } else if (item->state != WRITE_IDLE) {
-        inflight_forget(&replica->inflight, item);
+        inflight_withdraw(&replica->inflight, item);
     }
 }
 

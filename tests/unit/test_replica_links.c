@@ -75,7 +75,7 @@ static int tear_down(void **state)
 static uint64_t send_to(uint32_t seat, struct request request)
 {
     request.ticket = ++rig.nodes->last_ticket;
-    request.timeout_ms = TIMEOUT_MS;
+    request.timeout_ms = request.timeout_ms != 0 ? request.timeout_ms : TIMEOUT_MS;
     nodes_request(rig.nodes, seat, &request);
     nodes_flush(rig.nodes, seat);
     return request.ticket;
@@ -246,6 +246,49 @@ static void a_later_write_settles_the_lost_ones_before_it(void **state)
     assert_int_equal(count_writes(), 3);
 }
 
+static void hold_disks(bool is_held)
+{
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        rig.nodes->node[seat].is_disk_held = is_held;
+    }
+}
+
+static void let_a_put_time_out(void)
+{
+    struct request hasty = put_of(1);
+    hasty.timeout_ms = 10;
+    assert_int_equal(await(send_to(rig.follower, hasty), 100), CS_UNKNOWN);
+}
+
+static void a_write_that_timed_out_still_settles_the_lost_ones(void **state)
+{
+    (void)state;
+    rig.loses_forwards = true;
+    uint64_t lost = send_to(rig.follower, put_of(1));
+    nodes_run(rig.nodes, 5);
+    rig.loses_forwards = false;
+    hold_disks(true);
+    let_a_put_time_out();
+    hold_disks(false);
+    assert_int_equal(await(lost, 100), CS_UPDATED);
+    assert_int_equal(count_writes(), 2);
+}
+
+/* The first write is applied while the others still wait at the leader. */
+static void a_write_that_timed_out_settles_no_later_one(void **state)
+{
+    (void)state;
+    rig.nodes->node[rig.leader].replica->settings.batch_commands_max = 1;
+    hold_disks(true);
+    let_a_put_time_out();
+    for (int i = 0; i < 40; i++) {
+        (void)send_to(rig.follower, put_of(1));
+    }
+    let_a_put_time_out();
+    hold_disks(false);
+    assert_int_equal(count_writes(), 42);
+}
+
 /* The leader spreads them over more slots than its window holds. */
 static void writes_of_one_frame_do_not_settle_each_other(void **state)
 {
@@ -265,14 +308,10 @@ static void writes_of_one_frame_do_not_settle_each_other(void **state)
 static void a_slow_write_is_repeated_but_applied_once(void **state)
 {
     (void)state;
-    for (uint32_t seat = 0; seat < 3; seat++) {
-        rig.nodes->node[seat].is_disk_held = true;
-    }
+    hold_disks(true);
     uint64_t put = send_to(rig.follower, put_of(LARGE_BYTES));
     nodes_run(rig.nodes, 800);
-    for (uint32_t seat = 0; seat < 3; seat++) {
-        rig.nodes->node[seat].is_disk_held = false;
-    }
+    hold_disks(false);
     assert_int_equal(await(put, 100), CS_CREATED);
     assert_int_equal(rig.large_forwards, 2);
     assert_int_equal(count_writes(), 1);
@@ -432,6 +471,8 @@ int main(void)
         TEST(requests_wait_through_a_slow_failover),
         TEST(a_lone_lost_write_is_applied_once_when_the_link_returns),
         TEST(a_later_write_settles_the_lost_ones_before_it),
+        TEST(a_write_that_timed_out_still_settles_the_lost_ones),
+        TEST(a_write_that_timed_out_settles_no_later_one),
         TEST(writes_of_one_frame_do_not_settle_each_other),
         TEST(a_slow_write_is_repeated_but_applied_once),
         TEST(a_large_write_is_refused_after_its_second_loss),
