@@ -46,7 +46,7 @@ for i in 1 2 3; do insist "$(url 0)/large$i" -XPUT --data-binary "@$work/large" 
     for ((i = 1; i < 5000; i++)); do
         [ -e "$work/enough" ] && break
         curl -sf -m 5 -XPUT "$(url 1)/counter" -d $i >/dev/null && echo $i >>"$work/written"
-        read -rt 0.02 <> <(:) || true
+        nap 0.02
     done
 ) &
 writer=$!

@@ -98,13 +98,19 @@ can_preload() { ldd "$consens" | grep -q libc.so; } # not into the static progra
 
 now_ms() { echo $((${EPOCHREALTIME//[^0-9]/} / 1000)); }
 
+# nap SECONDS: sleeps without a new process, by reading more from a pipe than it has. A process substitution
+# will not do: bash 5.2 may miss its end, and then waits forever for the next command that gets its pid.
+nap() {
+    read -rN 2 -t "$1" _ 3<<<'' <>/dev/fd/3 || [ $? -gt 128 ] || sleep "$1" # before 5.1 that is a file
+}
+
 # until_true SECONDS COMMAND...: waits for a condition, never longer.
 until_true() {
     local deadline_us=$((${EPOCHREALTIME//[^0-9]/} + $1 * 1000000))
     shift
     until "$@"; do
         [ "${EPOCHREALTIME//[^0-9]/}" -ge $deadline_us ] && return 1
-        read -rt 0.05 <> <(:) || true
+        nap 0.05
     done
 }
 
@@ -164,7 +170,7 @@ insist() {
     while :; do
         answer=$("${via[@]}" curl -sS -m 10 -w '\n%{http_code}' "$@" 2>&1)
         [ "${answer##*$'\n'}" = 503 ] && [ "$(now_ms)" -lt $deadline ] || break
-        read -rt 0.05 <> <(:) || true
+        nap 0.05
     done
     echo "${answer%$'\n'*}"
 }

@@ -88,7 +88,7 @@ write() { # http|zmq
         else
             echo "app/$1-$count" >>"failed-$1"
         fi
-        read -rt 0.04 <> <(:) || true
+        nap 0.04
     done
 }
 acked() { wc -l <"$work/acked-$1"; }

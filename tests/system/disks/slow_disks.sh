@@ -31,7 +31,7 @@ probe_readiness() { # until the file "done" exists
             curl -s -m 5 -o /dev/null -o /dev/null -w '%{http_code}\n' "$(url "$i")/-/ready" "http://$(etcd_address "$i")/health"
         done
         [ -e "$work/done" ] && return
-        read -rt 0.2 <> <(:)
+        nap 0.2
     done
 }
 

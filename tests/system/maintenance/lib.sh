@@ -18,14 +18,13 @@ launch() { # NAME COMMAND...: its output is in NAME.out
 admin() { "$consens" "$@" "${own_admin[@]}" --timeout 30s; }
 has_line() { grep -qsE -- "$2" "$1"; }
 has_keys() { [ "$(admin ls "$1" | wc -l)" = "$2" ]; } # PREFIX COUNT
-pause() { read -rt "$1" <> <(:) || true; }
 
 write_keys() {
     local count
     for ((count = 0; count < 3000; count++)); do
         [ ! -e enough ] || return 0
         admin put "app/log/$count" x >/dev/null
-        pause 0.2
+        nap 0.2
     done
 }
 
@@ -39,7 +38,7 @@ watch_http() {
         wait $!
         ! has_line http_watch.out '"retryable": ?false' || return 1
         since=$(grep -oP '^\{"(revision|sync)":\K\d+' http_watch.out | tail -n 1 | grep . || echo "$since")
-        pause 0.1
+        nap 0.1
     done
 }
 
@@ -55,7 +54,7 @@ await_http() {
             cat poll.last
             return
         fi
-        pause 0.1
+        nap 0.1
     done
 }
 
@@ -119,7 +118,7 @@ is_renewed() { # LEASE
 are_renewed() {
     local id status=0
     for id; do is_renewed "$id" || status=1; done
-    pause 0.3
+    nap 0.3
     return $status
 }
 

@@ -159,7 +159,7 @@ rotate_client_ca() {
     cp root.pem former.pem && cp root.key former.key && cp root.key next.key && cp root.csr next.csr && sign next new &&
         trust old.pem new.pem && on_all admits next && mv next.pem root.pem || return 1
     sign client new $BRIEF_S && sign reader new $BRIEF_S && trust new.pem || return 1
-    { pause $((BRIEF_S - 2)) && sign client new && sign reader new; } &
+    { nap $((BRIEF_S - 2)) && sign client new && sign reader new; } &
     renewal=$!
     on_all refuses former
 }
