@@ -59,7 +59,7 @@ finish() {
     [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
 }
 trap 'finish; exit $?' EXIT
-trap 'exit 1' INT TERM
+trap 'is "the script runs to its end" "" "a signal"; exit 1' INT TERM
 
 # is WHAT EXPECTED GOT: one check.
 is() {
