@@ -130,3 +130,7 @@ for ending in 'true' 'false || exit 1' 'echo "$never_set"'; do
 done
 is "a script that ends midway has failed" '1 passed, 0 failed|1 passed, 1 failed|1 passed, 1 failed' \
     "$(IFS='|' && echo "${endings[*]}")"
+
+echo ". '$here/lib.sh'; is first 1 1; kill \$\$" >"$work/signaled.sh"
+out=$(cd "$here/../.." && bash "$work/signaled.sh")
+is 'a script that a signal ends has failed' '1 1 passed, 1 failed' "$? ${out##*$'\n'}"
