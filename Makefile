@@ -121,7 +121,7 @@ $(B)/flags: FORCE
 	@if cmp -s $@.$$PPID $@; then rm $@.$$PPID; else mv $@.$$PPID $@; fi
 
 # A copy that came through Windows or a zip file would otherwise fail with "not found".
-CHECK_TREE = $(if $(shell test -x config/deps.sh && grep -q '^set -eu$$' config/deps.sh && echo ok),, \
+CHECK_TREE = $(if $(shell test -x config/deps.sh && grep -q '^.!.*sh$$' config/deps.sh && echo ok),, \
     $(error The scripts here cannot run: they have CRLF line ends or no permission to execute. \
     Clone or unpack consens again on Linux, on a file system without noexec))
 
