@@ -181,5 +181,7 @@ if is_long; then
     as_root -XDELETE "$(url 0)/-/tokens/admin" >/dev/null
     is_due() { [ "$(now_ms)" -gt $((began + 1000)) ]; } # the token is checked once a second
     until_true 10 is_due && touch revoked.go && wait "$held"
-    like 'a revoked token ends the transfer' 'no longer authenticated: log in again$' "$(cat revoked.out)"
+    is 'a revoked token ends the transfer' \
+        'consens: users, passwords or keys have changed since this stream began, and it is no longer authenticated: log in again' \
+        "$(cat revoked.out)"
 fi
