@@ -137,7 +137,8 @@ static enum fetch_outcome shake_hands(BIO **stream,
     CHECK(tls != NULL && BIO_get_ssl(tls, &ssl) == 1);
     SSL_CTX_free(context);
     if (has_tls_name(request)) {
-        CHECK(SSL_set_tlsext_host_name(ssl, request->host) == 1);
+        // OpenSSL copies the name, but its macro drops the const.
+        CHECK(SSL_set_tlsext_host_name(ssl, (uintptr_t)request->host) == 1);
     }
     *stream = BIO_push(tls, *stream);
     ERR_clear_error();
