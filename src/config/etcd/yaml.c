@@ -129,7 +129,7 @@ static bool read_value(struct reading *reading,
                        const yaml_node_t *node)
 {
     struct cs_buffer text = {0};
-    struct error why;
+    struct error why = {0};
     bool is_good = append_value(reading, row, node, &text) ||
                    error_set(&why, "expected a value, or a short list of values");
     if (is_good && text.bytes == 0) {
