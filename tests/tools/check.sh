@@ -177,7 +177,7 @@ tier_check_release() {
     step etcd-tsan counts env TEST_TIMEOUT=900 "${make[@]}" tsan-etcd
     # http_serve edits the settings of a running server between requests. The others have one thread, and take minutes.
     step unit-tsan counts env TEST_TIMEOUT=900 "${make[@]}" VARIANT=tsan unit \
-        EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"
+        EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash datadir_crash"
     step cov plain "${make[@]}" cov
 
     # The tests of the tests.
