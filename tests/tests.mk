@@ -354,7 +354,7 @@ GCOVR     := gcovr --root . --exclude-unreachable-branches \
 cov: ## line and branch coverage; fails under 98 / 95 % in src/paxos, src/wire or src/wal
 	@$(MAKE) --no-print-directory VARIANT=cov programs $(COV_FUZZ)
 	@find build/cov -name '*.gcda' -delete
-	@$(MAKE) --no-print-directory VARIANT=cov unit
+	@TEST_TIMEOUT=900 $(MAKE) --no-print-directory VARIANT=cov unit
 	@tests/tools/each.sh $(COV_FUZZ)
 	@$(MAKE) --no-print-directory VARIANT=cov scenarios
 	@$(MAKE) --no-print-directory VARIANT=cov SEEDS=$(COV_SEEDS) sim

@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.." || exit 1
 make=(make --no-print-directory -j"${JOBS:-$(nproc)}")
 minutes=${MINUTES:-30}
 # The unit tests that take longest under a sanitizer.
-slow='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
+slow='datadir_crash paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
 # A step's inputs are those that this file gives it.
 unset MAKEFLAGS MAKELEVEL CONSENS EXCEPT FAULTS FIRST_SEED FUZZ MEMBERS MINUTES MUTANT MUTANTS \
     MUTANT_TABLE NAMED ONLY REQUESTS SECURE SEED SEEDS STEPS TRIES WHICH
@@ -177,7 +177,7 @@ tier_check_release() {
     step etcd-tsan counts env TEST_TIMEOUT=900 "${make[@]}" tsan-etcd
     # http_serve edits the settings of a running server between requests. The others have one thread, and take minutes.
     step unit-tsan counts env TEST_TIMEOUT=900 "${make[@]}" VARIANT=tsan unit \
-        EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash datadir_crash"
+        EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"
     step cov plain "${make[@]}" cov
 
     # The tests of the tests.
