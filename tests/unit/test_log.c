@@ -220,7 +220,11 @@ static void a_stalled_stderr_loses_writes_but_not_administration(void **state)
     (void)state;
     char text[1024] = "event=write";
     memset(text + strlen(text), 'x', 1000);
-    // The log also stops being behind when the writer takes its first lines, before the stall.
+    // The writer blocks with few lines in its own buffer, so only the other one can fill.
+    for (size_t bytes = 0; bytes < 2 * PIPE_BYTES; bytes += sizeof text) {
+        log_audit(LOG_SHARE_WRITES, text);
+    }
+    log_flush();
     while (log_writes_until_behind(text, false) < WRITES_MAX) {
         (void)poll(NULL, 0, 10);
     }
