@@ -10,8 +10,8 @@ exec 9>build/guest/lock
 flock -n 9 || abort 'only one test uses the guest'
 trap '[ "$failed" = 0 ] || STEP_TIMEOUT=60 guest run "journalctl -n 30"; [ -n "${KEEP:-}" ] || guest cut; finish; exit $?' EXIT
 
-boot() { # FILE...: for /root
-    { guest new && guest start && guest put "$@"; } || abort 'the guest boots'
+boot() { # FILE...: for /root, where they survive a power cut
+    { guest new && guest start && guest put "$@" && guest run sync; } || abort 'the guest boots'
 }
 cut_power() { { guest cut && guest start; } || abort 'the guest boots again'; }
 
