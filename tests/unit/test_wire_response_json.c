@@ -6,17 +6,23 @@
 
 #include <cmocka.h>
 
-#define ITEM_JSON                                                                        \
-    "{\"key\":\"a\",\"value\":\"1\",\"revision\":7,\"created\":5,\"version\":2}"
+#define ITEM_FIELDS                                                                      \
+    "\"key\":\"a\",\"value\":\"1\",\"revision\":7,\"created\":5,\"version\":2"
+#define ITEM_JSON "{" ITEM_FIELDS "}"
+
+static struct response_item make_item(void)
+{
+    return (struct response_item){.key = view_of_text("a"),
+                                  .has_value = true,
+                                  .value = view_of_text("1"),
+                                  .modified_revision = 7,
+                                  .created_revision = 5,
+                                  .version = 2};
+}
 
 static void pack_item(struct cs_buffer *out)
 {
-    const struct response_item item = {.key = view_of_text("a"),
-                                       .has_value = true,
-                                       .value = view_of_text("1"),
-                                       .modified_revision = 7,
-                                       .created_revision = 5,
-                                       .version = 2};
+    const struct response_item item = make_item();
     response_item_pack(out, &item);
 }
 
@@ -90,12 +96,26 @@ static void a_change_shows_the_previous_item(void **state)
     buffer_fini(&previous);
 }
 
+static void an_export_repeats_a_signed_lease_as_a_string(void **state)
+{
+    (void)state;
+    struct cs_buffer text = {0};
+    struct response_item item = make_item();
+    response_json_put_exported(&text, &item);
+    check_text(&text, ITEM_JSON);
+    item.lease = (uint64_t)INT64_MIN;
+    response_json_put_exported(&text, &item);
+    check_text(&text, "{" ITEM_FIELDS ",\"lease\":-9223372036854775808,"
+                      "\"lease_id\":\"-9223372036854775808\"}");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_result_shows_only_the_details_that_it_has),
         cmocka_unit_test(each_item_is_a_line_unless_they_were_dropped),
         cmocka_unit_test(a_change_shows_the_previous_item),
+        cmocka_unit_test(an_export_repeats_a_signed_lease_as_a_string),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
