@@ -148,12 +148,16 @@ struct connection *handshakes_find_stalled(const struct handshakes *all)
     }
     uint64_t now_ms = clock_now_ms();
     uint64_t patient_ms = (uint64_t)PATIENT_GRACES * all->grace_ms;
-    if (victim == NULL || smaller(now_ms - victim->handshake.since_ms,
-                                  now_ms - all->finished_ms) >= patient_ms) {
+    // While many stall, a crowd's progress excuses none: stalled handshakes of small addresses
+    // would keep all its places until their timeout.
+    bool do_many_stall = count_stalled(all) >= handshakes_share(all);
+    bool is_excused = !do_many_stall && now_ms - all->finished_ms < patient_ms;
+    if (victim == NULL ||
+        (!is_excused && now_ms - victim->handshake.since_ms >= patient_ms)) {
         return victim;
     }
     victim = excess != NULL ? excess : victim;
-    bool is_patient = !has_small && count_stalled(all) < handshakes_share(all);
+    bool is_patient = !has_small && !do_many_stall;
     return !is_patient && now_ms - victim->handshake.since_ms >= all->grace_ms ? victim
                                                                                : NULL;
 }

@@ -151,6 +151,32 @@ static void further_handshakes_wait_while_requests_go_on(void **state)
     expect_served(waiting);
 }
 
+static void a_crowd_displaces_old_handshakes_while_many_stall(void **state)
+{
+    (void)state;
+    enum { GRACE_MS = 100000 };
+    uint64_t now_ms = clock_now_ms();
+    struct handshakes all = {.count_max = 2,
+                             .count = 2,
+                             .grace_ms = GRACE_MS,
+                             .finished_ms = now_ms};
+    struct connection old = {.handshake.since_ms = now_ms - 12ULL * GRACE_MS};
+    struct connection young = {.handshake = {.since_ms = now_ms, .is_excess = true}};
+    struct connection waiting = {0};
+    assert_true(handshakes_init(&all));
+    TAILQ_INSERT_TAIL(&all.lists[PHASE_BEGUN], &old, handshake.links);
+    TAILQ_INSERT_TAIL(&all.lists[PHASE_BEGUN], &young, handshake.links);
+    handshakes_add(&all, &waiting, true);
+    for (uint32_t i = 0; i < handshakes_share(&all); i++) {
+        assert_null(handshakes_find_stalled(&all));
+        handshakes_note_stalled(&all);
+    }
+    assert_ptr_equal(handshakes_find_stalled(&all), &old);
+    old.handshake.since_ms += GRACE_MS;
+    assert_null(handshakes_find_stalled(&all));
+    handshakes_fini(&all);
+}
+
 static void a_stalled_handshake_yields_its_place(void **state)
 {
     (void)state;
@@ -280,6 +306,7 @@ int main(void)
         TEST(a_handshake_has_a_deadline),
         TEST(further_handshakes_wait_while_requests_go_on),
         cmocka_unit_test(a_crowd_is_patient_with_itself_until_many_stall),
+        cmocka_unit_test(a_crowd_displaces_old_handshakes_while_many_stall),
         TEST(a_stalled_handshake_yields_its_place),
         TEST(a_crowded_address_leaves_places_to_others),
         TEST(no_request_stays_inside_openssl),
