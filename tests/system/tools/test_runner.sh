@@ -124,10 +124,13 @@ is "findings outlast their run" "$listed" "$(head -n 9 build/hunt/findings)"
 
 # A script that ends midway still prints the counts of its earlier checks.
 # shellcheck disable=SC2016 # the text of a script
-for ending in 'true' 'false || exit 1' 'echo "$never_set"' 'kill $$'; do
+for ending in 'true' 'false || exit 1' 'echo "$never_set"'; do
     printf '. %q\nis first 1 1\n%s\n' "$here/lib.sh" "$ending" >ending.sh
     endings+=("$("$here/../tools/each.sh" ending.sh | tail -n 1)")
 done
-is "a script that ends midway has failed" \
-    '1 passed, 0 failed|1 passed, 1 failed|1 passed, 1 failed|1 passed, 1 failed' \
+is "a script that ends midway has failed" '1 passed, 0 failed|1 passed, 1 failed|1 passed, 1 failed' \
     "$(IFS='|' && echo "${endings[*]}")"
+
+echo ". '$here/lib.sh'; is first 1 1; kill \$\$" >"$work/signaled.sh"
+out=$(cd "$here/../.." && bash "$work/signaled.sh")
+is 'a script that a signal ends has failed' '1 1 passed, 1 failed' "$? ${out##*$'\n'}"
