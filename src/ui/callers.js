@@ -81,6 +81,7 @@ export function mount(root, { rights, signal }) {
   const notices = h('div', { class: 'stack' });
   const list = h('div', { class: 'live', tabindex: 0, role: 'group', 'aria-label': 'Table of callers' },
     emptyState('clock', 'Loading…'));
+  const viewer = { user: rights.name ?? '', node: '' };
   let timer = 0;
   /** @type {Caller[]} */
   let shown = [];
@@ -113,15 +114,16 @@ export function mount(root, { rights, signal }) {
   function onclick({ target }) {
     if (!(target instanceof HTMLButtonElement)) return;
     const row = shown.find(({ caller }) => caller === target.value);
-    if (target.name === 'Brake' && row) openBrake(row, rights.name ?? '', shown, showChange);
+    if (target.name === 'Brake' && row) openBrake(row, viewer, shown, showChange);
     if (target.name === 'Release') openRelease(target.value, showChange);
   }
 
   async function refresh() {
     try {
       const before = changes;
-      const report = /** @type {Report} */ (json(await send(REQUEST, { signal })));
-      if (changes === before) show(report);
+      const response = await send(REQUEST, { signal });
+      viewer.node = response.headers.get('Consens-Node') ?? '';
+      if (changes === before) show(/** @type {Report} */ (json(response)));
     } catch (error) {
       patch(notices, notice('error', h('strong', {}, 'The callers could not be listed. '), explain(error)));
       if (!list.querySelector('table')) fill(list);

@@ -5,11 +5,11 @@ import { json, send } from './api.js';
 import { visible } from './bytes.js';
 import { fill, h, notice, openDialog, textField } from './dom.js';
 import { parseDuration } from './format.js';
-import { monitor } from './monitor.js';
 
 /** @typedef {import('./callers.js').Caller} Caller */
 /** @typedef {import('./callers.js').Report} Report */
 /** @typedef {{caller: string, label: string, user?: string, address?: string}} Target */
+/** @typedef {{user: string, node: string}} Viewer `user` is empty on a cluster without a secret */
 
 // The node's limits, from src/wire/top_json.h.
 const RATE_MAX = 1_000_000;
@@ -36,15 +36,14 @@ function targetsOf({ caller, user, address }) {
  * Whether a brake would slow down this page. The node does not tell the page its address, so the candidates are the
  * callers of this node that have the viewer's name.
  * @param {Target} target
- * @param {string} viewer empty on a cluster without a secret
+ * @param {Viewer} viewer
  * @param {Caller[]} callers
  * @returns {'applies' | 'may apply' | false}
  */
 function findOwnEffect({ user, address }, viewer, callers) {
-  if (user !== undefined && user !== viewer) return false;
+  if (user !== undefined && user !== viewer.user) return false;
   if (address === undefined) return 'applies';
-  const node = monitor.status?.node ?? '';
-  const own = callers.filter((row) => row.user === viewer && row.nodes.includes(node));
+  const own = callers.filter((row) => row.user === viewer.user && row.nodes.includes(viewer.node));
   // The viewer may be missing from a full list.
   if (own.length === 0 || callers.length >= CALLERS_MAX) return 'may apply';
   if (!own.some((row) => row.address === address)) return false;
@@ -82,7 +81,7 @@ function sending(onReport, outcome, advice) {
 
 /**
  * @param {Caller} row
- * @param {string} viewer the name of the page's user; empty on a cluster without a secret
+ * @param {Viewer} viewer
  * @param {Caller[]} callers
  * @param {(report: Report) => void} onReport
  */

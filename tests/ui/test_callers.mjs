@@ -72,6 +72,16 @@ test('callers: only an admin sees the callers of all nodes, the brakes, and a si
     await screenshot(page, 'brake');
 });
 
+test('callers: a brake warns the viewer before the first poll of the cluster has ended', async (rig) => {
+    const { nodes: [node] } = await rig.cluster({ nodes: 1 });
+    await node.must('PUT', '/k');
+    const page = await rig.page();
+    await page.route('**/-/metrics', () => {});
+    await page.goto(`${node.url}/-/ui/#/callers`);
+    await buttonOf(page, 'Brake 127.0.0.1').click();
+    assert.match(await page.getByRole('dialog').innerText(), /This brake applies to your own requests/);
+});
+
 test('callers: the keyboard sets and releases a brake, also one that refuses the viewer', async (rig) => {
     const { nodes: [node] } = await rig.cluster({ nodes: 1 });
     const page = await rig.open(node, '#/callers', { colorScheme: 'dark', viewport: { width: 390, height: 800 } });
