@@ -195,6 +195,7 @@ is 'make uninstall finds all of it' '' "$(find "$here_to" -type f -o -type l)"
 
 # The quotes keep the tilde, as dash does.
 mkdir "$work/my home"
+export XDG_CACHE_HOME=${XDG_CACHE_HOME:-$HOME/.cache} # or ccache would leave files in that home
 for places in 'PREFIX=~/.local:.local/bin/consens' 'PREFIX=~:lib/libconsens.a' 'DESTDIR=~/root:root/usr/local/bin/consens' \
     'LIBDIR=~/lib64:lib64/libconsens.a' 'PREFIX=~/a~:a~/bin/consens'; do
     HOME="$work/my home" own install "${places%:*}"
