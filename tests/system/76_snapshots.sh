@@ -1,5 +1,6 @@
 # Snapshots between real nodes: one that was away for longer than the others' logs reach back, one with
 # an empty disk, and one whose own snapshot is lost get the state from a peer while writes go on.
+# needs: time; quicker: test_snapshot_crash.c, test_paxos_catch_up.c and the simulator
 . "$(dirname "$0")/lib.sh"
 
 data() { echo "$work/consens-data-${ports[$1]}"; }

@@ -26,9 +26,15 @@ tier_test() {
 # No root, no downloads, and any version of the compiler: warnings are errors only with WERROR=1.
 tier_check() {
     step build plain "${make[@]}" programs
-    tier_test
-    step sim-starts counts build/release/sim --starts --seeds 30
+    # The simulator gets the processor time that the other steps leave.
+    {
+        step sim counts nice -n 19 "${make[@]}" SEEDS=100 sim
+        step sim-starts counts nice -n 19 build/release/sim --starts --seeds 30
+    } &
+    step unit counts "${make[@]}" unit
+    step scenarios counts "${make[@]}" scenarios
     step system counts "${make[@]}" system
+    wait
 }
 
 # Warnings are errors from here on, so the flags are the project's own.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The advice for a damaged single node keeps every write before the damage.
+# needs: time; quicker: test_wal_damage.c
 # shellcheck source=tests/system/advice/lib.sh
 . "$(dirname "$0")/lib.sh"
 

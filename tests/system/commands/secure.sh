@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The commands and the load test on a secure cluster: as root, with a prefix only, and with mistakes.
+# needs: time; quicker: 93_commands.sh and clients/secure_port.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh

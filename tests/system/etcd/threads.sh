@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # gRPC and TLS handshakes on several threads, also at the limit of connections.
+# needs: time; quicker: test_grpc.c and http/https.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The history grows to hold the retention, also across a restart, and the log says when its cap is too small.
+# needs: time; quicker: test_kv_retention.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 export CONSENS_LIMITS_MEMORY=100M # the smallest budget, so the history may take 64 MiB

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A script for 0.5.0 may export, for its own use, variables that later releases gave a meaning.
+# needs: time; quicker: test_config_variables.c and start/variables.sh
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 unset CONSENS_USER CONSENS_PASSWORD CONSENS_ENDPOINTS

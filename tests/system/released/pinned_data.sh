@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The secure directories and the backup that a release wrote give the results that it gave (tests/released/0.*).
 # RELEASES names the folders.
+# needs: time; quicker: test_released_formats.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 same=$here/../released/same

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A restored directory never votes in a cluster that exists, and a node that waits says for what (C9, C10).
+# needs: time; quicker: 75_backup.sh and `sim --starts`
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/lib.sh"
 

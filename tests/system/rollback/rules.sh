@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `rollback`, `undo` and the hint of `clear` on a secure node, whose program is NODE if that is set.
 # KEYS (2500) sizes the large case.
+# needs: time; quicker: test_cli_rollback_states.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" && free_ports 1 && mkdir tmp || exit 1

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A recovery waits for evidence (Z13), and no empty cluster forms where data is asked for (Z17).
+# needs: time; quicker: test_start_table.c and `sim --starts`
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/../restores/lib.sh"
 end() { for i in "$@"; do kill_nine "$i"; done; }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A copied member tells systemd READY once it votes and serves, or after 30 s. LIMIT=1 also waits for that.
+# needs: time; quicker: hosting/notify.sh
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/../restores/lib.sh"
 python3 -uSc '
