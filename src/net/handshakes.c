@@ -143,15 +143,18 @@ struct connection *handshakes_find_stalled(const struct handshakes *all)
     }
     struct connection *victim = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
     struct connection *excess = victim;
+    uint32_t older_small_count = 0;
     while (excess != NULL && !excess->handshake.is_excess) {
         excess = TAILQ_NEXT(excess, handshake.links);
+        older_small_count++;
     }
     uint64_t now_ms = clock_now_ms();
     uint64_t patient_ms = (uint64_t)PATIENT_GRACES * all->grace_ms;
-    // While many stall, a crowd's progress excuses none: stalled handshakes of small addresses
-    // would keep all its places until their timeout.
+    // A crowd's progress excuses slow handshakes, unless small addresses stall in half of the
+    // places: they would keep the crowd out until their timeout.
     bool do_many_stall = count_stalled(all) >= handshakes_share(all);
-    bool is_excused = !do_many_stall && now_ms - all->finished_ms < patient_ms;
+    bool is_crowd_kept_out = do_many_stall && older_small_count >= all->count_max / 2;
+    bool is_excused = !is_crowd_kept_out && now_ms - all->finished_ms < patient_ms;
     if (victim == NULL ||
         (!is_excused && now_ms - victim->handshake.since_ms >= patient_ms)) {
         return victim;

@@ -174,6 +174,12 @@ static void a_crowd_displaces_old_handshakes_while_many_stall(void **state)
     assert_ptr_equal(handshakes_find_stalled(&all), &old);
     old.handshake.since_ms += GRACE_MS;
     assert_null(handshakes_find_stalled(&all));
+
+    // A crowd that has most of the places displaces only its own.
+    all.count = all.count_max = 4;
+    old.handshake.since_ms -= GRACE_MS;
+    young.handshake.since_ms -= GRACE_MS;
+    assert_ptr_equal(handshakes_find_stalled(&all), &young);
     handshakes_fini(&all);
 }
 
