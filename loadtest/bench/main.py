@@ -32,7 +32,7 @@ from groups import BASE, GROUPS, OURS, Bench
 from load import BUILD
 from turns import Tally
 
-LAST_RELEASE = "f92b13d"  # 0.7.0
+LAST_RELEASE = "a808278"  # 0.8.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
 PROJECTION = "Calculated limits"
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(

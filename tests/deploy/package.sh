@@ -5,8 +5,8 @@
 . tests/deploy/lib.sh
 prepare_packages
 dpkg-deb -R build/deb/consens_*.deb "$work/earlier"
-strip -o "$work/earlier/usr/bin/consens" "$(tests/released/build.sh f92b13d)"
-sed -i 's/^Version:.*/Version: 0.7.0/' "$work/earlier/DEBIAN/control"
+strip -o "$work/earlier/usr/bin/consens" "$(tests/released/build.sh a808278)"
+sed -i 's/^Version:.*/Version: 0.8.0/' "$work/earlier/DEBIAN/control"
 dpkg-deb -Znone -b "$work/earlier" >/dev/null
 sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' include/consens/client.h >"$work/example.c"
 boot "$work"/{build,earlier.deb,example.c}
@@ -55,7 +55,7 @@ like 'and the warning' CONSENS_NOTHING "$(journal warning..warning)"
 
 # ---- upgrade, remove, purge
 
-must "0.7.0's program is installed" 'echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
+must "0.8.0's program is installed" 'echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
     rm -r /var/lib/consens/single; dpkg -i earlier.deb; consens ready --wait 1m; consens put mykey mydata'
 edited=$(settings)
 must 'an upgrade restarts the node on the new one' "$INSTALL; test /proc/$PID/exe -ef /usr/bin/consens"

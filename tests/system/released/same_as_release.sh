@@ -6,15 +6,15 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 same=$here/../released/same
-declare -A COMMITS=([0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
-read -ra releases <<<"${RELEASES:-0.7.0}"
+declare -A COMMITS=([0.8.0]=a808278 [0.7.0]=f92b13d [0.6.0]=bb73c27 [0.5.0]=4ccf815)
+read -ra releases <<<"${RELEASES:-0.8.0}"
 
 # The runs of each script. mixed-RELEASE has the commands of that release, and the nodes of this build.
 declare -A programs=([current]=$consens) runs=()
 for release in "${releases[@]}"; do
     programs[$release]=$("$here/../released/build.sh" "${COMMITS[$release]}") || exit 1
     for script in offline http etcd msgpack data; do runs[$script]+="$release "; done
-    for script in commands secure cluster added-in-0.6.0 added-in-0.7.0; do
+    for script in commands secure cluster added-in-0.{6,7,8}.0; do
         [[ $script == added-in-* && $release < ${script#added-in-} ]] || runs[$script]+="$release mixed-$release "
     done
 done
