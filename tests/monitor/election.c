@@ -395,6 +395,9 @@ void spec_election_judge(struct monitor *monitor)
         note_unhappy(monitor, true); // a Handover, and a round's end
     } else if (round != 0 && election->round != 0) {
         end_round(monitor, election->leader);
+    } else if (is_round) {
+        // A round that began without peers sent no heartbeat, but its end uses up grace too.
+        election->grace_least -= election->grace_least > 0;
     }
     if (round != 0) {
         EXPECT(monitor, RULE_E1, round > election->round, "round %llu after round %llu",

@@ -388,6 +388,65 @@ static void late_syncs_do_not_end_a_stream(void **state)
     end(&test);
 }
 
+/*
+ * ---- a round that began without peers
+ */
+
+static void be_unhappy(struct told *step)
+{
+    step->view.happy = false;
+}
+
+/* A node alone hears of a second voter, and promises its ballot before the round ends. */
+static void promise_to_the_first_peer(struct under_test *test)
+{
+    struct paxos_rig *rig = &test->rig;
+    make(test, 1);
+    paxos_rig_start(rig);
+    paxos_rig_persisted(rig);
+    paxos_rig_tick(rig);
+    struct paxos_message roster = paxos_rig_message(PAXOS_ROSTER, 1, rig);
+    struct paxos_config *config = &roster.roster.config;
+    roster.ballot = paxos_rig_ballot(8, 0);
+    *config = *paxos_config_of(rig->core);
+    config->generation = config->member_count = 2;
+    config->founders = config->incarnation[0].high ^ config->incarnation[0].low;
+    for (uint32_t seat = 0; seat < 2; seat++) {
+        config->node[seat] = paxos_rig_ballot(1, seat).node;
+        config->name[seat] = paxos_rig_name(seat);
+        config->incarnation[seat] = paxos_rig_incarnation(seat);
+    }
+    paxos_rig_receive(rig, &roster);
+    assert_int_equal(rig->view.peers, 2);
+    paxos_rig_promise(rig, paxos_rig_ballot(9, 1));
+}
+
+static void end_round(struct paxos_rig *rig)
+{
+    do {
+        paxos_rig_tick(rig);
+    } while (paxos_rig_sent_now(rig, PAXOS_HEARTBEAT, 1) == NULL);
+}
+
+static void a_round_without_heartbeats_counts_for_the_grace_of_a_promise(void **state)
+{
+    (void)state;
+    struct under_test test;
+    promise_to_the_first_peer(&test);
+    for (int round = 1; round <= 3; round++) {
+        end_round(&test.rig);
+        assert_int_equal(test.rig.view.happy, round <= 2);
+    }
+    expect_nothing(&test);
+    end(&test);
+    promise_to_the_first_peer(&test);
+    end_round(&test.rig);
+    test.falsify = be_unhappy;
+    end_round(&test.rig);
+    expect_rule(&test, RULE_P1);
+    end(&test);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -397,6 +456,7 @@ int main(void)
         cmocka_unit_test(a_stream_may_rest_on_the_promise_that_came_first),
         cmocka_unit_test(a_stream_need_not_connect_to_a_promise_below_memory),
         cmocka_unit_test(late_syncs_do_not_end_a_stream),
+        cmocka_unit_test(a_round_without_heartbeats_counts_for_the_grace_of_a_promise),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
