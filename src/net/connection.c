@@ -1,6 +1,8 @@
 #include "net/connection.h"
 
+#include "base/alloc.h"
 #include "base/socket.h"
+#include "limits/descriptors.h"
 #include "limits/socket_memory.h"
 
 #include <errno.h>
@@ -16,6 +18,21 @@ enum {
     SMALL_REPLY_BYTES = 4096, // fits the smallest send buffer
     BODY_PIECE_BYTES = 64 * 1024,
 };
+
+struct connection *connection_new(int descriptor,
+                                  struct port_role role,
+                                  const char address[INET6_ADDRSTRLEN])
+{
+    struct connection *connection = alloc_zeroed(1, sizeof *connection);
+    connection->descriptor = descriptor;
+    connection->role = role;
+    memcpy(connection->address, address, sizeof connection->address);
+    connection->share =
+        limit_hold(&(struct limit_claim){RESOURCE_CONNECTIONS, .use = DESCRIPTORS_HTTP,
+                                         .caller = {view_of_text(connection->address),
+                                                    .connection = (uint32_t)descriptor}});
+    return connection;
+}
 
 void connection_destroy(struct connection *connection)
 {

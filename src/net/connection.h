@@ -64,6 +64,11 @@ struct connection {                // starts zeroed, except `descriptor`
     size_t counted_bytes;
 };
 
+/* Takes the descriptor, and counts it in the address's share of connections. */
+struct connection *connection_new(int descriptor,
+                                  struct port_role role,
+                                  const char address[INET6_ADDRSTRLEN]);
+
 /*
  * Reads what has arrived, up to the end of a head; never blocks. A head also ends where it is
  * certain to be refused. False: the client has closed the connection before a head ended. At the

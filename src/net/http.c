@@ -105,7 +105,7 @@ start_threads(struct http *http, const struct ports *ports, struct error *out_er
     } else {
         ports_close(ports);
     }
-    http->streams = http->listener == NULL ? NULL : streams_start();
+    http->streams = http->listener == NULL ? NULL : streams_start(http->listener);
     if (http->streams == NULL) {
         thread_error_format("its HTTP threads", EAGAIN, out_error->text,
                             sizeof out_error->text);

@@ -196,15 +196,28 @@ static enum job_outcome expect_no_body(struct job *job)
 
 /* ---- the request ------------------------------------------------------------------- */
 
+// etcd keeps the connection of a stream. After `Connection: close`, Python hides the socket, and
+// Patroni cannot shut it to leave a lost node. A stream has no room for a pipelined request.
+static enum stream_framing choose_framing(const struct job *job)
+{
+    const struct connection *connection = job->connection;
+    if (job->body.framing.is_http_1_0) {
+        return STREAM_UNTIL_CLOSE;
+    }
+    bool is_kept = connection->role.is_etcd && job->body.framing.is_keep_alive &&
+                   connection_unread(connection).bytes == 0;
+    return is_kept ? STREAM_KEEP_ALIVE : STREAM_CHUNKED;
+}
+
 static enum job_outcome begin_stream(struct job *job)
 {
     struct http_stream *stream = job->reply->stream;
-    job->body.framing.is_keep_alive = false;
     if (streams_add(job->host->http->streams, job->connection, stream,
-                    !job->body.framing.is_http_1_0, &job->refusal)) {
+                    choose_framing(job), &job->refusal)) {
         return JOB_STREAMS;
     }
     stream->destroy(stream);
+    job->body.framing.is_keep_alive = false;
     return respond_with_refusal(job);
 }
 

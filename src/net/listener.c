@@ -389,16 +389,11 @@ static void adopt(struct listener *listener,
                   int descriptor,
                   const struct sockaddr_storage *address)
 {
-    struct connection *connection = alloc_zeroed(1, sizeof *connection);
-    connection->descriptor = descriptor;
-    connection->role = port->role;
+    char host[INET6_ADDRSTRLEN] = "";
+    socket_format_host(address, host);
+    struct connection *connection = connection_new(descriptor, port->role, host);
     connection->is_stranger = true;
     connection->is_new = port->role.allows_tls;
-    socket_format_host(address, connection->address);
-    connection->share =
-        limit_hold(&(struct limit_claim){RESOURCE_CONNECTIONS, .use = DESCRIPTORS_HTTP,
-                                         .caller = {view_of_text(connection->address),
-                                                    .connection = (uint32_t)descriptor}});
     socket_memory_add(descriptor);
     preauth_add(&listener->strangers, &connection->stranger, address);
     hold(listener, connection, SILENT);
@@ -463,7 +458,10 @@ static void *run(void *context)
     bool has_handshake = false;
     uint32_t busy_turns = 0;
     for (uint32_t turn = 0; !atomic_load(&listener->is_ending); turn++) {
-        int wait_ms = descriptors_used(DESCRIPTORS_HTTP) > 0 ? TICK_MS : -1;
+        // A stream returns its connection without waking this thread.
+        bool has_clients = descriptors_used(DESCRIPTORS_STREAMS) > 0 ||
+                           descriptors_used(DESCRIPTORS_HTTP) > 0;
+        int wait_ms = has_clients ? TICK_MS : -1;
         wait_ms = must_accept ? RETRY_MS : wait_ms;
         wait_ms = has_handshake ? 0 : wait_ms;
         int count = epoll_wait(listener->poll, events, EVENTS_MAX, wait_ms);

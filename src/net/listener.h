@@ -59,7 +59,7 @@ void listener_stop(struct listener *listener);
 void listener_destroy(struct listener **listener);
 uint32_t listener_count_strangers(struct listener *listener);
 
-/* ---- a worker returns its connection by one of these ------------------------------- */
+/* ---- a worker or a stream returns its connection by one of these ------------------- */
 
 /* Waits for the next request, which may have arrived in part or in whole. */
 void listener_keep(struct listener *listener, struct connection *connection);

@@ -43,6 +43,7 @@ enum {
 LIST_HEAD(stream_list, stream);
 
 struct streams {
+    struct listener *listener;
     atomic_bool is_ending;
     int poll;
     int waker; // eventfd
@@ -64,7 +65,10 @@ struct stream {
     struct http_stream *source;
     int connection;
     struct tls *tls; // or NULL
+    struct port_role role;
+    char address[INET6_ADDRSTRLEN];
     bool is_chunked;
+    bool is_keep_alive;
     bool has_head;    // in `unsent`, or sent
     bool is_complete; // nothing follows `unsent`
     bool has_ended;
@@ -120,6 +124,7 @@ static void maybe_put_head(struct stream *stream)
         return;
     }
     const struct render_options options = {.now_s = clock_wall_s(),
+                                           .is_keep_alive = stream->is_keep_alive,
                                            .is_chunked = stream->is_chunked};
     render_reply(&stream->unsent, reply, &options);
     stream->has_head = true;
@@ -206,10 +211,13 @@ static uint32_t events_of_leaving(const struct stream *stream)
     return stream->tls != NULL ? EPOLLRDHUP | EPOLLIN : EPOLLRDHUP;
 }
 
-static void discard_input(const struct stream *stream)
+// A pipelined request is lost here. Its client repeats it once the connection has closed.
+static void discard_input(struct stream *stream)
 {
     struct cs_buffer ignored = {0};
-    (void)tls_receive(stream->tls, &ignored);
+    if (tls_receive(stream->tls, &ignored) > 0) {
+        stream->is_keep_alive = false;
+    }
     buffer_fini(&ignored);
 }
 
@@ -294,6 +302,7 @@ static void begin_arrived(struct streams *all)
 // A client that does not read misses the error.
 static void end_with(struct stream *stream, const struct refusal *refusal)
 {
+    stream->is_keep_alive = false;
     stream->source->refuse(stream->source, refusal);
     advance(stream);
     if (!stream->has_ended) {
@@ -379,6 +388,21 @@ static void maybe_shed(struct streams *all)
     }
 }
 
+// After an incomplete reply, the client would take the next one for its remainder.
+static void release_connection(const struct stream *stream)
+{
+    if (stream->is_keep_alive && stream->is_complete && count_unsent(stream) == 0) {
+        struct connection *connection =
+            connection_new(stream->connection, stream->role, stream->address);
+        connection->tls = stream->tls;
+        connection->may_skip_line = true;
+        listener_keep(stream->all->listener, connection);
+    } else {
+        tls_destroy(stream->tls);
+        socket_memory_close(stream->connection);
+    }
+}
+
 static void destroy_ended(struct streams *all)
 {
     struct stream *stream = NULL;
@@ -390,12 +414,11 @@ static void destroy_ended(struct streams *all)
         uint64_t counted_bytes = stream->memory.amount;
         memory_count(MEMORY_CONNECTIONS, &counted_bytes, 0);
         limit_return(&stream->memory);
-        limit_return(&stream->file);
         // close() is not enough: the worker may still have the connection's first descriptor.
         (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
         stream->source->destroy(stream->source);
-        tls_destroy(stream->tls);
-        socket_memory_close(stream->connection);
+        release_connection(stream);
+        limit_return(&stream->file);
         buffer_fini(&stream->unsent);
         free(stream);
     }
@@ -406,6 +429,7 @@ static void end_all(struct streams *all)
     struct stream *stream = NULL;
     begin_arrived(all);
     while ((stream = LIST_FIRST(&all->running)) != NULL) {
+        stream->is_keep_alive = false;
         if (!stream->has_head) {
             maybe_put_head(stream);
         } else if (!stream->is_complete) {
@@ -465,9 +489,10 @@ static void *run(void *context)
 
 /* ---- other threads ----------------------------------------------------------------- */
 
-struct streams *streams_start(void)
+struct streams *streams_start(struct listener *listener)
 {
     struct streams *all = alloc_zeroed(1, sizeof *all);
+    all->listener = listener;
     all->poll = epoll_create1(EPOLL_CLOEXEC);
     mux_socket_init(&all->mux, all->poll, &all->mux);
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -504,7 +529,7 @@ void streams_stop(struct streams **streams)
 bool streams_add(struct streams *streams,
                  struct connection *connection,
                  struct http_stream *source,
-                 bool is_chunked,
+                 enum stream_framing framing,
                  struct refusal *refusal)
 {
     const struct cs_view address = view_of_text(connection->address);
@@ -536,7 +561,10 @@ bool streams_add(struct streams *streams,
                               .file = place,
                               .connection = descriptor,
                               .tls = connection->tls,
-                              .is_chunked = is_chunked};
+                              .role = connection->role,
+                              .is_chunked = framing != STREAM_UNTIL_CLOSE,
+                              .is_keep_alive = framing == STREAM_KEEP_ALIVE};
+    memcpy(stream->address, connection->address, sizeof stream->address);
     connection->tls = NULL;
     uint64_t counted_bytes = 0;
     memory_count(MEMORY_CONNECTIONS, &counted_bytes, memory.amount);

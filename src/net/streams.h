@@ -10,10 +10,16 @@
 #ifndef CONSENS_NET_STREAMS_H
 #define CONSENS_NET_STREAMS_H
 
-#include "net/connection.h"
+#include "net/listener.h"
+
+enum stream_framing {
+    STREAM_UNTIL_CLOSE, // for HTTP/1.0
+    STREAM_CHUNKED,
+    STREAM_KEEP_ALIVE, // chunked; after a whole reply, the listener takes over
+};
 
 /* Returns NULL if no thread or descriptor is available. */
-struct streams *streams_start(void);
+struct streams *streams_start(struct listener *listener);
 /* Ends all streams. No stream may be added concurrently. */
 void streams_stop(struct streams **streams);
 
@@ -24,7 +30,7 @@ void streams_stop(struct streams **streams);
 bool streams_add(struct streams *streams,
                  struct connection *connection,
                  struct http_stream *source,
-                 bool is_chunked,
+                 enum stream_framing framing,
                  struct refusal *refusal);
 
 #endif

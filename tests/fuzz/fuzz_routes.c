@@ -116,12 +116,12 @@ static bool script_respond(struct response *out_response)
 bool streams_add(struct streams *streams,
                  struct connection *connection,
                  struct http_stream *source,
-                 bool is_chunked,
+                 enum stream_framing framing,
                  struct refusal *refusal)
 {
     (void)streams;
     (void)connection;
-    (void)is_chunked;
+    (void)framing;
     (void)source->begin(source, 0);
     return refuse(refusal, CS_OVERLOADED, "no streams");
 }

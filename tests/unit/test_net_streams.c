@@ -67,11 +67,11 @@ static void a_stream_that_ends_before_its_worker_closes_is_no_longer_polled(void
     int ends[2];
     struct refusal refusal;
     struct http_stream source = {.begin = refuse_at_once, .destroy = note_destroyed};
-    struct streams *streams = streams_start();
+    struct streams *streams = streams_start(NULL);
     destroyed = eventfd(0, EFD_CLOEXEC);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
     struct connection connection = {.descriptor = ends[0]};
-    assert_true(streams_add(streams, &connection, &source, true, &refusal));
+    assert_true(streams_add(streams, &connection, &source, STREAM_CHUNKED, &refusal));
     struct pollfd waited = {.fd = destroyed, .events = POLLIN};
     assert_int_equal(poll(&waited, 1, PATIENCE_MS), 1);
     assert_false(is_polled(ends[0]));
@@ -107,11 +107,11 @@ static void an_unread_stream_ends_while_watchers_starve(void **state)
     struct http_stream source = {.begin = accept_at_once,
                                  .read = read_zeros,
                                  .destroy = note_destroyed};
-    struct streams *streams = streams_start();
+    struct streams *streams = streams_start(NULL);
     destroyed = eventfd(0, EFD_CLOEXEC);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     struct connection connection = {.descriptor = ends[0]};
-    assert_true(streams_add(streams, &connection, &source, true, &refusal));
+    assert_true(streams_add(streams, &connection, &source, STREAM_KEEP_ALIVE, &refusal));
     struct pollfd waited = {.fd = destroyed, .events = POLLIN};
     for (int ms = 0; poll(&waited, 1, REPORT_MS) == 0; ms += REPORT_MS) {
         assert_true(ms < PATIENCE_MS);
@@ -120,6 +120,8 @@ static void an_unread_stream_ends_while_watchers_starve(void **state)
     assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
     streams_stop(&streams);
     (void)close(ends[0]);
+    // Its reply is incomplete, so its connection must not serve another request.
+    assert_int_equal(poll(&(struct pollfd){.fd = ends[1], .events = POLLHUP}, 1, 0), 1);
     (void)close(ends[1]);
     (void)close(destroyed);
 }
