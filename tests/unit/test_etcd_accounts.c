@@ -1,9 +1,12 @@
 /* etcd's Auth API: its messages and exact errors, and the rights that its other calls need. */
 #include "api/login.h"
+#include "api/token.h"
+#include "service/state.h"
 #include "unit/support/etcd_rig.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -16,6 +19,8 @@
 #define BAD_PASSWORD                "error 3: etcdserver: authentication failed, invalid*"
 #define LOG_IN_AGAIN                "error 14: consens: *log in again"
 #define REFUSED(text)               "error 9: etcdserver: " text
+#define WATCH                       "{'create_request':{'key':<a>}}"
+#define CANCELED(text)              "r0 watch_id:-1 created canceled *etcdserver: " text
 
 static void be(const char *name)
 {
@@ -232,6 +237,119 @@ static void a_lease_is_shared_by_the_rights_to_its_keys(void **state)
     ASK("/lease/leases", "", "r5 leases{ID:7}");
 }
 
+/* The following calls have a login of pg that has expired on all nodes. Lease 5 has the key a. */
+static struct etcd_caller use_expired_login(void)
+{
+    static char token[128];
+    for (uint32_t seat = 0; seat < etcd_rig.nodes->count; seat++) {
+        struct login_tokens *logins = &etcd_rig.nodes->node[seat].service->callers.logins;
+        logins->valid_ms = logins->idle_ms = 1000;
+    }
+    ASK("/lease/grant", "'ID':5,'TTL':60", "r1 *");
+    ASK("/kv/put", "'key':<a>,'lease':5", "r2");
+    struct etcd_rig_call *login = start(
+        "/auth/authenticate", "{'name':'pg','password':'first'}", "r2 token:* | ok");
+    assert_int_equal(sscanf((const char *)login->output.data, "r2 token:%127s", token),
+                     1);
+    etcd_rig.caller = (struct etcd_caller){.token = view_of_text(token)};
+    ASK("/kv/range", "'key':<a>", "r2 *");
+    etcd_rig_run(2100);
+    return etcd_rig.caller;
+}
+
+static void renew(const char *pattern)
+{
+    etcd_rig_close(start("/lease/keepalive", "{'ID':5}", pattern));
+}
+
+static void an_expired_login_renews_leases_on_any_node_and_does_nothing_else(void **state)
+{
+    (void)state;
+    enable();
+    (void)use_expired_login();
+    for (uint32_t seat = 0; seat < etcd_rig.nodes->count; seat++) {
+        etcd_rig_use_node(seat);
+        renew("r2 ID:5 TTL:60");
+        ASK("/kv/range", "'key':<a>", BAD_TOKEN);
+        ASK("/kv/put", "'key':<a>,'lease':5", BAD_TOKEN);
+        ASK("/lease/grant", "'TTL':60", BAD_TOKEN);
+        ASK("/lease/timetolive", "'ID':5", BAD_TOKEN);
+        ASK("/lease/leases", "", BAD_TOKEN);
+        ASK("/lease/revoke", "'ID':5", BAD_TOKEN);
+        ASK("/lock/lock", "'name':<a>,'lease':5", BAD_TOKEN);
+        ASK("/election/observe", "'name':<a>", BAD_TOKEN);
+        (void)start("/watch", WATCH, CANCELED("invalid auth token"));
+    }
+}
+
+static void an_expired_login_needs_its_present_rights_and_password(void **state)
+{
+    (void)state;
+    enable();
+    const struct etcd_caller expired = use_expired_login();
+    static const char *const STEPS[][3] = {
+        {"/auth/user/revoke", "{'name':'pg','role':'one'}", DENIED},
+        {"/auth/user/grant", "{'user':'pg','role':'one'}", "r2 ID:5 TTL:60"},
+        {"/auth/user/changepw", "{'name':'pg','password':'first'}", BAD_TOKEN},
+        {"/auth/user/delete", "{'name':'pg'}", BAD_TOKEN},
+    };
+    for (size_t i = 0; i < sizeof STEPS / sizeof STEPS[0]; i++) {
+        be("root");
+        etcd_rig_ask(STEPS[i][0], STEPS[i][1], "r2");
+        etcd_rig.caller = expired;
+        renew(STEPS[i][2]);
+    }
+}
+
+static void an_expired_login_needs_the_present_login_key(void **state)
+{
+    (void)state;
+    enable();
+    const struct etcd_caller expired = use_expired_login();
+    be("root");
+    ASK("/auth/disable", "", "r2");
+    ASK("/auth/enable", "", "r2");
+    etcd_rig.caller = expired;
+    renew(BAD_TOKEN);
+}
+
+/* A transport checks the credential first on a stranger's connection, but not on a known one. */
+static void expect_refused_watches(const char *pattern)
+{
+    struct etcd_rig_call *calls[] = {etcd_rig_open("/watch"), etcd_rig_open("/watch")};
+    etcd_call_authenticate(calls[0]->call);
+    for (size_t i = 0; i < 2; i++) {
+        etcd_rig_run(50);
+        etcd_rig_send(calls[i], "{'progress_request':{}}");
+        etcd_rig_run(50);
+        etcd_rig_send(calls[i], WATCH);
+        etcd_rig_expect(calls[i], pattern);
+        assert_false(etcd_call_is_trusted(calls[i]->call));
+        etcd_rig_close(calls[i]);
+    }
+}
+
+static void a_secure_node_refuses_a_watch_and_keeps_its_stream(void **state)
+{
+    (void)state;
+    enable();
+    etcd_rig_set_security(SETTINGS_SECURE);
+    (void)use_expired_login();
+    expect_refused_watches(CANCELED("invalid auth token"));
+    be("unknown");
+    expect_refused_watches(CANCELED("permission denied"));
+    be(NULL);
+    expect_refused_watches(CANCELED("user name is empty"));
+}
+
+static void a_watch_with_a_malformed_token_does_not_run_as_an_anonymous_one(void **state)
+{
+    (void)state;
+    etcd_rig_set_security(SETTINGS_MIXED);
+    etcd_rig.caller.token = view_of_text(TOKEN_PREFIX "mistyped");
+    (void)start("/watch", WATCH, CANCELED("invalid auth token"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -243,6 +361,11 @@ int main(void)
         ETCD_TEST(a_login_without_a_quorum_gets_an_error_that_watchers_retry),
         ETCD_TEST(maintenance_needs_the_role_root),
         ETCD_TEST(a_lease_is_shared_by_the_rights_to_its_keys),
+        ETCD_TEST(an_expired_login_renews_leases_on_any_node_and_does_nothing_else),
+        ETCD_TEST(an_expired_login_needs_its_present_rights_and_password),
+        ETCD_TEST(an_expired_login_needs_the_present_login_key),
+        ETCD_TEST(a_secure_node_refuses_a_watch_and_keeps_its_stream),
+        ETCD_TEST(a_watch_with_a_malformed_token_does_not_run_as_an_anonymous_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -227,6 +227,25 @@ static void a_stranger_has_little_time(void **state)
     assert_true(session.is_broken);
 }
 
+static void a_stream_that_refuses_its_watches_stays_that_of_a_stranger(void **state)
+{
+    (void)state;
+    start(true);
+    put_header(1, "/Watch", "token=expired");
+    put_data(1, 0, message_of(1, 1));
+    assert_string_equal(talk(), "1 fields 200;1 data 8;");
+    put_data(1, 0, view_of(message_of(MIB, 1).data, 100));
+    assert_string_equal(talk(), "");
+    assert_int_equal(session.reserved_bytes, 0);
+    assert_int_equal(session.open_ended_count, 0);
+    assert_int_equal(fake.link_count, 1);
+    assert_int_equal(thread_state.strangers_bytes, thread_state.memory_bytes);
+    pass_time(LIMIT_GRPC_STRANGER_MS);
+    assert_string_equal(talk(), "1 goaway 0;");
+    pass_time(5000);
+    assert_true(session.is_broken);
+}
+
 static void a_call_behind_goaway_does_not_run(void **state)
 {
     (void)state;
@@ -552,6 +571,7 @@ int main(void)
         TEST(open_streams_leave_room_for_calls),
         TEST(without_memory_a_stream_is_refused_and_a_call_is_served),
         TEST(a_stranger_has_little_time),
+        TEST(a_stream_that_refuses_its_watches_stays_that_of_a_stranger),
         TEST(a_call_behind_goaway_does_not_run),
         TEST(a_client_that_may_have_a_new_certificate_can_resume),
         TEST(a_node_that_stops_lets_the_client_repeat_a_login),

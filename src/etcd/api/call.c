@@ -443,7 +443,7 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
     }
     struct failure failure = call_read_credential(call, caller);
     if (failure.code != ETCD_OK && !method->is_public) {
-        call_end(call, failure);
+        call_refuse_credential(call, failure);
     } else if (etcd_is_loading(call->etcd) && !method->serves_early) {
         call_end(call, FAILURE_TIMED_OUT);
     }
@@ -474,6 +474,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
         .is_trusted = etcd->security != SETTINGS_SECURE,
     };
     call->header.member_id = etcd->member_id;
+    sink->refusal = NULL;
     if (method->handler != NULL && method->handler->open != NULL) {
         method->handler->open(call, caller);
     }
@@ -541,24 +542,15 @@ bool etcd_call_is_trusted(const struct etcd_call *call)
     return call->is_trusted;
 }
 
-static void
-check_caller(struct etcd_call *call, void *context, const struct response *response)
-{
-    (void)context;
-    // Once a request is under way, only its own response may say that it was not applied.
-    if (!call->has_request) {
-        (void)call_check(call, response);
-    }
-}
-
 // Verifies the credential ahead of the request, before the transport spends memory on a stranger.
 void etcd_call_authenticate(struct etcd_call *call)
 {
-    if (call->has_ended || call->is_trusted || call->method->is_public) {
+    if (call->has_ended || call->is_trusted || call->method->is_public ||
+        call->sink->refusal != NULL) {
         return;
     }
     struct request request = {.command.op.number = OP_WHOAMI};
-    (void)call_ask(call, &request, check_caller, NULL);
+    (void)call_ask(call, &request, call_take_verdict, NULL);
     maybe_release(call);
 }
 

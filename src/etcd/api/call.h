@@ -156,6 +156,10 @@ void call_reply_header(struct etcd_call *call,
 
 struct failure call_read_credential(struct etcd_call *call,
                                     const struct etcd_caller *caller);
+/* Ends the call, or sets the `refusal` of a Watch stream's sink. */
+void call_refuse_credential(struct etcd_call *call, struct failure failure);
+/* The callback of etcd_call_authenticate(). */
+call_callback call_take_verdict;
 /* The engine has refused the call's credential. True: its client should repeat the call. */
 bool call_awaits_new_login(struct etcd_call *call);
 bool call_is_grpc_login(const struct etcd_call *call);

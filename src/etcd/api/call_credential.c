@@ -13,6 +13,23 @@ static struct cs_view without_scheme(struct cs_view field)
     return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
 }
 
+static bool is_renewal(const struct etcd_call *call)
+{
+    return call->method->handler == &etcd_keep_alive_handler;
+}
+
+/*
+ * An expired login still renews leases (U10). Neither jetcd nor Patroni logs in again for a
+ * renewal, so they would lose their leases whenever they change nodes.
+ */
+static void read_login(struct etcd_call *call, struct cs_view token)
+{
+    credential_set_login(token, &call->credential);
+    if (is_renewal(call) && call->credential.bytes > 0) {
+        call->credential.kind = CREDENTIAL_KEPT_LOGIN;
+    }
+}
+
 /* A native token is refused without TLS, because others may have read it on the way. */
 static struct failure
 read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
@@ -43,7 +60,7 @@ struct failure call_read_credential(struct etcd_call *call,
         return read_token(call, token, caller->is_tls);
     }
     if (is_login || (token.bytes > 0 && !(security == SETTINGS_MIXED && has_name))) {
-        credential_set_login(token, &call->credential);
+        read_login(call, token);
         return FAILURE_NONE;
     }
     if (has_name &&
@@ -53,6 +70,37 @@ struct failure call_read_credential(struct etcd_call *call,
     return security == SETTINGS_SECURE || (security == SETTINGS_MIXED && has_name)
                ? FAILURE_NO_USER
                : FAILURE_NONE;
+}
+
+/*
+ * etcd refuses each watch, and leaves its stream open. jetcd logs in again only after that form of
+ * the refusal, and closes its watchers after an error of the stream.
+ */
+void call_refuse_credential(struct etcd_call *call, struct failure failure)
+{
+    if (call->method->handler == &etcd_watch_handler) {
+        call->sink->refusal = failure_cancel_reason(failure);
+    }
+    if (call->sink->refusal == NULL) {
+        call_end(call, failure);
+    }
+}
+
+void call_take_verdict(struct etcd_call *call,
+                       void *context,
+                       const struct response *response)
+{
+    (void)context;
+    // Once a request is under way, only its own response may say that it was not applied.
+    if (call->has_request) {
+        return;
+    }
+    if (call->method->is_lasting && response->result.status == CS_UNAUTHORIZED) {
+        struct error storage = {0};
+        call_refuse_credential(call, call_failure_of(call, response, &storage));
+    } else {
+        (void)call_check(call, response);
+    }
 }
 
 /*
@@ -68,8 +116,7 @@ bool call_awaits_new_login(struct etcd_call *call)
         call->credential.kind == CREDENTIAL_LOGIN && call->credential.bytes == 0) {
         etcd->foreign_token_ms = clock_now_ms();
     }
-    bool is_renewal = call->method->takes_stream && !call->method->is_lasting;
-    return is_renewal && call->sink->format == CHUNKED_PACK_JSON &&
+    return is_renewal(call) && call->sink->format == CHUNKED_PACK_JSON &&
            etcd->foreign_token_ms != 0 &&
            clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
 }

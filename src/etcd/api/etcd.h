@@ -156,6 +156,9 @@ struct etcd_sink {
     bool may_have_written;
     // Set before the response of a read, which the transport may drop for lack of memory.
     bool is_read;
+    // Set by a Watch stream with a bad credential. It refuses each watch with this reason, and asks
+    // the engine nothing, so it may take a stranger's requests on any link.
+    const char *refusal;
 };
 
 /* The sink must outlive the call, and may be ended at once. */
@@ -185,7 +188,10 @@ void etcd_call_end_input(struct etcd_call *call);
  * the transport treats the connection as a stranger's.
  */
 bool etcd_call_is_trusted(const struct etcd_call *call);
-/* Asks the engine about the credential before a request has arrived. A bad one ends the call. */
+/*
+ * Asks the engine about the credential before a request has arrived, on any link. A bad one ends
+ * the call, or sets the sink's `refusal`.
+ */
 void etcd_call_authenticate(struct etcd_call *call);
 /*
  * Finds the user for the share of a stream (struct caller_key). False: the engine is being asked,

@@ -16,6 +16,20 @@ struct failure failure_to_report(const struct etcd_sink *sink, struct failure fa
                : failure;
 }
 
+const char *failure_cancel_reason(struct failure failure)
+{
+    if (failure_is(failure, FAILURE_NO_USER)) {
+        return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
+    }
+    if (failure_is(failure, FAILURE_BAD_TOKEN)) {
+        return "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
+    }
+    if (failure_is(failure, FAILURE_DENIED)) {
+        return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
+    }
+    return NULL;
+}
+
 struct failure failure_of_verdict(enum auth_verdict verdict)
 {
 #define X(NAME, text) [AUTH_##NAME] = "etcdserver: " text,

@@ -112,5 +112,7 @@ struct failure failure_to_report(const struct etcd_sink *sink, struct failure fa
 struct failure failure_of(const struct response *response,
                           enum credential_kind credential,
                           struct error *storage);
+/* etcd's exact reason for a watch that it refuses to this caller. NULL: any other failure. */
+const char *failure_cancel_reason(struct failure failure);
 
 #endif

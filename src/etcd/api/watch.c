@@ -300,18 +300,14 @@ static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t r
     }
 }
 
-static const char DENIED[] =
-    "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
-
-/* etcd's exact cancel reason for a caller without a valid credential. */
-static const char *reason_of_stranger(enum credential_kind kind)
+/* NULL unless the response denies a right, or a credential that this stream never had accepted. */
+static const char *find_denial(const struct etcd_call *call,
+                               const struct response *response)
 {
-    if (kind == CREDENTIAL_NONE) {
-        return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
-    }
-    return kind == CREDENTIAL_NAME ? DENIED
-                                   : "rpc error: code = Unauthenticated desc = "
-                                     "etcdserver: invalid auth token";
+    struct error storage = {0};
+    return response->result.status == CS_OK
+               ? NULL
+               : failure_cancel_reason(call_failure_of(call, response, &storage));
 }
 
 /*
@@ -322,6 +318,7 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
 {
     const struct stream *stream = call->state;
     enum cs_status status = response->result.status;
+    const char *denial = find_denial(call, response);
     Pb__WatchResponse reply = watch_response_empty();
     reply.canceled = true;
     if (status == CS_OK) {
@@ -331,16 +328,12 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
             confirm(call, watch);
         }
         reply.compact_revision = (int64_t)response->oldest_revision;
-        respond(call, watch->id, 0, reply); // etcd sends no revision with it
-    } else if (status == CS_FORBIDDEN &&
-               watch->is_created) { // its account has lost the right
-        reply.cancel_reason = (char *)message_bytes(view_of_text(DENIED)).data;
+        respond(call, watch->id, 0, reply);           // etcd sends no revision with it
+    } else if (denial != NULL && watch->is_created) { // its account has lost the right
+        reply.cancel_reason = (char *)message_bytes(view_of_text(denial)).data;
         respond(call, watch->id, (uint64_t)call->header.revision, reply);
-    } else if (status == CS_FORBIDDEN) {
-        send_refusal(call, DENIED);
-    } else if (status == CS_UNAUTHORIZED && !call->was_admitted &&
-               call->etcd->security == SETTINGS_OPEN) {
-        send_refusal(call, reason_of_stranger(call->credential.kind));
+    } else if (denial != NULL) {
+        send_refusal(call, denial);
     } else if (status == CS_OVERLOADED && !watch->is_created) {
         struct error reason = {0};
         (void)error_set(&reason,
@@ -469,7 +462,7 @@ finish_progress(struct etcd_call *call, void *context, const struct response *re
     if (status == CS_OK) {
         send_progress(call, NO_WATCH_ID, response->revision);
     } else if (status != CS_TIMED_OUT && status != CS_FUTURE_REVISION &&
-               status != CS_OVERLOADED) {
+               status != CS_OVERLOADED && find_denial(call, response) == NULL) {
         end_stream(call, response);
     }
     finish_request(call);
@@ -479,7 +472,11 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__WatchRequest *request = (const Pb__WatchRequest *)message;
     CHECK(!call->is_busy);
-    if (request->kind_case == PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
+    if (call->sink->refusal != NULL) {
+        if (request->kind_case == PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
+            send_refusal(call, call->sink->refusal);
+        }
+    } else if (request->kind_case == PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
         ((struct stream *)call->state)->may_be_resumed =
             clock_now_ms() < call->etcd->resuming_until_ms;
         create_watch(call, request->create_request);

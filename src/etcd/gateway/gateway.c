@@ -195,7 +195,8 @@ static bool has_output(const struct json_call *json_call)
 // True once the engine has accepted or refused the credential.
 static bool is_judged(const struct json_call *json_call)
 {
-    return json_call->has_ended || etcd_call_is_trusted(json_call->call);
+    return json_call->has_ended || json_call->sink.refusal != NULL ||
+           etcd_call_is_trusted(json_call->call);
 }
 
 // True if the client has left, the server stops, or the engine has been silent for CALL_MS.
@@ -272,6 +273,7 @@ static enum http_step verify(struct exchange *exchange)
         return HTTP_STEP_LATER;
     }
     leave_unpooled(exchange);
+    json_call_maybe_refuse_watch(&exchange->json_call);
     exchange->is_refused = !exchange->is_trusted;
     return exchange->is_refused ? HTTP_STEP_FAILED : HTTP_STEP_DONE;
 }

@@ -294,6 +294,15 @@ bool json_call_step(struct json_call *adapter)
     return adapter->has_ended || adapter->output.bytes > output_bytes;
 }
 
+// A stranger's body is not read, and every watch in it would get the same response.
+void json_call_maybe_refuse_watch(struct json_call *adapter)
+{
+    if (adapter->sink.refusal != NULL) {
+        json_call_read_body(adapter, view_of_text("{\"create_request\":{}}"));
+        (void)json_call_step(adapter);
+    }
+}
+
 // For a call with a link of its own, which nobody else reads. False: it must wait for the engine.
 bool json_call_advance(struct json_call *adapter)
 {

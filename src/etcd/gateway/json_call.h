@@ -49,6 +49,8 @@ void json_call_open(struct json_call *adapter,
 void json_call_read_body(struct json_call *adapter, struct cs_view body);
 /* The same for a page, whose body is no message of etcd. */
 void json_call_read_page(struct json_call *adapter, struct cs_view body);
+/* In place of a body: if the sink has a `refusal`, the call refuses one watch and ends. */
+void json_call_maybe_refuse_watch(struct json_call *adapter);
 /* Passes on a request, or continues the call. False: that has changed nothing. */
 bool json_call_step(struct json_call *adapter);
 /* The same, or takes a response from its own link. False: it must wait for that link. */

@@ -176,7 +176,7 @@ struct stream {
     bool is_json;                   // or anything else but gRPC
     struct plain_request *exchange; // then, instead of `call`
     struct etcd_call *call;
-    bool is_probe; // it only checks the credential
+    bool is_probe; // it only checks the credential, or refuses it
     bool is_authenticating;
     struct etcd_link *link;       // of a lasting call
     struct mux_stream mux_stream; // likewise

@@ -25,9 +25,6 @@ enum {
     LARGE_UNREAD_MS = 30 * 1000,
 };
 
-// Any method that is neither lasting nor public can check a credential. It gets no request.
-#define PROBE_PATH "/etcdserverpb.KV/Put"
-
 struct stream *stream_new(struct grpc_session *session, int32_t id)
 {
     struct stream *stream = block_cache_alloc(sizeof *stream);
@@ -65,7 +62,7 @@ static bool await_trust(struct stream *stream)
     return !stream->has_ended && (is_trusted(stream) || stream_limits_wait(stream));
 }
 
-static void open_call(struct stream *stream, const struct etcd_method *method)
+static void open_call(struct stream *stream)
 {
     const struct grpc_session *session = stream->session;
     const struct etcd_caller caller = {
@@ -79,7 +76,7 @@ static void open_call(struct stream *stream, const struct etcd_method *method)
         .needs_leader = stream->fields.needs_leader};
     stream->call =
         etcd_call_open(stream->link != NULL ? stream->link : session->thread_state->link,
-                       method, &caller, &stream->sink);
+                       stream->fields.method, &caller, &stream->sink);
 }
 
 static void wake(void *stream)
@@ -114,9 +111,12 @@ static bool start_call(struct stream *stream)
     const struct etcd_method *method = stream->fields.method;
     if (stream->call == NULL && method->is_lasting && !is_trusted(stream)) {
         stream->is_probe = true;
-        open_call(stream, etcd_method_of_grpc(view_of_text(PROBE_PATH)));
+        open_call(stream);
     }
     if (stream->is_probe) {
+        if (stream->sink.refusal != NULL && !is_trusted(stream)) {
+            return true; // the probe refuses each watch, within the limits of strangers
+        }
         if (!await_trust(stream)) {
             return false;
         }
@@ -127,7 +127,7 @@ static bool start_call(struct stream *stream)
         open_link(stream);
     }
     if (stream->call == NULL) {
-        open_call(stream, method);
+        open_call(stream);
     }
     bool needs_share = (method->is_lasting || method->takes_stream) &&
                        !state_is_open_ended(stream) && is_trusted(stream);

@@ -60,6 +60,11 @@ call /v3/kv/compaction '{"revision":4}' >/dev/null
 like 'the response ends with a compacted watch' '"canceled":true,"compact_revision":"4"\}\} 200$' \
     "$(call /v3/watch '{"create_request":{"key":"YQ==","start_revision":2}}' -D "$work/watch-head" | tr -d '\n')"
 is 'nginx is told not to buffer it' 1 "$(grep -ci '^X-Accel-Buffering: no' "$work/watch-head")"
+is 'its connection stays, so that Patroni can shut it' 0 "$(grep -ci '^Connection: close' "$work/watch-head")"
+is 'and serves the next request' '200/1 200/0 ' "$(call /v3/watch '{"create_request":{"key":"YQ==","start_revision":2}}' \
+    "$base/v3/watch" -o /dev/null -o /dev/null -w '%{http_code}/%{num_connects} ')"
+like "a stranger's watch is refused in the form of etcd" '"created":true,"canceled":true,.*invalid auth token"\}\} 200$' \
+    "$(fetch /v3/watch -d '{"create_request":{"key":"YQ=="}}' -H 'Authorization: x' | tr -d '\n')"
 { printf '{"key":"Yg==","value":"' && head -c 1572000 /dev/zero | base64 -w0 && echo '"}'; } >large.json
 like 'a value of almost 1.5 MiB' ' 200$' "$(call /v3/kv/put @large.json)"
 like 'but not from a stranger' 'user name is empty.* 400$' "$(fetch /v3/kv/put --data-binary @large.json)"

@@ -4,6 +4,7 @@
  *
  * Every method echoes its requests, one for each response of its link. A request's `lease` is the
  * size of the value in its echo, if not 0. Only /Get is a read. The only valid token is "good".
+ * With the token "expired", /Watch stays open, and its echoes stand for refusals.
  */
 #ifndef CONSENS_TESTS_GRPC_RIG_H
 #define CONSENS_TESTS_GRPC_RIG_H
@@ -30,6 +31,7 @@ struct etcd_call {
     const struct etcd_method *method;
     struct etcd_sink *sink;
     bool is_good;
+    bool is_expired;
     bool is_asked;
     bool is_trusted;
     bool has_ended;
@@ -134,7 +136,8 @@ static void fake_respond(struct etcd_call *call)
     static uint8_t zeros[RIG_VALUE_BYTES];
     call->is_asked = false;
     call->is_trusted = call->is_good;
-    if (!call->is_good) {
+    call->sink->refusal = call->is_expired && call->method->is_lasting ? "expired" : NULL;
+    if (!call->is_good && call->sink->refusal == NULL) {
         fake_end(call, ETCD_UNAUTHENTICATED, " 100% bad\n");
     } else if (fake.part_count > 0) {
         fake.part_count--;
@@ -172,10 +175,12 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
                                  struct etcd_sink *sink)
 {
     struct etcd_call *call = malloc(sizeof *call);
-    CHECK(call != NULL && method->is_lasting == link->is_lasting);
+    CHECK(call != NULL && (method->is_lasting || !link->is_lasting));
+    sink->refusal = NULL;
     *call = (struct etcd_call){.link = link,
                                .method = method,
                                .sink = sink,
+                               .is_expired = view_is_text(caller->token, "expired"),
                                .is_good = !fake.is_secure ||
                                           view_is_text(caller->token, "good")};
     TAILQ_INSERT_TAIL(&link->calls, call, links);
@@ -191,6 +196,8 @@ void etcd_call_receive(struct etcd_call *call,
 {
     const Pb__PutRequest *put = (const Pb__PutRequest *)request;
     CHECK(wire_bytes <= LIMIT_GRPC_MESSAGE_BYTES && !etcd_call_is_busy(call));
+    CHECK(call->method->is_lasting == call->link->is_lasting ||
+          call->sink->refusal != NULL);
     CHECK(call->method->takes_stream || call->request_count == 0);
     call->value_bytes =
         (put->lease != 0 ? (size_t)put->lease : put->value.len) % RIG_VALUE_BYTES;
