@@ -160,7 +160,7 @@ groups:
         annotations:
           summary: '{{ or $labels.pod $labels.instance }} has no disk space for its log.'
           description: >-
-            The node rejects all new values, because its volume is too small or filled by other files. Enlarge the
+            The node will soon stop serving, because its volume is too small or filled by other files. Enlarge the
             volume or delete those files, but never files of the data directory.
 
       # The next snapshot needs about the size of the data, and the log two more segments of 64 MiB.

@@ -198,6 +198,8 @@ uint32_t member_health_find(const struct paxos_core *core, enum fitness least);
 /* True if it replies to heartbeats; and if it would promise, too. */
 bool member_health_is_running(const struct paxos_core *core, uint32_t seat);
 bool member_health_is_voting(const struct paxos_core *core, uint32_t seat);
+/* True if this node's disk is full or stuck. */
+bool member_health_is_blocked(const struct paxos_core *core);
 /* This node's trouble, or the given one, as far as the release at `seat` can read it. */
 uint32_t member_health_report(const struct paxos_core *core, uint32_t seat);
 uint32_t
@@ -320,8 +322,6 @@ void sync_times_note_report(struct paxos_core *core, uint32_t seat, uint32_t dis
 /* True if the member's syncs have lately taken long enough for a needless one to matter. */
 bool sync_times_is_slow(const struct paxos_core *core, uint32_t seat);
 bool sync_times_is_stuck(const struct paxos_core *core);
-/* True if this node's disk is stuck or full, so that a record may never reach it. */
-bool sync_times_is_blocked(const struct paxos_core *core);
 /* How long this member's disk may take for a new ballot, also if it alone is slow. */
 uint64_t sync_times_longest_wait_ms(const struct paxos_core *core, uint32_t seat);
 /* The same, but 0 if that disk may be stuck (Z12). */

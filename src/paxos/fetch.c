@@ -297,8 +297,8 @@ void fetch_tick(struct paxos_core *core)
     struct election *election = &core->election;
     uint32_t best = furthest_peer(core);
     // Fetched entries void a Promise that waits for the disk. On a slow one, none would ever leave.
-    bool is_promising =
-        core->durable_token < core->fetch.promise_token && !sync_times_is_blocked(core);
+    bool is_promising = core->durable_token < core->fetch.promise_token &&
+                        !member_health_is_blocked(core);
     bool is_behind =
         best != NO_SEAT && core->log.decided == election->lag_decided && !is_promising;
     election->lag_rounds = is_behind ? election->lag_rounds + 1 : 0;

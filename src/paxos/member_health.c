@@ -14,6 +14,7 @@ enum {
     LAG_HALF_STALLS =
         9, // until a decided slot is stored: two syncs of 2 s, and S1's delay
     PROBE_KEPT_MS = 500, // a request that is not repeated for this long has ended
+    SPARE_PART = 8,      // of the memory for entries: kept for requests in flight (H4)
 };
 
 /* ---- this node ---- */
@@ -208,6 +209,53 @@ paxos_count_tolerated(const struct paxos_core *core, uint32_t voters, uint32_t h
     uint32_t quorum = paxos_quorum_accept(mask_count(voters));
     uint32_t fit = mask_count(voters & heard & paxos_fit_members(core));
     return fit > quorum ? fit - quorum : 0;
+}
+
+/* ---- full and stuck disks ---- */
+
+static bool is_full(const struct paxos_core *core, uint32_t seat)
+{
+    return seat == core->settings.seat
+               ? core->disk.is_full
+               : core->peers[seat].reply.trouble == PAXOS_TROUBLE_FULL &&
+                     member_health_is_running(core, seat);
+}
+
+bool paxos_lacks_space(const struct paxos_core *core)
+{
+    uint32_t full = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        full |= (uint32_t)is_full(core, seat) << seat;
+    }
+    if (full == 0) {
+        return false;
+    }
+    uint32_t voters = known_members_voters(core);
+    if (!quorum_accepts(voters, voters & ~full)) {
+        return true;
+    }
+    return core->disk.is_full && core->role == PAXOS_LEADER &&
+           (core->now_ms < core->election.handover_again_ms ||
+            (paxos_fit_members(core) & voters) == 0);
+}
+
+/* The log also shows a disk that hangs in a call other than a sync. */
+bool member_health_is_blocked(const struct paxos_core *core)
+{
+    return core->disk.is_full || sync_times_is_stuck(core) ||
+           is_stuck(core, core->settings.seat);
+}
+
+/* The limits lie below those at which fetching stops (A8), so the requests in flight still end. */
+bool paxos_is_held_by_disk(const struct paxos_core *core)
+{
+    const struct paxos_settings *settings = &core->settings;
+    if (core->role != PAXOS_FOLLOWER || !member_health_is_blocked(core)) {
+        return false;
+    }
+    uint64_t spare_bytes = settings->message_bytes + settings->ring_bytes / SPARE_PART;
+    return core->pull.slot != 0 || !core_disk_keeps_up(core, spare_bytes) ||
+           core->log.length - core->log.durable > settings->ring_entries / 2;
 }
 
 /* ---- probes ---- */

@@ -24,6 +24,15 @@ uint32_t paxos_fit_members(const struct paxos_core *core);
 /* Mask of the running voters whose log lacks decided slots and does not grow. */
 uint32_t paxos_stuck_voters(const struct paxos_core *core);
 
+/*
+ * True if this node must refuse new values (W6): every quorum has a full disk, or it leads with a
+ * full disk and cannot hand over.
+ */
+bool paxos_lacks_space(const struct paxos_core *core);
+
+/* True if this follower's disk is full or stuck, and it can take hardly any more entries (H4). */
+bool paxos_is_held_by_disk(const struct paxos_core *core);
+
 /* How many of these voters can fail while the fit ones among `heard` still form a quorum. */
 uint32_t
 paxos_count_tolerated(const struct paxos_core *core, uint32_t voters, uint32_t heard);

@@ -174,11 +174,6 @@ bool sync_times_is_slow(const struct paxos_core *core, uint32_t seat)
     return peak_us(core, seat) > SLOW_FLOOR_US;
 }
 
-bool sync_times_is_blocked(const struct paxos_core *core)
-{
-    return is_stuck(&core->disk) || core->disk.is_full;
-}
-
 uint64_t sync_times_longest_wait_ms(const struct paxos_core *core, uint32_t seat)
 {
     return STALL_SYNCS * peak_us(core, seat) / 1000;

@@ -18,6 +18,8 @@
  *     is applied, or has an unknown outcome at its deadline.
  */
 #include "base/check.h"
+#include "kv/txn/renewal.h"
+#include "paxos/member_health.h"
 #include "replica/internal.h"
 
 enum { SMALL_BATCH_BYTES = MTU_PROBE_SMALL_BYTES + BATCH_ELEMENT_HEAD_BYTES_MAX };
@@ -91,6 +93,22 @@ static void refuse_excess(struct replica *replica)
     }
 }
 
+/* This node would not learn the result of any other write (H4, T6). */
+static void refuse_all_but_renewals(struct replica *replica)
+{
+    for (uint32_t left = replica->writes.own_count; left > 0; left--) {
+        struct write_item *item = TAILQ_FIRST(&replica->writes.items);
+        const struct command command = write_item_command(item);
+        write_queue_remove(&replica->writes, item);
+        if (kv_only_renews(replica->kv, &command)) {
+            write_queue_push(&replica->writes, item);
+        } else {
+            replica->observer.write_refused(replica->observer.context,
+                                            item->origin.request_id, CS_NO_LEADER);
+        }
+    }
+}
+
 /* True if the queue makes a large frame, and a test is about to show whether that would arrive. */
 static bool awaits_verdict(const struct replica *replica)
 {
@@ -105,6 +123,9 @@ void forward_queue(struct replica *replica)
     CHECK(replica->writes.foreign_count == 0);
     if (!may_forward(replica)) {
         return;
+    }
+    if (paxos_is_held_by_disk(replica->core)) {
+        refuse_all_but_renewals(replica);
     }
     if (mtu_probe_is_losing(replica, replica->view.leader_seat)) {
         refuse_excess(replica);
@@ -303,7 +324,8 @@ static bool is_new_frame(struct replica *replica, const struct wire_forward *for
 static enum cs_status status_without_space(const struct replica *replica, uint32_t seat)
 {
     bool is_known = paxos_member_of(replica->core, seat).has_snapshots;
-    return replica->has_space && is_known ? CS_MEMORY_FULL : CS_DISK_FULL;
+    bool has_space = replica->has_space && !paxos_lacks_space(replica->core);
+    return has_space && is_known ? CS_MEMORY_FULL : CS_DISK_FULL;
 }
 
 /* Queues the frame's commands, and refuses those for which disk or memory has no space. */

@@ -1,5 +1,6 @@
 /* liveness.c - whether a quorum and the leader are heard, and how old the state is. */
 #include "base/extremes.h"
+#include "paxos/member_health.h"
 #include "replica/internal.h"
 
 enum {
@@ -46,7 +47,15 @@ static bool has_missed_leader(const struct replica *replica, uint64_t patience_m
 /* Lets the service report this node as unavailable although the cluster has a leader. */
 bool replica_is_cut_off(const struct replica *replica)
 {
-    return has_missed_leader(replica, QUORUM_PATIENCE_MS);
+    return replica_refusal(replica, QUORUM_PATIENCE_MS) == CS_NO_LEADER;
+}
+
+enum cs_status liveness_link_refusal(const struct replica *replica, uint64_t patience_ms)
+{
+    if (has_missed_leader(replica, patience_ms)) {
+        return CS_NO_LEADER;
+    }
+    return has_missed_quorum(replica, patience_ms) ? CS_NO_QUORUM : CS_OK;
 }
 
 /*
@@ -55,10 +64,9 @@ bool replica_is_cut_off(const struct replica *replica)
  */
 enum cs_status replica_refusal(const struct replica *replica, uint64_t patience_ms)
 {
-    if (has_missed_leader(replica, patience_ms)) {
-        return CS_NO_LEADER;
-    }
-    return has_missed_quorum(replica, patience_ms) ? CS_NO_QUORUM : CS_OK;
+    enum cs_status refusal = liveness_link_refusal(replica, patience_ms);
+    return refusal == CS_OK && paxos_is_held_by_disk(replica->core) ? CS_NO_LEADER
+                                                                    : refusal;
 }
 
 /* True if the leader has decided further slots, and only the network keeps them from this node. */

@@ -283,7 +283,7 @@ void replica_flush_writes(struct replica *replica)
     reach_first_level(replica);
     forward_refuse_orphans(replica);
     forward_check_link(replica);
-    enum cs_status refusal = replica_refusal(replica, QUORUM_PATIENCE_MS);
+    enum cs_status refusal = liveness_link_refusal(replica, QUORUM_PATIENCE_MS);
     if (refusal != CS_OK) {
         forward_refuse_all(replica);
         replica->inflight.slot_seats = 0;

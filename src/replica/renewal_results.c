@@ -2,7 +2,7 @@
  * renewal_results.c - the leader sends the result of a renewal to a follower that may not apply it
  * (T6).
  *
- * A follower whose disk is full or stuck still forwards writes, but soon gets no more entries.
+ * A follower whose disk is full or stuck still forwards renewals, but soon gets no more entries.
  * Without a response, its clients would give up leases that the cluster has renewed.
  *
  * With boot 0, which no process has, the same frame carries the notes of the services.

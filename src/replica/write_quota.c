@@ -7,6 +7,7 @@
  * cannot pass the limit together.
  */
 #include "kv/txn/renewal.h"
+#include "paxos/member_health.h"
 #include "replica/internal.h"
 
 enum {
@@ -115,7 +116,7 @@ static bool only_renews(const struct kv *kv, const struct command *command)
            kv_growth(kv, command) == 0;
 }
 
-/* True if the disk is full and the command would make the log grow. */
+/* True if the command would make the log grow, and a disk that it needs is full. */
 static bool lacks_disk(const struct replica *replica, const struct command *command)
 {
     // Without a snapshot the last segment is the only space for deletes, and for the sessions
@@ -124,7 +125,7 @@ static bool lacks_disk(const struct replica *replica, const struct command *comm
         op_row_of(command->op.number)->kind == OP_IS_WRITE) {
         return command->op.number != OP_SESSION && !kv_deletes(replica->kv, command);
     }
-    return !replica->has_space && kv_stores(replica->kv, command) &&
+    return paxos_lacks_space(replica->core) && kv_stores(replica->kv, command) &&
            !only_renews(replica->kv, command);
 }
 

@@ -16,7 +16,7 @@ enum {
 };
 
 // A ticket has a serial number, the kind of its client, and the index of that.
-enum kind { HOLDER, WATCHER, PUT, KINDS };
+enum kind { HOLDER, WATCHER, PUT, GET, KINDS };
 
 #define FAIL(clients, rule, format, ...)                                                 \
     report_fail((clients)->machines->world, rule, NULL, 0, NO_BALLOT, "%s: " format,     \
@@ -218,6 +218,24 @@ void go_clients_put(struct go_clients *clients, uint32_t node, size_t value_byte
     send(clients, node, &request);
 }
 
+void go_clients_get(struct go_clients *clients, uint32_t node)
+{
+    struct request request = request_of(clients, GET, 0, OP_GET);
+    request.command.op.key = view_of_text("key");
+    send(clients, node, &request);
+}
+
+/* Only after CS_NO_LEADER does Go's client repeat every call on its next node. */
+static void
+judge_call(struct go_clients *clients, const char *call, enum cs_status status)
+{
+    bool is_served = status_applied(status) == CS_APPLIED_YES || status == CS_NOT_FOUND;
+    if (clients->has_sound_links && !is_served && status != CS_NO_LEADER) {
+        FAIL(clients, "H4", "a %s ends with %s beside a serving majority", call,
+             status_word(status));
+    }
+}
+
 static void note_applied(struct go_clients *clients, uint64_t index, uint64_t revision)
 {
     CHECK(index < clients->put_count);
@@ -377,7 +395,10 @@ void go_clients_take(struct go_clients *clients, const struct response *response
         take_renewal(clients, &clients->holders[index], response);
     } else if (kind == WATCHER) {
         take_event(clients, &clients->watchers[index], response);
+    } else if (kind == GET) {
+        judge_call(clients, "get", response->result.status);
     } else {
+        judge_call(clients, "put", response->result.status);
         take_put(clients, index, response);
     }
 }

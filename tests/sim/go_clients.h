@@ -53,10 +53,11 @@ struct go_put {
 
 struct go_clients {
     struct machines *machines;
-    const char *fault;   // for messages
-    uint32_t silent;     // mask: machines that are frozen or switched off
-    uint64_t settled_us; // from then on no put may time out; NEVER: faults go on
-    uint64_t event_us;   // for an event to reach a watcher that demands a leader
+    const char *fault;    // for messages
+    uint32_t silent;      // mask: machines that are frozen or switched off
+    uint64_t settled_us;  // from then on no put may time out; NEVER: faults go on
+    uint64_t event_us;    // for an event to reach a watcher that demands a leader
+    bool has_sound_links; // then no put or get may time out
     uint64_t ticket_count;
     struct go_holder holders[GO_HOLDERS_MAX];
     uint32_t holder_count;
@@ -79,6 +80,8 @@ void go_clients_turn(struct go_clients *clients);
 void go_clients_take(struct go_clients *clients, const struct response *response);
 /* Writes the watched key, if that node runs. Values have 8 to 4,000 bytes. */
 void go_clients_put(struct go_clients *clients, uint32_t node, size_t value_bytes);
+/* A linearizable read of that key. */
+void go_clients_get(struct go_clients *clients, uint32_t node);
 /* True if each lease was renewed since then, and each watcher has all events. */
 bool go_clients_are_served(const struct go_clients *clients, uint64_t since_us);
 

@@ -213,6 +213,9 @@ struct replica_settings machine_draw_settings(struct machine *machine,
     if (machines->are_servers) {
         machines_size_server(&settings);
     }
+    if (machines->ring_bytes != 0) {
+        settings.core.ring_bytes = machines->ring_bytes;
+    }
     core->nonce = random_draw(&machines->random) | 1;
     core->seed = random_draw(&machines->random);
     core->fresh_cluster_id = machines_draw_id(machines);

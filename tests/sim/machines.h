@@ -123,6 +123,7 @@ struct machines {
     uint32_t patience_min_ms;
     uint64_t snapshot_slots;
     uint64_t segment_bytes;
+    uint64_t ring_bytes; // 0: the usual size
     uint32_t eager_slots_max;
     uint32_t window_entries; // at most 16, unless they are servers
     struct machine at[MACHINES_MAX];

@@ -24,6 +24,9 @@ enum {
     SHAKY_EVENT_MS = 10000, // on a link that works at times, or for some frames
     SMALL_BYTES = 80,
     LARGE_BYTES = 3000,
+    // Large puts at one to two times this interval use up this memory of a node with a bad disk.
+    BULK_MS = 30,
+    SMALL_RING_BYTES = LIMIT_MESSAGE_BYTES / 4 * 5,
     BUSY_MS = 200, // between the puts at one node
 };
 
@@ -37,6 +40,8 @@ enum fault {
     FROZEN_LEADER,
     KILLED_LEADER,
     LEADER_OFF,
+    FULL_DISK,    // of the leader or a follower
+    STUCK_DISK,   // of a follower
     NARROW_LINKS, // that link, or all links of a node
     ALL_NARROW,
     FAULTS,
@@ -47,9 +52,9 @@ _Static_assert((int)FAULTS <= (int)STATS_FAULTS_MAX, "each one is counted");
 const char *outages_name(uint32_t fault)
 {
     static const char *const NAMES[FAULTS] = {
-        "cut-link",      "only-heartbeats", "short-outages", "flapping",
-        "isolated-node", "deaf-leader",     "frozen-leader", "killed-leader",
-        "leader-off",    "narrow-links",    "all-narrow"};
+        "cut-link",    "only-heartbeats", "short-outages", "flapping",   "isolated-node",
+        "deaf-leader", "frozen-leader",   "killed-leader", "leader-off", "full-disk",
+        "stuck-disk",  "narrow-links",    "all-narrow"};
     return fault < FAULTS ? NAMES[fault] : NULL;
 }
 
@@ -60,12 +65,18 @@ struct outages {
     struct sim_connections connections;
     struct go_clients clients;
     enum fault fault;
-    uint32_t follower; // that the fault strikes
-    uint32_t writers;  // mask of the machines that get small puts
+    uint32_t follower;      // that the fault strikes
+    uint32_t writers;       // mask of the machines that get small puts
+    uint64_t sync_began_us; // of that follower, if it hangs in a sync; otherwise 0
     uint64_t write_us;
     uint64_t next_write_us[NODES_MAX];
     uint64_t next_large_us; // NEVER: none
 };
+
+static bool is_of_disk(enum fault fault)
+{
+    return fault == FULL_DISK || fault == STUCK_DISK;
+}
 
 /* ---- time ---- */
 
@@ -116,7 +127,12 @@ static void put_large(struct outages *self)
                         : (uint32_t)random_below(&self->random, self->machines.count);
     TRACE(self->world, NULL, "a large put at n%u", node);
     go_clients_put(&self->clients, node, LARGE_BYTES);
-    self->next_large_us += random_between(&self->random, 8 * SECOND, 24 * SECOND);
+    if (is_of_disk(self->fault)) {
+        go_clients_get(&self->clients, node);
+        self->next_large_us += random_between(&self->random, MS, 2 * MS) * BULK_MS;
+    } else {
+        self->next_large_us += random_between(&self->random, 8 * SECOND, 24 * SECOND);
+    }
 }
 
 static void turn(struct outages *self)
@@ -132,6 +148,10 @@ static void turn(struct outages *self)
     }
     if (now_us >= self->next_large_us) {
         put_large(self);
+    }
+    if (self->sync_began_us != 0) {
+        replica_on_disk_slow(self->machines.at[self->follower].replica,
+                             now_us - self->sync_began_us, now_us / MS);
     }
     connections_turn(&self->connections);
     machines_turn(&self->machines);
@@ -201,13 +221,18 @@ static void strike(struct outages *self, uint32_t leader, uint64_t end_us)
         machine_crash(machine, end_us - now_us);
         connections_cut(connections, leader, UINT32_MAX, WAYS_BOTH, &outage);
         self->clients.silent = 1u << leader;
+    } else if (self->fault == FULL_DISK) {
+        machine_impair(&self->machines.at[node], MACHINE_FULL);
+    } else if (self->fault == STUCK_DISK) {
+        machine_impair(&self->machines.at[follower], MACHINE_STUCK);
+        self->sync_began_us = random_permille(&self->random, 700) ? now_us : 0;
     } else if (self->fault == NARROW_LINKS) {
         connections_narrow(connections, node, others, ways);
     }
     for (uint32_t i = 0; self->fault == ALL_NARROW && i < self->machines.count; i++) {
         connections_narrow(connections, i, UINT32_MAX, WAYS_BOTH);
     }
-    self->next_large_us = self->fault >= NARROW_LINKS ? now_us : NEVER;
+    self->next_large_us = self->fault >= FULL_DISK ? now_us : NEVER;
 }
 
 /* ---- the phases ---- */
@@ -251,6 +276,10 @@ static void heal(struct outages *self)
     struct world *world = self->world;
     uint64_t healed_us = world->now_us;
     connections_heal(&self->connections);
+    for (uint32_t i = 0; is_of_disk(self->fault) && i < self->machines.count; i++) {
+        machine_impair(&self->machines.at[i], MACHINE_SOUND);
+    }
+    self->sync_began_us = 0;
     self->writers = self->clients.silent = 0;
     self->next_large_us = NEVER;
     self->clients.settled_us = healed_us + (RECONNECTED_MS + SETTLE_MS) * MS;
@@ -293,6 +322,7 @@ static void play(struct outages *self)
                     self->fault >= NARROW_LINKS;
     self->clients.fault = outages_name(self->fault);
     self->clients.event_us = (is_shaky ? SHAKY_EVENT_MS : EVENT_MS) * MS;
+    self->clients.has_sound_links = is_of_disk(self->fault);
     world->stats->outages[self->fault]++;
     strike(self, leader, end_us);
     pass_until(self, end_us);
@@ -310,6 +340,7 @@ bool outages_run(struct world *world, uint64_t seed, bool is_tracing)
     world->swarm.node_count = random_permille(&self->random, 300) ? 5 : 3;
     machines_init(&self->machines, world, world->swarm.node_count);
     machines_make_servers(&self->machines);
+    self->machines.ring_bytes = is_of_disk(self->fault) ? SMALL_RING_BYTES : 0;
     self->machines.etcd_url = "http://sim";
     self->machines.hooks = (struct machine_hooks){.context = self,
                                                   .answer = take_answer,

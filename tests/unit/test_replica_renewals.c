@@ -290,7 +290,7 @@ static void only_a_decided_and_successful_renewal_is_acknowledged(void **state)
         &nodes_await(nodes, submit(stuck, txn_of(&touch.op)), 100)->reply;
     assert_true(txn->result.status == CS_OK && txn->results.bytes > 0 &&
                 txn->branch.bytes > 0);
-    assert_null(nodes_answer_to(nodes, put));
+    assert_int_equal(nodes_status_of(nodes, put), CS_NO_LEADER); // H4
     assert_int_equal(await(missing), CS_NOT_FOUND);
     nodes_free(&nodes);
 }

@@ -344,7 +344,10 @@ static void a_lease_is_read_in_pages_and_expires_in_an_idle_cluster(void **state
     ids =
         secure_expect(of_lease("root", OP_LEASES, "", 7), CS_OK, "")->reply.result.value;
     assert_true(ids.bytes == 8 && load_u64(ids.data) == 8);
-    replica_on_space(replica_of(secure.leader), "the disk is full");
+    for (uint32_t seat = 0; seat < secure.nodes->count; seat++) {
+        replica_on_space(replica_of(seat), "the disk is full");
+    }
+    nodes_run(secure.nodes, 200);
     secure_expect(of_lease("web", OP_LEASE_GRANT, "", 9), CS_DISK_FULL, "");
     secure_expect(of_lease("root", OP_LEASE_REVOKE, "", 8), CS_DELETED, "");
     secure_expect(of_lease("web", OP_LEASE_RENEW, "", 7), CS_OK, "");

@@ -390,6 +390,8 @@ static void only_a_monitor_learns_the_state_of_the_nodes_from_an_error(void **st
 static void only_a_monitor_learns_the_load_from_an_error(void **state)
 {
     (void)state;
+    replica_on_space(secure.nodes->node[secure.follower].replica, "it is full");
+    nodes_run(secure.nodes, 200);
     replica_on_space(secure.nodes->node[secure.leader].replica, "/data has 5 bytes");
     secure_expect(secure_request("root", OP_PUT, "web/k"), CS_DISK_FULL, "/data has 5");
     secure_expect(secure_request("web", OP_PUT, "web/k"), CS_DISK_FULL, "has no space");

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "paxos/member.h"
+#include "paxos/member_health.h"
 #include "paxos/sync_times.h"
 #include "service/members/member_set.h"
 
@@ -14,6 +15,7 @@ static const struct row {
     const char *text;
 } ROWS[] = {
     {OBSTACLE_STOPPING, CS_STOPPING, "is shutting down"},
+    {OBSTACLE_DISK, CS_NO_LEADER, "has a full or stuck disk and cannot serve"},
     {OBSTACLE_CUT_OFF, CS_NO_LEADER, "is cut off from the leader and cannot serve"},
     {OBSTACLE_NO_QUORUM, CS_NO_QUORUM, NO_QUORUM},
     {OBSTACLE_LEARNER, CS_STARTING,
@@ -91,6 +93,7 @@ static inline __attribute__((always_inline)) uint32_t find(const struct replica 
 {
     const struct paxos_view *view = replica_view(replica);
     uint32_t found = IF(OBSTACLE_STOPPING, replica_is_stopping(replica));
+    found |= IF(OBSTACLE_DISK, paxos_is_held_by_disk(replica_core(replica)));
     found |= IF(OBSTACLE_CUT_OFF, replica_is_cut_off(replica));
     found |= IF(OBSTACLE_NO_QUORUM, replica_lacks_quorum(replica));
     found |= IF(OBSTACLE_LEARNER, paxos_config_of(replica_core(replica))->is_guest != 0);

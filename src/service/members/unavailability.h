@@ -31,6 +31,7 @@ enum obstacle {
     OBSTACLE_NO_VOTE = 1 << 16, // the leader is to promote it
     OBSTACLE_CATCHING_UP = 1 << 17,
     OBSTACLE_CUT_OFF = 1 << 18, // from a leader that serves the other nodes (H4)
+    OBSTACLE_DISK = 1 << 19,    // its own disk is the reason for that
 
     // These are found only on a node with a leader and no other obstacle.
     UNAVAILABILITY_DELAYS = OBSTACLE_STALLED | OBSTACLE_NO_VOTE | OBSTACLE_CATCHING_UP,
@@ -44,7 +45,7 @@ enum obstacle {
         OBSTACLE_NO_STATE | OBSTACLE_RECEIVING | OBSTACLE_REPLAYING,
     // A write or a linearizable read would not be served now (H1).
     UNAVAILABILITY_UNREADY = UNAVAILABILITY_HOPELESS | UNAVAILABILITY_STARTING |
-                             UNAVAILABILITY_DELAYS | OBSTACLE_LEARNER |
+                             UNAVAILABILITY_DELAYS | OBSTACLE_DISK | OBSTACLE_LEARNER |
                              OBSTACLE_RECEIVING | OBSTACLE_REPLAYING |
                              OBSTACLE_LOST_SLOTS | OBSTACLE_NO_LEADER | OBSTACLE_UNHAPPY,
 };

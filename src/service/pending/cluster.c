@@ -2,6 +2,7 @@
 
 #include "kv/etcd.h"
 #include "kv/store/member_table.h"
+#include "paxos/member_health.h"
 #include "service/members/member_set.h"
 #include "service/members/unavailability.h"
 #include "wire/cluster.h"
@@ -57,7 +58,13 @@ bool cluster_is_full(const struct replica *replica)
 {
     uint64_t bytes = kv_bytes(replica_state(replica)) + kv_growth_max(1, 1);
     return bytes > replica_state_limit(replica).bytes_max ||
-           replica_storage_of(replica).space_error != NULL;
+           paxos_lacks_space(replica_core(replica));
+}
+
+/* A node reports its own full disk even while it serves, because that will not last (H4). */
+static bool reports_full(const struct replica *replica)
+{
+    return cluster_is_full(replica) || replica_storage_of(replica).space_error != NULL;
 }
 
 bool cluster_is_learner(const struct replica *replica)
@@ -71,7 +78,7 @@ static uint32_t find_troubles(const struct replica *replica, bool serves_etcd)
 {
     bool is_joining =
         unavailability_find(replica, OBSTACLE_LEARNER | OBSTACLE_NO_VOTE) != 0;
-    return (cluster_is_full(replica) ? TROUBLE_FULL : 0u) |
+    return (reports_full(replica) ? TROUBLE_FULL : 0u) |
            (cluster_is_learner(replica) ? TROUBLE_NO_VOTE : 0u) |
            (is_joining ? TROUBLE_JOINING : 0u) |
            (serves_etcd && replica_has_state(replica) ? 0u : TROUBLE_UNREADABLE);
@@ -156,7 +163,7 @@ void cluster_write_report(const struct replica *replica,
         const char *leader = replica_leader_name(replica);
         report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
         report.state_bytes_max = replica_state_limit(replica).bytes_max;
-        report.is_full = cluster_is_full(replica) || replica_lacks_room(replica);
+        report.is_full = reports_full(replica) || replica_lacks_room(replica);
         report.compaction_mark = kv_compaction_mark(kv);
     }
     if (sight == SEES_ALL) {

@@ -1,6 +1,7 @@
 #include "service/pending/errors.h"
 #include "base/plural.h"
 #include "paxos/member.h"
+#include "paxos/member_health.h"
 #include "service/members/advice.h"
 #include "service/members/levels.h"
 #include "service/members/member_set.h"
@@ -260,13 +261,15 @@ static void add_disk_full(const struct replica *replica,
                           const struct waiter *waiter,
                           struct error *out)
 {
-    bool is_of_leader = waiter != NULL;
-    if (is_of_leader) {
+    const char *why = replica_storage_of(replica).space_error;
+    if (why == NULL && paxos_lacks_space(replica_core(replica))) {
+        error_add(out, "the cluster rejects new values because every quorum has a full "
+                       "disk; /-/status names the nodes");
+    } else if (waiter != NULL) {
         error_add(out,
                   "the leader rejects new values because its log cannot grow; see its "
                   "/-/status for the reason");
     } else {
-        const char *why = replica_storage_of(replica).space_error;
         error_add(out, "%s rejects new values: %s", replica_own_name(replica),
                   why != NULL ? why : "");
     }
@@ -274,9 +277,6 @@ static void add_disk_full(const struct replica *replica,
               ". Reads still work, and so do deletes while the existing log segments "
               "have space; the last is reserved for deletes. Free space on that disk, "
               "or delete keys to shrink the next snapshot");
-    if (!is_of_leader && replica_view(replica)->peers != 0) {
-        error_add(out, ". Another node may have space");
-    }
 }
 
 static void add_memory_full(const struct replica *replica, struct error *out)
@@ -311,8 +311,8 @@ static void add_memory_full(const struct replica *replica, struct error *out)
 }
 
 /*
- * Explains CS_NO_LEADER. A follower that knows its leader has this status only if their link fails;
- * a retry would not help then, so the advice differs from that during an election.
+ * Explains CS_NO_LEADER. A follower that knows its leader has this status only if their link or its
+ * disk fails; a retry would not help then, so the advice differs from that during an election.
  */
 static void add_no_leader(const struct replica *replica, struct error *out)
 {
@@ -321,7 +321,14 @@ static void add_no_leader(const struct replica *replica, struct error *out)
     uint32_t leader = replica_is_cut_off(replica)
                           ? replica_liveness_of(replica)->missed_leader
                           : view->leader_seat;
-    if (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX) {
+    if (paxos_is_held_by_disk(replica_core(replica))) {
+        bool is_full = replica_storage_of(replica).space_error != NULL;
+        error_add(out,
+                  "%s cannot follow the leader because its disk is %s. Nothing was "
+                  "applied; use another node, and %s that disk. Renewals and local "
+                  "reads (consistency=local) still work",
+                  own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
+    } else if (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX) {
         error_add(
             out,
             "the link between %s and the leader %s is down, too slow, or loses large "

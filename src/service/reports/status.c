@@ -333,7 +333,7 @@ static void write_state(const struct status_facts *facts, struct cs_buffer *out)
             bytes_max);
     }
     metric_write_gauge(out, "consens_disk_has_room",
-                       "0 while this node rejects new values for lack of disk space.",
+                       "0 while this node lacks disk space.",
                        replica_storage_of(replica).space_error == NULL);
     metric_write_gauge(out, "consens_log_slots",
                        "Length of the log in slots. Each holds a batch of writes.",

@@ -260,8 +260,11 @@ static void warn_of_space(const struct replica *replica, struct list *list)
     uint64_t bytes = kv_bytes(replica_state(replica));
     if (storage.space_error != NULL) {
         WARN(list, "disk_full",
-             "this node rejects new values: %s. Writes resume automatically once this "
+             "this node %s: %s. Writes resume automatically once this "
              "is resolved. Do not delete files from the data directory",
+             paxos_lacks_space(replica_core(replica))
+                 ? "rejects new values"
+                 : "sends its clients to other nodes once its log is full",
              storage.space_error);
     }
     warn(list, "small_volume",

@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# needs: root
+# Another program fills the volume of one node. That node serves its clients, and then lets them go (H4).
+[ -n "${is_inside:-}" ] || exec unshare --mount env is_inside=1 bash "$0"
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../lib.sh"
+trap 'umount -l "$work/volume"; finish; exit $?' EXIT
+with_threads 4
+
+mkdir "$work/volume"
+mount -t tmpfs -o size=250M tmpfs "$work/volume"
+free_ports 3 && with_etcd
+start 0 CONSENS_DATA="$work/volume/data"
+start 1
+start 2
+ask_etcd() { curl -sSN -m 180 "$(etcd_address 0)/v3/$1" -d "$2" 2>&1; }
+until_true 30 all_ready
+like "a lease is granted" '"TTL":"600"' "$(ask_etcd lease/grant '{"ID":7,"TTL":600}')"
+put_until 0 lock held >/dev/null
+ask_etcd watch '{"create_request":{"key":"aw=="}}' >"$work/watch" &
+watch=$!
+curl -sS -m 180 -XPUT -H 'If-None-Match: *' "$(url 0)/lock?wait=180s" -d mine >"$work/waiter" 2>&1 &
+waiter=$!
+until_true 10 grep -q created "$work/watch"
+
+head -c 1000000 /dev/zero >"$work/large"
+served_when_full=0
+for _ in {1..300}; do
+    head -c 250M /dev/zero >>"$work/volume/other" 2>/dev/null
+    status=$(code -XPUT "$(url 0)/large?timeout=15s" --data-binary "@$work/large")
+    [[ $status = 20? ]] || break
+    grep -q event=disk_full "$work/node-0.log" && served_when_full=1
+done
+is "the full node serves writes, and then refuses one without a timeout" "1 503" "$served_when_full $status"
+like "a read is refused with the reason" "its disk is full.* use another node" "$(get 0 lock)"
+like "so is a put over JSON" '"code":14' "$(ask_etcd kv/put '{"key":"aw=="}')"
+is "no probe passes" "503 503 503" \
+    "$(code "$(url 0)/-/ready") $(code "$(etcd_address 0)/readyz") $(code "$(etcd_address 0)/health")"
+like "it still renews" '"TTL":"600"' "$(ask_etcd lease/keepalive '{"ID":7}')"
+is "and serves local reads" held "$(get 0 lock '?consistency=local')"
+all=$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)
+is "etcdctl takes another node" OKOKOKOKOKOK \
+    "$(for _ in {1..6}; do etcdctl --endpoints "$all" put moved v 2>/dev/null; done | tr -d '\n')"
+"$consens" put moved again --endpoints "tcp://127.0.0.1:$((ports[0] + 20000)),tcp://127.0.0.1:$((ports[1] + 20000))" >/dev/null
+is "so does libconsens" "0 again" "$? $(get_until 1 moved)"
+wait $waiter $watch
+like "the wait for a lock ends" "use another node" "$(cat "$work/waiter")"
+like "the watch ends" "no leader can be reached" "$(cat "$work/watch")"
+like "the status names the disk" "has a full or stuck disk and cannot serve" "$(field 0 summary)"
+
+rm "$work/volume/other"
+until_true 30 is_ready 0
+is "with space, the node serves again" "created again" "$(put_until 0 new v) $(get_until 0 moved)"
