@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "base/tsan.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stddef.h>
 #include <sys/epoll.h>
@@ -38,11 +37,11 @@ static int descriptor_of(void *socket)
     return descriptor;
 }
 
-uint32_t poll_set_add_socket(struct poll_set *set, void *socket)
+uint32_t poll_set_add_socket(struct poll_set *set, struct polled_socket *socket)
 {
-    uint32_t member = add(set, descriptor_of(socket), EPOLLIN);
+    uint32_t member = add(set, descriptor_of(polled_use(socket)), EPOLLIN);
     set->sockets[member] = socket;
-    poll_set_ask(set, member); // a message may already be pending
+    set->watched[member] = socket->handle;
     return member;
 }
 
@@ -71,14 +70,14 @@ void poll_set_ask(struct poll_set *set, uint32_t member)
     set->asked |= 1u << member;
 }
 
-void poll_set_replace_socket(struct poll_set *set, uint32_t member, void *socket)
+static void follow_replacement(struct poll_set *set, uint32_t member)
 {
-    poll_set_ask(set, member);
-    if (socket != set->sockets[member]) {
-        int old = descriptor_of(set->sockets[member]);
+    struct polled_socket *socket = set->sockets[member];
+    if (socket->handle != set->watched[member]) {
+        int old = descriptor_of(set->watched[member]);
         CHECK(epoll_ctl(set->epoll, EPOLL_CTL_DEL, old, NULL) == 0);
-        set->sockets[member] = socket;
-        watch(set, member, descriptor_of(socket), EPOLLIN);
+        set->watched[member] = socket->handle;
+        watch(set, member, descriptor_of(polled_use(socket)), EPOLLIN);
     }
 }
 
@@ -96,20 +95,22 @@ static bool has_input(void *socket)
 
 static void ask(struct poll_set *set)
 {
-    set->ready = 0;
+    set->ready = set->asked;
+    set->asked = 0;
     for (uint32_t i = 0; i < set->count; i++) {
-        if ((set->asked >> i & 1u) != 0 &&
-            (set->sockets[i] == NULL || has_input(set->sockets[i]))) {
-            set->ready |= 1u << i;
+        struct polled_socket *socket = set->sockets[i];
+        if (socket != NULL) {
+            follow_replacement(set, i);
+            socket->may_hide_input = socket->may_hide_input && has_input(socket->handle);
+            set->ready |= (uint32_t)socket->may_hide_input << i;
         }
     }
-    set->asked = 0;
 }
 
 void poll_set_wait(struct poll_set *set, uint64_t timeout_ms)
 {
-    CHECK(set->count > 0 && set->error == 0);
     ask(set);
+    CHECK(set->count > 0 && set->error == 0);
     int wait_ms = timeout_ms > INT_MAX ? -1 : (int)timeout_ms;
     struct epoll_event events[POLL_SET_MAX];
     int count =

@@ -36,7 +36,7 @@ struct handshake {
 };
 
 struct zap {
-    void *socket;
+    struct polled_socket socket;
     struct {
         zap_judge *judge;
         void *context;
@@ -49,15 +49,16 @@ struct zap {
 struct zap *zap_open(void *zmq_context, struct error *out_error)
 {
     struct zap *zap = alloc_zeroed(1, sizeof *zap);
-    zap->socket = zmq_socket(zmq_context, ZMQ_ROUTER);
-    if (zap->socket == NULL || zmq_bind(zap->socket, ZAP_ENDPOINT) != 0) {
+    zap->socket.handle = zmq_socket(zmq_context, ZMQ_ROUTER);
+    if (zap->socket.handle == NULL ||
+        zmq_bind(polled_use(&zap->socket), ZAP_ENDPOINT) != 0) {
         (void)error_set(out_error, "cannot open the socket that authenticates keys: %s",
                         zmq_strerror(zmq_errno()));
-        CHECK(zap->socket == NULL || zmq_close(zap->socket) == 0);
+        CHECK(zap->socket.handle == NULL || zmq_close(polled_use(&zap->socket)) == 0);
         free(zap);
         return NULL;
     }
-    socket_set(zap->socket, ZMQ_LINGER, 0);
+    socket_set(polled_use(&zap->socket), ZMQ_LINGER, 0);
     return zap;
 }
 
@@ -67,8 +68,8 @@ void zap_close(struct zap **zap)
         return;
     }
     // zmq_close() releases the name asynchronously, but an engine that restarts needs it at once.
-    (void)zmq_unbind((*zap)->socket, ZAP_ENDPOINT);
-    (void)zmq_close((*zap)->socket);
+    (void)zmq_unbind(polled_use(&(*zap)->socket), ZAP_ENDPOINT);
+    (void)zmq_close(polled_use(&(*zap)->socket));
     free(*zap);
     *zap = NULL;
 }
@@ -90,9 +91,9 @@ void zap_require(void *socket,
     socket_set(socket, OPTION_ZAP_ENFORCE_DOMAIN, 1);
 }
 
-void *zap_socket(struct zap *zap)
+struct polled_socket *zap_socket(struct zap *zap)
 {
-    return zap->socket;
+    return &zap->socket;
 }
 
 /* The ROUTER drops the reply if the connection has closed. */
@@ -108,10 +109,10 @@ static void reply(struct zap *zap, const struct handshake *handshake, const char
         view_of_text(handshake->request.user_id),
     };
     for (size_t i = 0; i < sizeof frames / sizeof *frames; i++) {
-        (void)zmq_send(zap->socket, frames[i].data, frames[i].bytes,
+        (void)zmq_send(polled_use(&zap->socket), frames[i].data, frames[i].bytes,
                        ZMQ_SNDMORE | ZMQ_DONTWAIT);
     }
-    (void)zmq_send(zap->socket, "", 0, ZMQ_DONTWAIT);
+    (void)zmq_send(polled_use(&zap->socket), "", 0, ZMQ_DONTWAIT);
 }
 
 /* False: the judge defers, and nothing was sent. */
@@ -159,7 +160,8 @@ static size_t receive_frames(struct zap *zap, struct frame out_frames[FRAMES])
     while (has_more) {
         struct frame frame = {0};
         size_t option_bytes = sizeof has_more;
-        int bytes = zmq_recv(zap->socket, frame.data, FRAME_BYTES, ZMQ_DONTWAIT);
+        int bytes =
+            zmq_recv(polled_use(&zap->socket), frame.data, FRAME_BYTES, ZMQ_DONTWAIT);
         if (bytes < 0) {
             return 0;
         }
@@ -168,7 +170,8 @@ static size_t receive_frames(struct zap *zap, struct frame out_frames[FRAMES])
             out_frames[count] = frame;
         }
         count++;
-        CHECK(zmq_getsockopt(zap->socket, ZMQ_RCVMORE, &has_more, &option_bytes) == 0);
+        CHECK(zmq_getsockopt(polled_use(&zap->socket), ZMQ_RCVMORE, &has_more,
+                             &option_bytes) == 0);
     }
     return count;
 }
@@ -209,9 +212,8 @@ void zap_receive(struct zap *zap, uint64_t now_ms)
     }
 }
 
-bool zap_retry(struct zap *zap, uint64_t now_ms)
+void zap_retry(struct zap *zap, uint64_t now_ms)
 {
-    uint32_t count_before = zap->count;
     while (zap->count > 0) {
         struct handshake *oldest = &zap->deferred[zap->first];
         if (!try_to_decide(zap, oldest)) {
@@ -222,5 +224,4 @@ bool zap_retry(struct zap *zap, uint64_t now_ms)
         }
         drop_oldest(zap);
     }
-    return zap->count < count_before;
 }

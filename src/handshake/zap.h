@@ -11,6 +11,7 @@
 
 #include "base/curve.h"
 #include "base/error.h"
+#include "base/poll_set.h"
 #include "handshake/refusals.h"
 
 enum {
@@ -50,10 +51,10 @@ void zap_require(void *socket,
                  enum curve_port port,
                  const uint8_t secret_key[CURVE_KEY_BYTES]);
 
-/* Poll this for input, then call zap_receive(). Both functions below may send on it. */
-void *zap_socket(struct zap *zap);
+/* Poll this for input, then call zap_receive(). */
+struct polled_socket *zap_socket(struct zap *zap);
 void zap_receive(struct zap *zap, uint64_t now_ms);
-/* Judges deferred requests in order, until one is deferred again. True if it has replied. */
-bool zap_retry(struct zap *zap, uint64_t now_ms);
+/* Judges deferred requests in order, until one is deferred again. */
+void zap_retry(struct zap *zap, uint64_t now_ms);
 
 #endif

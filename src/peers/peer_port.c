@@ -39,10 +39,10 @@ struct binding {
 
 struct peer_port {
     struct peer_port_settings settings;
-    void *plain;         // a ROUTER; NULL if only CURVE is allowed
-    void *curve;         // a ROUTER; NULL without a secret
-    void *router;        // the one in use
-    struct inbox *inbox; // only without CURVE, which admits only members
+    void *plain;                 // a ROUTER; NULL if only CURVE is allowed
+    void *curve;                 // a ROUTER; NULL without a secret
+    struct polled_socket router; // the one in use
+    struct inbox *inbox;         // only without CURVE, which admits only members
     struct binding bindings[BINDINGS_MAX];
     uint32_t binding_count;
     uint32_t bound_count;                // they are bound in order
@@ -76,7 +76,7 @@ static enum zap_verdict judge(void *context, struct zap_request *request)
 
 static bool is_curve(const struct peer_port *port)
 {
-    return port->router == port->curve;
+    return port->router.handle == port->curve;
 }
 
 static void close_guards(struct peer_port *port)
@@ -90,7 +90,7 @@ static void close_guards(struct peer_port *port)
 static void set_mechanism(struct peer_port *port, bool needs_curve)
 {
     const struct peer_port_settings *settings = &port->settings;
-    port->router = needs_curve ? port->curve : port->plain;
+    port->router.handle = needs_curve ? port->curve : port->plain;
     inbox_close(&port->inbox);
     if (!needs_curve) {
         close_guards(port);
@@ -99,7 +99,7 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
     const struct curve_pair *own = &settings->keys->own[0];
     memcpy(port->public_key, own->public_key, CURVE_KEY_BYTES);
     CHECK(zmq_z85_encode(port->line_id, own->public_key, CURVE_KEY_BYTES) != NULL);
-    zap_require(port->router, CURVE_PORT_PEER, own->secret_key);
+    zap_require(polled_use(&port->router), CURVE_PORT_PEER, own->secret_key);
     for (uint32_t i = 0; i < port->binding_count; i++) {
         struct binding *binding = &port->bindings[i];
         if (binding->guard == NULL) {
@@ -110,16 +110,16 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
 
 static bool bind_endpoint(struct peer_port *port, const char *endpoint)
 {
-    socket_set(port->router, ZMQ_IPV6, strchr(endpoint, '[') != NULL);
+    socket_set(polled_use(&port->router), ZMQ_IPV6, strchr(endpoint, '[') != NULL);
     if (is_curve(port)) {
-        return zmq_bind(port->router, endpoint) == 0;
+        return zmq_bind(polled_use(&port->router), endpoint) == 0;
     }
     if (port->inbox != NULL) {
-        return inbox_bind(port->inbox, port->router, endpoint);
+        return inbox_bind(port->inbox, polled_use(&port->router), endpoint);
     }
     const struct inbox_settings inbox = {.endpoint = endpoint,
                                          .capacity_bytes = INBOX_BYTES};
-    port->inbox = inbox_open(port->router, &inbox);
+    port->inbox = inbox_open(polled_use(&port->router), &inbox);
     return port->inbox != NULL;
 }
 
@@ -134,8 +134,8 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
                 binding->endpoint, zmq_errno(), out_error->text, sizeof out_error->text);
             return false;
         }
-        CHECK(zmq_getsockopt(port->router, ZMQ_LAST_ENDPOINT, binding->bound, &bytes) ==
-              0);
+        CHECK(zmq_getsockopt(polled_use(&port->router), ZMQ_LAST_ENDPOINT, binding->bound,
+                             &bytes) == 0);
     }
     port->was_bound = true;
     if (port->settings.keys != NULL) {
@@ -275,9 +275,9 @@ void peer_port_close(struct peer_port **port_slot)
     free(port);
 }
 
-void *peer_port_socket(const struct peer_port *port)
+struct polled_socket *peer_port_socket(struct peer_port *port)
 {
-    return port->router;
+    return &port->router;
 }
 
 /* Reads the remaining parts of a message. False: they are anything but one large attachment. */
@@ -286,7 +286,7 @@ static bool receive_rest(struct peer_port *port)
     size_t count = 0;
     for (zmq_msg_t *part = &port->frame; zmq_msg_more(part) != 0; count++) {
         part = &port->attachment;
-        if (!inbox_receive(port->inbox, port->router, part)) {
+        if (!inbox_receive(port->inbox, polled_use(&port->router), part)) {
             return false;
         }
     }
@@ -346,11 +346,12 @@ static bool is_authentic(struct peer_port *port, struct cs_view frame)
 
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
 {
-    while (zmq_msg_recv(&port->connection, port->router, ZMQ_DONTWAIT) >= 0) {
+    while (zmq_msg_recv(&port->connection, polled_use(&port->router), ZMQ_DONTWAIT) >=
+           0) {
         if (zmq_msg_more(&port->connection) == 0) {
             continue;
         }
-        if (!inbox_receive(port->inbox, port->router, &port->frame)) {
+        if (!inbox_receive(port->inbox, polled_use(&port->router), &port->frame)) {
             return false;
         }
         if (!receive_rest(port)) {
@@ -361,6 +362,7 @@ bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
             return true;
         }
     }
+    polled_note_empty(&port->router);
     inbox_note_empty(port->inbox);
     return false;
 }
@@ -406,9 +408,9 @@ bool peer_port_read_source(const struct peer_port *port, struct in6_addr *out_ip
 
 static void respond(struct peer_port *port, const void *data, size_t bytes)
 {
-    if (zmq_send(port->router, zmq_msg_data(&port->connection),
+    if (zmq_send(polled_use(&port->router), zmq_msg_data(&port->connection),
                  zmq_msg_size(&port->connection), ZMQ_SNDMORE | ZMQ_DONTWAIT) >= 0) {
-        (void)zmq_send(port->router, data, bytes, ZMQ_DONTWAIT);
+        (void)zmq_send(polled_use(&port->router), data, bytes, ZMQ_DONTWAIT);
     }
 }
 
@@ -465,17 +467,15 @@ static void bind_again(struct peer_port *port)
 static void unbind_all(struct peer_port *port)
 {
     for (uint32_t i = 0; i < port->bound_count; i++) {
-        CHECK(zmq_unbind(port->router, port->bindings[i].bound) == 0);
+        CHECK(zmq_unbind(polled_use(&port->router), port->bindings[i].bound) == 0);
     }
     port->bound_count = 0;
 }
 
-/* Returns true if it has changed the mechanism or the key. */
-static bool follow_keys(struct peer_port *port, bool has_secure_peer)
+static void follow_keys(struct peer_port *port, bool has_secure_peer)
 {
     bool needs_curve = !port->settings.is_mixed || has_secure_peer;
-    bool must_change = is_outdated(port, needs_curve);
-    if (must_change) {
+    if (is_outdated(port, needs_curve)) {
         unbind_all(port);
         port->log_bind_at_ms = port->now_ms + BIND_QUIET_MS;
         set_mechanism(port, needs_curve);
@@ -486,17 +486,16 @@ static bool follow_keys(struct peer_port *port, bool has_secure_peer)
             preauth_limit_review(port->bindings[i].guard, port->now_ms);
         }
     }
-    return must_change;
 }
 
-bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
+void peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
 {
     port->now_ms = now_ms;
     inbox_review(port->inbox, now_ms);
-    bool has_changed = port->settings.keys != NULL && follow_keys(port, has_secure_peer);
-    if (port->bound_count == port->binding_count || now_ms < port->bind_at_ms) {
-        return has_changed;
+    if (port->settings.keys != NULL) {
+        follow_keys(port, has_secure_peer);
     }
-    bind_again(port);
-    return true;
+    if (port->bound_count < port->binding_count && now_ms >= port->bind_at_ms) {
+        bind_again(port);
+    }
 }

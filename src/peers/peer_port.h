@@ -10,6 +10,7 @@
 #define CONSENS_PEERS_PEER_PORT_H
 
 #include "base/error.h"
+#include "base/poll_set.h"
 #include "base/shared.h"
 #include "config/etcd/as_etcd.h"
 #include "handshake/zap.h"
@@ -37,7 +38,7 @@ struct peer_port *peer_port_open(void *zmq_context,
                                  struct error *out_error);
 void peer_port_close(struct peer_port **port);
 
-void *peer_port_socket(const struct peer_port *port);
+struct polled_socket *peer_port_socket(struct peer_port *port);
 
 /*
  * Returns false if no frame is pending. The frame is valid until the next call. With CURVE its
@@ -55,8 +56,7 @@ void peer_port_reply(struct peer_port *port, struct cs_view frame);
 
 /*
  * Follows the first line of the keys, and `has_secure_peer` in mixed mode. Call it in every turn.
- * Returns true if it has used or replaced peer_port_socket().
  */
-bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms);
+void peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms);
 
 #endif

@@ -244,7 +244,7 @@ void peers_close(struct peers **peers_slot)
     *peers_slot = NULL;
 }
 
-void *peers_socket(const struct peers *peers)
+struct polled_socket *peers_socket(const struct peers *peers)
 {
     return peer_port_socket(peers->port);
 }
@@ -474,7 +474,7 @@ static void follow_keyring(struct peers *peers)
     }
 }
 
-bool peers_reconnect(struct peers *peers, uint64_t now_ms)
+void peers_reconnect(struct peers *peers, uint64_t now_ms)
 {
     follow_keyring(peers);
     if (now_ms >= peers->reconnect_at_ms) {
@@ -482,7 +482,7 @@ bool peers_reconnect(struct peers *peers, uint64_t now_ms)
         reconnect_others(peers, now_ms);
         warn_if_hidden(peers);
     }
-    return peer_port_update(peers->port, peers->has_secure_peer, now_ms);
+    peer_port_update(peers->port, peers->has_secure_peer, now_ms);
 }
 
 bool peers_explain(const struct peers *peers, struct error *out)

@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "base/fault_switch.h"
+#include "base/poll_set.h"
 #include "base/shared.h"
 #include "peers/keys.h"
 
@@ -59,7 +60,7 @@ void peers_route(struct peers *peers,
 void peers_switch(struct peers *peers);
 
 /* Poll this socket for input, then call peers_receive(). */
-void *peers_socket(const struct peers *peers);
+struct polled_socket *peers_socket(const struct peers *peers);
 /* Poll this descriptor for input, then call peers_receive_lost() until it returns false. */
 int peers_descriptor(const struct peers *peers);
 
@@ -95,9 +96,9 @@ void peers_reply(struct peers *peers, struct cs_view frame);
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat);
 /*
  * Tries to reach disconnected peers, and follows the keyring. Call it in every turn, at least ten
- * times a second. Returns true if it has used or replaced peers_socket().
+ * times a second.
  */
-bool peers_reconnect(struct peers *peers, uint64_t now_ms);
+void peers_reconnect(struct peers *peers, uint64_t now_ms);
 /*
  * Like peers_receive(), for the replies that the last two functions have read. Only a peer's latest
  * one is kept. Call it in every turn; it makes no system call.

@@ -20,6 +20,7 @@
 
 struct snapshot_thread {
     struct socket_pair pair; // the far socket is the worker's
+    struct polled_socket near;
     pthread_t thread;
     _Atomic bool is_stopping; // queued orders are discarded
     struct snapshot_worker *worker;
@@ -79,26 +80,28 @@ snapshot_thread_start(void *zmq_context, const struct files *files, uint32_t new
         free(thread);
         return NULL;
     }
+    thread->near.handle = thread->pair.near;
     return thread;
 }
 
-void *snapshot_thread_socket(struct snapshot_thread *thread)
+struct polled_socket *snapshot_thread_socket(struct snapshot_thread *thread)
 {
-    return thread->pair.near;
+    return &thread->near;
 }
 
 void snapshot_thread_order(struct snapshot_thread *thread,
                            const struct snapshot_order *order)
 {
     CHECK(order->kind != 0);
-    send(thread->pair.near, order, sizeof *order, order->data);
+    send(polled_use(&thread->near), order, sizeof *order, order->data);
 }
 
 bool snapshot_thread_receive(struct snapshot_thread *thread,
                              struct snapshot_notice *out_notice)
 {
     struct cs_view rest = {0};
-    if (!socket_pair_receive(thread->pair.near, &thread->received, ZMQ_DONTWAIT, &rest)) {
+    if (!socket_pair_receive(polled_use(&thread->near), &thread->received, ZMQ_DONTWAIT,
+                             &rest)) {
         return false;
     }
     socket_pair_take(&rest, out_notice, sizeof *out_notice);
@@ -115,7 +118,7 @@ void snapshot_thread_stop(struct snapshot_thread **thread_slot)
     }
     const struct snapshot_order end = {0};
     atomic_store(&thread->is_stopping, true);
-    send(thread->pair.near, &end, sizeof end, view_of(NULL, 0));
+    send(polled_use(&thread->near), &end, sizeof end, view_of(NULL, 0));
     CHECK(pthread_join(thread->thread, NULL) == 0);
     CHECK(zmq_msg_close(&thread->received) == 0);
     // Not earlier: a busy worker may exit before the order above is sent, which needs both ends.

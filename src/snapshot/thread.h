@@ -7,6 +7,7 @@
 #ifndef CONSENS_SNAPSHOT_THREAD_H
 #define CONSENS_SNAPSHOT_THREAD_H
 
+#include "base/poll_set.h"
 #include "snapshot/worker.h"
 
 struct snapshot_thread;
@@ -15,7 +16,7 @@ struct snapshot_thread;
 struct snapshot_thread *
 snapshot_thread_start(void *zmq_context, const struct files *files, uint32_t newest_type);
 /* The ZeroMQ socket to poll for notices. */
-void *snapshot_thread_socket(struct snapshot_thread *thread);
+struct polled_socket *snapshot_thread_socket(struct snapshot_thread *thread);
 /* Copies the order and its data. Never blocks: the engine limits the orders in flight. */
 void snapshot_thread_order(struct snapshot_thread *thread,
                            const struct snapshot_order *order);

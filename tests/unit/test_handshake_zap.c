@@ -157,7 +157,9 @@ static void a_turn_and_the_deferred_requests_are_bounded(void **state)
     }
     zap_receive(rig->zap, 0);
     assert_int_equal(rig->judged_count, ZAP_TURN_REQUESTS);
-    assert_false(zap_retry(rig->zap, 0));
+    zap_socket(rig->zap)->may_hide_input = false;
+    zap_retry(rig->zap, 0);
+    assert_false(zap_socket(rig->zap)->may_hide_input); // it has not replied
     assert_int_equal(rig->judged_count, ZAP_TURN_REQUESTS + 1);
     for (int i = 0; i < ZAP_DEFERRED_MAX / ZAP_TURN_REQUESTS; i++) {
         zap_receive(rig->zap, 0);

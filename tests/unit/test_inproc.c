@@ -86,7 +86,8 @@ static void take(void *taken_pointer, uint64_t client, struct request *request)
 static bool receive(struct router *port, struct taken *taken)
 {
     const struct router_handler taker = {.context = taken, .take = take};
-    zmq_pollitem_t item = {.socket = router_socket(port), .events = ZMQ_POLLIN};
+    zmq_pollitem_t item = {.socket = polled_use(router_socket(port)),
+                           .events = ZMQ_POLLIN};
     uint32_t before = taken->count;
     if (zmq_poll(&item, 1, PATIENCE_MS) == 1) {
         (void)router_receive(port, &taker);
@@ -238,7 +239,7 @@ static void a_late_answer_is_not_taken_for_that_of_the_next_call(void **state)
     assert_true(inproc_flush(client) && receive(port, &second));
     answer(port, &first, 100);
     answer(port, &second, 200);
-    assert_true(router_tick(port, 0));
+    router_tick(port, 0);
     assert_null(await(client, &reply));
     assert_int_equal(inproc_count_abandoned(client), 0);
     assert_ptr_equal(await(client, &reply), &tickets);
@@ -273,7 +274,8 @@ static void a_busy_link_has_bundles_both_ways_in_order(void **state)
         (void)inproc_ask(client, &get, &(struct inproc_pending){.owner = &all[i]});
     }
     assert_true(inproc_flush(client));
-    zmq_pollitem_t item = {.socket = router_socket(port), .events = ZMQ_POLLIN};
+    zmq_pollitem_t item = {.socket = polled_use(router_socket(port)),
+                           .events = ZMQ_POLLIN};
     assert_int_equal(zmq_poll(&item, 1, PATIENCE_MS), 1);
     (void)router_receive(port,
                          &(struct router_handler){.context = all, .take = take_all});
@@ -284,7 +286,8 @@ static void a_busy_link_has_bundles_both_ways_in_order(void **state)
                                      view_of(large, i == LARGE_INDEX ? sizeof large : i)};
         router_respond(port, all[i].client, &reply);
     }
-    assert_true(router_has_remainders(port) && router_tick(port, 0));
+    assert_true(router_has_remainders(port));
+    router_tick(port, 0);
     assert_false(router_has_remainders(port));
     for (size_t i = 0; i < BUNDLED; i++) {
         struct response reply;
@@ -369,7 +372,7 @@ static void kept_answers_share_bundles_that_the_budget_need_not_count(void **sta
                                  .result.value = view_of(values[i], sizeof values[i])};
         router_respond(port, all[i].client, &reply);
     }
-    assert_true(router_tick(port, 0));
+    router_tick(port, 0);
     for (size_t i = 0; i < BUNDLED; i++) {
         (void)await(client, &replies[i]);
         kept[i] = inproc_keep(client);

@@ -97,7 +97,8 @@ static int tear_down(void **state)
 static void wait_a_little(struct peers *peers)
 {
     peers_reconnect(peers, clock_now_ms());
-    zmq_pollitem_t item = {.socket = peers_socket(peers), .events = ZMQ_POLLIN};
+    zmq_pollitem_t item = {.socket = polled_use(peers_socket(peers)),
+                           .events = ZMQ_POLLIN};
     (void)zmq_poll(&item, 1, 20);
 }
 

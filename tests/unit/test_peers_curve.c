@@ -120,7 +120,7 @@ static void change_secrets(struct world *world, uint32_t seat, const char *secre
     scratch_write(FILES[seat], secrets);
     keyring_poll(world->nodes[seat].keyring);
     keyring_poll(world->nodes[seat].keyring);
-    (void)peers_reconnect(world->nodes[seat].peers, now_ms());
+    peers_reconnect(world->nodes[seat].peers, now_ms());
 }
 
 /* One turn of both nodes. After one missed deadline, the remaining tests fail without waiting. */
@@ -142,7 +142,7 @@ static void turn(struct world *world, uint64_t deadline_ms)
         }
         while (peers_receive_lost(node->peers, &lost)) {
         }
-        (void)peers_reconnect(node->peers, now_ms());
+        peers_reconnect(node->peers, now_ms());
     }
     (void)zmq_poll(NULL, 0, 1);
 }
@@ -196,8 +196,9 @@ static bool is_curve(const struct node *node)
 {
     int mechanism = 0;
     size_t bytes = sizeof mechanism;
-    assert_int_equal(
-        zmq_getsockopt(peers_socket(node->peers), ZMQ_MECHANISM, &mechanism, &bytes), 0);
+    assert_int_equal(zmq_getsockopt(polled_use(peers_socket(node->peers)), ZMQ_MECHANISM,
+                                    &mechanism, &bytes),
+                     0);
     return mechanism == ZMQ_CURVE;
 }
 
@@ -336,7 +337,7 @@ static void a_dropped_line_closes_connections_in_both_directions(void **state)
 /* Leaves frames of node 1 in the queue of node 0. */
 static void fill_queue(struct world *world)
 {
-    zmq_pollitem_t item = {.socket = peers_socket(world->nodes[0].peers),
+    zmq_pollitem_t item = {.socket = polled_use(peers_socket(world->nodes[0].peers)),
                            .events = ZMQ_POLLIN};
     (void)count_until_mark(world, 1000);
     for (int i = 0; i < 3; i++) {

@@ -28,6 +28,7 @@ enum { PATIENCE_MS = 10 * 1000, QUIET_MS = 200, ROOM = 7, CONNECTIONS = 30 };
 struct world {
     void *context;
     void *router;
+    struct polled_socket polled;
     struct conn_monitor door;
     struct sockaddr_in address;
     int connections[CONNECTIONS];
@@ -43,7 +44,8 @@ static int set_up(void **state)
     world->context = zmq_ctx_new();
     world->router = zmq_socket(world->context, ZMQ_ROUTER);
     descriptors_set_pool(ROOM);
-    assert_true(conn_monitor_open(&world->door, world->context, world->router));
+    world->polled.handle = world->router;
+    assert_true(conn_monitor_open(&world->door, world->context, &world->polled));
     assert_int_equal(zmq_bind(world->router, "tcp://127.0.0.1:*"), 0);
     (void)zmq_getsockopt(world->router, ZMQ_LAST_ENDPOINT, endpoint, &bytes);
     world->address.sin_family = AF_INET;

@@ -75,7 +75,8 @@ static void add(int mux_stream, uint64_t revision, const char *item)
                                    .list_count = 1,
                                    .result.value = view_of_text(item)};
     assert_true(clients_may_send_event(&rig.clients, rig.senders[mux_stream], 1));
-    fanout_add(&rig.fanout, rig.router, rig.senders[mux_stream], &event);
+    fanout_add(&rig.fanout, &(struct polled_socket){.handle = rig.router},
+               rig.senders[mux_stream], &event);
 }
 
 static const void *expect(int mux_stream, uint64_t revision, const char *item)
@@ -99,7 +100,7 @@ static void only_equal_events_share_their_bytes(void **state)
     add(1, 7, "1");
     add(2, 7, "2");
     add(3, 7 + FANOUT_EVENTS, "2");
-    fanout_flush(&rig.fanout, rig.router);
+    fanout_flush(&rig.fanout, &(struct polled_socket){.handle = rig.router});
     assert_ptr_equal(expect(0, 7, "1"), expect(1, 7, "1"));
     (void)expect(0, 8, "1");
     (void)expect(2, 7, "2");
@@ -113,7 +114,7 @@ static void a_mux_gets_one_message(void **state)
     for (int i = 0; i < LANES; i++) {
         add(i, 7, "1");
     }
-    fanout_flush(&rig.fanout, rig.router);
+    fanout_flush(&rig.fanout, &(struct polled_socket){.handle = rig.router});
     assert_int_equal(zmq_recv(rig.muxes[0].socket, &byte, 1, 0),
                      2 * sizeof(struct mux_stream_event));
     assert_int_equal(zmq_recv(rig.muxes[0].socket, &byte, 1, ZMQ_DONTWAIT), -1);
@@ -125,7 +126,7 @@ static void an_event_is_unread_until_its_own_lane_drops_it(void **state)
     add(0, 7, "1");
     add(2, 7, "1");
     mux_stream_close(&rig.lanes[0]);
-    fanout_flush(&rig.fanout, rig.router);
+    fanout_flush(&rig.fanout, &(struct polled_socket){.handle = rig.router});
     mux_socket_receive(&rig.muxes[0]);
     assert_int_equal(rig.senders[0]->events->bytes, 0);
     assert_int_not_equal(rig.senders[2]->events->bytes, 0);

@@ -172,7 +172,8 @@ static void wait_for_connection(struct port_rig *rig, bool is_there)
     uint64_t deadline_ms = clock_now_ms() + PORT_RIG_PATIENCE_MS;
     while (is_anyone_there(rig) != is_there) {
         assert_true(clock_now_ms() < deadline_ms);
-        zmq_pollitem_t item = {router_monitor_socket(rig->port), 0, ZMQ_POLLIN, 0};
+        zmq_pollitem_t item = {polled_use(router_monitor_socket(rig->port)), 0,
+                               ZMQ_POLLIN, 0};
         (void)zmq_poll(&item, 1, 10);
         router_read_monitor(rig->port, &taker);
     }

@@ -75,7 +75,8 @@ static int set_up(void **state)
     world->context = zmq_ctx_new();
     world->port = router_open(world->context, &settings, error, sizeof error);
     assert_non_null(world->port);
-    (void)zmq_getsockopt(router_socket(world->port), ZMQ_LAST_ENDPOINT, endpoint, &bytes);
+    (void)zmq_getsockopt(polled_use(router_socket(world->port)), ZMQ_LAST_ENDPOINT,
+                         endpoint, &bytes);
     world->address.sin_family = AF_INET;
     world->address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     world->address.sin_port =
@@ -192,7 +193,7 @@ static void receive_messages(struct world *world, uint32_t count)
     struct router_handler taker = {.context = world, .take = take};
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
     while (count > 0) {
-        zmq_pollitem_t item = {.socket = router_socket(world->port),
+        zmq_pollitem_t item = {.socket = polled_use(router_socket(world->port)),
                                .events = ZMQ_POLLIN};
         assert_true(clock_now_ms() < deadline_ms);
         (void)zmq_poll(&item, 1, 10);

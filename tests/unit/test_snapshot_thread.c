@@ -74,7 +74,7 @@ static void give(struct rig *rig, uint32_t kind, struct cs_view data)
 static void receive(struct rig *rig, uint32_t kind, struct snapshot_notice *out_notice)
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
-    zmq_pollitem_t item = {.socket = snapshot_thread_socket(rig->thread),
+    zmq_pollitem_t item = {.socket = polled_use(snapshot_thread_socket(rig->thread)),
                            .events = ZMQ_POLLIN};
     while (!snapshot_thread_receive(rig->thread, out_notice)) {
         assert_true(clock_now_ms() < deadline_ms);

@@ -86,14 +86,14 @@ static void a_response_after_a_receive_first_looks_for_closed_connections(void *
     const struct curve_rig_taken *get = curve_rig_ask(rig, victim, 1, "get");
     (void)curve_rig_ask(rig, victim, 2, "watch");
     curve_rig_hang_up(rig, victim);
-    zmq_pollitem_t end = {.socket = router_monitor_socket(rig->router),
+    zmq_pollitem_t end = {.socket = polled_use(router_monitor_socket(rig->router)),
                           .events = ZMQ_POLLIN};
     assert_int_equal(zmq_poll(&end, 1, CURVE_RIG_PATIENCE_MS), 1);
     assert_int_equal(router_receive(rig->router, &rig->handler), 0);
     curve_rig_respond(rig, get, CS_OK);
     assert_false(curve_rig_is_readable(end.socket));
     assert_int_equal(rig->taken_count, 2); // a response does not call the handler
-    (void)router_tick(rig->router, clock_now_ms());
+    router_tick(rig->router, clock_now_ms());
     assert_int_equal(rig->taken[2].operation, OP_CANCEL);
 }
 
@@ -116,11 +116,12 @@ a_late_message_does_not_claim_the_next_connection_of_its_descriptor(void **state
 static void a_message_without_a_user_id_closes_its_connection(void **state)
 {
     struct curve_rig *rig = *state;
-    void *router = router_socket(rig->router);
+    void *router = polled_use(router_socket(rig->router));
     char endpoint[64];
     size_t bytes = sizeof endpoint;
     // Without a handler and ZMQ_ZAP_ENFORCE_DOMAIN, a listener admits every key.
-    assert_int_equal(zmq_unbind(zap_socket(rig->zap), "inproc://zeromq.zap.01"), 0);
+    assert_int_equal(
+        zmq_unbind(polled_use(zap_socket(rig->zap)), "inproc://zeromq.zap.01"), 0);
     socket_set(router, 93, 0);
     assert_int_equal(zmq_bind(router, "tcp://127.0.0.1:*"), 0);
     assert_int_equal(zmq_getsockopt(router, ZMQ_LAST_ENDPOINT, endpoint, &bytes), 0);
@@ -201,7 +202,7 @@ static void a_revoked_key_gets_its_last_response_and_loses_its_connections(void 
     CURVE_RIG_UNTIL(rig, rig->judged_count == 3)
     rig->verdicts[0] = ZAP_REFUSE;
     router_note_revocation(rig->router);
-    (void)router_tick(rig->router, clock_now_ms());
+    router_tick(rig->router, clock_now_ms());
     assert_true(router_next_tick_ms(rig->router) < clock_now_ms() + LATER_MS);
     curve_rig_respond(rig, watch, CS_UNAUTHORIZED);
     curve_rig_expect(rig, revoked, 1, CS_UNAUTHORIZED);

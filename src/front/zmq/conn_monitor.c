@@ -79,12 +79,16 @@ static bool take_event(struct conn_monitor *monitor, struct conn_event *out_even
     uint8_t bytes[sizeof type + sizeof out_event->descriptor] = {0};
     int size = 0;
     while (size >= 0 && size != sizeof bytes) { // skips the endpoint, which is longer
-        size = zmq_recv(monitor->events, bytes, sizeof bytes, ZMQ_DONTWAIT);
+        size = zmq_recv(polled_use(&monitor->events), bytes, sizeof bytes, ZMQ_DONTWAIT);
+    }
+    if (size < 0) {
+        polled_note_empty(&monitor->events);
+        return false;
     }
     memcpy(&type, bytes, sizeof type);
     out_event->has_ended = type == ZMQ_EVENT_DISCONNECTED;
     memcpy(&out_event->descriptor, bytes + sizeof type, sizeof out_event->descriptor);
-    return size >= 0;
+    return true;
 }
 
 /* The descriptor may have been reused. */
@@ -94,7 +98,8 @@ static bool is_own_connection(const struct conn_monitor *monitor, int descriptor
     size_t bytes = sizeof endpoint;
     struct sockaddr_in6 address = {0}; // IPv4 has family and port at the same offsets
     socklen_t address_bytes = sizeof address;
-    if (zmq_getsockopt(monitor->socket, ZMQ_LAST_ENDPOINT, endpoint, &bytes) != 0 ||
+    if (zmq_getsockopt(polled_use(monitor->socket), ZMQ_LAST_ENDPOINT, endpoint,
+                       &bytes) != 0 ||
         getsockname(descriptor, (void *)&address, &address_bytes) != 0 ||
         (address.sin6_family != AF_INET && address.sin6_family != AF_INET6)) {
         return false;
@@ -125,34 +130,34 @@ static bool is_dead(const struct conn_monitor *monitor, int descriptor)
            info.tcpi_last_ack_recv >= monitor->silent_ms;
 }
 
-bool conn_monitor_open(struct conn_monitor *monitor, void *zmq_context, void *socket)
+bool conn_monitor_open(struct conn_monitor *monitor,
+                       void *zmq_context,
+                       struct polled_socket *socket)
 {
     char name[NAME_BYTES];
-    *monitor = (struct conn_monitor){.socket = socket,
-
-                                     .silent_ms = SILENT_MS};
+    *monitor = (struct conn_monitor){.socket = socket, .silent_ms = SILENT_MS};
     (void)snprintf(name, sizeof name, "inproc://monitor-%p", (void *)monitor);
     int events = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED;
-    if (zmq_socket_monitor(socket, name, events) != 0) {
+    if (zmq_socket_monitor(polled_use(socket), name, events) != 0) {
         return false;
     }
-    monitor->events = zmq_socket(zmq_context, ZMQ_PAIR);
-    if (monitor->events == NULL) {
+    monitor->events.handle = zmq_socket(zmq_context, ZMQ_PAIR);
+    if (monitor->events.handle == NULL) {
         return false;
     }
     // No high-water mark: it would block libzmq's I/O thread, which also serves the peers.
-    socket_set(monitor->events, ZMQ_RCVHWM, 0);
-    socket_set(monitor->events, ZMQ_LINGER, 0);
-    return zmq_connect(monitor->events, name) == 0;
+    socket_set(polled_use(&monitor->events), ZMQ_RCVHWM, 0);
+    socket_set(polled_use(&monitor->events), ZMQ_LINGER, 0);
+    return zmq_connect(polled_use(&monitor->events), name) == 0;
 }
 
 void conn_monitor_close(struct conn_monitor *monitor)
 {
     if (monitor->socket != NULL) {
-        (void)zmq_socket_monitor(monitor->socket, NULL, 0);
+        (void)zmq_socket_monitor(polled_use(monitor->socket), NULL, 0);
     }
-    if (monitor->events != NULL) {
-        (void)zmq_close(monitor->events);
+    if (monitor->events.handle != NULL) {
+        (void)zmq_close(polled_use(&monitor->events));
     }
     for (uint32_t descriptor = 0; descriptor <= monitor->highest; descriptor++) {
         set_closed(monitor, descriptor);

@@ -15,6 +15,7 @@
 #define CONSENS_FRONT_ZMQ_CONN_MONITOR_H
 
 #include "base/bytes.h"
+#include "base/poll_set.h"
 #include "limits/socket_memory.h"
 
 #include <stdbool.h>
@@ -24,8 +25,8 @@
 enum { CONN_MONITOR_CONNECTION_BYTES = 40 * 1024 + SOCKET_MEMORY_IDLE_BYTES };
 
 struct conn_monitor {
-    void *socket;
-    void *events;               // receives libzmq's events
+    struct polled_socket *socket;
+    struct polled_socket events; // receives libzmq's events
     struct cs_buffer shares;    // a struct share for each descriptor; empty: it is closed
     uint64_t counted_bytes;     // in MEMORY_CONNECTIONS
     uint64_t closed_count;      // since the last log line
@@ -38,7 +39,9 @@ struct conn_monitor {
 };
 
 /* Call this before the ROUTER is bound. */
-bool conn_monitor_open(struct conn_monitor *monitor, void *zmq_context, void *socket);
+bool conn_monitor_open(struct conn_monitor *monitor,
+                       void *zmq_context,
+                       struct polled_socket *socket);
 /* Call this before the ROUTER is closed. */
 void conn_monitor_close(struct conn_monitor *monitor);
 

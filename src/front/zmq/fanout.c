@@ -45,7 +45,8 @@ static struct shared *find_packed(struct fanout *fanout, const struct response *
 }
 
 /* Finds or adds the queue for a thread's socket. A full table is sent first. */
-static struct fanout_mux *find_mux(struct fanout *fanout, void *socket, struct cs_view id)
+static struct fanout_mux *
+find_mux(struct fanout *fanout, struct polled_socket *socket, struct cs_view id)
 {
     for (uint32_t i = 0; i < fanout->mux_count; i++) {
         if (view_compare(view_of_buffer(&fanout->muxes[i].routing_id), id) == 0) {
@@ -61,7 +62,7 @@ static struct fanout_mux *find_mux(struct fanout *fanout, void *socket, struct c
 }
 
 void fanout_add(struct fanout *fanout,
-                void *socket,
+                struct polled_socket *socket,
                 struct client *client,
                 const struct response *event)
 {
@@ -76,7 +77,7 @@ void fanout_add(struct fanout *fanout,
 }
 
 /* Must precede any other message to a mux stream, which would overtake its queued events. */
-void fanout_flush(struct fanout *fanout, void *socket)
+void fanout_flush(struct fanout *fanout, struct polled_socket *socket)
 {
     if (fanout->mux_count == 0) {
         return;
@@ -86,7 +87,8 @@ void fanout_flush(struct fanout *fanout, void *socket)
     }
     for (; fanout->mux_count > 0; fanout->mux_count--) {
         struct fanout_mux *mux = &fanout->muxes[fanout->mux_count - 1];
-        stream_mux_send_events(socket, view_of_buffer(&mux->routing_id), &mux->events);
+        stream_mux_send_events(polled_use(socket), view_of_buffer(&mux->routing_id),
+                               &mux->events);
         buffer_fini(&mux->routing_id);
     }
 }

@@ -10,6 +10,7 @@
 #define CONSENS_FRONT_ZMQ_FANOUT_H
 
 #include "api/response.h"
+#include "base/poll_set.h"
 #include "base/stream_mux.h"
 #include "front/zmq/clients.h"
 
@@ -36,10 +37,10 @@ struct fanout {
 
 /* Queues the event for a client that is a mux stream. */
 void fanout_add(struct fanout *fanout,
-                void *socket,
+                struct polled_socket *socket,
                 struct client *client,
                 const struct response *event);
 /* Sends all, and frees its memory. It must precede any other message to a mux stream. */
-void fanout_flush(struct fanout *fanout, void *socket);
+void fanout_flush(struct fanout *fanout, struct polled_socket *socket);
 
 #endif

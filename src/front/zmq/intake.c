@@ -441,7 +441,7 @@ static bool take_lane(struct router *router, uint8_t *id, int *id_bytes)
     }
     memcpy(id + *id_bytes, zmq_msg_data(message), MUX_STREAM_TAG_BYTES);
     *id_bytes += MUX_STREAM_TAG_BYTES;
-    return inbox_receive(router->inbox, router->socket, message);
+    return inbox_receive(router->inbox, polled_use(&router->socket), message);
 }
 
 /*
@@ -459,20 +459,22 @@ static bool receive_message(struct router *router,
         0, 0};
     zmq_msg_t *message = &router->message;
     uint8_t id[CLIENT_NAME_BYTES_MAX];
-    int id_bytes = zmq_recv(router->socket, id, sizeof id, ZMQ_DONTWAIT);
+    int id_bytes = zmq_recv(polled_use(&router->socket), id, sizeof id, ZMQ_DONTWAIT);
     // Receiving frees the routing ids of closed connections, for any user to take.
     router->is_monitor_behind = true;
     router->sender = NULL;
     if (id_bytes < 0) {
+        polled_note_empty(&router->socket);
         inbox_note_empty(router->inbox);
         return false;
     }
     router->envelope.bytes = 0;
     // At least one frame follows a routing id.
-    bool has_frame = inbox_receive(router->inbox, router->socket, message);
+    bool has_frame = inbox_receive(router->inbox, polled_use(&router->socket), message);
     bool is_lane = has_frame && take_lane(router, id, &id_bytes);
-    bool is_whole = has_frame && envelope_receive(router->inbox, router->socket, message,
-                                                  &router->envelope);
+    bool is_whole =
+        has_frame && envelope_receive(router->inbox, polled_use(&router->socket), message,
+                                      &router->envelope);
     // libzmq does not check the length of an id from the network.
     struct client *client =
         (size_t)id_bytes <= sizeof id

@@ -40,7 +40,7 @@ STAILQ_HEAD(remainder_queue, remainder);
 
 struct router {
     struct router_settings settings;
-    void *socket;
+    struct polled_socket socket;
     struct conn_monitor monitor;
     struct inbox *inbox;  // NULL for the HTTP workers
     zmq_msg_t message;    // being received
@@ -134,6 +134,6 @@ static inline bool router_is_rebinding(const struct router *router)
 void secure_open(struct router *router);
 void secure_close(struct router *router);
 /* Like router_tick(). */
-bool secure_tick(struct router *router, uint64_t now_ms);
+void secure_tick(struct router *router, uint64_t now_ms);
 
 #endif

@@ -32,12 +32,12 @@ send_head(struct router *router, const struct client *client, struct cs_view env
         return false;
     }
     if (client->is_lane) {
-        fanout_flush(&router->fanout, router->socket);
+        fanout_flush(&router->fanout, &router->socket);
     }
-    return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
-           (!client->is_lane || zmq_send(router->socket, id.data + id.bytes,
+    return zmq_send(polled_use(&router->socket), id.data, id.bytes, more) >= 0 &&
+           (!client->is_lane || zmq_send(polled_use(&router->socket), id.data + id.bytes,
                                          MUX_STREAM_TAG_BYTES, more) >= 0) &&
-           envelope_send(router->socket, envelope);
+           envelope_send(polled_use(&router->socket), envelope);
 }
 
 static void send_message(struct router *router,
@@ -49,7 +49,7 @@ static void send_message(struct router *router,
         envelope_note_sent((int)client->descriptor, envelope);
         inbox_note_sent((int)client->descriptor, zmq_msg_size(message));
     }
-    if (zmq_msg_send(message, router->socket, ZMQ_DONTWAIT) < 0) {
+    if (zmq_msg_send(message, polled_use(&router->socket), ZMQ_DONTWAIT) < 0) {
         (void)zmq_msg_close(message);
     }
 }
@@ -76,7 +76,7 @@ static void send_bundle(struct router *router)
 void responses_flush(struct router *router)
 {
     send_bundle(router);
-    fanout_flush(&router->fanout, router->socket);
+    fanout_flush(&router->fanout, &router->socket);
 }
 
 /* Only a front's thread with further requests gets bundles. False: send the response now. */
@@ -463,7 +463,7 @@ bool router_send_event(struct router *router,
     sent.result.has_value = response->is_list;
     if (call->client->is_lane) {
         address(router, &call->one, &sent);
-        fanout_add(&router->fanout, router->socket, call->client, &sent);
+        fanout_add(&router->fanout, &router->socket, call->client, &sent);
         return true;
     }
     router->scratch.bytes = 0;

@@ -27,7 +27,7 @@ _Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still 
 /* False: errno says why. */
 static bool bind_tcp(struct router *router)
 {
-    void *socket = router->socket;
+    void *socket = polled_use(&router->socket);
     if (router_is_curve(router)) {
         socket_limit_frames(socket, LIMIT_CLIENT_FRAME_BYTES + CURVE_FRAME_BYTES);
         secure_open(router);
@@ -56,10 +56,10 @@ static bool bind_tcp(struct router *router)
 static bool open_sockets(struct router *router, void *zmq_context)
 {
     const struct router_settings *settings = &router->settings;
-    router->socket = zmq_socket(zmq_context, ZMQ_ROUTER);
-    return router->socket != NULL &&
+    router->socket.handle = zmq_socket(zmq_context, ZMQ_ROUTER);
+    return router->socket.handle != NULL &&
            (settings->is_inner ||
-            conn_monitor_open(&router->monitor, zmq_context, router->socket));
+            conn_monitor_open(&router->monitor, zmq_context, &router->socket));
 }
 
 static bool
@@ -74,13 +74,14 @@ bind_socket(struct router *router, void *zmq_context, char *out_error, size_t er
                        zmq_strerror(zmq_errno()));
         return false;
     }
-    socket_set(router->socket, ZMQ_LINGER, 0);
+    socket_set(polled_use(&router->socket), ZMQ_LINGER, 0);
     // A ROUTER drops responses above the high-water mark, and learns what a client has read only at
     // every half of the mark. The shares of unread bytes bound the queue instead (clients.h).
-    socket_set(router->socket, ZMQ_SNDHWM, 0);
-    socket_set(router->socket, ZMQ_RCVHWM, 0); // see handshake/inbox.h
-    if (settings->is_inner ? zmq_bind(router->socket, settings->endpoint) != 0
-                           : !bind_tcp(router)) {
+    socket_set(polled_use(&router->socket), ZMQ_SNDHWM, 0);
+    socket_set(polled_use(&router->socket), ZMQ_RCVHWM, 0); // see handshake/inbox.h
+    if (settings->is_inner
+            ? zmq_bind(polled_use(&router->socket), settings->endpoint) != 0
+            : !bind_tcp(router)) {
         const char *name =
             router_is_curve(router) ? curve_port_name(settings->curve.port) : "client";
         bind_error_format(name, settings->endpoint, zmq_errno(), out_error, error_bytes);
@@ -116,14 +117,14 @@ void router_close(struct router **router_slot)
     }
     responses_flush(router);
     conn_monitor_close(&router->monitor);
-    if (router->socket != NULL) {
-        socket_set(router->socket, ZMQ_LINGER, CLOSE_LINGER_MS);
+    if (router->socket.handle != NULL) {
+        socket_set(polled_use(&router->socket), ZMQ_LINGER, CLOSE_LINGER_MS);
         // zmq_close() releases an inproc name asynchronously, but an engine that restarts in this
         // process needs it at once. On TCP, zmq_unbind() would drop the queued responses.
         if (router->settings.is_inner) {
-            (void)zmq_unbind(router->socket, router->settings.endpoint);
+            (void)zmq_unbind(polled_use(&router->socket), router->settings.endpoint);
         }
-        (void)zmq_close(router->socket);
+        (void)zmq_close(polled_use(&router->socket));
     }
     secure_close(router);
     inbox_close(&router->inbox);
@@ -143,14 +144,14 @@ void router_close(struct router **router_slot)
     *router_slot = NULL;
 }
 
-void *router_socket(struct router *router)
+struct polled_socket *router_socket(struct router *router)
 {
-    return router->socket;
+    return &router->socket;
 }
 
-void *router_monitor_socket(struct router *router)
+struct polled_socket *router_monitor_socket(struct router *router)
 {
-    return router->monitor.events;
+    return &router->monitor.events;
 }
 
 static void disconnect(void *monitor, const struct client *client)
@@ -161,12 +162,11 @@ static void disconnect(void *monitor, const struct client *client)
     }
 }
 
-bool router_tick(struct router *router, uint64_t now_ms)
+void router_tick(struct router *router, uint64_t now_ms)
 {
     if (router->settings.is_inner) { // the other fronts end their own streams
-        bool has_output = router->bundle_client != NULL || router->fanout.mux_count > 0;
         responses_flush(router);
-        return has_output;
+        return;
     }
     clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);
     conn_monitor_close_dead(&router->monitor, now_ms);
@@ -175,7 +175,9 @@ bool router_tick(struct router *router, uint64_t now_ms)
     memory_count(MEMORY_TRANSFERS, &router->counted_bytes,
                  router->clients.load.response_bytes +
                      (router->inbox != NULL ? inbox_held_bytes(router->inbox) : 0));
-    return router_is_curve(router) && secure_tick(router, now_ms);
+    if (router_is_curve(router)) {
+        secure_tick(router, now_ms);
+    }
 }
 
 uint64_t router_arrival_us(const struct router *router)

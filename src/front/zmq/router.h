@@ -14,6 +14,7 @@
 #include "api/request.h"
 #include "api/response.h"
 #include "base/bytes.h"
+#include "base/poll_set.h"
 #include "handshake/zap.h"
 #include "wire/traffic.h"
 
@@ -62,9 +63,9 @@ struct router *router_open(void *zmq_context,
                            size_t error_bytes);
 void router_close(struct router **router);
 /* Poll this for input, then call router_receive() until it returns 0. */
-void *router_socket(struct router *router);
+struct polled_socket *router_socket(struct router *router);
 /* Poll this too, unless is_inner, then call router_read_monitor(). */
-void *router_monitor_socket(struct router *router);
+struct polled_socket *router_monitor_socket(struct router *router);
 /*
  * Closes new connections if open files or memory are used up. For each closed connection, passes
  * the handler an OP_CANCEL for every blocking request and watch. With CURVE, call it between a poll
@@ -74,9 +75,9 @@ void router_read_monitor(struct router *router, const struct router_handler *han
 /*
  * Closes the connections of dead clients and revoked keys, completes a change of the key, and sends
  * bundled responses (wire/bundle.h).
- * Call it every turn, and by router_next_tick_ms(). True: it has used the socket (base/poll_set.h).
+ * Call it every turn, and by router_next_tick_ms().
  */
-bool router_tick(struct router *router, uint64_t now_ms);
+void router_tick(struct router *router, uint64_t now_ms);
 uint64_t router_next_tick_ms(const struct router *router);
 
 /* These two do nothing on a plain router. */

@@ -42,7 +42,7 @@ void secure_open(struct router *router)
     const struct router_curve *curve = &router->settings.curve;
     router->guard = preauth_limit_open(curve->port, router->settings.endpoint);
     zap_serve(curve->zap, curve->port, judge, router);
-    zap_require(router->socket, curve->port, curve->secret_key);
+    zap_require(polled_use(&router->socket), curve->port, curve->secret_key);
 }
 
 void secure_close(struct router *router)
@@ -110,7 +110,7 @@ void router_change_key(struct router *router,
         return;
     }
     memcpy(curve->secret_key, secret_key, CURVE_KEY_BYTES);
-    zap_require(router->socket, curve->port, secret_key);
+    zap_require(polled_use(&router->socket), curve->port, secret_key);
     if (!router_is_rebinding(router)) {
         router->rebind_at_ms = now_ms + REBIND_GRACE_MS;
         router->rebind_count = 0;
@@ -124,10 +124,10 @@ static void rebind(struct router *router, uint64_t now_ms)
     const struct router_curve *curve = &router->settings.curve;
     const char *endpoint = router->settings.endpoint;
     if (router->rebind_count++ == 0) {
-        (void)zmq_unbind(router->socket, endpoint);
+        (void)zmq_unbind(polled_use(&router->socket), endpoint);
     }
     senders_end_connections(router, &curve->handler); // the monitor does not report these
-    if (zmq_bind(router->socket, endpoint) == 0) {
+    if (zmq_bind(polled_use(&router->socket), endpoint) == 0) {
         router->rebind_at_ms = UINT64_MAX;
         log_line(LOG_LEVEL_INFO, "event=server_key_changed port=%s",
                  curve_port_name(curve->port));
@@ -147,16 +147,14 @@ uint64_t router_next_tick_ms(const struct router *router)
                                                       : router->close_at_ms;
 }
 
-bool secure_tick(struct router *router, uint64_t now_ms)
+void secure_tick(struct router *router, uint64_t now_ms)
 {
     preauth_limit_review(router->guard, now_ms);
     senders_cancel_orphans(router, &router->settings.curve.handler);
     if (router->has_revocation || now_ms >= router->close_at_ms) {
         review_connections(router, now_ms);
     }
-    if (now_ms < router->rebind_at_ms) {
-        return false;
+    if (now_ms >= router->rebind_at_ms) {
+        rebind(router, now_ms);
     }
-    rebind(router, now_ms);
-    return true;
 }

@@ -78,7 +78,6 @@ static void order_snapshot(void *context, const struct snapshot_order *order)
 {
     struct engine *engine = context;
     snapshot_thread_order(engine->snapshot_thread, order);
-    poll_set_ask(&engine->input.set, engine->input.snapshot_thread);
 }
 
 static void limit_log(void *context, const struct wal_limit *limit)
@@ -96,17 +95,13 @@ static void set_base(void *context, const struct wal_base *base)
 static void respond(void *context, uint64_t client, struct response *response)
 {
     struct engine *engine = context;
-    uint32_t number = router_number_of(client);
-    router_respond(engine->routers[number], client, response);
-    poll_set_ask(&engine->input.set, engine->input.routers[number]);
+    router_respond(engine->routers[router_number_of(client)], client, response);
 }
 
 static bool send_event(void *context, uint64_t client, const struct response *response)
 {
     struct engine *engine = context;
-    uint32_t number = router_number_of(client);
-    poll_set_ask(&engine->input.set, engine->input.routers[number]);
-    return router_send_event(engine->routers[number], client, response);
+    return router_send_event(engine->routers[router_number_of(client)], client, response);
 }
 
 static bool can_send(void *context, uint64_t client)

@@ -270,8 +270,8 @@ static void on_completion(struct engine *engine, struct wal_completion *completi
 }
 
 /*
- * The drain functions read an input up to a limit per turn. At the limit, poll_set_ask() makes the
- * next turn continue without waiting.
+ * The drain functions read an input up to a limit per turn. The next turn continues without
+ * waiting: a socket stays ready, and the log's signal needs poll_set_ask().
  */
 static void drain_log(struct engine *engine)
 {
@@ -314,7 +314,6 @@ static void drain_frames(struct engine *engine)
         peer_discovery_take_call(engine, frame, attachment, now_ms);
         shared_release(&attachment);
     }
-    poll_set_ask(&engine->input.set, engine->input.frames);
 }
 
 static void drain_lost_peers(struct engine *engine)
@@ -330,10 +329,7 @@ static void reconnect_peers(struct engine *engine)
     if (replica_view(engine->replica)->is_switched) {
         peers_switch(engine->peers);
     }
-    if (peers_reconnect(engine->peers, clock_now_ms())) {
-        poll_set_replace_socket(&engine->input.set, engine->input.frames,
-                                peers_socket(engine->peers));
-    }
+    peers_reconnect(engine->peers, clock_now_ms());
     peer_discovery_tick(engine, clock_now_ms());
 }
 
@@ -369,7 +365,6 @@ static void drain_inputs(struct engine *engine)
     drain_replies(engine);
     if (engine->zap != NULL && poll_set_is_ready(&input->set, input->zap)) {
         zap_receive(engine->zap, clock_now_ms());
-        poll_set_ask(&engine->input.set, input->zap);
     }
     struct password_job job;
     if (poll_set_is_ready(&input->set, input->passwords) &&
@@ -407,8 +402,8 @@ static void turn(struct engine *engine)
     }
     service_flush(service, now_ms);
     count_memory(engine);
-    if (engine->zap != NULL && zap_retry(engine->zap, now_ms)) {
-        poll_set_ask(&engine->input.set, engine->input.zap);
+    if (engine->zap != NULL) {
+        zap_retry(engine->zap, now_ms);
     }
     routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);

@@ -91,7 +91,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
 void routers_leave(struct engine *engine)
 {
     if (engine->routers[ENGINE_ROUTER_HTTP] != NULL) { // its last bundle
-        (void)router_tick(engine->routers[ENGINE_ROUTER_HTTP], 0);
+        router_tick(engine->routers[ENGINE_ROUTER_HTTP], 0);
     }
     router_close(&engine->routers[ENGINE_ROUTER_CLIENTS]);
     router_close(&engine->routers[ENGINE_ROUTER_SECURE]);
@@ -158,17 +158,12 @@ void routers_read_monitors(struct engine *engine)
     }
 }
 
-static void
-drain_router(struct engine *engine, uint32_t number, const struct router_handler *handler)
+static void drain_router(struct router *router, const struct router_handler *handler)
 {
-    struct router *router = engine->routers[number];
     uint32_t work = 0;
     uint32_t more = 0;
     while (work < WORK_OF_TURN && (more = router_receive(router, handler)) > 0) {
         work += more;
-    }
-    if (more > 0) {
-        poll_set_ask(&engine->input.set, engine->input.routers[number]);
     }
 }
 
@@ -183,7 +178,7 @@ void routers_receive(struct engine *engine)
         }
         router_resume(engine->routers[i], &handler);
         if (poll_set_is_ready(&input->set, input->routers[i])) {
-            drain_router(engine, i, &handler);
+            drain_router(engine->routers[i], &handler);
         }
     }
 }
@@ -191,8 +186,8 @@ void routers_receive(struct engine *engine)
 void routers_tick(struct engine *engine, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL && router_tick(engine->routers[i], now_ms)) {
-            poll_set_ask(&engine->input.set, engine->input.routers[i]);
+        if (engine->routers[i] != NULL) {
+            router_tick(engine->routers[i], now_ms);
         }
     }
 }

@@ -136,8 +136,8 @@ void curve_rig_turn(struct curve_rig *rig)
     zap_receive(rig->zap, now_ms);
     while (router_receive(rig->router, &rig->handler) > 0) {
     }
-    (void)zap_retry(rig->zap, now_ms);
-    (void)router_tick(rig->router, now_ms);
+    zap_retry(rig->zap, now_ms);
+    router_tick(rig->router, now_ms);
 }
 
 uint64_t curve_rig_refusals(const struct curve_rig *rig, enum refusal_reason reason)

@@ -249,13 +249,14 @@ static void *run_engine(void *rig_pointer)
 {
     struct rig *rig = rig_pointer;
     struct router_handler taker = {.context = rig, .take = take_one};
-    zmq_pollitem_t item = {.socket = router_socket(rig->port), .events = ZMQ_POLLIN};
+    zmq_pollitem_t item = {.socket = polled_use(router_socket(rig->port)),
+                           .events = ZMQ_POLLIN};
     while (!atomic_load(&rig->is_ending)) {
         (void)zmq_poll(&item, 1, ENGINE_POLL_MS);
         while (router_receive(rig->port, &taker) > 0) {
         }
         tell_line(rig);
-        (void)router_tick(rig->port, 0);
+        router_tick(rig->port, 0);
     }
     return NULL;
 }

@@ -49,8 +49,8 @@ int port_rig_open(void **state)
     rig->port = router_open(rig->context, &settings, error, sizeof error);
     assert_non_null(rig->port);
     size_t bytes = sizeof rig->endpoint;
-    assert_int_equal(zmq_getsockopt(router_socket(rig->port), ZMQ_LAST_ENDPOINT,
-                                    rig->endpoint, &bytes),
+    assert_int_equal(zmq_getsockopt(polled_use(router_socket(rig->port)),
+                                    ZMQ_LAST_ENDPOINT, rig->endpoint, &bytes),
                      0);
     msgpack_unpacked_init(&rig->unpacked);
     (void)zmq_msg_init(&rig->answer);
@@ -97,8 +97,8 @@ void *port_rig_connect(struct port_rig *rig, int type)
 static void wait_for_input(struct port_rig *rig, const struct router_handler *taker)
 {
     zmq_pollitem_t items[] = {
-        {.socket = router_socket(rig->port), .events = ZMQ_POLLIN},
-        {.socket = router_monitor_socket(rig->port), .events = ZMQ_POLLIN}};
+        {.socket = polled_use(router_socket(rig->port)), .events = ZMQ_POLLIN},
+        {.socket = polled_use(router_monitor_socket(rig->port)), .events = ZMQ_POLLIN}};
     (void)zmq_poll(items, 2, 10);
     router_read_monitor(rig->port, taker);
 }
