@@ -9,6 +9,7 @@ enum {
     MARK_CHOSEN = 0x6f726968,
     MARK_CHOSEN_CLUSTER = 0x6f726969,
     MARK_TAKEOVER = 0x6f72696a,
+    MARK_EMPTY = 0x6f72696b,
     // Half of the range that JSON holds exactly: 71 years of the clock. The rest is for wraps.
     START_BITS = 52,
     // A start below the state's revision is raised by a multiple of 2^43. So each restore uses at
@@ -125,4 +126,19 @@ void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id)
         gap = 0;
     }
     kv_leave_cluster(kv, gap, cluster_id.high >> (64 - SESSION_GAP_BITS) | 1);
+}
+
+struct paxos_id origin_mark_empty(struct paxos_id random)
+{
+    return (struct paxos_id){.high = random.high, .low = marked(MARK_EMPTY, random.low)};
+}
+
+uint64_t origin_translate_session(struct paxos_id cluster_id, uint64_t session)
+{
+    // With its top bit, the mask is a number that no cluster counts up to.
+    uint64_t mask =
+        UINT64_C(1) << SESSION_GAP_BITS | low_bits(cluster_id.high, SESSION_GAP_BITS);
+    bool is_masked =
+        cluster_id.low >> 32 == MARK_EMPTY && session != 0 && session != mask;
+    return is_masked ? session ^ mask : session;
 }

@@ -15,6 +15,8 @@
  * The origin of a takeover (C12) has a fourth mark, and the jump 0. Its high half has 32 bits of
  * the revision and 32 of a digest of the data, so that members can say how they differ.
  *
+ * From release 0.9.0 on, a cluster that begins empty has a fifth mark in the same place (X7).
+ *
  * Thread: any. Time and randomness are passed in.
  */
 #ifndef CONSENS_REPLICA_ORIGIN_H
@@ -68,5 +70,14 @@ bool origin_is_restored_cluster(struct paxos_id id);
 
 /* Moves a restored state to the first revision and session number of its cluster. */
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id);
+
+/* The id of a cluster that begins empty. */
+struct paxos_id origin_mark_empty(struct paxos_id random);
+
+/*
+ * Converts a session's number in the state to the ID that clients see, and back (X7). Only 0, which
+ * means no session, yields 0.
+ */
+uint64_t origin_translate_session(struct paxos_id cluster_id, uint64_t session);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/level.h"
+#include "replica/origin.h"
 #include "wal/record.h"
 
 #include <stdlib.h>
@@ -80,9 +81,8 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
 
 struct paxos_id node_draw_id(struct node *node)
 {
-    struct paxos_id id = {.high = random_draw(&node->identity_random) | 1};
-    id.low = random_draw(&node->identity_random);
-    return id;
+    uint64_t high = random_draw(&node->identity_random) | 1;
+    return (struct paxos_id){.high = high, .low = random_draw(&node->identity_random)};
 }
 
 static void make_settings(struct world *world,
@@ -114,7 +114,7 @@ static void make_settings(struct world *world,
     core->seat = node->seat;
     core->member_count = swarm->node_count;
     core->incarnation = recovery->incarnation;
-    core->fresh_cluster_id = node_draw_id(node);
+    core->fresh_cluster_id = origin_mark_empty(node_draw_id(node));
     core->joins = node->joins;
     core->boot = recovery->boot;
     core->nonce = random_draw(random) | 1;

@@ -210,7 +210,7 @@ static struct paxos_id draw_cluster_id(const struct engine *engine)
 {
     struct paxos_id origin = engine->recovery.base.origin;
     if (!origin_is_one(origin)) {
-        return directory_draw_id();
+        return origin_mark_empty(directory_draw_id());
     }
     uint64_t site = 0;
     for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {

@@ -20,6 +20,8 @@
 
 #include "base/work.h"
 #include "kv/pace.h"
+#include "paxos/member.h"
+#include "replica/origin.h"
 #include "service/access/new_users.h"
 #include "wire/client_response.h"
 #include "wire/txn.h"
@@ -184,18 +186,25 @@ static bool may_add_user(struct responder *responder,
     return refusal == CS_OK;
 }
 
+static struct paxos_id cluster_id_of(const struct write_path *writes)
+{
+    return paxos_config_of(replica_core(writes->replica))->cluster_id;
+}
+
 /* Root and the node have no id. A mark tells their writes from those of strangers (U9). */
 static struct write_item *new_write(struct write_path *writes,
                                     const struct waiter *waiter,
                                     const struct command *command)
 {
-    if ((waiter->identity.root == 0 && !waiter->identity.is_node) ||
-        kv_level(replica_state(writes->replica)) < LEVEL_ACCOUNTS) {
+    bool is_marked = (waiter->identity.root != 0 || waiter->identity.is_node) &&
+                     kv_level(replica_state(writes->replica)) >= LEVEL_ACCOUNTS;
+    if (!is_marked && command->session == 0) {
         return replica_new_write(writes->replica, command, waiter->id);
     }
-    struct command marked = *command;
-    marked.generation = GENERATION_ANY;
-    return replica_new_write(writes->replica, &marked, waiter->id);
+    struct command logged = *command;
+    logged.generation = is_marked ? GENERATION_ANY : command->generation;
+    logged.session = origin_translate_session(cluster_id_of(writes), command->session);
+    return replica_new_write(writes->replica, &logged, waiter->id);
 }
 
 uint64_t write_path_add(struct write_path *writes,
@@ -204,6 +213,11 @@ uint64_t write_path_add(struct write_path *writes,
 {
     if (request->command.op.number == OP_TOKEN_ADD &&
         !may_add_user(writes->responder, from, &request->command)) {
+        return 0;
+    }
+    if (request->command.session != 0 && id_is_none(cluster_id_of(writes))) {
+        // The session's number depends on the id, so the write cannot wait in the queue (X7).
+        responder_refuse(writes->responder, from, CS_STARTING);
         return 0;
     }
     if (!replica_supports(writes->replica, &request->command)) {
@@ -343,6 +357,9 @@ void write_path_finish(struct write_path *writes,
     }
     if (waiter->operation == OP_TXN) {
         complete_txn(response);
+    } else if (waiter->operation == OP_SESSION) {
+        response->session =
+            origin_translate_session(cluster_id_of(writes), response->session);
     } else {
         complete_single(response);
     }

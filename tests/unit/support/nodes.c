@@ -296,7 +296,9 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
         .member_count = nodes->count,
         .incarnation = {.high = nodes->incarnation,
                         .low = (nodes->joins ? nodes->incarnation * 64 : 0) + seat + 1},
-        .fresh_cluster_id = {.high = 99, .low = 98},
+        .fresh_cluster_id = nodes->cluster_id.high != 0
+                                ? nodes->cluster_id
+                                : (struct paxos_id){.high = 99, .low = 98},
         .boot = boot,
         .nonce = 1000 * boot + seat + 1,
         .seed = seat + 1,

@@ -95,7 +95,8 @@ struct nodes {
     uint32_t batch_commands_max;
     uint32_t eager_slots_max;
     uint32_t log_io;
-    uint64_t incarnation; // high half of all of them
+    uint64_t incarnation;       // high half of all of them
+    struct paxos_id cluster_id; // 0: the same in every test
     uint32_t durability;
     uint64_t snapshot_slots;
     uint64_t snapshot_log_bytes;
