@@ -92,6 +92,13 @@
  * returns to a given endpoint that has recovered. CONSENS_DISCOVERY=off in the environment, or
  * consens_client_set_discovery(), turns this off.
  *
+ * A new cluster at the same address
+ *
+ * The client notices when a cluster without the old data responds, and opens new sessions. Writes
+ * in flight end with OUTCOME_UNKNOWN, and unfinished requests that name a revision with
+ * NEW_CLUSTER. Watches get a RESET, or end with CHANGES_LOST if they need every change. Revisions
+ * and fencing tokens that you keep are not protected: discard them when `cluster` changes.
+ *
  * Threads
  *
  * Thread: any, unless stated otherwise. Several threads may use a client, its futures and their
@@ -137,7 +144,7 @@ enum {
     CONSENS_VALUE_BYTES_MAX = 1536 * 1024, // a node allows 1 MiB by default
     CONSENS_TIMEOUT_MS = 5 * 1000,         // default timeout of a request
     CONSENS_TIMEOUT_MAX_MS = 60 * 1000,
-    CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests per client; a node allows more
+    CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests and watches per client
     CONSENS_IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024, // of their keys and values
     CONSENS_SESSION_WRITES_MAX = 16,                // in flight per session
     CONSENS_SESSIONS = 16,           // that a client opens at most, by default
@@ -189,6 +196,7 @@ enum consens_code { // the values are stable; later releases may add more
     CONSENS_UNREACHABLE = 64, // not sent in time, or no node responded to a read
     CONSENS_CANCELLED = 65,   // by consens_future_cancel()
     CONSENS_CLOSED = 66,      // by consens_client_destroy(), or after fork()
+    CONSENS_NEW_CLUSTER = 67, // the request names a revision of a replaced cluster
     CONSENS_OTHER = 127,      // a code unknown to this release: see `word`
 };
 
@@ -291,7 +299,8 @@ struct consens_answer {
     // on a later one. 0: none.
     uint64_t lease;
     bool is_gone; // the replay of a lock that has ended; see consens_request_set_wait()
-    uint64_t time_s; // get, head of the past: Unix time of the change; 0: not recorded
+    uint64_t time_s;  // get, head of the past: Unix time of the change; 0: not recorded
+    uint64_t cluster; // identifies the cluster of a result; 0: not known
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */
@@ -358,7 +367,7 @@ CONSENS_API consens_request_t *consens_request_list(const void *prefix,
  * Changes a list so that it asks for the page after `page`, or returns false if that was the last.
  * The pages show one revision while the history (server/limits/history) has it. After that, the
  * list continues at the current one: `revision` then differs from that of the page before. With
- * consens_request_set_revision() it fails instead.
+ * consens_request_set_revision() it fails instead. In a new cluster it ends with NEW_CLUSTER.
  */
 CONSENS_API bool consens_request_next_page(consens_request_t *list,
                                            const struct consens_answer *page);
@@ -474,9 +483,11 @@ CONSENS_API void consens_request_set_timeout(consens_request_t *request,
  * with consens_request_set_unless_revision(), until the key has another revision. A list waits
  * until it has a key.
  *
- * Cancelling or destroying the future ends the wait, and no lock is acquired for it. To wait
- * longer, send the same write again at once: it keeps its place in the queue. A lock that ends
- * while the library retries its lost response is CONSENS_SESSION_STALE with `is_gone`. */
+ * Cancelling or destroying the future ends the wait, but the node may just have granted the lock.
+ * So give each attempt a unique value, and withdraw it with a txn that deletes the key if it has
+ * that value; otherwise the lock stays until its TTL ends. To wait longer, send the same write
+ * again at once: it keeps its place in the queue. A lock that ends while the library retries its
+ * lost response is CONSENS_SESSION_STALE with `is_gone`. */
 CONSENS_API void consens_request_set_wait(consens_request_t *request, uint32_t wait_ms);
 /* For put, add, touch and incr: the key expires unless it is written or renewed within its TTL, 1
  * ms to one year. */
@@ -563,6 +574,7 @@ typedef struct consens_client consens_client_t;
  * preferred one first: "tcp://HOST:PORT,tcp://HOST:PORT". Spaces are allowed, and NULL means
  * CONSENS_DEFAULT_ENDPOINT. HOST is a name, an IPv4 address, or an IPv6 address in brackets:
  * "tcp://[::1]:23000". Each address of a name counts as an endpoint, IPv6 addresses last.
+ * Unlike the commands, the library takes no URLs and does not read CONSENS_ENDPOINTS.
  *
  * The client connects in the background, so a cluster that is down is not an error here. Names are
  * also resolved in the background, and again after a failure. If all endpoints are names, this call
@@ -609,7 +621,8 @@ CONSENS_API void consens_client_set_sessions(consens_client_t *client, uint32_t 
 
 /* Destroys the client and sets the pointer to NULL. Completes unfinished requests with
  * CONSENS_CLOSED, then blocks until the callbacks have run and the I/O thread has exited. Must not
- * be called from a callback. Futures and their responses stay valid until they are destroyed. */
+ * be called from a callback. Futures and their responses stay valid until they are destroyed.
+ * A request or watch that a callback begins meanwhile is done at once, with no callback or END. */
 CONSENS_API void consens_client_destroy(consens_client_t **client);
 
 /* ---- futures ----------------------------------------------------------------------- */
@@ -617,7 +630,8 @@ CONSENS_API void consens_client_destroy(consens_client_t **client);
 typedef struct consens_future consens_future_t;
 
 /* Sends a copy of the request and returns at once. The caller must destroy the future. Never
- * returns NULL: if the request cannot be sent, the future is already done. */
+ * returns NULL: if the request cannot be sent, the future is already done. Keep the future until it
+ * is done even if you need no response: destroying it cancels the request, and may lose a put. */
 CONSENS_API consens_future_t *consens_send(consens_client_t *client,
                                            const consens_request_t *request);
 
@@ -636,7 +650,7 @@ CONSENS_API const struct consens_answer *consens_future_get(consens_future_t *fu
  * future has one callback: a new one replaces it, and NULL removes it. A callback must not block,
  * because that delays all responses of the client. It may send requests and cancel or destroy
  * futures, including its own. If the client has been destroyed, consens_future_then() runs the
- * callback itself. */
+ * callback itself. So it does after fork(), except for a request that such a callback sent. */
 typedef void consens_callback_t(consens_future_t *future, void *context);
 CONSENS_API void consens_future_then(consens_future_t *future,
                                      consens_callback_t *callback,
@@ -689,7 +703,7 @@ enum consens_event_kind { // the values are stable; ignore unknown kinds
 
 struct consens_event { // read it in place; valid only during the callback
     enum consens_event_kind kind;
-    uint64_t revision; // complete up to here: a new watch can resume from it
+    uint64_t revision; // complete up to here: a new watch can resume from it; END: 0
     const struct consens_item *const *items;
     uint32_t item_count;
     const struct consens_answer *answer; // set for END; otherwise NULL
@@ -706,7 +720,7 @@ typedef void consens_watch_callback_t(const struct consens_event *event, void *c
  *
  * Otherwise the watch ends only with CONSENS_CHANGES_LOST or if the request is rejected. The future
  * then completes with that response. A callback set with consens_future_then() replaces the END
- * event.
+ * event. A watch that reaches no node is silent: read once before it, to learn why from `detail`.
  */
 CONSENS_API consens_future_t *consens_watch(consens_client_t *client,
                                             const consens_request_t *request,

@@ -23,6 +23,7 @@
 #include "base/alloc.h"
 #include "client/completion.h"
 #include "client/holds.h"
+#include "client/succession.h"
 
 #include <stdlib.h>
 
@@ -72,6 +73,9 @@ void calls_take(struct calls *calls, struct consens_future *future)
 {
     tries_add(&calls->tries, future);
     holds_begin(future);
+    if (calls->links.cluster == 0) { // the request may stem from another client
+        calls->links.cluster = future->request->cluster;
+    }
     future->call.state = CALL_WAITING;
     future->call.failures_before = calls->links.failure_count;
     TAILQ_INSERT_TAIL(&calls->active, future, call.links);
@@ -269,8 +273,8 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
         scan_by(calls, again_ms);
         return;
     }
-    if (!future_mark_sent(future)) {
-        return; // it was cancelled, and the next scan drops it
+    if (!succession_admits(calls, future, index) || !future_mark_sent(future)) {
+        return; // the next scan drops it if it was cancelled
     }
     struct try_times times = tries_plan(future, failover_ms, now_ms);
     calls->discovery.is_busy = true;
@@ -400,8 +404,7 @@ uint64_t calls_next_ms(const struct calls *calls)
 void calls_complete_all(struct calls *calls)
 {
     while (!TAILQ_EMPTY(&calls->active)) {
-        struct consens_future *future = TAILQ_FIRST(&calls->active);
-        complete_closed(calls, future);
+        complete_closed(calls, TAILQ_FIRST(&calls->active));
     }
     calls_publish(calls);
 }
@@ -533,7 +536,7 @@ static void take_result(struct calls *calls,
         calls->reads_large_values = response->result.value.bytes > BATCH_VALUE_BYTES;
     }
     if (future != calls->opener) {
-        complete_with_result(calls, future, response, calls->links.items[link].endpoint);
+        complete_with_result(calls, future, response, &calls->links.items[link]);
     } else if (response->session != 0) {
         complete_with_session(calls, response);
     }
@@ -545,7 +548,7 @@ void calls_receive(struct calls *calls,
                    uint64_t now_ms)
 {
     bool has_no_id = response->id == 0;
-    if (response->id == DISCOVERY_ID) {
+    if (response->id == DISCOVERY_ID || response->id == IDENTITY_ID) {
         calls->must_scan |=
             discovery_receive(&calls->discovery, &calls->links, link, response);
         return;
@@ -566,6 +569,9 @@ void calls_receive(struct calls *calls,
     struct client_call *call = &future->call;
     bool is_last_try = call->state == CALL_SENT && call->link == link &&
                        (has_no_id || response->id == tries_id(call));
+    if (is_last_try && !succession_accepts(calls, future, response, now_ms)) {
+        return;
+    }
     bool is_event = response->event != WATCH_EVENT_NONE;
     if (is_event && is_last_try) {
         holds_take_event(future, response);

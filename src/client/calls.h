@@ -23,6 +23,7 @@ struct calls {
     struct consens_future *first_unnumbered; // no earlier write waits for a number
     struct try_batch batches[BATCH_KINDS];   // empty between scans
     bool reads_large_values;
+    bool has_result;             // a caller has got one from the store
     uint64_t growth_ms;          // no further session is opened before this time
     uint64_t opener_failover_ms; // the smallest failover time of the writes that wait for
                                  // a session; 0: the last scan found none

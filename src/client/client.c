@@ -229,6 +229,19 @@ static void wait_for_events(struct consens_client *client)
     }
 }
 
+void client_finish(struct consens_client *client)
+{
+    calls_complete_all(client->calls);
+    // Repeat until no callback is left: one may set that of an earlier future.
+    for (bool is_closed = false; !is_closed;) {
+        (void)client_run_callbacks(client);
+        client_lock(client);
+        client->is_closed = TAILQ_EMPTY(&client->callbacks);
+        is_closed = client->is_closed;
+        client_unlock(client);
+    }
+}
+
 static void *run(void *context)
 {
     struct consens_client *client = context;
@@ -237,15 +250,7 @@ static void *run(void *context)
             wait_for_events(client);
         }
     }
-    calls_complete_all(client->calls);
-    // Repeat until no callback is left: a callback may send requests and set callbacks.
-    for (bool is_closed = false; !is_closed;) {
-        (void)client_run_callbacks(client);
-        client_lock(client);
-        client->is_closed = TAILQ_EMPTY(&client->callbacks);
-        is_closed = client->is_closed;
-        client_unlock(client);
-    }
+    client_finish(client);
     return NULL;
 }
 
@@ -373,6 +378,11 @@ void consens_client_set_discovery(consens_client_t *client, bool is_on)
     client_unlock(client);
 }
 
+void client_bind(consens_client_t *client, bool is_bound)
+{
+    atomic_store(&client->is_bound, is_bound);
+}
+
 /* More sessions allow more exactly-once writes in flight. The I/O thread reads the limit. */
 void consens_client_set_sessions(consens_client_t *client, uint32_t count)
 {
@@ -386,8 +396,8 @@ void consens_client_destroy(consens_client_t **client_slot)
     if (client == NULL) {
         return;
     }
-    *client_slot = NULL;
     if (client_is_inherited(client)) {
+        *client_slot = NULL;
         return; // leak it: libzmq's threads may have been modifying it during fork()
     }
     CHECK(pthread_equal(pthread_self(), client->thread) == 0); // not from a callback
@@ -396,6 +406,7 @@ void consens_client_destroy(consens_client_t **client_slot)
     client_wake(client);
     client_unlock(client);
     CHECK(pthread_join(client->thread, NULL) == 0);
+    *client_slot = NULL; // not earlier: the last callbacks may send through this variable
     calls_destroy(&client->calls);
     client_release(client);
 }
@@ -513,7 +524,7 @@ consens_future_t *consens_watch(consens_client_t *client,
     future->event_context = context;
     future->callback = notify_end;
     if (is_inherited) {
-        notify_end(future, NULL);
+        consens_future_then(future, notify_end, NULL);
         return future;
     }
     if (request_op(request) != OP_WATCH) {

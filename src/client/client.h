@@ -14,6 +14,9 @@
 consens_client_t *client_new(const struct endpoints *endpoints,
                              const struct client_credential *credential,
                              struct error *out_error);
+/* Once a bound client has had a result, it never moves to a new cluster: all requests that would
+ * go there end with CONSENS_NEW_CLUSTER. Thread: any. */
+void client_bind(consens_client_t *client, bool is_bound);
 /* The key that a node proved last; zeros if no secure connection was made. Thread: any. */
 void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES]);
 
@@ -24,5 +27,7 @@ bool client_take_submitted(struct consens_client *client);
 bool client_serve(struct consens_client *client, uint64_t now_ms);
 /* When the next iteration is due if no message, connection event or request arrives. */
 uint64_t client_next_ms(const struct consens_client *client);
+/* After the last iteration: completes all calls, and runs the remaining callbacks. */
+void client_finish(struct consens_client *client);
 
 #endif

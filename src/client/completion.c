@@ -49,13 +49,15 @@ static void disown_lock(struct consens_answer *answer)
 void complete_with_result(struct calls *calls,
                           struct consens_future *future,
                           const struct response *response,
-                          const char *endpoint)
+                          const struct link *link)
 {
     struct outcome *outcome = &future->call.outcome;
     buffer_fini(&outcome->bytes); // of an earlier refusal
-    outcome_init_from_reply(outcome, response, endpoint, future->result_storage,
+    outcome_init_from_reply(outcome, response, link->endpoint, future->result_storage,
                             sizeof future->result_storage);
     amend(&outcome->answer, future);
+    outcome->answer.cluster = link->report.identity.cluster;
+    calls->has_result |= op_row_of(request_op(future->request))->kind != OP_IS_LOCAL;
     if (response->is_gone && future->request->base.command.once.bytes == 0) {
         disown_lock(&outcome->answer);
     }

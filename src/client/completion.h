@@ -16,7 +16,7 @@ void complete_silently(struct calls *calls, struct consens_future *future);
 void complete_with_result(struct calls *calls,
                           struct consens_future *future,
                           const struct response *response,
-                          const char *endpoint);
+                          const struct link *link);
 /* Takes ownership of the outcome. */
 void complete(struct calls *calls,
               struct consens_future *future,

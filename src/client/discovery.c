@@ -196,12 +196,40 @@ confirm(struct link *link, const struct node_tags *tags, const struct response *
     }
 }
 
+static void
+note_identity(struct links *links, struct link *link, const struct response *response)
+{
+    struct link_identity *identity = &link->report.identity;
+    struct endpoints_report report = {0};
+    enum cs_status status = response->result.status;
+    identity->is_asked = false;
+    identity->has_responded = true;
+    identity->is_withheld =
+        status == CS_MALFORMED || (status == CS_UNAUTHORIZED && links->cluster == 0);
+    if (status == CS_UNAUTHORIZED && links->cluster != 0 && response->id == IDENTITY_ID) {
+        link->denial = LINK_DENIED;
+        link->report.refusal = "the node needs a valid token, or a user and a password";
+    }
+    if (status == CS_OK && endpoints_report_unpack(response->result.value, &report) &&
+        report.cluster != 0) {
+        identity->cluster = report.cluster;
+        identity->is_restored = report.is_restored;
+    }
+    if (links->cluster == 0 && response->id == IDENTITY_ID) {
+        links->cluster = identity->cluster; // the first calls have not waited for it
+    }
+}
+
 bool discovery_receive(struct discovery *discovery,
                        struct links *links,
                        uint32_t index,
                        const struct response *response)
 {
     struct link *link = &links->items[index];
+    note_identity(links, link, response);
+    if (response->id == IDENTITY_ID) {
+        return true;
+    }
     struct endpoints_report report = {0};
     bool is_learned = links_is_learned(links, index);
     bool is_revisited = link->report.is_revisited;

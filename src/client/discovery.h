@@ -37,7 +37,7 @@ void discovery_switch(struct discovery *discovery,
 void discovery_run(struct discovery *discovery, struct links *links, uint64_t now_ms);
 /* When discovery_run() is due if no message or connection event arrives. */
 uint64_t discovery_next_ms(const struct discovery *discovery);
-/* Handles the response with DISCOVERY_ID. Returns true if waiting calls may have a new link. */
+/* Handles a response with DISCOVERY_ID or IDENTITY_ID. True: waiting calls may have a new link. */
 bool discovery_receive(struct discovery *discovery,
                        struct links *links,
                        uint32_t index,

@@ -9,6 +9,13 @@
 
 static bool read_tcp(struct endpoint *endpoint, struct error *out_reason)
 {
+    if (strncmp(endpoint->name, "http://", 7) == 0 ||
+        strncmp(endpoint->name, "https://", 8) == 0) {
+        return error_set(
+            out_reason,
+            "it does not begin with tcp://; libconsens needs the client port, "
+            "by default the HTTP port plus 20000, as in tcp://HOST:23000");
+    }
     return address_read("tcp://", endpoint->name, &endpoint->address, out_reason);
 }
 

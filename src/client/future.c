@@ -15,6 +15,8 @@ enum { WAIT_MAX_MS = INT32_MAX };
 /* ---- the client -------------------------------------------------------------------- */
 
 static atomic_uint generation; // incremented in each child process
+static _Thread_local uint32_t
+    direct_callback_depth; // run by consens_future_then() itself
 
 static void begin_child(void)
 {
@@ -142,6 +144,7 @@ struct consens_future *future_new_in_child(struct consens_client *client)
         "fork() or daemon(), create a new one with consens_client_new()",
         NULL);
     future->outcome = box_outcome(&outcome);
+    future->is_muted = direct_callback_depth > 0; // a retry would recurse without end
     atomic_init(&future->is_done, true);
     return future;
 }
@@ -208,7 +211,7 @@ static void unlock_and_free(struct consens_future *future)
 /* With the lock held. */
 static void queue_callback(struct consens_future *future)
 {
-    if (future->callback != NULL && !future->is_queued) {
+    if (future->callback != NULL && !future->is_queued && !future->is_muted) {
         TAILQ_INSERT_TAIL(&future->client->callbacks, future, in_callbacks);
         future->is_queued = true;
         client_wake(future->client);
@@ -252,9 +255,8 @@ static void finish(struct consens_future *future, struct outcome *outcome)
 void future_finish(struct consens_future *future, struct outcome *outcome)
 {
     client_lock(future->client);
-    if (!atomic_load(&future->is_done)) {
-        finish(future, outcome);
-    }
+    future->is_muted = future->client->is_closing && is_on_io_thread(future->client);
+    finish(future, outcome);
     client_unlock(future->client);
     outcome_fini(outcome);
 }
@@ -351,14 +353,28 @@ void futures_publish(struct consens_client *client, struct future_queue *complet
     }
 }
 
+/* With the lock held. A request that fails at once queues its callback, which may send it again. */
+static uint32_t count_due_callbacks(const struct consens_client *client)
+{
+    uint32_t count = 0;
+    for (const struct consens_future *future = TAILQ_FIRST(&client->callbacks);
+         future != NULL && count < CONSENS_IN_FLIGHT_MAX;
+         future = TAILQ_NEXT(future, in_callbacks)) {
+        count++;
+    }
+    return count;
+}
+
 bool client_run_callbacks(struct consens_client *client)
 {
     bool is_any = false;
     client_lock(client);
-    while (!TAILQ_EMPTY(&client->callbacks)) {
+    for (uint32_t left = count_due_callbacks(client);
+         left > 0 && !TAILQ_EMPTY(&client->callbacks); left--) {
         struct consens_future *future = TAILQ_FIRST(&client->callbacks);
         unqueue_callback(future);
         future->is_calling = true;
+        future->is_muted = client->is_closing; // it may set its callback again
         consens_callback_t *callback = future->callback;
         void *context = future->context;
         client_unlock(client);
@@ -436,10 +452,13 @@ void consens_future_then(consens_future_t *future,
                          consens_callback_t *callback,
                          void *context)
 {
-    bool must_call =
-        client_is_inherited(future->client) || set_callback(future, callback, context);
+    bool must_call = client_is_inherited(future->client)
+                         ? !future->is_muted
+                         : set_callback(future, callback, context);
     if (must_call && callback != NULL) {
+        direct_callback_depth++;
         callback(future, context);
+        direct_callback_depth--;
     }
 }
 

@@ -27,6 +27,7 @@ struct consens_client {
     int wake_descriptor;              // eventfd that wakes the I/O thread
     _Atomic uint64_t reference_count; // one for the caller's handle, one for each future
     atomic_bool discovers;            // consens_client_set_discovery()
+    atomic_bool is_bound;             // client_bind()
     _Atomic uint32_t sessions_max;    // consens_client_set_sessions()
     pthread_mutex_t lock;
     // Guarded by lock:
@@ -56,21 +57,22 @@ struct client_call { // the I/O thread's state of one request
     uint64_t once_number; // in its idempotency key; unlike `number` it never wraps
     uint32_t slot;
     uint32_t try_count;
-    uint32_t link;            // of the last try
-    uint64_t failures_before; // the links' failure_count when it began to wait
-    uint64_t session;         // 0: it has no sequence number yet
-    uint64_t sequence;        // in its session
-    uint32_t event_tries;     // watch: tries up to its last event
-    uint32_t lost_count;      // watch: `changes_lost` responses since then
-    struct watching position; // watch: where it resumes
-    uint64_t hold_until_ms;   // a node may hold a try until then; 0: never
-    bool is_held;             // the node may hold the last try: cancel it if unneeded
-    bool is_in_doubt;         // an earlier try may have been applied, or may still be
-    bool omits_preference;    // a node has rejected prefer_revision
-    bool omits_leases;        // a node before release 0.8.0 has rejected that option
-    bool flips_long_keys;     // see tries_amend()
-    bool is_merged;           // the last try is in a batch
-    struct outcome outcome;   // of the last refused try; once completed, of the call
+    uint32_t link;              // of the last try
+    uint64_t failures_before;   // the links' failure_count when it began to wait
+    uint64_t session;           // 0: it has no sequence number yet
+    uint64_t sequence;          // in its session
+    uint32_t event_tries;       // watch: tries up to its last event
+    uint32_t lost_count;        // watch: `changes_lost` responses since then
+    struct watching position;   // watch: where it resumes
+    uint64_t hold_until_ms;     // a node may hold a try until then; 0: never
+    bool is_held;               // the node may hold the last try: cancel it if unneeded
+    bool is_in_doubt;           // an earlier try may have been applied, or may still be
+    bool omits_preference;      // a node has rejected prefer_revision
+    bool omits_leases;          // a node before release 0.8.0 has rejected that option
+    bool omits_unless_revision; // it is a revision of another cluster
+    bool flips_long_keys;       // see tries_amend()
+    bool is_merged;             // the last try is in a batch
+    struct outcome outcome;     // of the last refused try; once completed, of the call
 };
 
 enum { FUTURE_RESULT_BYTES = 256 }; // a larger result needs an allocation of its own
@@ -90,6 +92,7 @@ struct consens_future { // one allocation, with the request and a small result
     bool is_sent;      // a write that may have been sent
     bool is_queued;    // in callbacks
     bool is_calling;
+    bool is_muted;   // its callback could keep a closing client alive, and is not queued
     bool is_awaited; // a thread has waited for `changed`
     struct outcome
         *outcome; // once done: call.outcome, or allocated if no call has ended it
@@ -110,7 +113,7 @@ struct consens_future *future_new(struct consens_client *client,
                                   uint64_t deadline_ms);
 /* The future of a request sent in a child process: already done, and not applied. */
 struct consens_future *future_new_in_child(struct consens_client *client);
-/* Takes ownership of the outcome. Only a future's first outcome counts. */
+/* Ends a future that cannot be sent. Takes ownership of the outcome. */
 void future_finish(struct consens_future *future, struct outcome *outcome);
 /* Returns false if the future was cancelled and must not be sent. */
 bool future_mark_sent(struct consens_future *future);
@@ -121,8 +124,8 @@ void future_notify(struct consens_future *future, const struct consens_event *ev
  * no longer uses them. One lock for all lets a waiting caller find them all done when it wakes.
  */
 void futures_publish(struct consens_client *client, struct future_queue *completed);
-/* Runs the queued callbacks on the I/O thread. Returns false if there were none. If a callback
- * calls fork(), the child's thread exits here. */
+/* Runs the callbacks that are queued now, on the I/O thread. Those that they queue wait for the
+ * next call. Returns false if there were none. After a fork() in one, the child's thread exits. */
 bool client_run_callbacks(struct consens_client *client);
 
 /*

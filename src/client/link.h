@@ -51,6 +51,15 @@ struct link_health {    // of the link's node; see holds.h
     bool is_unready;    // it has refused a probe since ready_ms
 };
 
+struct link_identity { // the cluster at the other end of a connection
+    uint64_t cluster;  // 0: not known
+    bool is_restored;  // it began with a backup
+    bool is_withheld;  // the node is too old, or refuses a new client's credential
+    bool is_asked;     // and the response is outstanding
+    bool has_responded;
+    uint64_t asked_ms;
+};
+
 struct link_report {     // the responses to `endpoints` on this connection (discovery.h)
     uint64_t asked_ms;   // of the request that has no response yet; 0: none
     bool has_responded;  // to any such request
@@ -59,6 +68,7 @@ struct link_report {     // the responses to `endpoints` on this connection (dis
     bool is_member;      // of the client's cluster
     bool is_confirmed;   // it is the node at its URL, or of that node's cluster
     const char *refusal; // why the link must be closed; NULL: no reason
+    struct link_identity identity;
 };
 
 struct link {

@@ -17,6 +17,9 @@ enum {
     MISS_DOUBLINGS_MAX = 4,
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
     HEAD_START_MS = 50,      // likewise for a link, once addresses have been learned
+    // Between two questions for a node's cluster:
+    IDENTITY_PAUSE_MS = 50,     // it is starting, or has no cluster yet
+    IDENTITY_SILENCE_MS = 1000, // it has not responded, or refuses the credential
 };
 
 /* Returns NULL if too many files are open. */
@@ -369,6 +372,30 @@ bool links_send_operation(struct link *link, uint32_t operation, uint64_t id)
     return is_sent;
 }
 
+void links_ask_identity(struct link *link, uint64_t now_ms)
+{
+    link->report.identity.is_asked =
+        links_send_operation(link, OP_ENDPOINTS, IDENTITY_ID);
+    link->report.identity.asked_ms = now_ms;
+}
+
+/* True if calls need not wait for the link's cluster (X8). Asks for it when that is due. */
+static bool
+identify(struct links *links, uint32_t index, uint64_t now_ms, uint64_t *again_ms)
+{
+    const struct link_identity *identity = &links->items[index].report.identity;
+    if (identity->cluster != 0) {
+        return true;
+    }
+    uint64_t pause_ms = identity->is_asked || identity->is_withheld ? IDENTITY_SILENCE_MS
+                                                                    : IDENTITY_PAUSE_MS;
+    if (identity->asked_ms == 0 || now_ms >= identity->asked_ms + pause_ms) {
+        links_ask_identity(&links->items[index], now_ms);
+    }
+    *again_ms = smaller(*again_ms, identity->asked_ms + pause_ms);
+    return links->cluster == 0 || identity->is_withheld;
+}
+
 /* Until when a link that is not usable yet has precedence over the later ones; 0: it has none. */
 static uint64_t
 reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_ms)
@@ -379,7 +406,8 @@ reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_m
         return since_ms != 0 ? since_ms + smaller(failover_ms, URL_HEAD_START_MS) : 0;
     }
     // A reconnection has none, or two silent nodes would take turns and block the others.
-    if (link->state == LINK_CLOSED || link->failure_count > 0) {
+    if (link->state == LINK_CLOSED || link->failure_count > 0 ||
+        link->report.identity.has_responded) {
         return 0;
     }
     bool has_learned = links->count > links->given_count;
@@ -403,10 +431,12 @@ bool links_choose(struct links *links,
             continue;
         }
         links_maybe_connect(links, index, now_ms);
-        if (is_usable(links, index) && is_reserved) {
+        bool is_fit =
+            is_usable(links, index) && identify(links, index, now_ms, out_again_ms);
+        if (is_fit && is_reserved) {
             return false;
         }
-        if (is_usable(links, index)) {
+        if (is_fit) {
             links->preferred = index; // or links_avoid() would not move on from it
             *out_index = index;
             return true;
@@ -541,6 +571,11 @@ void links_add_errors(const struct links *links, struct error *message)
             error_add(message, "%s%s: %s", separator, link->address,
                       link->last_refusal != NULL ? link->last_refusal
                                                  : "it has not responded");
+            separator = "; ";
+        } else if (is_usable(links, i) && links->cluster != 0 &&
+                   link->report.identity.cluster == 0) {
+            error_add(message, "%s%s: it has not named its cluster, and may be starting",
+                      separator, link->address);
             separator = "; ";
         }
     }

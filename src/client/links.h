@@ -2,6 +2,9 @@
  * links.h - a client's links, one per address of its endpoints. Chooses the link for each call.
  * The endpoints that the caller gave come first, and the learned ones (discovery.h) follow.
  *
+ * Each connection is asked for its cluster. Once the client knows one, a connection carries no call
+ * before its response. Until then, calls follow the question at once, which saves a round trip.
+ *
  * Thread: the client's I/O thread, once it has started.
  */
 #ifndef CONSENS_CLIENT_LINKS_H
@@ -16,6 +19,8 @@ enum {
     LEARNED_LINKS_MAX = LEARNED_MAX * LEARNED_ADDRESSES_MAX,
     LINKS_MAX = CONSENS_ENDPOINTS_MAX * HOST_ADDRESSES_MAX + LEARNED_LINKS_MAX,
 };
+
+enum { IDENTITY_ID = 3 }; // of the question for the cluster; smaller than any call's id
 
 struct host_name { // an endpoint, and the lookup of its host name or URL
     struct endpoint endpoint;
@@ -45,6 +50,7 @@ struct links {
     uint32_t preferred;                  // is tried first
     struct client_credential credential; // set before the first connection
     uint64_t failure_count;              // of all links
+    uint64_t cluster; // of the sessions and the calls (succession.h); 0: not known yet
 };
 
 /* Returns false if too many files are open. */
@@ -75,6 +81,9 @@ const struct node_tags *links_awaited_tags(const struct links *links, uint32_t i
 void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms);
 /* Sends an operation without key or options. Returns false if the link's queue is full. */
 bool links_send_operation(struct link *link, uint32_t operation, uint64_t id);
+
+/* Asks the node of a ready link for its cluster; discovery.h handles the response. */
+void links_ask_identity(struct link *link, uint64_t now_ms);
 
 /* Finds the first ready link, starting at the preferred one, and makes it the preferred link. Waits
  * up to failover_ms for a link that is connecting, unless its last connection failed. Once

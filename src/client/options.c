@@ -191,6 +191,7 @@ bool consens_request_next_page(consens_request_t *list, const struct consens_ans
     consens_request_set_after(list, last->key, last->key_bytes);
     list->base.wait_ms = 0; // the rest may be empty by now
     list->base.past.preferred = list->base.past.revision == 0 ? page->revision : 0;
+    list->cluster = page->cluster;
     return true;
 }
 

@@ -271,6 +271,14 @@ bool request_is_repeatable(const struct consens_request *request)
            op_changes_members(request_op(request));
 }
 
+bool request_names_revision(const struct consens_request *request)
+{
+    const struct request *base = &request->base;
+    return request->compares_revision || base->command.condition_revision != 0 ||
+           base->command.fence.bytes > 0 || base->min_revision != 0 ||
+           base->past.revision != 0 || base->past.preferred != 0;
+}
+
 uint64_t request_failover_ms(const struct consens_request *request)
 {
     // Only this node has the snapshot, and each retry would transfer a part again.
@@ -434,6 +442,8 @@ void request_init_copy(struct consens_request *copy,
     memset(&copy->bytes, 0, sizeof *copy - offsetof(struct consens_request, bytes));
     copy->delivery = request->delivery;
     copy->has_write = request->has_write;
+    copy->cluster = request->cluster;
+    copy->compares_revision = request->compares_revision;
     copy->has_reads = request->has_reads;
     copy->has_special_option = request->has_special_option;
     copy->limit = request->limit;

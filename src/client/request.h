@@ -41,11 +41,13 @@ struct consens_request {
     char *reason;              // the error message of the refusal
     uint64_t limit;            // that it exceeds; 0: none
     uint64_t actual;
+    uint64_t cluster;         // whose revisions it names (succession.h); 0: not known
     uint32_t condition_count; // this and the next two: of a transaction
     uint32_t operation_count;
     uint32_t other_count;
     bool has_write;           // in any branch
     bool has_reads;           // likewise: a get, a list or prev_item
+    bool compares_revision;   // likewise: a condition on a revision or a version
     struct long_key in_parts; // the first one of a transaction
     bool has_special_option;  // one that keeps it out of batches (batches.c)
     struct cs_buffer texts[REQUEST_TEXTS];
@@ -102,6 +104,8 @@ bool request_is_in_session(const struct consens_request *request);
 bool request_needs_once(const struct consens_request *request);
 /* Whether it can be retried even if an earlier attempt may have been applied. */
 bool request_is_repeatable(const struct consens_request *request);
+/* Whether its effect depends on a revision from the caller, apart from `since` and `unless`. */
+bool request_names_revision(const struct consens_request *request);
 /* How long it waits for one node before it tries the next. This is a fraction of the timeout, so
  * that a hung node leaves time for the others. */
 uint64_t request_failover_ms(const struct consens_request *request);

@@ -242,6 +242,7 @@ void tries_describe(const struct tries *tries,
     wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire->watching = call->position;
     wire->past.preferred = call->omits_preference ? 0 : wire->past.preferred;
+    wire->has_unless_revision &= !call->omits_unless_revision;
     wire->wants_leases &= !call->omits_leases;
     wire->wants_long_keys = sends_long_keys(future);
     if (request_needs_once(future->request)) {

@@ -67,6 +67,8 @@ void request_add_condition(struct consens_request *txn, const struct condition *
     }
     txn_condition_pack(&txn->texts[REQUEST_CONDITIONS], condition);
     txn->condition_count++;
+    txn->compares_revision |=
+        condition->what <= CONDITION_CREATED && condition->number != 0;
     limit_size(txn);
 }
 
@@ -183,6 +185,7 @@ static bool may_join(struct consens_request *txn, const struct consens_request *
             "key of its own: the txn has them. A read has no revision or "
             "consistency of its own");
     }
+    txn->compares_revision |= part->compares_revision;
     txn->has_write = txn->has_write || request_is_write(part);
     txn->has_reads = txn->has_reads || part->has_reads || is_read ||
                      (part->base.command.op.flags & OPERATION_PREV_ITEM) != 0;

@@ -1,8 +1,10 @@
 /*
  * endpoints.c - an endpoints report as bytes. Later releases may append fields to both arrays.
  *
- *   report  95 cluster generation is_ready [member...] process_tag   (optional: the last field)
- *   member  93 client secure inner                                   (likewise)
+ *   report  96 cluster generation is_ready [member...] process_tag 1   (optional: the last two)
+ *   member  93 client secure inner                                     (optional: the last)
+ *
+ * Only the report of a restored cluster has the final 1.
  */
 #include "wire/endpoints.h"
 
@@ -23,7 +25,8 @@ void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report 
 {
     CHECK(report->member_count <= PAXOS_MEMBERS_MAX);
     msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, REPORT_FIELDS + (report->process_tag != 0 ? 1 : 0));
+    uint32_t optional_count = report->is_restored ? 2 : report->process_tag != 0 ? 1 : 0;
+    writer_put_array(&packer, REPORT_FIELDS + optional_count);
     writer_put_u64(&packer, report->cluster);
     writer_put_u64(&packer, report->generation);
     writer_put_u64(&packer, report->is_ready);
@@ -37,8 +40,11 @@ void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report 
             writer_put_bytes(&packer, member->inner);
         }
     }
-    if (report->process_tag != 0) {
+    if (optional_count > 0) {
         writer_put_u64(&packer, report->process_tag);
+    }
+    if (report->is_restored) {
+        writer_put_u64(&packer, 1);
     }
 }
 
@@ -72,6 +78,8 @@ bool endpoints_report_unpack(struct cs_view bytes, struct endpoints_report *out_
     if (fields > REPORT_FIELDS) {
         out_report->process_tag = reader_take_u64(&last, UINT64_MAX);
     }
+    out_report->is_restored =
+        fields > REPORT_FIELDS + 1 && reader_take_u64(&last, 1) == 1;
     skip_fields(&reader, fields, REPORT_FIELDS);
     return reader_end(&reader);
 }

@@ -61,7 +61,8 @@ sed -n '/^ \*     txn = /,/^ \*\//s/^ \*     //p' "$to/include/consens/client.h"
 ${CC:-gcc} -std=c11 -Wall -Wextra -Werror "${flags[@]}" -I "$work" "$here/recipes.c" -o "$work/recipes" \
     "${shared[@]}"
 is 'the recipes compile' 0 $?
-is 'and do what they say' 'all work' "$("$work/recipes" "$endpoint" "$dead")"
+is 'and do what they say' 'all work' "$("$work/recipes" "$endpoint" "$dead" 2>"$work/reasons")"
+like 'they say why a request has failed' 'unreachable: no node' "$(cat "$work/reasons")"
 
 # ---- what the libraries show
 for library in so.0 a; do

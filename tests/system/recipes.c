@@ -3,6 +3,7 @@
  * where it cannot succeed, and at an endpoint without a node. Prints the first check that fails.
  */
 #include <consens/client.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -126,6 +127,22 @@ static void write_two_keys(consens_client_t *client)
     MUST(ask_txn_of_the_header(client).code == CONSENS_PRECONDITION_FAILED);
 }
 
+static void count_items(const struct consens_event *event, void *count)
+{
+    (void)atomic_fetch_add((atomic_uint *)count, event->item_count);
+}
+
+static void follow_the_leader(consens_client_t *client)
+{
+    atomic_uint count = 0;
+    consens_future_t *watch = follow(client, "leader", count_items, &count);
+    MUST(watch != NULL);
+    for (uint32_t waited_ms = 0; count == 0; waited_ms += BRIEF_MS) {
+        MUST(waited_ms < timeout_ms && !consens_future_wait(watch, BRIEF_MS));
+    }
+    consens_future_destroy(&watch);
+}
+
 /* ---- where they cannot succeed ---- */
 
 static consens_request_t *put(const char *key)
@@ -216,6 +233,7 @@ static void reach_no_node(consens_client_t *client)
 {
     char job[1100];
     timeout_ms = BRIEF_MS;
+    MUST(follow(client, "leader", count_items, NULL) == NULL);
     MUST(take_lock(client, "lock") == 0);
     MUST(!fenced_write(client, "lock", 1, consens_request_touch("lock", 4)));
     MUST(become_leader(client, "10.0.0.9:80") == 0);
@@ -234,6 +252,7 @@ int main(int argc, char **argv)
         consens_client_new(argc > 1 ? argv[1] : NULL, error, sizeof error);
     MUST(client != NULL);
     lock_and_lead(client);
+    follow_the_leader(client);
     register_and_cache(client);
     take_slots_and_jobs(client);
     write_two_keys(client);

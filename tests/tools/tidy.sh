@@ -25,7 +25,7 @@ function say(line, text) {
 function end_of_file() {
     limit = file ~ /^tests\/unit\// ? 650 : 600
     if (file == "include/consens/client.h") {
-        limit = 720    # one header is the whole interface of libconsens, and its manual
+        limit = 740    # one header is the whole interface of libconsens, and its manual
     }
     if (lines > limit) {
         printf "%s: %d lines, at most %d\n", file, lines, limit

@@ -49,6 +49,7 @@ static int open_world(void **state)
     world = (struct world){0};
     for (uint32_t i = 0; i < NODES; i++) {
         fake_node_open(&world.nodes[i]);
+        world.nodes[i].shows_identity_requests = true;
         world.statuses[i] = CS_NOT_FOUND;
     }
     world.client = consens_client_new(world.nodes[0].endpoint, NULL, 0);
@@ -90,7 +91,7 @@ static void serve(uint32_t node)
             .has_value = true,
             .value = view_of_buffer(&packed)};
     }
-    (is_poll ? world.polls : world.gets)[node]++;
+    (is_poll ? world.polls : world.gets)[node] += call.request.ticket != IDENTITY_ID;
     fake_node_answer(&world.nodes[node], &call, &reply);
     buffer_fini(&packed);
     fake_call_fini(&call);
@@ -311,6 +312,8 @@ static void the_port_of_a_url_must_show_its_cluster_or_its_process(void **state)
     consens_client_set_discovery(world.client, false);
     assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
     close_node(1);
+    consens_client_destroy(&world.client); // it would wait for node 2 to name a cluster
+    world.client = client_new(&url, &PLAIN, &error);
     assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
     assert_int_equal(world.gets[0], 0);
 }

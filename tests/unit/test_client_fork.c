@@ -108,11 +108,27 @@ static bool sending_is_refused(struct client_world *world, consens_future_t *non
     return is_refused && put == NULL && world->client == NULL;
 }
 
+static void watch_again(const struct consens_event *event, void *client)
+{
+    (void)event;
+    consens_request_t *request = consens_request_watch("", 0);
+    consens_future_t *watch = consens_watch(client, request, watch_again, client);
+    consens_future_destroy(&watch);
+    consens_request_destroy(&request);
+}
+
+static bool restarts_end(struct client_world *world, consens_future_t *none)
+{
+    watch_again(NULL, world->client);
+    return watching_is_refused(world, none);
+}
+
 static void a_child_is_told_at_once_that_the_client_is_its_parents(void **state)
 {
     struct client_world *world = *state;
     assert_in_child(world, NULL, sending_is_refused);
     assert_in_child(world, NULL, watching_is_refused);
+    assert_in_child(world, NULL, restarts_end);
     client_world_assert_idle(world, &world->nodes[0], NULL);
 }
 

@@ -345,11 +345,9 @@ static void a_client_that_goes_ends_what_is_under_way(void **state)
     consens_future_t *read = send_get(world);
     struct fake_call first = fake_node_take(&world->node);
     struct fake_call second = fake_node_take(&world->node);
-    consens_client_t *client = world->client;
     consens_future_then(write, send_at_the_end, world);
-    consens_client_destroy(&client);
-    assert_null(client);
-    world->client = NULL;
+    consens_client_destroy(&world->client);
+    assert_null(world->client);
     assert_int_equal(atomic_load(&world->called), 1);
     assert_int_equal(consens_future_get(write)->code, CONSENS_CLOSED);
     assert_int_equal(consens_future_get(write)->applied, CONSENS_APPLIED_UNKNOWN);

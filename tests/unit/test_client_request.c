@@ -149,6 +149,8 @@ static void endpoints_of_no_use_are_refused_in_words(void **state)
     static const char *const rows[][2] = {
         {"", "no endpoint is given"},
         {" , ", "no endpoint is given"},
+        {"https://localhost:3000",
+         "the client port, by default the HTTP port plus 20000"},
         {"http://localhost:1", "does not begin with tcp://"},
         {"tcp://localhost", "no port"},
         {"tcp://localhost:0", "port 0"},

@@ -11,6 +11,7 @@
 #include "client/client.h"
 #include "unit/support/client_net.h"
 #include "unit/support/draw.h"
+#include "unit/support/repeaters.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -31,6 +32,7 @@ enum {
     KEY_BYTES = 16,
     BURST_CALLS = 72, // the puts among them need several sessions
     BURSTS_MAX = 5,
+    BUSY_TURNS = 4, // in a step, while callbacks send without end
 };
 
 enum role {      // of a request that the application has under way
@@ -85,6 +87,7 @@ static struct {
     struct tally tallies[ROLES];
     uint32_t write_count;
     struct burst burst;
+    struct repeaters repeaters;
 } sim;
 
 static uint64_t first_seed = 1;
@@ -201,8 +204,12 @@ static void open_client(void)
 static void close_client(void)
 {
     consens_future_destroy(&sim.watch);
+    repeaters_start(&sim.repeaters, sim.client, REPEATER_KINDS);
+    sim.client->is_closing = true;
     (void)client_take_submitted(sim.client);
-    calls_complete_all(sim.client->calls);
+    client_finish(sim.client);
+    require(repeaters_end_turn(&sim.repeaters), "callbacks let the client close");
+    repeaters_stop(&sim.repeaters);
     calls_destroy(&sim.client->calls);
     require(sim.client->reference_count == 1, "all futures are freed");
     client_release(sim.client);
@@ -227,6 +234,10 @@ static void run_client(void)
         require(turns < 100, "the client sleeps when it has nothing to do");
         (void)client_take_submitted(sim.client);
         (void)client_serve(sim.client, time_ms());
+        require(repeaters_end_turn(&sim.repeaters), "callbacks let the turn end");
+        if (sim.repeaters.count > 0 && turns == BUSY_TURNS) {
+            return; // they always have work
+        }
     }
 }
 
@@ -561,7 +572,11 @@ static void run_seed(uint64_t seed)
         if (phase > 0 || draw_below(&sim.random, 2) == 0) {
             draw_faults();
         }
+        if (phase == seed % (2 * (uint64_t)PHASES)) { // not always: it hides lost timers
+            repeaters_start(&sim.repeaters, sim.client, REPEATER_INVALID_KINDS);
+        }
         run_phase();
+        repeaters_stop(&sim.repeaters);
     }
     heal();
     while (is_busy()) {
@@ -586,10 +601,30 @@ static void the_client_keeps_its_promises_while_a_minority_fails(void **state)
     assert_true(grown_count >= seed_count / 4);
 }
 
+static void retries_at_the_limit_of_requests_all_complete(void **state)
+{
+    (void)state;
+    memset(&sim, 0, sizeof sim);
+    sim.net = net_new(3, first_seed);
+    sim.spacing = 1;
+    open_client();
+    repeaters_start_puts(&sim.repeaters, sim.client);
+    uint64_t end_ms = time_ms() + CONSENS_TIMEOUT_MS;
+    while (sim.repeaters.applied_count < REPEATERS_MAX) {
+        require(time_ms() < end_ms, "retries leave time for the responses");
+        run_client();
+        net_step(sim.net);
+    }
+    assert_int_equal(find_item("repeated").version, REPEATERS_MAX);
+    close_client();
+    net_destroy(&sim.net);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_client_keeps_its_promises_while_a_minority_fails),
+        cmocka_unit_test(retries_at_the_limit_of_requests_all_complete),
     };
     if (argc == 3) {
         first_seed = strtoull(argv[1], NULL, 10);

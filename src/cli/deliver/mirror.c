@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "cli/console.h"
 #include "cli/jobs/job.h"
+#include "client/client.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,10 +104,10 @@ static void hold_copy(struct mirror *mirror)
     consens_future_destroy(&mirror->watch); // it may wait for the old revision
     report_line(
         mirror->remote->command,
-        "warning: the store's revision has gone back, and no key begins with "
-        "\"%.300s\"; keeping what was delivered at revision %llu. Check whether a "
-        "node has started without its data. To accept the empty state, restart "
-        "this command",
+        "warning: the store's revision has gone back or its cluster is new, and no key "
+        "begins with \"%.300s\"; keeping what was delivered at revision %llu. Check "
+        "whether a node has started without its data. To accept the empty state, "
+        "restart this command",
         mirror->prefix, (unsigned long long)mirror->copy.revision);
 }
 
@@ -180,6 +181,7 @@ static void send_check(struct mirror *mirror)
                          mirror->next.revision + 1);
     consens_txn_if_range(txn, CONSENS_KEY_COUNT, &range, CONSENS_EQUAL,
                          mirror->next.count);
+    txn->cluster = mirror->next.cluster;
     mirror->awaited = MIRROR_CHECK;
     send_request(mirror, txn);
     consens_request_destroy(&txn);
@@ -191,6 +193,7 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
     size_t skip = strlen(mirror->prefix);
     if (mirror->next.count == 0) {
         mirror->next.revision = page->revision;
+        mirror->next.cluster = page->cluster;
     }
     mirror->is_mixed = mirror->is_mixed || page->revision != mirror->next.revision;
     for (uint32_t i = 0; i < page->item_count; i++) {
@@ -206,7 +209,8 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
 /*
  * Called when all keys are gone, to tell a deletion from a store that has lost its data. A deletion
  * raises the revision, but a new store may have passed the copy's revision too. So this asks
- * whether the prefix had keys at that revision. True: the loss is certain, and nothing was asked.
+ * whether the prefix had keys at that revision, in that cluster. True: the loss is certain, and
+ * nothing was asked.
  */
 static bool examine_loss(struct mirror *mirror)
 {
@@ -216,6 +220,7 @@ static bool examine_loss(struct mirror *mirror)
     }
     consens_request_set_revision(mirror->list, mirror->copy.revision);
     consens_request_set_limit(mirror->list, 1);
+    mirror->list->cluster = mirror->copy.cluster;
     mirror->awaited = MIRROR_PAST;
     send_request(mirror, mirror->list);
     return false;
@@ -250,6 +255,10 @@ static bool take_response(struct mirror *mirror)
             mirror->is_holding = answer->item_count == 0;
         }
         return mirror->awaited != MIRROR_PAGE || take_page(mirror, answer);
+    }
+    if (mirror->awaited == MIRROR_PAST && answer->code == CONSENS_NEW_CLUSTER) {
+        mirror->is_holding = true;
+        return true;
     }
     if (mirror->awaited == MIRROR_PAST &&
         (answer->code == CONSENS_CHANGES_LOST || answer->code == CONSENS_OLD_RELEASE ||
@@ -295,6 +304,7 @@ static void begin_listing(struct mirror *mirror)
         fail(mirror, CLI_NOT_APPLIED, "no endpoint can be used");
         return;
     }
+    client_bind(mirror->client, false);
     atomic_store(&mirror->is_stale, false);
     mirror->is_mixed = false;
     mirror->awaited = MIRROR_PAGE;

@@ -5,8 +5,8 @@
  * triggers the next listing, and so does a timer. Lost history, a lagging node or a restored
  * cluster therefore cannot leave a mixture, and a failure leaves the last copy.
  *
- * The last copy also stays if the prefix is empty because the store's revision has gone back, as
- * when a node starts without its volume. Nobody has deleted the keys then.
+ * The last copy also stays if the prefix is empty because the store's revision has gone back or its
+ * cluster is new, as when a node starts without its volume. Nobody has deleted the keys then.
  *
  * Thread: main only, between job_open() and job_close(). Responses end job_wait().
  */

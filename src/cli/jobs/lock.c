@@ -16,6 +16,7 @@
 #include "cli/jobs/job.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
+#include "client/client.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -283,12 +284,7 @@ static void set_fence(const struct lock *lock, consens_request_t *request)
 static bool indicates_loss(const struct consens_answer *answer)
 {
     return answer->code == CONSENS_PRECONDITION_FAILED ||
-           answer->code == CONSENS_NOT_FOUND;
-}
-
-static bool is_denial(const struct consens_answer *answer)
-{
-    return remote_exit_code(answer) == CLI_DENIED;
+           answer->code == CONSENS_NOT_FOUND || answer->code == CONSENS_NEW_CLUSTER;
 }
 
 /* False: the lock had already been lost. */
@@ -325,8 +321,10 @@ static void handle_event(const struct consens_event *event, void *context)
             atomic_store(&lock->is_deleted, true);
         }
     }
-    bool is_denied = event->answer != NULL && event->answer->code == CONSENS_UNAUTHORIZED;
-    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_denied) {
+    bool is_refused =
+        event->answer != NULL &&
+        (event->answer->code == CONSENS_UNAUTHORIZED || indicates_loss(event->answer));
+    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_refused) {
         atomic_store(&lock->needs_renewal, true);
     }
     job_wake();
@@ -392,7 +390,7 @@ static void finish_renewal(struct lock *lock, struct renewal *renewal)
         }
     } else if (indicates_loss(answer)) {
         lock->state = LOST;
-    } else if (is_denial(answer)) {
+    } else if (remote_exit_code(answer) == CLI_DENIED) {
         lock->state = DENIED;
         (void)error_set(&lock->denial, "cannot be renewed (%s); it is left to expire",
                         answer->detail);
@@ -529,7 +527,9 @@ static int confirm(struct lock *lock)
 static int run(struct lock *lock, uint64_t end_ms)
 {
     for (int grants = 1;; grants++) {
+        client_bind(lock->client, false);
         int code = acquire(lock, end_ms);
+        client_bind(lock->client, true); // in a new cluster, the token may be another's
         code = code == CLI_OK ? confirm(lock) : code;
         bool is_missed = lock->state == LOST;
         if (code == CLI_OK) {

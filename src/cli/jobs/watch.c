@@ -19,6 +19,7 @@
 #include "cli/output.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
+#include "client/client.h"
 #include "wire/response_json.h"
 
 #include <fcntl.h>
@@ -151,13 +152,13 @@ static const char *event_name(enum change_reason reason)
 static void handle_reset(struct watch *watch)
 {
     if (!watch_queue_reset(&watch->queue) || watch->has_gap) {
-        warn(watch, "reset: the missed changes were compacted, so all keys follow. "
-                    "Some deletes are unknown: any key that is not listed does not "
-                    "exist");
+        warn(watch, "reset: the missed changes were compacted, or the cluster is new, "
+                    "so all keys follow. Some deletes are unknown: any key that is not "
+                    "listed does not exist");
     } else if (watch->queue.complete != 0) {
-        warn(watch, "reset: the missed changes were compacted, so all keys follow, "
-                    "then the deletes. A watch resumed from 0 does not report those "
-                    "deletes");
+        warn(watch, "reset: the missed changes were compacted, or the cluster is new, "
+                    "so all keys follow, then the deletes. A watch resumed from 0 does "
+                    "not report those deletes");
     }
     watch->has_gap = false;
 }
@@ -500,6 +501,7 @@ static int run(struct watch *watch)
         return code;
     }
     code = begin(watch, client);
+    client_bind(client, false); // a new cluster causes a reset
     if (code == CLI_OK) {
         console_say_waiting("watch", "for changes %s \"%s\"",
                             remote->flags[OPTION_EXACT] ? "to" : "under", watch->prefix);

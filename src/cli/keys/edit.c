@@ -7,6 +7,7 @@
 #include "cli/jobs/children.h"
 #include "cli/remote/input.h"
 #include "cli/remote/remote.h"
+#include "client/request.h"
 #include "fs/files.h"
 
 #include <dirent.h>
@@ -22,6 +23,7 @@ enum { PATH_BYTES = 1024, NAME_BYTES_MAX = 64, FILE_MODE = 0600 };
 struct edit {
     const struct remote *remote;
     const char *key;
+    uint64_t cluster;  // of `revision`
     uint64_t revision; // of the key; 0: it does not exist
     struct cs_buffer before;
     struct cs_buffer after;
@@ -205,6 +207,7 @@ static int read_key(struct edit *edit)
     if (answer->code == CONSENS_OK) {
         buffer_append(&edit->before, answer->value, answer->value_bytes);
         edit->revision = answer->item_revision;
+        edit->cluster = answer->cluster;
     }
     consens_future_destroy(&future);
     return code;
@@ -217,6 +220,7 @@ static int write_key(const struct edit *edit)
                                                      edit->after.data, edit->after.bytes);
     consens_request_set_condition(request, CONSENS_IF_REVISION, edit->revision);
     consens_request_set_keep(request);
+    request->cluster = edit->cluster;
     return remote_run(edit->remote, request, remote_print_word, remote_print_json);
 }
 

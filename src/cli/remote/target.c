@@ -469,7 +469,10 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
     consens_client_t *client = client_new(&chosen, &target->credential, &error);
     if (client == NULL) {
         (void)fail(target->command, CLI_USAGE, &error);
-    } else if (mask != TARGET_ANY_NODE) {
+        return NULL;
+    }
+    client_bind(client, true); // a command's later requests build on its earlier results
+    if (mask != TARGET_ANY_NODE) {
         consens_client_set_discovery(client, false);
     }
     return client;

@@ -1,6 +1,7 @@
 #include "service/reports/endpoints.h"
 
 #include "kv/etcd.h"
+#include "replica/origin.h"
 #include "service/members/member_set.h"
 #include "service/reports/health.h"
 #include "wire/announcement.h"
@@ -22,6 +23,8 @@ void endpoints_write_report(const struct replica *replica,
     struct endpoints_report report = {
         .cluster = endpoints_cluster_of(replica),
         .process_tag = process_tag,
+        .is_restored = origin_is_restored_cluster(
+            paxos_config_of(replica_core(replica))->cluster_id),
         .generation = paxos_latest_of(replica_core(replica))->generation,
         .is_ready = health_is_ready(replica),
     };

@@ -29,6 +29,7 @@ static void join(struct client_hand *hand, uint32_t node)
     assert_int_equal(zmq_bind(hand->nodes[node], name), 0);
     assert_int_equal(zmq_connect(link->dealer, name), 0);
     link->state = LINK_READY;
+    link->report.identity = (struct link_identity){.cluster = CLIENT_HAND_CLUSTER};
 }
 
 int client_hand_open(void **state)

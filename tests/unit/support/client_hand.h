@@ -9,7 +9,7 @@
 
 #include "client/client.h"
 
-enum { CLIENT_HAND_NODES = 2 };
+enum { CLIENT_HAND_NODES = 2, CLIENT_HAND_CLUSTER = 77 };
 
 struct client_hand {
     struct consens_client *client;

@@ -1,5 +1,7 @@
 #include "unit/support/fake_node.h"
 
+#include "client/links.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -37,21 +39,9 @@ void fake_node_close(struct fake_node *node)
     }
 }
 
-static bool has_input(struct fake_node *node, long wait_ms)
-{
-    zmq_pollitem_t item = {.socket = node->router, .events = ZMQ_POLLIN};
-    return node->taken_count < node->request_count || zmq_poll(&item, 1, wait_ms) > 0;
-}
-
-bool fake_node_is_quiet(struct fake_node *node, uint32_t wait_ms)
-{
-    return !has_input(node, (long)wait_ms);
-}
-
 static void receive(struct fake_node *node)
 {
     zmq_msg_t frame;
-    assert_true(has_input(node, FAKE_PATIENCE_MS));
     int count = zmq_recv(node->router, node->name, sizeof node->name, ZMQ_DONTWAIT);
     assert_in_range(count, 1, sizeof node->name);
     node->name_bytes = (size_t)count;
@@ -61,7 +51,28 @@ static void receive(struct fake_node *node)
     node->bytes.bytes = 0;
     buffer_append(&node->bytes, zmq_msg_data(&frame), zmq_msg_size(&frame));
     (void)zmq_msg_close(&frame);
+    struct client_message message;
+    const char *reason = NULL;
+    assert_true(
+        client_message_open(view_of_buffer(&node->bytes), NULL, &message, &reason));
+    bool is_hidden = !node->shows_identity_requests &&
+                     client_message_take(&message)->ticket == IDENTITY_ID;
+    node->request_count = is_hidden ? 0 : message.request_count;
     node->taken_count = 0;
+}
+
+static bool has_input(struct fake_node *node, long wait_ms)
+{
+    zmq_pollitem_t item = {.socket = node->router, .events = ZMQ_POLLIN};
+    while (node->taken_count == node->request_count && zmq_poll(&item, 1, wait_ms) > 0) {
+        receive(node);
+    }
+    return node->taken_count < node->request_count;
+}
+
+bool fake_node_is_quiet(struct fake_node *node, uint32_t wait_ms)
+{
+    return !has_input(node, (long)wait_ms);
 }
 
 struct fake_call fake_node_take(struct fake_node *node)
@@ -69,15 +80,12 @@ struct fake_call fake_node_take(struct fake_node *node)
     struct fake_call call = {0};
     struct client_message message;
     const char *reason = NULL;
-    if (node->taken_count == node->request_count) {
-        receive(node);
-    }
+    assert_true(has_input(node, FAKE_PATIENCE_MS));
     memcpy(call.name, node->name, sizeof call.name);
     call.name_bytes = node->name_bytes;
     buffer_append(&call.bytes, node->bytes.data, node->bytes.bytes);
     assert_true(
         client_message_open(view_of_buffer(&call.bytes), NULL, &message, &reason));
-    node->request_count = message.request_count;
     node->taken_count++;
     while (message.taken_count < node->taken_count) {
         call.request = *client_message_take(&message);
