@@ -20,6 +20,7 @@
 enum {
     CLIENT_FILES_MIN = 64, // for connections of ZeroMQ clients
     REQUEST_FILES = 3, // for each of server/http/threads: a request, a long poll, a spare
+    REQUESTS_MIN = 4,  // the lowest value of that setting
     // Engine, log (2), snapshots, logging, listener, streams, civetweb's master, ZeroMQ (2),
     // socket memory. Those of base/pool.h start on demand, and may fail to.
     OTHER_THREADS = 11,
@@ -36,6 +37,23 @@ enum {
     BUDGET_BYTES_PER_HEAP = 512 * 1024 * 1024,
     LIMIT_POLL_MS = 2000,
 };
+
+void resources_fit_requests(struct settings *settings)
+{
+    struct rlimit limit = {0};
+    CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
+    uint64_t files = minus(limit.rlim_max, LIMIT_OWN_FILES + CLIENT_FILES_MIN);
+    uint64_t count = larger(files / REQUEST_FILES, REQUESTS_MIN);
+    if (count < settings->http_threads) {
+        settings->http_threads = (uint32_t)count;
+        log_line(
+            LOG_LEVEL_INFO,
+            "event=few_open_files limit=%llu meaning=\"server/http/threads is lowered "
+            "to %u. For more, raise the hard limit of open files (ulimit -Hn, or "
+            "LimitNOFILE= in systemd)\"",
+            (unsigned long long)limit.rlim_max, settings->http_threads);
+    }
+}
 
 struct resource_needs resources_count_needs(const struct settings *settings)
 {
@@ -56,10 +74,7 @@ struct resource_needs resources_count_needs(const struct settings *settings)
 bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
 {
     struct rlimit limit = {0};
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        return error_set(out_error, "cannot read the limit on open files (errno %d)",
-                         errno);
-    }
+    CHECK(getrlimit(RLIMIT_NOFILE, &limit) == 0);
     rlim_t hard = limit.rlim_max;
     uint32_t count = hard < LIMIT_OPEN_FILES ? (uint32_t)hard : LIMIT_OPEN_FILES;
     limit.rlim_cur = limit.rlim_cur > count ? limit.rlim_cur : count;
@@ -67,8 +82,7 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
         return error_set(
             out_error,
             "this node needs %llu open files (%d for each HTTP request), but the hard "
-            "limit is %llu; raise it (ulimit -Hn, or LimitNOFILE= in systemd) or lower "
-            "server/http/threads",
+            "limit is %llu; raise it (ulimit -Hn, or LimitNOFILE= in systemd)",
             (unsigned long long)open_files, REQUEST_FILES, (unsigned long long)hard);
     }
     descriptors_set_pool(count > LIMIT_OWN_FILES ? count - LIMIT_OWN_FILES : 0);

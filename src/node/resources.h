@@ -16,6 +16,9 @@ struct resource_needs {
     uint32_t threads;    // to probe
 };
 
+/* Lowers server/http/threads until the hard limit on open files suffices, and logs that. */
+void resources_fit_requests(struct settings *settings);
+
 struct resource_needs resources_count_needs(const struct settings *settings);
 
 /*

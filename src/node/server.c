@@ -348,6 +348,7 @@ int server_run(const struct settings *settings, const char *version)
     if (!open_keyring(&current, &error)) {
         return fail(&error, EXIT_CONFIGURATION);
     }
+    resources_fit_requests(&current);
     int code = serve(&current, version);
     keyring_close(&current.keyring);
     was_removed = code == ENGINE_EXIT_REMOVED;

@@ -78,6 +78,21 @@ static void clients_take_what_the_hard_limit_leaves(void **state)
     assert_int_equal(limit.rlim_cur, 1000);
 }
 
+static void a_low_hard_limit_lowers_the_concurrent_requests(void **state)
+{
+    (void)state;
+    static struct settings settings = {.http_threads = 256};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){64, 900}), 0);
+    resources_fit_requests(&settings);
+    assert_int_equal(resources_count_needs(&settings).open_files, 900);
+    settings.http_threads = 8;
+    resources_fit_requests(&settings);
+    assert_int_equal(settings.http_threads, 8);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){64, 200}), 0);
+    resources_fit_requests(&settings);
+    assert_int_equal(resources_count_needs(&settings).open_files, 444);
+}
+
 static void past_the_hard_limit_the_sentence_names_the_numbers(void **state)
 {
     (void)state;
@@ -94,7 +109,7 @@ static void past_the_hard_limit_the_sentence_names_the_numbers(void **state)
         "this node needs 129 open files (3 for each HTTP request), but the hard "
         "limit is 128; raise it");
     assert_int_equal(strncmp(error.text, expected, strlen(expected)), 0);
-    assert_non_null(strstr(error.text, "or lower server/http/threads"));
+    assert_non_null(strstr(error.text, "LimitNOFILE="));
 }
 
 int main(void)
@@ -104,6 +119,7 @@ int main(void)
         cmocka_unit_test(as_many_threads_as_asked_for_are_tried),
         cmocka_unit_test(the_soft_limit_of_open_files_is_raised_and_never_lowered),
         cmocka_unit_test(clients_take_what_the_hard_limit_leaves),
+        cmocka_unit_test(a_low_hard_limit_lowers_the_concurrent_requests),
         cmocka_unit_test(past_the_hard_limit_the_sentence_names_the_numbers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
