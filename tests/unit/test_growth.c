@@ -73,6 +73,32 @@ static void only_writes_that_need_more_room_are_refused(void **state)
     nodes_free(&nodes);
 }
 
+static bool is_refused_with(struct nodes *nodes, uint32_t seat, const char *words)
+{
+    const struct nodes_answer *answer =
+        nodes_await(nodes, nodes_put(nodes, seat, "d", value), 1000);
+    assert_int_equal(answer->reply.result.status, CS_MEMORY_FULL);
+    return strstr((const char *)answer->value.data, words) != NULL;
+}
+
+static void the_refusal_names_the_setting_that_limits_the_data(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    uint32_t small = 0;
+    struct nodes *nodes = begin(&leader, &small);
+    struct replica_settings *settings = &nodes->node[leader].replica->settings;
+    assert_int_equal(put(nodes, leader, "a", 299), CS_CREATED);
+    assert_int_equal(put(nodes, leader, "b", 299), CS_CREATED);
+    settings->quota_bytes = LIMIT_BYTES;
+    assert_true(is_refused_with(nodes, leader, "--quota-backend-bytes allows"));
+    settings->quota_bytes = 2 * LIMIT_BYTES;
+    assert_true(is_refused_with(nodes, leader, "--quota-backend-bytes or the memory"));
+    settings->state_bytes_max = LIMIT_BYTES;
+    assert_false(is_refused_with(nodes, leader, "--quota-backend-bytes"));
+    nodes_free(&nodes);
+}
+
 static void a_queue_of_small_writes_does_not_pass_the_limit(void **state)
 {
     (void)state;
@@ -205,6 +231,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_writes_that_need_more_room_are_refused),
+        cmocka_unit_test(the_refusal_names_the_setting_that_limits_the_data),
         cmocka_unit_test(a_queue_of_small_writes_does_not_pass_the_limit),
         cmocka_unit_test(a_node_that_is_not_heard_sets_no_limit),
         cmocka_unit_test(the_limit_of_a_disk_outlasts_a_restart_of_its_node),

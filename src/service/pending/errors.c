@@ -279,6 +279,27 @@ static void add_disk_full(const struct replica *replica,
               "or delete keys to shrink the next snapshot");
 }
 
+bool errors_add_etcd_quota(const struct replica *replica, struct error *out)
+{
+    const struct replica_settings *own = replica_settings_of(replica);
+    const struct state_limit limit = replica_state_limit(replica);
+    if ((!own->needs_entry && own->quota_bytes == 0) || limit.is_for_disk ||
+        limit.bytes_max == own->state_bytes_max) {
+        return false;
+    }
+    // A peer does not report the cause of its limit, but members usually have the same flag.
+    bool is_certain = own->quota_bytes > 0 && limit.bytes_max >= own->quota_bytes;
+    error_add(
+        out,
+        "the data takes %llu of the %llu bytes that --quota-backend-bytes%s allows on "
+        "%s. At that quota, writes that add data are not applied. Delete keys, or "
+        "raise it and restart the members one at a time",
+        (unsigned long long)kv_bytes(replica_state(replica)),
+        (unsigned long long)limit.bytes_max, is_certain ? "" : " or the memory",
+        replica_name(replica, limit.seat));
+    return true;
+}
+
 static void add_memory_full(const struct replica *replica, struct error *out)
 {
     struct state_limit limit = replica_state_limit(replica);
@@ -300,7 +321,7 @@ static void add_memory_full(const struct replica *replica, struct error *out)
                       ". Stored responses count for 5 minutes, so an idempotency key "
                       "needs space too");
         }
-    } else {
+    } else if (!errors_add_etcd_quota(replica, out)) {
         error_add(out,
                   "the data takes %llu bytes, and %s allows at most %llu "
                   "(server/limits/memory): this write needs more and was not applied. "

@@ -19,6 +19,8 @@ void errors_set_status(const struct replica *replica,
 void errors_add_no_quorum(const struct replica *replica, struct error *out);
 /* Appends the names of the unreachable peers. Returns their number. */
 uint32_t errors_add_unreachable(const struct replica *replica, struct error *out);
+/* Explains the limit of the data. Returns false unless quota-backend-bytes may set it. */
+bool errors_add_etcd_quota(const struct replica *replica, struct error *out);
 /* "nodes" if all members have a vote, otherwise "voters". */
 const char *errors_voters_word(const struct replica *replica);
 /* Names the voters that are reachable but do not vote now. Returns false if there are none. */

@@ -275,7 +275,10 @@ static void warn_of_space(const struct replica *replica, struct list *list)
              "retries automatically",
              storage.snapshot_error);
     }
-    if (bytes >= limit.bytes_max - limit.bytes_max / GROWTH_WARNING_PART) {
+    bool is_near = bytes >= limit.bytes_max - limit.bytes_max / GROWTH_WARNING_PART;
+    if (is_near && errors_add_etcd_quota(replica, &list->next)) {
+        warn(list, "quota", list->next.text);
+    } else if (is_near) {
         WARN(list, "quota",
              "the data takes %llu of the %llu bytes for which %s has %s. At that quota, "
              "writes that add data fail with 507. Delete keys, or add capacity to that "
