@@ -70,6 +70,16 @@ void cert_expiry_add_warnings(const struct cert_expiry_report *report,
     if (cert_expiry_warn_of_time(report, subject, &warning)) {
         error_add(out, "%s%s", out->text[0] != '\0' ? "; " : "", warning.text);
     }
+    if (atomic_load(&report->is_misnamed)) {
+        error_add(
+            out,
+            "%sclients reject the certificate in %s, which does not cover the hosts "
+            "that this node advertises to them, so they cannot fail over to it. It "
+            "may be another node's. Replace it with one for those hosts: the node "
+            "reloads the file without a restart",
+            out->text[0] != '\0' ? "; " : "",
+            cert_expiry_setting(subject, report->is_as_etcd));
+    }
     if (atomic_load(&report->is_stale)) {
         error_add(
             out,

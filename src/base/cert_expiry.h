@@ -34,6 +34,7 @@ struct cert_expiry_report {  // starts zeroed
     _Atomic int64_t until_s; // 0: there is no certificate
     atomic_uint state;       // enum cert_expiry_state
     atomic_bool is_stale;    // the file has changed, but cannot be used
+    atomic_bool is_misnamed; // clients reject it for lack of the advertised hosts
     atomic_bool is_as_etcd;  // etcd's flags name the files
 };
 
@@ -47,7 +48,7 @@ const char *cert_expiry_setting(enum cert_expiry_subject subject, bool is_as_etc
 bool cert_expiry_warn_of_time(const struct cert_expiry_report *report,
                               enum cert_expiry_subject subject,
                               struct error *out);
-/* Appends that warning, and one about a stale file. */
+/* Appends that warning, and those about a stale file and missing names. */
 void cert_expiry_add_warnings(const struct cert_expiry_report *report,
                               enum cert_expiry_subject subject,
                               struct error *out);

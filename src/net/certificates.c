@@ -4,6 +4,9 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/log.h"
+#include "config/advertised.h"
+#include "config/etcd/urls.h"
+#include "config/members.h"
 #include "crypto/authority.h"
 #include "crypto/keyring.h"
 #include "net/tls_context.h"
@@ -29,9 +32,14 @@ struct source {            // the files of one subject
 struct certificates {
     const struct settings *settings;
     pthread_mutex_t lock;
-    SSL_CTX *context;            // changes under the lock
-    _Atomic uint64_t generation; // of `client_cas`; changes after `context`
-    atomic_bool has_kept_ca;     // in their last change; changes before `generation`
+    SSL_CTX *context;             // changes under the lock
+    _Atomic uint64_t generation;  // of `client_cas`; changes after `context`
+    atomic_bool has_kept_ca;      // in their last change; changes before `generation`
+    atomic_bool lacks_hosts;      // the operator's certificate lacks the advertised ones
+    _Atomic int64_t rejected_s;   // when a client last rejected its names
+    _Atomic int64_t used_s;       // when a client last used one of them
+    _Atomic int64_t unchecked_s;  // when one last used another host
+    _Atomic uint64_t close_count; // of certificates_count_close(), since then
     // For the thread that refreshes:
     struct tls_identity identity;
     STACK_OF(X509) * client_cas; // NULL: not set
@@ -104,6 +112,36 @@ static bool check_dates(struct certificates *all,
         is_early ? "is not valid yet, and will be loaded when it is" : "has expired");
 }
 
+// A URL on loopback counts only if there is no other, because most certificates cover it.
+static bool lacks_advertised_hosts(const struct settings *settings, X509 *certificate)
+{
+    const struct settings_node *own = &settings->own_written;
+    char http[SETTINGS_TEXT_BYTES];
+    char etcd[SETTINGS_TEXT_BYTES];
+    char both[2 * SETTINGS_TEXT_BYTES];
+    members_http_url(own, "https://", http);
+    members_advertise(own->http_advertise, http);
+    members_etcd_url(own, "https://", etcd);
+    members_advertise(own->etcd_advertise, etcd);
+    (void)snprintf(both, sizeof both, "%s,%s", http, etcd);
+    struct cs_view rest =
+        view_of_text(settings->as_etcd.is_on ? settings->as_etcd.client_urls : both);
+    struct {
+        bool is_listed;
+        bool is_covered;
+    } remote = {0}, local = {0};
+    for (struct cs_view item; as_etcd_take_item(&rest, &item);) {
+        struct advertised url;
+        struct error unused;
+        if (advertised_read(item, &url, &unused) && strcmp(url.scheme, "https://") == 0) {
+            (url.is_loopback ? &local : &remote)->is_listed = true;
+            (url.is_loopback ? &local : &remote)->is_covered |=
+                pem_covers_host(certificate, url.host);
+        }
+    }
+    return remote.is_listed ? !remote.is_covered : local.is_listed && !local.is_covered;
+}
+
 static bool load_identity(struct certificates *all,
                           const struct pem_file *certificate,
                           const struct pem_file *key,
@@ -122,6 +160,10 @@ static bool load_identity(struct certificates *all,
                   certificate->setting);
         return false;
     }
+    atomic_store(&all->rejected_s, 0);
+    atomic_store(&all->used_s, 0);
+    atomic_store(&all->lacks_hosts,
+                 lacks_advertised_hosts(all->settings, sk_X509_value(identity.chain, 0)));
     return true;
 }
 
@@ -355,6 +397,11 @@ void certificates_refresh(struct certificates *certificates,
         atomic_store(&out[subject].is_as_etcd, settings->as_etcd.is_on);
         report(&certificates->sources[subject], subject, now_s, &out[subject]);
     }
+    atomic_store(&out[CERT_EXPIRY_CERTIFICATE].is_misnamed,
+                 atomic_load(&certificates->lacks_hosts) &&
+                     now_s <
+                         atomic_load(&certificates->rejected_s) + CERTIFICATES_RECENT_S &&
+                     now_s >= atomic_load(&certificates->used_s) + CERTIFICATES_RECENT_S);
 }
 
 /* ---- other threads ----------------------------------------------------------------- */
@@ -381,6 +428,28 @@ void certificates_free_ssl(struct certificates *certificates, SSL *ssl)
     CHECK(pthread_mutex_lock(&certificates->lock) == 0);
     SSL_free(ssl);
     CHECK(pthread_mutex_unlock(&certificates->lock) == 0);
+}
+
+void certificates_note_wrong_name(struct certificates *certificates, int64_t now_s)
+{
+    atomic_store(&certificates->rejected_s, now_s);
+}
+
+void certificates_note_right_name(struct certificates *certificates, int64_t now_s)
+{
+    atomic_store(&certificates->used_s, now_s);
+}
+
+void certificates_note_unchecked_name(struct certificates *certificates, int64_t now_s)
+{
+    atomic_store(&certificates->unchecked_s, now_s);
+    atomic_store(&certificates->close_count, 0);
+}
+
+bool certificates_count_close(struct certificates *certificates, int64_t now_s)
+{
+    return now_s >= atomic_load(&certificates->unchecked_s) + CERTIFICATES_RECENT_S &&
+           atomic_fetch_add(&certificates->close_count, 1) >= CERTIFICATES_CLOSES_FREE;
 }
 
 void certificates_verify(struct certificates *certificates,

@@ -36,6 +36,21 @@ const struct settings *certificates_settings(const struct certificates *certific
 SSL *certificates_new_ssl(struct certificates *certificates, uint64_t *out_generation);
 void certificates_free_ssl(struct certificates *certificates, SSL *ssl);
 
+/*
+ * A certificate that lacks the advertised hosts may be right, as a proxy may hold them. So it is
+ * reported only if a client has recently rejected its names, and none has used one of them.
+ */
+enum { CERTIFICATES_RECENT_S = 60 * 60, CERTIFICATES_CLOSES_FREE = 3 };
+void certificates_note_wrong_name(struct certificates *certificates, int64_t now_s);
+void certificates_note_right_name(struct certificates *certificates, int64_t now_s);
+/* A client has sent data, although the certificate lacks the host to which it connected. */
+void certificates_note_unchecked_name(struct certificates *certificates, int64_t now_s);
+/*
+ * Such a client has closed instead, as it also would if another node was faster. True if that
+ * counts as a rejection: it keeps happening, and no such client has recently sent data.
+ */
+bool certificates_count_close(struct certificates *certificates, int64_t now_s);
+
 struct certificate_verdict { // on a client's certificate
     uint64_t generation;     // of the CAs
     int64_t until_s;         // when to verify again

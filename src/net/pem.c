@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -291,4 +292,13 @@ struct cert_expiry pem_find_validity(const STACK_OF(X509) * certificates)
         }
     }
     return first;
+}
+
+bool pem_covers_host(X509 *certificate, const char *host)
+{
+    char address[INET6_ADDRSTRLEN];
+    const char *bare = host + strspn(host, "[");
+    (void)snprintf(address, sizeof address, "%.*s", (int)strcspn(bare, "]"), bare);
+    return X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
+           X509_check_ip_asc(certificate, address, 0) == 1;
 }

@@ -52,4 +52,7 @@ struct cert_expiry pem_validity_of(const X509 *certificate);
 /* Of the certificate that expires first. `certificates` may be NULL. */
 struct cert_expiry pem_find_validity(const STACK_OF(X509) * certificates);
 
+/* True if the certificate is valid for this host name or address, which may have brackets. */
+bool pem_covers_host(X509 *certificate, const char *host);
+
 #endif

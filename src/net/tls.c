@@ -24,6 +24,7 @@ struct tls {
     int send_flags;
     bool may_read;          // the socket, once more in this call
     bool is_at_end;         // no more input will come
+    bool was_reset;         // by the client
     bool can_send;          // established, and neither ended nor failed
     uint64_t data_bytes;    // in both directions
     uint64_t message_count; // of TLS itself, after the handshake
@@ -50,6 +51,7 @@ static int read_socket(BIO *bio, char *out, int bytes)
             return (int)got;
         }
         tls->is_at_end = got == 0 || errno != EAGAIN;
+        tls->was_reset |= got < 0 && errno == ECONNRESET;
     }
     BIO_set_retry_read(bio);
     return -1;
@@ -204,10 +206,45 @@ enum tls_step tls_shake_hands(struct tls *tls)
     return kind == SSL_ERROR_WANT_WRITE ? TLS_WANTS_OUTPUT : TLS_FAILED;
 }
 
+/*
+ * Some clients reject a name without an alert: curl ends TLS, while Node and gRPC's C library just
+ * close. A balancer's health check resets the connection, or asks for no name and no protocol.
+ */
+static bool has_left_for_name(const struct tls *tls)
+{
+    const unsigned char *protocol = NULL;
+    unsigned int bytes = 0;
+    SSL_get0_alpn_selected(tls->ssl, &protocol, &bytes);
+    return tls->error == 0 && !tls->was_reset &&
+           (bytes > 0 ||
+            SSL_get_servername(tls->ssl, TLSEXT_NAMETYPE_host_name) != NULL) &&
+           tls_log_lacks_host(tls->ssl, tls->descriptor) &&
+           ((SSL_get_shutdown(tls->ssl) & SSL_RECEIVED_SHUTDOWN) != 0 ||
+            certificates_count_close(tls->certificates, clock_wall_s()));
+}
+
 void tls_explain(const struct tls *tls, const char *address, struct tls_log *log)
 {
-    if (tls->data_bytes == 0) {
-        tls_log_failure(log, address, tls->ssl, tls->error, tls->descriptor);
+    if (tls->data_bytes > 0) {
+        return;
+    }
+    unsigned long error =
+        has_left_for_name(tls)
+            ? ERR_PACK(ERR_LIB_SSL, 0, SSL_R_SSLV3_ALERT_BAD_CERTIFICATE)
+            : tls->error;
+    if (tls_log_failure(log, address, tls->ssl, error, tls->descriptor)) {
+        certificates_note_wrong_name(tls->certificates, clock_wall_s());
+    }
+}
+
+// A probe on this machine says nothing about other clients.
+static void note_first_data(const struct tls *tls)
+{
+    const char *name = SSL_get_servername(tls->ssl, TLSEXT_NAMETYPE_host_name);
+    if (tls_log_lacks_host(tls->ssl, tls->descriptor)) {
+        certificates_note_unchecked_name(tls->certificates, clock_wall_s());
+    } else if (name != NULL && strcmp(name, "localhost") != 0) {
+        certificates_note_right_name(tls->certificates, clock_wall_s());
     }
 }
 
@@ -219,6 +256,9 @@ static bool receive_record(struct tls *tls, struct cs_buffer *out)
     uint8_t record[TLS_RECORD_BYTES];
     int got = SSL_read(tls->ssl, record, sizeof record);
     if (got > 0) {
+        if (tls->data_bytes == 0) {
+            note_first_data(tls);
+        }
         tls->data_bytes += (size_t)got;
         buffer_append(out, record, (size_t)got);
         return SSL_has_pending(tls->ssl) == 1;

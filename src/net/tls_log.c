@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "base/text.h"
+#include "net/pem.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -35,7 +36,7 @@ static const struct {
                             "the client must offer HTTP/1.1 over TLS 1.2 or 1.3, "
                             "with ECDHE and AES-GCM or ChaCha20"},
     [TLS_CAUSE_CLOSED] = {"closed", "the client closed the connection during the "
-                                    "handshake: it may not trust this node's CA"},
+                                    "handshake, and gave no reason"},
     [TLS_CAUSE_TIMEOUT] = {"timeout", "the handshake did not finish in time"},
     [TLS_CAUSE_OVERLOAD] = {"overload", "too many handshakes are in progress, so an "
                                         "unfinished one was closed"},
@@ -70,7 +71,8 @@ static void write_line(struct tls_log *log,
     const char *meaning = log->is_as_etcd && MEANINGS_AS_ETCD[cause] != NULL
                               ? MEANINGS_AS_ETCD[cause]
                               : CAUSES[cause].meaning;
-    log_line(LOG_LEVEL_WARN,
+    // A client that dials several nodes drops the slower ones when it is done.
+    log_line(cause == TLS_CAUSE_CLOSED ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN,
              "event=tls_failed address=%s cause=%s omitted=%llu meaning=\"%s%s%s\"",
              address, CAUSES[cause].word, (unsigned long long)rate->omitted_count,
              meaning, detail[0] != '\0' ? ": " : "", detail);
@@ -152,8 +154,13 @@ static bool find_wrong_host(const SSL *ssl, int descriptor, char out_host[HOST_B
     } else {
         return false;
     }
-    return X509_check_host(certificate, out_host, 0, 0, NULL) != 1 &&
-           X509_check_ip_asc(certificate, out_host, 0) != 1;
+    return !pem_covers_host(certificate, out_host);
+}
+
+bool tls_log_lacks_host(const SSL *ssl, int descriptor)
+{
+    char host[HOST_BYTES];
+    return find_wrong_host(ssl, descriptor, host);
 }
 
 // The client has chosen the name, so it must not be able to end the log's quotes.
@@ -166,7 +173,7 @@ static void show_host(const char *host, char out[TEXT_SHOWN_BYTES])
     }
 }
 
-void tls_log_failure(struct tls_log *log,
+bool tls_log_failure(struct tls_log *log,
                      const char *address,
                      const SSL *ssl,
                      unsigned long error,
@@ -180,15 +187,16 @@ void tls_log_failure(struct tls_log *log,
     } else if (ERR_GET_REASON(error) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
         write_line(log, address, TLS_CAUSE_CLIENT_CERTIFICATE,
                    "it has sent none, or has none from a CA in --trusted-ca-file");
-    } else if ((cause == TLS_CAUSE_CLOSED || cause == TLS_CAUSE_REJECTED) &&
-               find_wrong_host(ssl, descriptor, host)) {
+    } else if (cause == TLS_CAUSE_REJECTED && find_wrong_host(ssl, descriptor, host)) {
         char shown[TEXT_SHOWN_BYTES];
         show_host(host, shown);
         write_line(log, address, TLS_CAUSE_NAME, shown);
+        return true;
     } else if (cause == TLS_CAUSE_PROTOCOL || cause == TLS_CAUSE_MALFORMED) {
         const char *reason = ERR_reason_error_string(error);
         write_line(log, address, cause, reason != NULL ? reason : "");
     } else if (cause != TLS_CAUSE_CLOSED || SSL_is_init_finished(ssl) != 1) {
         write_line(log, address, cause, "");
     }
+    return false;
 }

@@ -43,12 +43,16 @@ void tls_log_cause(struct tls_log *log, const char *address, enum tls_cause caus
 /*
  * Finds the cause for a connection that has ended before its first request. `error` is OpenSSL's,
  * or 0 if the client has just closed. Logs nothing if the handshake gives no reason for that.
+ * Returns true for TLS_CAUSE_NAME.
  */
-void tls_log_failure(struct tls_log *log,
+bool tls_log_failure(struct tls_log *log,
                      const char *address,
                      const SSL *ssl,
                      unsigned long error,
                      int descriptor);
+
+/* True if the client has seen a certificate that lacks the host to which it connected. */
+bool tls_log_lacks_host(const SSL *ssl, int descriptor);
 
 /* Why a client's certificate is refused, for an X509_V_ERR code. */
 const char *tls_log_distrust(long result, bool is_as_etcd);

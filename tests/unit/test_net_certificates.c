@@ -319,6 +319,66 @@ static void a_client_is_distrusted_when_it_or_its_ca_expires(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static bool is_misnamed_after(int64_t seconds)
+{
+    pass(seconds);
+    return expiries[CERT_EXPIRY_CERTIFICATE].is_misnamed;
+}
+
+static bool warns_when_rejected(void)
+{
+    certificates_close(&certificates);
+    open_with("old.pem", "old.key", "");
+    assert_false(is_misnamed_after(1));
+    certificates_note_wrong_name(certificates, now_s);
+    return is_misnamed_after(1);
+}
+
+static void a_rejected_name_is_reported_only_if_no_client_url_is_covered(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *urls;
+        bool warns;
+    } CASES[] = {
+        {"https://localhost:2379", false},
+        {"https://127.0.0.2:2379,https://localhost:2379", false},
+        {"http://kv.test:2379,unixs://socket:1", false},
+        {"https://127.0.0.2:2379", true},
+        {"https://[fd00::2]:2379", true},
+        {"https://kv.test:2379,https://localhost:2379", true},
+    };
+    settings.as_etcd.is_on = true;
+    for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
+        (void)snprintf(settings.as_etcd.client_urls, AS_ETCD_TEXT_BYTES, "%s",
+                       CASES[i].urls);
+        assert_int_equal(warns_when_rejected(), CASES[i].warns);
+    }
+    assert_true(is_misnamed_after(CERTIFICATES_RECENT_S - 2));
+    assert_false(is_misnamed_after(1));
+
+    settings.as_etcd.is_on = false;
+    settings.own_written = (struct settings_node){.http = "127.0.0.2:3000"};
+    assert_true(warns_when_rejected());
+    (void)snprintf(settings.own_written.http_advertise, SETTINGS_TEXT_BYTES, "localhost");
+    assert_false(warns_when_rejected());
+}
+
+static void closes_are_rejections_only_if_no_such_client_succeeds(void **state)
+{
+    (void)state;
+    open_with("old.pem", "old.key", "");
+    certificates_note_unchecked_name(certificates, now_s);
+    for (int i = 0; i < 2 * CERTIFICATES_CLOSES_FREE; i++) {
+        assert_false(certificates_count_close(certificates, now_s));
+    }
+    now_s += CERTIFICATES_RECENT_S;
+    for (int i = 0; i < CERTIFICATES_CLOSES_FREE; i++) {
+        assert_false(certificates_count_close(certificates, now_s));
+    }
+    assert_true(certificates_count_close(certificates, now_s));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -331,6 +391,8 @@ int main(void)
         TEST(the_first_expiry_of_each_file_is_reported),
         TEST(an_unusable_file_is_explained_at_the_start),
         TEST(a_client_is_distrusted_when_it_or_its_ca_expires),
+        TEST(closes_are_rejections_only_if_no_such_client_succeeds),
+        TEST(a_rejected_name_is_reported_only_if_no_client_url_is_covered),
     };
     log_set_level(LOG_LEVEL_ERROR);
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
