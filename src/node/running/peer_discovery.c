@@ -183,6 +183,11 @@ void peer_discovery_tick(struct engine *engine, uint64_t now_ms)
     peers_note_missed(engine->peers, missed);
     replica_note_roaming(engine->replica, peers_roaming(engine->peers));
     missed &= replica_view(engine->replica)->peers;
+    // The URL may have been down at the start, which would have refused another cluster there.
+    if (engine->settings->join_url[0] != '\0' && !discovery->is_foreign_logged &&
+        bootstrap_was_always_alone(engine)) {
+        missed = UINT32_MAX;
+    }
     if ((missed & ~discovery->missed) != 0) {
         discovery->missed_ms = now_ms;
         discovery->ask_at_ms = now_ms + ASK_MS;

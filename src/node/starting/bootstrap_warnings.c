@@ -2,12 +2,16 @@
 #include "node/starting/bootstrap_warnings.h"
 
 #include "base/log.h"
+#include "config/etcd/urls.h"
 #include "config/rejoin.h"
+#include "kv/store/member_table.h"
 #include "node/starting/boot.h"
 #include "paxos/member.h"
 #include "replica/origin.h"
 
+#include <endian.h>
 #include <limits.h>
+#include <openssl/sha.h>
 #include <stdlib.h>
 
 static const char *own_name(const struct settings *settings)
@@ -129,6 +133,62 @@ static void remind_of_first_member(const struct engine *engine)
     }
 }
 
+/* ---- a cluster of one whose settings list several members ---- */
+
+/* etcd's cluster id is the beginning of the SHA-1 of its founders' ids. */
+static bool had_other_etcd_founders(const struct member_table *table)
+{
+    const uint64_t cluster_id = htobe64(table->cluster_id);
+    const uint64_t member_id = htobe64(table->entries[0].id);
+    uint8_t digest[SHA_DIGEST_LENGTH];
+    return cluster_id != 0 &&
+           (SHA1((const uint8_t *)&member_id, sizeof member_id, digest) == NULL ||
+            memcmp(digest, &cluster_id, sizeof cluster_id) != 0);
+}
+
+/* A removal and a recovery both raise the generation. */
+bool bootstrap_was_always_alone(const struct engine *engine)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
+    return config->member_count == 1 && config->generation == 0 &&
+           !had_other_etcd_founders(kv_member_table(replica_state(engine->replica)));
+}
+
+/* initial-cluster repeats a name for each of its URLs. */
+static bool lists_several(const struct settings *settings)
+{
+    const char *list = settings->as_etcd.initial_cluster;
+    const struct cs_view first = view_of(list, strcspn(list, "=") + 1);
+    struct cs_view rest = view_of_text(list);
+    for (struct cs_view item; as_etcd_take_item(&rest, &item);) {
+        if (memchr(item.data, '=', item.bytes) != NULL &&
+            !view_begins_with(item, first)) {
+            return true;
+        }
+    }
+    return settings->node_count > 1;
+}
+
+static void explain_split(const struct engine *engine, struct error *out)
+{
+    const struct settings *settings = engine->settings;
+    bool is_as_etcd = settings->as_etcd.is_on;
+    if ((lists_several(settings) || engine->discovery.is_foreign_logged) &&
+        bootstrap_was_always_alone(engine)) {
+        (void)error_set(
+            out,
+            "%s is a cluster of its own, although %s other members: it was founded "
+            "alone, and only an empty data directory follows that setting. Clients of "
+            "the others see other keys, and can get the same locks. If it should be "
+            "alone, name only this node. Otherwise back up each node, because each may "
+            "have writes that the others lack. Then keep one, and add the others to it "
+            "with %s (recovery.md, Two clusters)",
+            own_name(settings),
+            is_as_etcd ? "initial-cluster lists" : "its settings name",
+            is_as_etcd ? "etcdctl member add" : "--join");
+    }
+}
+
 /* ---- the steps ---- */
 
 void bootstrap_prepare(struct engine *engine)
@@ -190,6 +250,7 @@ void bootstrap_describe(const struct engine *engine, struct security_stats *out)
     }
     (void)explain_neighbors(engine, &out->warnings[NODE_STATS_WARNING_UNUSED]);
     (void)explain_alone(engine, &out->warnings[NODE_STATS_WARNING_ALONE]);
+    explain_split(engine, &out->warnings[NODE_STATS_WARNING_ALONE]);
 }
 
 void bootstrap_refresh(struct engine *engine)

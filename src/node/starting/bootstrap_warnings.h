@@ -1,6 +1,6 @@
 /*
- * bootstrap_warnings.h - warns if the node has founded a cluster beside unused data, and if it
- * would found one after the loss of its disk.
+ * bootstrap_warnings.h - warns if the node has founded a cluster beside unused data, if it
+ * would found one after the loss of its disk, and if it serves alone although it is given peers.
  *
  * Thread: as noted. After bootstrap_prepare(), the threads share only the atomic fields.
  */
@@ -38,6 +38,9 @@ void bootstrap_watch(struct engine *engine);
 
 /* Engine thread: fills in the warnings for /-/status. */
 void bootstrap_describe(const struct engine *engine, struct security_stats *out);
+
+/* Engine thread: true for a cluster of one that is not the rest of a larger one. */
+bool bootstrap_was_always_alone(const struct engine *engine);
 
 /* Main thread, once the engine has loaded: looks whether the causes on the disk still last. */
 void bootstrap_refresh(struct engine *engine);

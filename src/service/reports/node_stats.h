@@ -20,7 +20,7 @@ enum node_stats_warning {
     NODE_STATS_WARNING_SECRET,      // its file is unusable, or open to all local users
     NODE_STATS_WARNING_ETCD,        // the data directory is also etcd's
     NODE_STATS_WARNING_UNUSED,      // the cluster was founded beside unused data
-    NODE_STATS_WARNING_ALONE,       // the settings would found a new cluster
+    NODE_STATS_WARNING_ALONE,       // only the settings, or only the data, name peers
     NODE_STATS_WARNING_REALM,       // a node of another realm has called
     NODE_STATS_WARNING_CLUSTERS,    // another one runs, or none is founded
     NODE_STATS_WARNING_RESTORE,     // server/restore is set
