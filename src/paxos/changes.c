@@ -1,5 +1,6 @@
 #include "paxos/core.h"
 #include "paxos/member_health.h"
+#include "paxos/timers.h"
 
 /*
  * The leader's side of changing members (Z3, Z4, Z6). A settled leader changes one member by taking
@@ -322,6 +323,14 @@ static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t seat)
     }
 }
 
+/* Counts in rounds, because half of a long stall time would outlast the request (E13). */
+static bool is_ballot_young(const struct paxos_core *core)
+{
+    uint64_t disks_ms = paxos_stall_ms(core) - core->settings.stall_ms;
+    uint64_t rounds_ms = (uint64_t)TIMERS_STALL_BEATS * core->settings.heartbeat_ms;
+    return core->now_ms < core->proposer.settled_ms + (rounds_ms + disks_ms) / 2;
+}
+
 /* Returns the request with its verdict, or takes the next step towards it. */
 static struct paxos_change
 judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request)
@@ -353,7 +362,7 @@ judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request
         if (is_safe && may_change(core)) {
             carry_out(core, change.kind, seat);
         }
-    } else if (core->now_ms < core->proposer.settled_ms + paxos_stall_ms(core) / 2) {
+    } else if (is_ballot_young(core)) {
         change.verdict = PAXOS_VERDICT_NONE; // members still catch up with the ballot
     } else {
         core->peers[from].refused = change;

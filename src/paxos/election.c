@@ -1,4 +1,5 @@
 #include "paxos/core.h"
+#include "paxos/timers.h"
 
 /*
  * Ballot leader election (E0-E12): heartbeat rounds and the evaluation of their replies. It decides
@@ -8,6 +9,7 @@
 enum {
     HEAD_START_ROUNDS = 3, // E4: for a node to take over and be heard
     QUIET_SLOTS = 3,       // E12: between long rounds: an empty slot and two renewals
+    SKIPPED_ROUNDS = 10,   // E12: a follower asks all its peers within so many
 };
 
 static bool is_candidate(const struct paxos_core *core)
@@ -319,7 +321,7 @@ static uint32_t find_skipped(const struct paxos_core *core, uint32_t length_ms)
     // A leader's log time needs frequent replies (T3). A follower's peers must not seem down.
     uint32_t gap_max_ms = core->role == PAXOS_LEADER
                               ? settings->idle_heartbeat_ms + settings->heartbeat_ms
-                              : settings->stall_ms / 2;
+                              : SKIPPED_ROUNDS * settings->heartbeat_ms;
     if (!election->is_quiet ||
         core->now_ms + length_ms >= election->asked_all_ms + gap_max_ms) {
         return 0;
@@ -366,17 +368,32 @@ static void start_round(struct paxos_core *core)
     note_own_lead(core); // a single node needs no reply
 }
 
+/*
+ * The wait for connected peers that have not replied. A long one delays probes, log time and the
+ * proof that the state is fresh, so it is spent only on the leader or a quorum (E13).
+ */
+static uint32_t find_least_wait_ms(const struct paxos_core *core, uint32_t replied)
+{
+    uint32_t leader = core_seat_of(core, core->election.leader);
+    bool has_enough = (leader == NO_SEAT || mask_has(replied, leader)) &&
+                      quorum_accepts(known_members_voters(core), replied);
+    uint32_t long_ms = core->settings.patience_min_ms;
+    uint32_t short_ms = TIMERS_PATIENCE_BEATS * core->settings.heartbeat_ms;
+    return has_enough && short_ms < long_ms ? short_ms : long_ms;
+}
+
 /* The deadline of this round's wait for peers that are heard but slow to reply (E9). */
 static uint64_t find_patience_ms(const struct paxos_core *core)
 {
-    uint32_t missing = election_heard(core);
+    uint32_t replied = 1u << core->settings.seat;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        missing &= ~((uint32_t)core->peers[seat].has_replied << seat);
+        replied |= (uint32_t)core->peers[seat].has_replied << seat;
     }
+    uint32_t missing = election_heard(core) & ~replied;
     uint32_t wait_ms = round_trips_patience_ms(round_trips_longest_ms(core, missing));
     bool is_connected = (missing & known_members_answering(core)) != 0;
-    if (is_connected && wait_ms < core->settings.patience_min_ms) {
-        wait_ms = core->settings.patience_min_ms;
+    if (is_connected && wait_ms < find_least_wait_ms(core, replied)) {
+        wait_ms = find_least_wait_ms(core, replied);
     }
     return core->election.round_began_ms + wait_ms;
 }

@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "paxos/core.h"
+#include "paxos/timers.h"
 
 /*
  * Whether a member can store writes (Z12). Heartbeats need no disk, so they do not show that. The
@@ -10,12 +11,15 @@
  */
 
 enum {
-    STUCK_HALF_STALLS = 6, // for which a log that lacks slots has not grown: 3 s
-    LAG_HALF_STALLS =
-        9, // until a decided slot is stored: two syncs of 2 s, and S1's delay
+    STUCK_MS =
+        3000,      // a log that lacks slots has not grown; less than a request's timeout
+    LAG_MS = 4500, // until a decided slot is stored: two syncs of 2 s, and S1's delay
     PROBE_KEPT_MS = 500, // a request that is not repeated for this long has ended
     SPARE_PART = 8,      // of the memory for entries: kept for requests in flight (H4)
 };
+
+_Static_assert(PROBE_KEPT_MS > 2 * TIMERS_ROUND_MAX_MS,
+               "a request is repeated within two rounds");
 
 /* ---- this node ---- */
 
@@ -108,9 +112,9 @@ void member_health_tick(struct paxos_core *core)
 static bool is_overdue(const struct paxos_core *core,
                        uint32_t seat,
                        uint64_t since_ms,
-                       uint64_t half_stalls)
+                       uint64_t wait_ms)
 {
-    return core->now_ms >= since_ms + half_stalls * core->settings.stall_ms / 2 &&
+    return core->now_ms >= since_ms + wait_ms &&
            core->now_ms >= since_ms + sync_times_excuse_ms(core, seat);
 }
 
@@ -118,14 +122,14 @@ static bool is_stuck(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer_pace *pace = &core->peers[seat].pace;
     return pace->durable < pace->goal && pace->durable == durable_of(core, seat) &&
-           is_overdue(core, seat, pace->grown_ms, STUCK_HALF_STALLS);
+           is_overdue(core, seat, pace->grown_ms, STUCK_MS);
 }
 
 static bool is_lagging(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer_pace *pace = &core->peers[seat].pace;
     return durable_of(core, seat) < pace->goal &&
-           is_overdue(core, seat, pace->goal_ms, LAG_HALF_STALLS);
+           is_overdue(core, seat, pace->goal_ms, LAG_MS);
 }
 
 /* ---- troubles ---- */

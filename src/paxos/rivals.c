@@ -172,6 +172,13 @@ struct paxos_move paxos_move_of(const struct paxos_core *core, uint32_t seat)
 {
     uint32_t voters = known_members_voters(core);
     uint32_t absent = ~(known_members_answering(core) | 1u << core->settings.seat);
+    // A long stall time keeps peers answering. Those that stopped together with a silent member
+    // were heard at most one Hello later.
+    for (uint32_t peer = 0; peer < core->seat_count; peer++) {
+        uint64_t gone_ms = core->peers[peer].heard_ms + MEMBER_SILENT_MS - HELLO_OPEN_MS;
+        absent |= (uint32_t)(peer != core->settings.seat && core->now_ms >= gone_ms)
+                  << peer;
+    }
     return (struct paxos_move){
         .is_silent = is_silent(core, seat),
         .is_minority = !mask_has(voters, seat) || !quorum_accepts(voters, absent),

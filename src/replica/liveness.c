@@ -5,7 +5,7 @@
 
 enum {
     BRIDGED_MS = 600, // see has_missed_leader()
-    UNFED_STALLS = 2, // stall times without an entry: a large one may just be slow
+    UNFED_WAITS = 2,  // of find_wait_ms(), without an entry: a large one may just be slow
 };
 
 bool replica_hears_quorum(const struct replica *replica)
@@ -30,15 +30,24 @@ bool replica_lacks_quorum(const struct replica *replica)
 }
 
 /*
+ * A second, or the time for which peers may still seem to follow a dead leader: their idle round,
+ * and this node's round that waits for that leader. The stall time could outlast clients' leases.
+ */
+static uint64_t find_wait_ms(const struct replica *replica)
+{
+    const struct paxos_settings *core = &replica->settings.core;
+    return larger(QUORUM_PATIENCE_MS, core->idle_heartbeat_ms + core->patience_min_ms);
+}
+
+/*
  * True if a leader has served others but not this node for `patience_ms` and a margin. The margin
  * keeps clients from noticing an outage that TCP bridges: its third retransmission comes after 1.4
  * s, and the follower then needs up to 0.3 s to serve again. The heartbeats miss a leader after
- * 0.15 s at the earliest. The wait is at least the stall time, because with slow heartbeats peers
- * follow a dead leader for longer.
+ * 0.15 s at the earliest.
  */
 static bool has_missed_leader(const struct replica *replica, uint64_t patience_ms)
 {
-    patience_ms = larger(patience_ms, replica->settings.core.stall_ms) + BRIDGED_MS;
+    patience_ms = larger(patience_ms, find_wait_ms(replica)) + BRIDGED_MS;
     const struct replica_liveness *liveness = &replica->liveness;
     return liveness->missed_leader != NO_SEAT &&
            replica->now_ms >= liveness->missed_ms + patience_ms;
@@ -94,8 +103,7 @@ static uint32_t find_missed_leader(const struct replica *replica)
         return paxos_leader_of_peers(replica->core);
     }
     bool is_unfed =
-        replica->now_ms >= replica->liveness.fed_ms +
-                               (uint64_t)UNFED_STALLS * replica->settings.core.stall_ms;
+        replica->now_ms >= replica->liveness.fed_ms + UNFED_WAITS * find_wait_ms(replica);
     return is_unfed || forward_disconnected_ms(replica) != UINT64_MAX ? view->leader_seat
                                                                       : NO_SEAT;
 }

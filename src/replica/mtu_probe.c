@@ -23,6 +23,8 @@ enum {
     ASKING_MS = 3000,    // a peer that is silent for this long is down
     TEST_MS = 10 * 1000, // for a verdict, and for the cut: small writes may still work
     LOSING_MS = 3000, // after a connection has closed; then a large frame may try again
+    STUCK_MS =
+        1000, // without a decision; a long stall time would cost clients their leases
     REPORTED_LOSSES = 2,   // one may be an accident
     ENTRY_BYTES = 64,      // about what an entry takes in a frame beside its payload
     REPORT_MS = 60 * 1000, // after the last loss
@@ -109,8 +111,7 @@ static bool is_quorum(const struct replica *replica, uint32_t seats)
 static bool is_stuck_towards(const struct replica *replica, uint32_t seat)
 {
     const struct paxos_view *view = &replica->view;
-    if (replica->now_ms <
-        replica->liveness.progress_ms + replica->settings.core.stall_ms) {
+    if (replica->now_ms < replica->liveness.progress_ms + STUCK_MS) {
         return false;
     }
     uint64_t bytes = 0;

@@ -55,8 +55,8 @@ uint32_t mtu_probe_find_lossy(const struct replica *replica);
 
 // For the log and the status. Arguments: the names of this node and of the peers.
 #define MTU_PROBE_WARNING                                                                \
-    "the network between %s and %s carries small packets but loses large ones, so "      \
-    "large writes may fail, and a leader that needs it may be replaced. Check the "      \
-    "MTU of the interfaces and tunnels on that path"
+    "the network between %s and %s carries small packets but loses large ones, or was "  \
+    "interrupted while it was tested. Large writes may fail, and a leader that needs "   \
+    "it may be replaced. Check that path for a wrong MTU and for brief outages"
 
 #endif

@@ -110,6 +110,8 @@ void fleet_turn(struct fleet *fleet);
 struct machine_hooks fleet_hooks(struct fleet *fleet);
 /* The state has each acknowledged write, once, and no refused one (I9, I15). */
 void fleet_judge_state(struct fleet *fleet, const struct machine *machine);
+/* The unit of the judges' bounds: an election round, but at least the default one. */
+uint64_t fleet_round_us(const struct fleet *fleet);
 
 /* ---- fleet_clones.c ---- */
 

@@ -4,6 +4,9 @@
  * change must succeed or be refused as Z6 says, and none may delay a request for long.
  */
 #include "sim/fleet.h"
+#include "sim/server.h"
+
+#include "base/extremes.h"
 
 enum { CHANGES = 3, BUSY_PERMILLE = 150, DRILL_PERMILLE = 400, DRILL_CALL_PERMILLE = 20 };
 
@@ -23,6 +26,13 @@ static const struct paxos_config *settled_of(const struct fleet *fleet)
 static bool has_failed(const struct fleet *fleet)
 {
     return fleet->world->violation.is_found;
+}
+
+/* A longer heartbeat prolongs the waits for silent nodes (E13). */
+static uint64_t stretch(const struct fleet *fleet, uint64_t time_us)
+{
+    return larger(time_us,
+                  time_us * fleet->world->options.heartbeat_ms / SERVER_HEARTBEAT_MS);
 }
 
 static void pass(struct fleet *fleet, uint64_t time_us)
@@ -245,7 +255,7 @@ static struct machine *draw_member(struct fleet *fleet, uint32_t seats)
 static void end_calls(struct fleet *fleet)
 {
     fleet->call_permille = 0;
-    pass(fleet, 200 * MS);
+    pass(fleet, 4 * fleet_round_us(fleet));
     fleet->call_permille = BUSY_PERMILLE;
     fleet->timed = NULL;
 }
@@ -306,7 +316,7 @@ static void lose_voter(struct fleet *fleet, struct machine *dead)
 {
     uint32_t others = paxos_config_voters(settled_of(fleet)) & ~(1u << dead->seat);
     fleet_discard(fleet, dead);
-    pass(fleet, NOTICE_US);
+    pass(fleet, stretch(fleet, NOTICE_US));
     if (settle(fleet, CHANGE_US, "without one voter")) {
         uint32_t kind = random_permille(&fleet->random, 500) ? PAXOS_CHANGE_REMOVE
                                                              : PAXOS_CHANGE_DEMOTE;
@@ -403,7 +413,7 @@ static void impair_voter(struct fleet *fleet)
     pass(fleet, SECOND);
     machine_impair(unfit, (enum machine_defect)random_between(random, MACHINE_SOUND + 1,
                                                               MACHINE_DEFECTS - 1));
-    pass(fleet, 300 * MS); // an idle round
+    pass(fleet, 6 * fleet_round_us(fleet)); // an idle round
     if (random_permille(random, 500)) {
         fleet->timed = fleet_leader(fleet);
         keep_serving(fleet);
@@ -423,7 +433,7 @@ static void impair_voter(struct fleet *fleet)
     end_calls(fleet);
     fleet->call_permille = 0;
     machine_impair(unfit, MACHINE_SOUND);
-    pass(fleet, NOTICE_US);
+    pass(fleet, stretch(fleet, NOTICE_US));
     (void)settle(fleet, CHANGE_US, "after a defect has ended");
 }
 
@@ -472,17 +482,19 @@ static void switch_others_off(struct fleet *fleet)
 void fleet_calm(struct fleet *fleet)
 {
     end_faults(fleet);
-    if (!settle(fleet, RECOVER_US, "after the faults")) {
+    if (!settle(fleet, stretch(fleet, RECOVER_US), "after the faults")) {
         return;
     }
     switch_others_off(fleet);
-    pass(fleet, ROUND_US);
-    if (!settle(fleet, RECOVER_US, "after the other machines were switched off")) {
+    pass(fleet, ROUND_US + stretch(fleet, SECOND) - SECOND);
+    if (!settle(fleet, stretch(fleet, RECOVER_US),
+                "after the other machines were switched off")) {
         return;
     }
     probe(fleet);
     fleet->machines.is_quick = true;
-    pass(fleet, 200 * MS); // quick frames have overtaken others, which restarts streams
+    // Quick frames have overtaken others, which restarts streams.
+    pass(fleet, 4 * fleet_round_us(fleet));
     fleet->call_permille = BUSY_PERMILLE;
     remove_dead(fleet);
     for (uint32_t i = 0; i < CHANGES && !has_failed(fleet); i++) {
@@ -492,7 +504,7 @@ void fleet_calm(struct fleet *fleet)
         fleet_knows_addresses(fleet)) {
         fleet->call_permille = DRILL_CALL_PERMILLE;
         fleet_drill(fleet);
-        pass(fleet, ROUND_US);
+        pass(fleet, ROUND_US + stretch(fleet, SECOND) - SECOND);
         (void)settle(fleet, CHANGE_US, "after a drill with clones");
     }
     if (!has_failed(fleet) && configs_count(paxos_config_voters(settled_of(fleet))) > 2) {

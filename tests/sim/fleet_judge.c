@@ -3,9 +3,18 @@
  * built from the disks alone: from the votes of each ballot, counted in the Config of that ballot.
  */
 #include "sim/fleet.h"
+#include "sim/server.h"
 
-#define PAUSE_US                                                                         \
-    (200 * MS) // the longest that a change without faults may delay a request
+#include "base/extremes.h"
+#include "paxos/timers.h"
+
+enum { PAUSE_ROUNDS = 4 }; // the longest that a change without faults may delay a request
+
+uint64_t fleet_round_us(const struct fleet *fleet)
+{
+    uint64_t heartbeat_ms = fleet->world->options.heartbeat_ms;
+    return smaller(larger(heartbeat_ms, SERVER_HEARTBEAT_MS), TIMERS_ROUND_MAX_MS) * MS;
+}
 
 /* ---- the log ---- */
 
@@ -285,7 +294,8 @@ static void judge_pause(struct fleet *fleet,
     uint64_t took_us = fleet->world->now_us - call->sent_us;
     stats->change_pause_most_us =
         took_us > stats->change_pause_most_us ? took_us : stats->change_pause_most_us;
-    if (took_us > PAUSE_US || (status != CS_OK && status != CS_CREATED)) {
+    if (took_us > PAUSE_ROUNDS * fleet_round_us(fleet) ||
+        (status != CS_OK && status != CS_CREATED)) {
         FLEET_FAIL(fleet, "Z6",
                    "%s answers %s after %llu ms, during a change without faults",
                    machine_label(machine), status_word(status),

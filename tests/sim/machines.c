@@ -210,12 +210,7 @@ struct replica_settings machine_draw_settings(struct machine *machine,
         .snapshot_slots = machines->snapshot_slots,
     };
     struct paxos_settings *core = &settings.core;
-    if (machines->are_servers) {
-        machines_size_server(&settings);
-    }
-    if (machines->ring_bytes != 0) {
-        settings.core.ring_bytes = machines->ring_bytes;
-    }
+    machines_adjust_settings(machines, &settings);
     core->nonce = random_draw(&machines->random) | 1;
     core->seed = random_draw(&machines->random);
     core->fresh_cluster_id = machines_draw_id(machines);

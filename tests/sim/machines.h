@@ -165,7 +165,9 @@ const char *machine_label(const struct machine *machine);
 
 /* After machines_init(): sound disks and links, and the server's sizes and timers. */
 void machines_make_servers(struct machines *machines);
-void machines_size_server(struct replica_settings *settings);
+/* Applies the world's sizes and heartbeat. */
+void machines_adjust_settings(const struct machines *machines,
+                              struct replica_settings *settings);
 
 /* ---- wiring.c ---- */
 

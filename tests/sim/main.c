@@ -4,6 +4,7 @@
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): MAP_ANONYMOUS
 
+#include "sim/heartbeats.h"
 #include "sim/members.h"
 #include "sim/mtu.h"
 #include "sim/outages.h"
@@ -41,6 +42,7 @@ enum {
     MTU_EVERY = 9,       // seeds: they run the world of wrong MTUs after their own
     OUTAGES_EVERY = 4,   // seeds: they run the world of outages after their own
     TOLERANCE_EVERY = 3, // seeds: they test the claims of the status after their own
+    HEARTBEATS_EVERY = 10, // seeds: they run one more world, with another heartbeat
 };
 
 static const struct later_world {
@@ -54,6 +56,7 @@ static const struct later_world {
     {"--mtu", MTU_EVERY, mtu_run},
     {"--outages", OUTAGES_EVERY, outages_run},
     {"--tolerance", TOLERANCE_EVERY, tolerance_run},
+    {"--heartbeats", HEARTBEATS_EVERY, heartbeats_run},
     {"--starts", 0, starts_run},
 };
 
@@ -103,6 +106,8 @@ static const char usage[] =
     "  --distant        links are long or thin in every seed\n"
     "  --tokens         clients with tokens in every seed\n"
     "  --unswitched     learners are appointed as in release 0.4.0 in every seed\n"
+    "  --heartbeat MS   this setting of server/heartbeat in every world\n"
+    "  --heartbeats     only the world with another heartbeat, in every seed\n"
     "  --etcd           only the world of etcd's API, in every seed\n"
     "  --restores       only the world of restores, in every seed\n"
     "  --members        only the world of changing members, in every seed\n"
@@ -238,6 +243,8 @@ static bool parse_value(struct options *options, const char *name, const char *t
     } else if (strcmp(name, "--shrink") == 0) {
         options->first = number;
         options->shrinks = true;
+    } else if (strcmp(name, "--heartbeat") == 0) {
+        options->swarm.heartbeat_ms = (uint32_t)number;
     } else if (strcmp(name, "--seconds") == 0) {
         options->shrink_seconds = number;
     } else {
@@ -468,7 +475,8 @@ int main(int argument_count, char **arguments)
     }
     variant_print(&options.variant, &options.swarm, flags, sizeof flags);
     if (options.alone != NULL) {
-        (void)snprintf(flags, sizeof flags, " %s", options.alone->flag);
+        size_t used = strlen(flags);
+        (void)snprintf(flags + used, sizeof flags - used, " %s", options.alone->flag);
     }
     int code = run_seeds(world, &options);
     world_destroy(&world);

@@ -1,19 +1,15 @@
 #include "sim/server.h"
 
+#include "paxos/timers.h"
 #include "sim/machines.h"
 
 enum { SEGMENT_BYTES = 4 * 1024 * 1024 }; // half of it holds the whole log of a seed
 
 void server_set_core(struct paxos_settings *core)
 {
-    core->heartbeat_ms = 50;
+    paxos_set_timers(core, SERVER_HEARTBEAT_MS);
     core->tell_ms = 2;
     core->read_widen_ms = 2;
-    core->idle_heartbeat_ms = 200;
-    core->patience_min_ms = 150;
-    core->resend_ms = 100;
-    core->stall_ms = 1000;
-    core->read_retry_ms = 150;
     core->window_entries = LIMIT_WINDOW_ENTRIES;
     core->window_bytes = LIMIT_WINDOW_BYTES;
     core->ring_entries = LIMIT_RING_ENTRIES;
@@ -29,7 +25,7 @@ void machines_make_servers(struct machines *machines)
     machines->window_entries = LIMIT_WINDOW_ENTRIES;
 }
 
-void machines_size_server(struct replica_settings *settings)
+static void size_server(struct replica_settings *settings)
 {
     server_set_core(&settings->core);
     settings->requests_waiting_max = SERVER_REQUESTS_WAITING;
@@ -38,4 +34,18 @@ void machines_size_server(struct replica_settings *settings)
     settings->batch_bytes_max = LIMIT_BATCH_BYTES;
     settings->eager_slots_max = SERVER_EAGER_SLOTS;
     settings->history_bytes = 0; // the default
+}
+
+void machines_adjust_settings(const struct machines *machines,
+                              struct replica_settings *settings)
+{
+    if (machines->are_servers) {
+        size_server(settings);
+    }
+    if (machines->ring_bytes != 0) {
+        settings->core.ring_bytes = machines->ring_bytes;
+    }
+    if (machines->world->options.heartbeat_ms != 0) {
+        paxos_set_timers(&settings->core, machines->world->options.heartbeat_ms);
+    }
 }

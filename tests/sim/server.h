@@ -12,6 +12,7 @@
 #include <consens/paxos.h>
 
 enum {
+    SERVER_HEARTBEAT_MS = 50,
     SERVER_EAGER_SLOTS = 1,
     // No seed fills this queue either, and each start would have to clear a server's.
     SERVER_REQUESTS_WAITING = 1024,

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "base/limits.h"
+#include "paxos/timers.h"
 #include "wal/thread.h"
 
 enum { SERVER_PERMILLE = 600 };
@@ -99,6 +100,10 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
     }
     draw_upgrade(swarm, seed, options);
     draw_server(swarm, seed);
+    if (options->heartbeat_ms != 0) {
+        paxos_set_timers(&swarm->core, options->heartbeat_ms);
+        swarm->is_timed = false; // this world's bounds are those of the default
+    }
     if (options->has_etcd) {
         draw_etcd(swarm, seed);
     }

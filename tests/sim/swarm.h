@@ -77,13 +77,14 @@ enum trouble {
 
 /* What the command line asks for, of all seeds. */
 struct swarm_options {
-    bool is_long;       // 120 s and 1,000 operations
-    bool has_damage;    // disks rot in every seed, not in a fifth
-    bool is_distant;    // links are long or thin in every seed, not in an eighth
-    bool has_tokens;    // clients use them in every seed, not in an eighth
-    bool is_unswitched; // every seed stays below the switch, not a sixth (Z11)
-    bool has_etcd;      // the world of etcd's API
-    bool has_snapshots; // they are made in every seed, not in a third
+    bool is_long;          // 120 s and 1,000 operations
+    bool has_damage;       // disks rot in every seed, not in a fifth
+    bool is_distant;       // links are long or thin in every seed, not in an eighth
+    bool has_tokens;       // clients use them in every seed, not in an eighth
+    bool is_unswitched;    // every seed stays below the switch, not a sixth (Z11)
+    bool has_etcd;         // the world of etcd's API
+    bool has_snapshots;    // they are made in every seed, not in a third
+    uint32_t heartbeat_ms; // the setting server/heartbeat; 0: the timers of the world
 };
 
 struct swarm {

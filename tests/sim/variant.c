@@ -212,6 +212,7 @@ void variant_print(const struct variant *variant,
            options->has_snapshots ? " --snapshots" : "");
     append(&out, "%s%s", options->has_etcd ? " --etcd" : "",
            options->is_unswitched ? " --unswitched" : "");
+    append_number(&out, "--heartbeat", options->heartbeat_ms);
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);
     append_number(&out, "--clients", variant->client_count);

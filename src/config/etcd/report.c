@@ -105,7 +105,8 @@ static void report_rows(const struct as_etcd_raw_settings *given,
         is_given(given, "heartbeat-interval") || is_given(given, "election-timeout");
     report(LOG_LEVEL_INFO, "settings_ignored", &ignored,
            has_timers ? "these settings of etcd have no effect here. CONSENS_HEARTBEAT "
-                        "sets the timers of heartbeats and elections"
+                        "sets the timers of heartbeats and elections, but its default "
+                        "suits round trips of up to 500 ms"
                       : "these settings of etcd have no effect here");
     bool has_secret = etcd->peer_secret[0] != '\0';
     report(has_secret ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "peer_certificates_unused",

@@ -16,6 +16,7 @@
 #include "node/starting/state_file.h"
 #include "node/starting/times_file.h"
 #include "node/swap/takeover.h"
+#include "paxos/timers.h"
 #include "replica/origin.h"
 #include "wal/last_served.h"
 
@@ -24,12 +25,6 @@
 enum {
     READY_SEGMENTS = 2, // log segments that are preallocated
     EAGER_SLOTS = 1,    // the log syncs one block at a time anyway (A7)
-    // The core's intervals, in heartbeats (50 ms by default).
-    IDLE_BEATS = 4,
-    PATIENCE_BEATS = 3,
-    RESEND_BEATS = 2,
-    STALL_BEATS = 20,
-    READ_RETRY_BEATS = 3,
     // Delay before a decision is sent alone. Under load, the next entries carry it sooner.
     DECIDE_DELAY_MS = 2,
     READ_WIDEN_MS = 2,
@@ -225,7 +220,6 @@ static void fill_core_settings(const struct engine *engine,
 {
     const struct settings *settings = engine->settings;
     const struct seating *seating = &engine->membership.seating;
-    const uint32_t heartbeat_ms = (uint32_t)settings->heartbeat_ms;
     *out_settings = (struct paxos_settings){
         .seat = seating->book.own_seat,
         .member_count = seating->member_count,
@@ -236,14 +230,8 @@ static void fill_core_settings(const struct engine *engine,
         .nonce = entropy_draw_u64(),
         .seed = entropy_draw_u64(),
         .now_ms = clock_now_ms(),
-        .heartbeat_ms = heartbeat_ms,
         .tell_ms = DECIDE_DELAY_MS,
         .read_widen_ms = READ_WIDEN_MS,
-        .idle_heartbeat_ms = IDLE_BEATS * heartbeat_ms,
-        .patience_min_ms = PATIENCE_BEATS * heartbeat_ms,
-        .resend_ms = RESEND_BEATS * heartbeat_ms,
-        .stall_ms = STALL_BEATS * heartbeat_ms,
-        .read_retry_ms = READ_RETRY_BEATS * heartbeat_ms,
         .window_entries = LIMIT_WINDOW_ENTRIES,
         .window_bytes = LIMIT_WINDOW_BYTES,
         .ring_entries = LIMIT_RING_ENTRIES,
@@ -260,6 +248,7 @@ static void fill_core_settings(const struct engine *engine,
         .adopts = engine->recovery.is_adopted,
         .level_max = settings->level_max,
     };
+    paxos_set_timers(out_settings, (uint32_t)settings->heartbeat_ms);
     memcpy(out_settings->names, seating->names, sizeof seating->names);
     log_line(LOG_LEVEL_INFO, "event=seed value=%llu",
              (unsigned long long)out_settings->seed);

@@ -4,6 +4,7 @@
 #include "paxos/member.h"
 #include "paxos/member_health.h"
 #include "paxos/sync_times.h"
+#include "paxos/timers.h"
 #include "replica/mtu_probe.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
@@ -127,7 +128,7 @@ static bool add_slow_link(const struct replica *replica, struct error *out)
                       "changes and timeouts. Check that link, or set server/heartbeat to "
                       "%ums on all nodes",
                       replica_own_name(replica), replica_name(replica, seat), trip_ms,
-                      trip_ms / 4);
+                      (unsigned)TIMERS_ROUND_MAX_MS);
             return true;
         }
     }
