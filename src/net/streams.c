@@ -123,6 +123,7 @@ static void maybe_put_head(struct stream *stream)
     if (reply == NULL) {
         return;
     }
+    stream->is_keep_alive = stream->is_keep_alive && !reply->must_close;
     const struct render_options options = {.now_s = clock_wall_s(),
                                            .is_keep_alive = stream->is_keep_alive,
                                            .is_chunked = stream->is_chunked};
