@@ -15,7 +15,7 @@ static struct cs_view without_scheme(struct cs_view field)
 
 static bool is_renewal(const struct etcd_call *call)
 {
-    return call->method->handler == &etcd_keep_alive_handler;
+    return call->method->takes_stream && call->method->request == &pb__lease__descriptor;
 }
 
 /*
@@ -78,7 +78,7 @@ struct failure call_read_credential(struct etcd_call *call,
  */
 void call_refuse_credential(struct etcd_call *call, struct failure failure)
 {
-    if (call->method->handler == &etcd_watch_handler) {
+    if (call->method->request == &pb__watch_request__descriptor) {
         call->sink->refusal = failure_cancel_reason(failure);
     }
     if (call->sink->refusal == NULL) {
