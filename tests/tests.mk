@@ -102,12 +102,13 @@ $(B)/members: $(call objects,tests/models/members/*.c)
 $(B)/changes: $(call objects,tests/models/changes/*.c)
 $(B)/client-user: $(B)/tests/system/client_user.o $(B)/libconsens.a
 $(B)/checked-load: $(B)/tests/system/checked_load.o $(B)/libconsens.a
+$(B)/lock-holder: $(B)/tests/deploy/programs/lock_holder.o $(B)/libconsens.a
 $(B)/consens-loadtest: $(B)/loadtest/main.o $(B)/libloadtest.a $(B)/libjudges.a $(ARCHIVE)
 $(filter-out %-library,$(RAW)): $(B)/loadtest-%: $(B)/loadtest/raw/%.o $(ARCHIVE)
 # LD_LIBRARY_PATH can give it the libconsens of another release.
 $(B)/loadtest-library: $(B)/loadtest/raw/library.o $(or $(firstword $(LIBCONSENS)),$(ARCHIVE))
 $(B)/loadtest-library: private LIBS += -Wl,--enable-new-dtags,-rpath,'$$ORIGIN'
-$(RAW) $(addprefix $(B)/,explore members changes client-user checked-load consens-loadtest):
+$(RAW) $(addprefix $(B)/,explore members changes client-user checked-load lock-holder consens-loadtest):
 	@echo "LINK $@"
 	@$(LINK) -o $@ $^ $(LIBS)
 
@@ -294,6 +295,9 @@ mistakes: program ## what operators do to one machine: nothing is lost, the node
 
 kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults and OBJECTS_MB=1000; PARTS='run large'
 	@for part in $(or $(PARTS),run large); do TEST_TIMEOUT=1800 tests/tools/each.sh tests/deploy/kubernetes/$$part.sh || exit; done
+
+real-programs: program $(CHAOS) $(B)/lock-holder ## real programs whose node fails: ROWS='patroni*' FAULTS='hang-*'
+	@tests/deploy/programs/table.py --rows '$(or $(ROWS),*)' --columns '$(or $(FAULTS),*)'
 
 chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories checked: MINUTES=10 SEED=1
 	@tests/chaos/chaos.py --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)

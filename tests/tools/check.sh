@@ -105,6 +105,9 @@ tier_check_release() {
     step patroni counts env FAULTS=all bash tests/system/etcd/patroni.sh
     step kubernetes counts "${make[@]}" PARTS=run kubernetes
     step kubernetes-large counts "${make[@]}" PARTS=large kubernetes
+    for piece in kill hang power disk restart; do
+        step "programs-$piece" counts "${make[@]}" ROWS= FAULTS="$piece-*" real-programs
+    done
     step upgrade-at-work counts tests/deploy/kubernetes/upgrade.sh
     step large-restore counts build/release/tests/unit/test_etcdfile_memory 2000
     # shellcheck disable=SC2016 # the step fetches that etcd

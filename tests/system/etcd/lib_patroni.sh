@@ -1,5 +1,6 @@
 # lib_patroni.sh: two PostgreSQL servers, pg0 and pg1, under Patroni. Source it after lib.sh and before the nodes get
 # their ports. It changes the working directory. Patroni connects to $etcd_urls, with the settings in $patroni_options.
+# $patroni_settings overrides any other setting.
 # shellcheck shell=bash disable=SC2154 # work, here and ports are those of lib.sh
 
 TTL=20 # the least that Patroni 3.2 and later accept
@@ -20,7 +21,8 @@ declare -a patronis=()
 
 start_patroni() {
     jq -n --arg name "pg$1" --arg hosts "$etcd_urls" --argjson options "${patroni_options:-null}" --arg home "$home" --arg bin "$bin" \
-        --arg api "127.0.0.1:${api_ports[$1]}" --arg sql "127.0.0.1:${sql_ports[$1]}" --argjson ttl $TTL '{
+        --arg api "127.0.0.1:${api_ports[$1]}" --arg sql "127.0.0.1:${sql_ports[$1]}" --argjson ttl $TTL \
+        --argjson settings "${patroni_settings:-null}" '{
         scope: "shop", name: $name, etcd3: ({hosts: $hosts | gsub("https?://"; "")} + $options), watchdog: {mode: "off"},
         restapi: {listen: $api, connect_address: $api},
         bootstrap: {dcs: {ttl: $ttl, loop_wait: 1, retry_timeout: ($ttl / 2 - 1)},
@@ -29,7 +31,7 @@ start_patroni() {
             listen: $sql, connect_address: $sql, bin_dir: $bin, data_dir: "\($home)/\($name)",
             pgpass: "\($home)/\($name).pass", basebackup: {checkpoint: "fast"},
             authentication: {superuser: {username: "postgres"}, replication: {username: "standby"}},
-            parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: "4MB"}}}' >"pg$1.yml"
+            parameters: {unix_socket_directories: "", fsync: "off", shared_buffers: "4MB"}}} * ($settings // {})' >"pg$1.yml"
     HOME=$home no_proxy='*' "${as_owner[@]}" patroni "pg$1.yml" >>"$work/node-pg$1.log" 2>&1 &
     patronis[$1]=$!
 }
@@ -44,8 +46,8 @@ trap 'crash 0; crash 1; finish; exit $?' EXIT
 
 api() { curl -s -m 60 "http://127.0.0.1:${api_ports[$1]}$2" "${@:3}"; }
 sql() { "$bin/psql" -XAtq -h 127.0.0.1 -p "${sql_ports[$1]}" -U postgres -c "$2" 2>&1; }
-soon() { # WHAT EXPECTED COMMAND...: what the command prints within a minute
-    local got deadline=$((SECONDS + 60))
+soon() { # WHAT EXPECTED COMMAND...: what the command prints within a minute, or $patience_s
+    local got deadline=$((SECONDS + ${patience_s:-60}))
     until got=$("${@:3}"); [ "$got" = "$2" ] || [ $SECONDS -ge $deadline ]; do sleep 0.3; done
     is "$1" "$2" "$got"
     [ "$got" = "$2" ] || exit 1
