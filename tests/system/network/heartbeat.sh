@@ -18,7 +18,7 @@ done
 
 next=$(((leader + 1) % 3)) third=$(((leader + 2) % 3))
 until_true 30 all_ready
-ballot=$(field $leader ballot)
+ballot=$(field "$leader" ballot)
 kill -STOP "${pids[leader]}"
 like "a read waits for a paused leader" '^50[34]$' "$(code "$(url $next)/k?timeout=2s")"
 kill -CONT "${pids[leader]}"
@@ -30,7 +30,7 @@ for asked in $next $leader; do
 done
 kill -CONT "${pids[third]}"
 
-kill_nine $leader
+kill_nine "$leader"
 until_true 30 eval "[[ \$(field $next leader) != '${names[leader]}' ]]"
 is "a crashed leader is replaced within a request's timeout" v "$(get $next k)"
 like "a change is refused in time, because of that node" "${names[leader]} is down" "$(ask $next member demote "${names[third]}")"
