@@ -446,7 +446,7 @@ static void reject_batch(struct calls *calls,
 }
 
 /* Any other response without an id can be matched only if one call is outstanding on the link. */
-static struct consens_future *find_only(const struct calls *calls, uint32_t link)
+static struct consens_future *match_only(struct calls *calls, uint32_t link)
 {
     struct consens_future *found = NULL;
     struct consens_future *future = NULL;
@@ -457,6 +457,9 @@ static struct consens_future *find_only(const struct calls *calls, uint32_t link
             count++;
             found = future;
         }
+    }
+    if (count != 1) {
+        links_avoid(&calls->links, link);
     }
     return count == 1 ? found : NULL;
 }
@@ -548,7 +551,7 @@ void calls_receive(struct calls *calls,
                    uint64_t now_ms)
 {
     bool has_no_id = response->id == 0;
-    if (response->id == DISCOVERY_ID || response->id == IDENTITY_ID) {
+    if (discovery_has_sent(response->id)) {
         calls->must_scan |=
             discovery_receive(&calls->discovery, &calls->links, link, response);
         return;
@@ -558,20 +561,13 @@ void calls_receive(struct calls *calls,
         return;
     }
     struct consens_future *future =
-        has_no_id ? find_only(calls, link) : tries_find(&calls->tries, response->id);
+        has_no_id ? match_only(calls, link) : tries_find(&calls->tries, response->id);
     holds_note_response(&calls->links.items[link], response, now_ms);
-    if (future == NULL && has_no_id) {
-        links_avoid(&calls->links, link);
-    }
-    if (future == NULL) {
+    if (future == NULL || !succession_accepts(calls, future, link, response, now_ms)) {
         return;
     }
     struct client_call *call = &future->call;
-    bool is_last_try = call->state == CALL_SENT && call->link == link &&
-                       (has_no_id || response->id == tries_id(call));
-    if (is_last_try && !succession_accepts(calls, future, response, now_ms)) {
-        return;
-    }
+    bool is_last_try = call_awaits(call, link, response->id);
     bool is_event = response->event != WATCH_EVENT_NONE;
     if (is_event && is_last_try) {
         holds_take_event(future, response);

@@ -48,6 +48,13 @@ static inline const char *calls_endpoint_of(const struct calls *calls,
     return call->try_count > 0 ? calls_link_of(calls, call)->endpoint : NULL;
 }
 
+/* True if a response with this id, or without one, belongs to the last try. */
+static inline bool call_awaits(const struct client_call *call, uint32_t link, uint64_t id)
+{
+    return call->state == CALL_SENT && call->link == link &&
+           (id == 0 || id == tries_id(call));
+}
+
 static inline bool call_needs_number(const struct consens_future *future)
 {
     return future->call.sequence == 0 && request_is_in_session(future->request);

@@ -19,6 +19,11 @@
 
 enum { DISCOVERY_ID = 2 }; // of its requests; smaller than the id of any call
 
+static inline bool discovery_has_sent(uint64_t id)
+{
+    return id == DISCOVERY_ID || id == IDENTITY_ID;
+}
+
 struct discovery { // begins as all zeros, which is off
     bool is_on;
     bool is_busy;        // a call was sent since the last poll

@@ -92,15 +92,18 @@ bool succession_admits(struct calls *calls, struct consens_future *future, uint3
 
 bool succession_accepts(struct calls *calls,
                         struct consens_future *future,
+                        uint32_t index,
                         const struct response *response,
                         uint64_t now_ms)
 {
-    struct link *link = calls_link_of(calls, &future->call);
+    struct link *link = &calls->links.items[index];
     const struct link_identity *identity = &link->report.identity;
-    if (identity->cluster == 0 && !identity->is_asked && !identity->is_withheld &&
-        response_is_result(response->result.status)) {
+    if (link->state == LINK_READY && identity->cluster == 0 && !identity->is_asked &&
+        !identity->is_withheld && response_is_result(response->result.status)) {
         links_ask_identity(link,
                            now_ms); // its cluster has formed since the last question
     }
-    return succession_admits(calls, future, future->call.link);
+    // A late response to an earlier try must not bring the client back to the old cluster.
+    return !call_awaits(&future->call, index, response->id) ||
+           succession_admits(calls, future, index);
 }

@@ -16,9 +16,10 @@
 /* True if the call may send a try on this link. Otherwise the call, and possibly all others,
  * have been completed or wait for the next scan. */
 bool succession_admits(struct calls *calls, struct consens_future *future, uint32_t link);
-/* The same for a response to its last try: a proxy's connection can outlive a cluster. */
+/* The same for taking a response: a proxy's connection can outlive a cluster. */
 bool succession_accepts(struct calls *calls,
                         struct consens_future *future,
+                        uint32_t index,
                         const struct response *response,
                         uint64_t now_ms);
 
