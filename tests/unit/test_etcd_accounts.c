@@ -347,6 +347,9 @@ static void a_watch_with_a_malformed_token_does_not_run_as_an_anonymous_one(void
     (void)state;
     etcd_rig_set_security(SETTINGS_MIXED);
     etcd_rig.caller.token = view_of_text(TOKEN_PREFIX "mistyped");
+    (void)start("/watch", WATCH, BAD_TOKEN);
+    etcd_rig_set_security(SETTINGS_SECURE);
+    etcd_rig.caller.token = view_of_text("a token of etcd");
     (void)start("/watch", WATCH, CANCELED("invalid auth token"));
 }
 

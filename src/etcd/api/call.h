@@ -60,6 +60,7 @@ struct etcd_call {
     Pb__Header header;
     struct credential credential;
     bool is_tls;
+    bool has_native_token; // valid or not
     bool needs_leader;
     bool is_busy;     // set by the handler: see etcd_call_is_busy()
     bool has_written; // set by the handler: any error now says that the write was applied
@@ -156,6 +157,8 @@ void call_reply_header(struct etcd_call *call,
 
 struct failure call_read_credential(struct etcd_call *call,
                                     const struct etcd_caller *caller);
+/* The reason with which a watch is canceled for this failure. NULL: its stream ends instead. */
+const char *call_cancel_reason(const struct etcd_call *call, struct failure failure);
 /* Ends the call, or sets the `refusal` of a Watch stream's sink. */
 void call_refuse_credential(struct etcd_call *call, struct failure failure);
 /* The callback of etcd_call_authenticate(). */

@@ -35,6 +35,7 @@ static struct failure
 read_token(struct etcd_call *call, struct cs_view token, bool is_tls)
 {
     struct error ignored = {0};
+    call->has_native_token = token_has_prefix(token);
     if (!is_tls) {
         return FAILURE_PLAIN_TOKEN;
     }
@@ -72,6 +73,13 @@ struct failure call_read_credential(struct etcd_call *call,
                : FAILURE_NONE;
 }
 
+/* No new login replaces a native token, and scripts rely on its status 401. */
+const char *call_cancel_reason(const struct etcd_call *call, struct failure failure)
+{
+    bool is_final = call->has_native_token && failure_is(failure, FAILURE_BAD_TOKEN);
+    return is_final ? NULL : failure_cancel_reason(failure);
+}
+
 /*
  * etcd refuses each watch, and leaves its stream open. jetcd logs in again only after that form of
  * the refusal, and closes its watchers after an error of the stream.
@@ -79,7 +87,7 @@ struct failure call_read_credential(struct etcd_call *call,
 void call_refuse_credential(struct etcd_call *call, struct failure failure)
 {
     if (call->method->request == &pb__watch_request__descriptor) {
-        call->sink->refusal = failure_cancel_reason(failure);
+        call->sink->refusal = call_cancel_reason(call, failure);
     }
     if (call->sink->refusal == NULL) {
         call_end(call, failure);

@@ -307,7 +307,7 @@ static const char *find_denial(const struct etcd_call *call,
     struct error storage = {0};
     return response->result.status == CS_OK
                ? NULL
-               : failure_cancel_reason(call_failure_of(call, response, &storage));
+               : call_cancel_reason(call, call_failure_of(call, response, &storage));
 }
 
 /*
