@@ -269,7 +269,9 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
     if (!get_number(calls, future, now_ms)) {
         return;
     }
-    if (!links_choose(&calls->links, failover_ms, now_ms, &index, &again_ms)) {
+    if (!links_choose(&calls->links, failover_ms, now_ms, &index, &again_ms) &&
+        !(request_suits_any_cluster(future->request) &&
+          links_find_starting(&calls->links, &index))) {
         scan_by(calls, again_ms);
         return;
     }

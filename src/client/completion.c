@@ -85,8 +85,11 @@ static void complete_unreachable(struct calls *calls,
                                  const char *detail,
                                  const char *endpoint)
 {
+    uint32_t index = 0;
+    bool is_starting = endpoint == NULL && links_find_starting(&calls->links, &index);
     struct outcome outcome =
-        outcome_of(CONSENS_UNREACHABLE, CONSENS_APPLIED_NO, detail, endpoint);
+        outcome_of(is_starting ? CONSENS_STARTING : CONSENS_UNREACHABLE,
+                   CONSENS_APPLIED_NO, detail, endpoint);
     complete(calls, future, &outcome);
 }
 

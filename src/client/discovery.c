@@ -215,6 +215,7 @@ note_identity(struct links *links, struct link *link, const struct response *res
         identity->cluster = report.cluster;
         identity->is_restored = report.is_restored;
     }
+    identity->is_starting = status == CS_OK && identity->cluster == 0;
     if (links->cluster == 0 && response->id == IDENTITY_ID) {
         links->cluster = identity->cluster; // the first calls have not waited for it
     }

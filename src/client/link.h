@@ -55,6 +55,7 @@ struct link_identity { // the cluster at the other end of a connection
     uint64_t cluster;  // 0: not known
     bool is_restored;  // it began with a backup
     bool is_withheld;  // the node is too old, or refuses a new client's credential
+    bool is_starting;  // the node has responded, but has no cluster or no state yet
     bool is_asked;     // and the response is outstanding
     bool has_responded;
     uint64_t asked_ms;

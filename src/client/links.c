@@ -452,6 +452,18 @@ bool links_choose(struct links *links,
     return false;
 }
 
+bool links_find_starting(const struct links *links, uint32_t *out_index)
+{
+    for (uint32_t i = 0; i < links->count; i++) {
+        const struct link_identity *identity = &links->items[i].report.identity;
+        if (is_usable(links, i) && identity->is_starting) {
+            *out_index = i;
+            return true;
+        }
+    }
+    return false;
+}
+
 void links_avoid(struct links *links, uint32_t index)
 {
     if (links->preferred == index) {

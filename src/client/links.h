@@ -95,6 +95,8 @@ bool links_choose(struct links *links,
                   uint64_t now_ms,
                   uint32_t *out_index,
                   uint64_t *out_again_ms);
+/* Finds a ready link whose node has responded that it cannot name its cluster yet. */
+bool links_find_starting(const struct links *links, uint32_t *out_index);
 /* If this link is the preferred one, moves the preference to the next. */
 void links_avoid(struct links *links, uint32_t index);
 /* Closes a failed link, whose `error` is set, and schedules a new lookup of its name. */

@@ -329,9 +329,9 @@ struct outcome outcome_of(enum consens_code code,
         .answer = {.code = code,
                    .applied = applied,
                    .word = consens_code_word(code),
-                   .is_retryable = code == CONSENS_OVERLOADED ||
-                                   code == CONSENS_UNREACHABLE ||
-                                   code == CONSENS_OUTCOME_UNKNOWN},
+                   .is_retryable =
+                       code == CONSENS_OVERLOADED || code == CONSENS_UNREACHABLE ||
+                       code == CONSENS_STARTING || code == CONSENS_OUTCOME_UNKNOWN},
     };
     struct cs_view message = view_of_text(detail);
     struct cs_view name = view_of_text(endpoint);

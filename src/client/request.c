@@ -279,6 +279,15 @@ bool request_names_revision(const struct consens_request *request)
            base->past.revision != 0 || base->past.preferred != 0;
 }
 
+bool request_suits_any_cluster(const struct consens_request *request)
+{
+    const struct request *base = &request->base;
+    uint32_t kind = op_row_of(request_op(request))->kind;
+    return kind == OP_IS_LOCAL ||
+           (kind == OP_IS_READ && base->consistency == REQUEST_LOCAL &&
+            !base->has_unless_revision && !request_names_revision(request));
+}
+
 uint64_t request_failover_ms(const struct consens_request *request)
 {
     // Only this node has the snapshot, and each retry would transfer a part again.

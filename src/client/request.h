@@ -106,6 +106,8 @@ bool request_needs_once(const struct consens_request *request);
 bool request_is_repeatable(const struct consens_request *request);
 /* Whether its effect depends on a revision from the caller, apart from `since` and `unless`. */
 bool request_names_revision(const struct consens_request *request);
+/* Whether it only asks for a node's own state, which a starting node may serve too. */
+bool request_suits_any_cluster(const struct consens_request *request);
 /* How long it waits for one node before it tries the next. This is a fraction of the timeout, so
  * that a hung node leaves time for the others. */
 uint64_t request_failover_ms(const struct consens_request *request);

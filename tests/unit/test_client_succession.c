@@ -257,6 +257,31 @@ static void a_cluster_that_forms_during_the_first_call_is_asked_again(void **sta
     assert_int_equal(hand->calls->links.cluster, NEW);
 }
 
+static void a_starting_node_serves_its_status_and_local_reads(void **state)
+{
+    struct client_hand *hand = *state;
+    read_once(hand);
+    reconnect(hand);
+    consens_future_t *future = client_hand_send(hand, consens_request_status());
+    name_cluster(hand, 0);
+    assert_int_equal(serve(hand, CS_OK).command.op.number, OP_STATUS);
+    assert_end(future, CONSENS_OK);
+    consens_request_t *local = consens_request_get("k", 1);
+    consens_request_set_consistency(local, CONSENS_LOCAL);
+    future = client_hand_send(hand, local);
+    (void)serve(hand, CS_NOT_FOUND);
+    assert_end(future, CONSENS_NOT_FOUND);
+
+    local = consens_request_get("k", 1);
+    consens_request_set_consistency(local, CONSENS_LOCAL);
+    consens_request_set_min_revision(local, 3);
+    consens_future_t *held[] = {client_hand_send(hand, local), put(hand)};
+    assert_true(client_hand_is_quiet(hand, 0));
+    client_hand_pass(hand, held[1]->deadline_ms - hand->now_ms);
+    assert_end(held[0], CONSENS_STARTING);
+    assert_end(held[1], CONSENS_STARTING);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -270,6 +295,7 @@ int main(void)
         CLIENT_HAND_TEST(a_watch_resumes_on_a_node_that_is_too_old_to_name_its_cluster),
         CLIENT_HAND_TEST(a_node_that_refuses_the_credential_gets_no_call),
         CLIENT_HAND_TEST(a_cluster_that_forms_during_the_first_call_is_asked_again),
+        CLIENT_HAND_TEST(a_starting_node_serves_its_status_and_local_reads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
