@@ -204,7 +204,8 @@ static enum cs_status status_without_leader(const struct announcer *announcer,
                                             const struct request *request)
 {
     const struct identity identity = {.awaits_leader = announcer_awaits_leader(request)};
-    return has_caught_up(announcer) || is_leaderless(announcer)
+    return has_caught_up(announcer) || is_leaderless(announcer) ||
+                   unavailability_find(announcer->replica, OBSTACLE_DISK) != 0
                ? responder_refusal(announcer->responder, &identity)
                : CS_OK;
 }

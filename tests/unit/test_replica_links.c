@@ -1,6 +1,7 @@
 /* A follower with a bad link or disk: it serves its clients, or lets them go (H4). */
 #include "paxos/core.h"
 #include "replica/internal.h"
+#include "service/state.h"
 #include "unit/support/nodes.h"
 #include "wire/txn.h"
 
@@ -276,6 +277,30 @@ static void a_follower_lets_its_clients_go_once_its_disk_counts_as_stuck(void **
     }
     nodes_run(rig.nodes, 400);
     expect(send_to(rig.follower, put_of(1)), CS_NO_LEADER, "its disk is stuck");
+}
+
+static void a_full_replica_lets_go_of_clients_that_wait_for_its_start(void **state)
+{
+    (void)state;
+    enum { REPLICA = 3 };
+    assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_CREATED);
+    rig.nodes->is_replica = true;
+    nodes_join(rig.nodes, REPLICA, 1);
+    nodes_run(rig.nodes, 3000);
+    assert_int_equal(await(send_to(REPLICA, put_of(1)), 100), CS_UPDATED);
+    fill_disk(rig.follower);
+    fill_disk(REPLICA);
+    rig.nodes->node[REPLICA].is_disk_held = true;
+    nodes_run(rig.nodes, 200);
+    for (int i = 0; i < 40; i++) {
+        assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_UPDATED);
+    }
+    expect(send_to(REPLICA, put_of(1)), CS_NO_LEADER, "its disk is full");
+
+    struct request get = get_of(REQUEST_LINEARIZABLE);
+    get.is_etcd = true;
+    rig.nodes->node[REPLICA].service->settings.etcd_url = "http://a:1";
+    assert_int_equal(await(send_to(REPLICA, get), 200), CS_NO_LEADER);
 }
 
 static void a_full_leader_hands_over_without_a_refusal(void **state)
@@ -565,6 +590,7 @@ int main(void)
         TEST(requests_wait_through_a_slow_failover),
         TEST(a_full_follower_serves_until_it_lets_all_clients_go),
         TEST(a_follower_lets_its_clients_go_once_its_disk_counts_as_stuck),
+        TEST(a_full_replica_lets_go_of_clients_that_wait_for_its_start),
         TEST(a_full_leader_hands_over_without_a_refusal),
         TEST(a_full_leader_refuses_values_after_a_failed_handover),
         TEST(a_full_majority_keeps_its_last_space_for_deletes),
