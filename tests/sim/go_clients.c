@@ -11,6 +11,7 @@ enum {
     // For an event, if the watcher demands no leader. It may wait for K9 on one node, and for its
     // timeout on the next.
     EVENT_MS = 20000,
+    ETCDCTL_MS = 5000, // its timeout, which ends before a fault of a disk does
     VALUE_BYTES_MAX = 4000,
     CLIENT = 1,
 };
@@ -34,7 +35,7 @@ request_of(struct go_clients *clients, enum kind kind, size_t index, uint32_t op
     return (struct request){
         .ticket = (++clients->ticket_count * KINDS + kind) * GO_PUTS_MAX + index,
         .command.op.number = operation,
-        .timeout_ms = ETCD_TIMEOUT_MS,
+        .timeout_ms = clients->has_sound_links ? ETCDCTL_MS : ETCD_TIMEOUT_MS,
         .is_etcd = true};
 }
 

@@ -25,7 +25,7 @@ enum {
     SMALL_BYTES = 80,
     LARGE_BYTES = 3000,
     // Large puts at one to two times this interval use up this memory of a node with a bad disk.
-    BULK_MS = 30,
+    BULK_MS = 20,
     SMALL_RING_BYTES = LIMIT_MESSAGE_BYTES / 4 * 5,
     BUSY_MS = 200, // between the puts at one node
 };
