@@ -19,7 +19,10 @@ like "a lease is granted" '"TTL":"600"' "$(ask_etcd lease/grant '{"ID":7,"TTL":6
 put_until 0 lock held >/dev/null
 ask_etcd watch '{"create_request":{"key":"aw=="}}' >"$work/watch" &
 watch=$!
-curl -sS -m 180 -XPUT -H 'If-None-Match: *' "$(url 0)/lock?wait=180s" -d mine >"$work/waiter" 2>&1 &
+is_wait_refused() { # 412: the longest wait has passed, which it may on a busy machine
+    [ "$(curl -s -m 70 -o "$work/waiter" -w '%{http_code}' -XPUT -H 'If-None-Match: *' "$(url 0)/lock?wait=60s" -d mine)" != 412 ]
+}
+until_true 180 is_wait_refused &
 waiter=$!
 until_true 10 grep -q created "$work/watch"
 
