@@ -266,11 +266,13 @@ static void a_starting_node_serves_its_status_and_local_reads(void **state)
     name_cluster(hand, 0);
     assert_int_equal(serve(hand, CS_OK).command.op.number, OP_STATUS);
     assert_end(future, CONSENS_OK);
+    name_cluster(hand, 0); // each result repeats the question
     consens_request_t *local = consens_request_get("k", 1);
     consens_request_set_consistency(local, CONSENS_LOCAL);
     future = client_hand_send(hand, local);
     (void)serve(hand, CS_NOT_FOUND);
     assert_end(future, CONSENS_NOT_FOUND);
+    name_cluster(hand, 0);
 
     local = consens_request_get("k", 1);
     consens_request_set_consistency(local, CONSENS_LOCAL);
