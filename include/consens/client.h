@@ -622,7 +622,8 @@ CONSENS_API void consens_client_set_sessions(consens_client_t *client, uint32_t 
 /* Destroys the client and sets the pointer to NULL. Completes unfinished requests with
  * CONSENS_CLOSED, then blocks until the callbacks have run and the I/O thread has exited. Must not
  * be called from a callback. Futures and their responses stay valid until they are destroyed.
- * A request or watch that a callback begins meanwhile is done at once, with no callback or END. */
+ * A request or watch that a callback begins meanwhile ends with CONSENS_CLOSED too. Do not repeat
+ * it: after 8 such callbacks in a row, the next future gets none, and is left for you to destroy. */
 CONSENS_API void consens_client_destroy(consens_client_t **client);
 
 /* ---- futures ----------------------------------------------------------------------- */
@@ -650,7 +651,7 @@ CONSENS_API const struct consens_answer *consens_future_get(consens_future_t *fu
  * future has one callback: a new one replaces it, and NULL removes it. A callback must not block,
  * because that delays all responses of the client. It may send requests and cancel or destroy
  * futures, including its own. If the client has been destroyed, consens_future_then() runs the
- * callback itself. So it does after fork(), except for a request that such a callback sent. */
+ * callback itself. So it does after fork(), for at most 8 callbacks in a row. */
 typedef void consens_callback_t(consens_future_t *future, void *context);
 CONSENS_API void consens_future_then(consens_future_t *future,
                                      consens_callback_t *callback,
@@ -715,7 +716,8 @@ typedef void consens_watch_callback_t(const struct consens_event *event, void *c
 
 /*
  * Watches until the future is cancelled or destroyed, or the client is destroyed. If a node stops,
- * fails or loses its quorum, the watch resumes on another node without losing a change. If it moves
+ * fails or loses its quorum, the watch resumes on another node and gets each key that has changed
+ * meanwhile: only its last change, unless consens_request_set_every() was called. If it moves
  * between a SKIPPED or RESET and the next SYNC, changes may be delivered again.
  *
  * Otherwise the watch ends only with CONSENS_CHANGES_LOST or if the request is rejected. The future

@@ -14,9 +14,8 @@ enum { WAIT_MAX_MS = INT32_MAX };
 
 /* ---- the client -------------------------------------------------------------------- */
 
-static atomic_uint generation; // incremented in each child process
-static _Thread_local uint32_t
-    direct_callback_depth; // run by consens_future_then() itself
+static atomic_uint generation;                     // incremented in each child process
+static _Thread_local uint8_t running_chain_length; // including the running callback
 
 static void begin_child(void)
 {
@@ -144,7 +143,7 @@ struct consens_future *future_new_in_child(struct consens_client *client)
         "fork() or daemon(), create a new one with consens_client_new()",
         NULL);
     future->outcome = box_outcome(&outcome);
-    future->is_muted = direct_callback_depth > 0; // a retry would recurse without end
+    future->chain_length = running_chain_length; // a retry would recurse without end
     atomic_init(&future->is_done, true);
     return future;
 }
@@ -211,7 +210,8 @@ static void unlock_and_free(struct consens_future *future)
 /* With the lock held. */
 static void queue_callback(struct consens_future *future)
 {
-    if (future->callback != NULL && !future->is_queued && !future->is_muted) {
+    if (future->callback != NULL && !future->is_queued &&
+        future->chain_length < CHAIN_LENGTH_MAX) {
         TAILQ_INSERT_TAIL(&future->client->callbacks, future, in_callbacks);
         future->is_queued = true;
         client_wake(future->client);
@@ -255,7 +255,7 @@ static void finish(struct consens_future *future, struct outcome *outcome)
 void future_finish(struct consens_future *future, struct outcome *outcome)
 {
     client_lock(future->client);
-    future->is_muted = future->client->is_closing && is_on_io_thread(future->client);
+    future->chain_length = future->client->is_closing ? running_chain_length : 0;
     finish(future, outcome);
     client_unlock(future->client);
     outcome_fini(outcome);
@@ -374,7 +374,8 @@ bool client_run_callbacks(struct consens_client *client)
         struct consens_future *future = TAILQ_FIRST(&client->callbacks);
         unqueue_callback(future);
         future->is_calling = true;
-        future->is_muted = client->is_closing; // it may set its callback again
+        future->chain_length += client->is_closing; // it may set its callback again
+        running_chain_length = future->chain_length;
         consens_callback_t *callback = future->callback;
         void *context = future->context;
         client_unlock(client);
@@ -453,12 +454,12 @@ void consens_future_then(consens_future_t *future,
                          void *context)
 {
     bool must_call = client_is_inherited(future->client)
-                         ? !future->is_muted
+                         ? future->chain_length < CHAIN_LENGTH_MAX
                          : set_callback(future, callback, context);
     if (must_call && callback != NULL) {
-        direct_callback_depth++;
+        running_chain_length++;
         callback(future, context);
-        direct_callback_depth--;
+        running_chain_length--;
     }
 }
 

@@ -20,6 +20,10 @@ struct calls;
 STAILQ_HEAD(future_list, consens_future);
 TAILQ_HEAD(future_queue, consens_future);
 
+// In a closing or inherited client every request fails at once. A chain of callbacks that each send
+// the next one ends after so many: a follow-up can still clean up, but a retry cannot run forever.
+enum { CHAIN_LENGTH_MAX = 8 };
+
 struct consens_client {
     uint32_t generation; // of the creating process, see client_is_inherited()
     pthread_t thread;
@@ -92,8 +96,8 @@ struct consens_future { // one allocation, with the request and a small result
     bool is_sent;      // a write that may have been sent
     bool is_queued;    // in callbacks
     bool is_calling;
-    bool is_muted;   // its callback could keep a closing client alive, and is not queued
-    bool is_awaited; // a thread has waited for `changed`
+    uint8_t chain_length; // callbacks that have led to it; see CHAIN_LENGTH_MAX
+    bool is_awaited;      // a thread has waited for `changed`
     struct outcome
         *outcome; // once done: call.outcome, or allocated if no call has ended it
     consens_callback_t *callback;

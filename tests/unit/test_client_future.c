@@ -190,6 +190,23 @@ static void a_callback_may_send_and_destroy(void **state)
     wait_for_calls(world, 11);
 }
 
+static void send_seven_more(consens_future_t *future, void *context)
+{
+    struct world *world = context;
+    consens_future_destroy(&future);
+    if (atomic_fetch_add(&world->called, 1) < 7) {
+        consens_future_then(send_get(world), send_seven_more, world);
+    }
+}
+
+static void a_short_chain_of_callbacks_ends_by_itself_in_a_closing_client(void **state)
+{
+    struct world *world = *state;
+    consens_future_then(send_get(world), send_seven_more, world);
+    consens_client_destroy(&world->client);
+    assert_int_equal(atomic_load(&world->called), 8);
+}
+
 static void cancelling_says_whether_it_had_been_sent(void **state)
 {
     struct world *world = *state;
@@ -471,6 +488,7 @@ int main(void)
         TEST(a_callback_is_called_once_before_or_after),
         TEST(a_callback_may_be_taken_back_until_it_is_called),
         TEST(a_callback_may_send_and_destroy),
+        TEST(a_short_chain_of_callbacks_ends_by_itself_in_a_closing_client),
         TEST(cancelling_says_whether_it_had_been_sent),
         TEST(a_future_that_nobody_holds_goes_without_a_trace),
         TEST(more_than_the_limit_is_refused_at_once),

@@ -4,10 +4,15 @@
 
 static void begin(struct repeater *repeater);
 
+static uint32_t calls_max(const struct repeaters *all)
+{
+    return all->client->is_closing ? CHAIN_LENGTH_MAX : 1;
+}
+
 static void repeat(consens_future_t *future, void *context)
 {
     struct repeater *repeater = context;
-    if (++repeater->call_count > 1) {
+    if (++repeater->call_count > calls_max(repeater->all)) {
         return;
     }
     if (repeater->kind == REPEATER_SAME_FUTURE) {
@@ -73,7 +78,7 @@ bool repeaters_end_turn(struct repeaters *all)
 {
     bool is_bounded = true;
     for (uint32_t i = 0; i < all->count; i++) {
-        is_bounded = is_bounded && all->items[i].call_count <= 1;
+        is_bounded = is_bounded && all->items[i].call_count <= calls_max(all);
         all->items[i].call_count = 0;
     }
     return is_bounded;

@@ -40,7 +40,7 @@ void repeaters_start(struct repeaters *all,
                      uint32_t kind_count);
 /* Starts more puts than the client takes at once. */
 void repeaters_start_puts(struct repeaters *all, consens_client_t *client);
-/* False if a callback has run twice since the last call. It then stops, lest the test hang. */
+/* False if a callback has run too often since the last call. It then stops, lest the test hang. */
 bool repeaters_end_turn(struct repeaters *all);
 void repeaters_stop(struct repeaters *all);
 
