@@ -94,6 +94,7 @@ void etcd_count_health(struct etcd *etcd, bool is_healthy)
 }
 
 static int loading_checks; // after this many, the node has loaded its data
+static int cut_off_checks; // likewise, until it follows its leader again
 
 static bool is_ending;
 
@@ -101,6 +102,13 @@ bool etcd_is_ending(const struct etcd *etcd)
 {
     (void)etcd;
     return is_ending;
+}
+
+bool etcd_is_cut_off(const struct etcd *etcd)
+{
+    (void)etcd;
+    cut_off_checks -= cut_off_checks > 0 ? 1 : 0;
+    return cut_off_checks > 0;
 }
 
 bool etcd_is_loading(const struct etcd *etcd)
@@ -420,6 +428,21 @@ static void calls_and_streams_wait_while_the_node_loads_its_data(void **state)
     stream->destroy(stream);
 }
 
+static void only_the_unary_calls_of_patroni_wait_at_a_cut_off_node(void **state)
+{
+    (void)state;
+    cut_off_checks = 6;
+    set_field("User-Agent", "curl/7.88.1");
+    assert_int_equal(ask("/v3/put", "{}", succeed)->status, 200);
+    assert_int_equal(cut_off_checks, 5);
+    set_field("user-agent", "Patroni/3.0.2 Python/3.11.2 Linux");
+    struct http_stream *stream = ask("/v3/watch", CREATE, create_and_cancel)->stream;
+    stream->destroy(stream);
+    assert_int_equal(cut_off_checks, 4);
+    assert_int_equal(ask("/v3/put", "{}", succeed)->status, 200);
+    assert_int_equal(cut_off_checks, 0);
+}
+
 static void a_client_whose_certificate_expires_gets_no_further_event(void **state)
 {
     (void)state;
@@ -543,6 +566,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch),
         TEST(an_error_sets_the_status_unless_a_response_came_first),
+        TEST(only_the_unary_calls_of_patroni_wait_at_a_cut_off_node),
         TEST(calls_and_streams_wait_while_the_node_loads_its_data),
         TEST(a_client_whose_certificate_expires_gets_no_further_event),
         TEST(a_call_that_the_engine_may_not_read_is_refused_as_stopped),

@@ -41,6 +41,11 @@ bool etcd_is_loading(const struct etcd *etcd)
     return !atomic_load(&etcd->progress->is_over);
 }
 
+bool etcd_is_cut_off(const struct etcd *etcd)
+{
+    return atomic_load(&etcd->progress->is_cut_off);
+}
+
 bool etcd_is_ending(const struct etcd *etcd)
 {
     return atomic_load(&etcd->progress->is_ending);

@@ -53,6 +53,8 @@ struct etcd *etcd_new(void *zmq_context,
 void etcd_destroy(struct etcd **etcd);
 /* True until `progress` is over. A transport should let its calls wait meanwhile. */
 bool etcd_is_loading(const struct etcd *etcd);
+/* True while the node cannot follow a leader that serves the other nodes (H4). */
+bool etcd_is_cut_off(const struct etcd *etcd);
 /* True once the engine may end before it reads the request of a new call. */
 bool etcd_is_ending(const struct etcd *etcd);
 

@@ -279,13 +279,17 @@ static enum http_step verify(struct exchange *exchange)
 }
 
 // True while a call waits here for the node to load its data: the engine cannot hold it yet.
+// Patroni leaves a node only after a timeout, so its unary calls wait at a cut-off node too (N5).
 static bool awaits_engine(struct exchange *exchange)
 {
-    bool is_loading = etcd_is_loading(exchange->session->gateway->etcd);
-    if (is_loading && !exchange->is_unpooled && enter_unpooled(exchange)) {
+    const struct etcd *etcd = exchange->session->gateway->etcd;
+    bool must_wait = etcd_is_loading(etcd) ||
+                     (etcd_is_cut_off(etcd) && !exchange->target.method->takes_stream &&
+                      json_call_is_from_patroni(exchange->request));
+    if (must_wait && !exchange->is_unpooled && enter_unpooled(exchange)) {
         exchange->deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;
     }
-    if (is_loading && clock_now_ms() < exchange->deadline_ms &&
+    if (must_wait && clock_now_ms() < exchange->deadline_ms &&
         !atomic_load(exchange->request->is_stopping)) {
         return true;
     }

@@ -203,6 +203,16 @@ struct etcd_caller json_call_caller_of(const struct http_request *request)
     return caller;
 }
 
+bool json_call_is_from_patroni(const struct http_request *request)
+{
+    for (size_t i = 0; i < request->field_count; i++) {
+        if (text_equals_any_case(request->fields[i].name, "User-Agent")) {
+            return view_begins_with(request->fields[i].value, view_of_text("Patroni/"));
+        }
+    }
+    return false;
+}
+
 void json_call_open(struct json_call *adapter,
                     struct etcd *etcd,
                     struct etcd_link *link,

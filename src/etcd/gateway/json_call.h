@@ -39,6 +39,7 @@ struct json_call {         // must not move while it is open
 
 /* The result points into the request. */
 struct etcd_caller json_call_caller_of(const struct http_request *request);
+bool json_call_is_from_patroni(const struct http_request *request);
 
 /* The call may end at once. */
 void json_call_open(struct json_call *adapter,

@@ -68,6 +68,8 @@ void fields_add(struct header_fields *fields, struct cs_view name, struct cs_vie
         fields->has_bad_timeout = !parse_timeout(value, &fields->timeout_ms);
     } else if (view_is_text(name, "hasleader")) {
         fields->needs_leader = view_is_text(value, "true");
+    } else if (view_is_text(name, "user-agent")) {
+        fields->is_java = view_begins_with(value, view_of_text("grpc-java"));
     } else if (view_is_text(name, "token") && !fields->has_token_field) {
         fields->has_token_field = true;
         set_token(fields, value);

@@ -18,6 +18,7 @@ struct header_fields { // starts zeroed
     bool is_grpc;      // by its content type
     bool is_like_grpc; // also grpc-web and other encodings
     bool needs_leader;
+    bool is_java; // by its user agent
     bool has_bad_timeout;
     uint64_t timeout_ms;  // rounded up; 0: none
     bool has_token_field; // which takes precedence over `authorization`

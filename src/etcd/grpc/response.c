@@ -167,6 +167,8 @@ static void take_end(struct etcd_sink *sink, enum etcd_code code, const char *te
         stream->has_ended = true;
         stream->code = code;
         stream->is_unserved = strcmp(text, FAILURE_STOPPED.text) == 0;
+        stream->is_cut_off = strcmp(text, FAILURE_NO_CONNECTION.text) == 0 ||
+                             strcmp(text, FAILURE_CUT_OFF.text) == 0;
         fields_append_message(&stream->message, text);
         if (stream->owed_bytes > count_unsent(stream)) {
             begin_padding(stream);
@@ -415,8 +417,13 @@ static void begin_grpc(struct stream *stream)
     const struct etcd_method *method = stream->fields.method;
     bool has_data = count_ready(stream) > 0;
     // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
-    if (stream->is_unserved && !has_data && method != NULL && !method->takes_stream) {
-        goaway_drain(stream->session, REASON_STOPPING);
+    // jetcd repeats a write or a login after no other error, and takes its nodes in turn (N5).
+    bool is_refused =
+        stream->is_unserved || (stream->is_cut_off && stream->fields.is_java);
+    if (is_refused && !has_data && method != NULL && !method->takes_stream) {
+        if (stream->is_unserved) {
+            goaway_drain(stream->session, REASON_STOPPING);
+        }
         response_reset(stream, NGHTTP2_REFUSED_STREAM);
         return;
     }

@@ -192,6 +192,7 @@ struct stream {
     bool has_response; // its header has been submitted
     bool has_ended;    // only `output` and the status are left to send
     bool is_unserved;  // the node stops, and has not applied the request
+    bool is_cut_off;   // likewise, because the node cannot follow the leader (H4)
     bool is_complete;  // its last frame has been submitted
     enum etcd_code code;
     struct cs_buffer message; // encoded; with `is_json`, the head of HTTP/1.1

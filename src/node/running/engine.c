@@ -577,6 +577,9 @@ int engine_run(struct engine *engine)
             atomic_store_explicit(&engine->progress->is_catching_up,
                                   service_is_catching_up(engine->service),
                                   memory_order_relaxed);
+            atomic_store_explicit(&engine->progress->is_cut_off,
+                                  replica_is_cut_off(engine->replica),
+                                  memory_order_relaxed);
             readiness_watch(engine);
         }
     }

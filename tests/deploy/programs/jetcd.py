@@ -26,8 +26,18 @@ class Client(Channel):
     def __init__(self):
         super().__init__("ipv4:" + os.environ["ENDPOINTS"], ca=os.environ["CA"], ssl_target_name_override="localhost",
                          lb_policy_name="round_robin", use_local_subchannel_pool=1, keepalive_time_ms=30000, keepalive_timeout_ms=10000,
-                         keepalive_permit_without_calls=1, **{"http2.max_pings_without_data": 0, "http2.bdp_probe": 0})
+                         keepalive_permit_without_calls=1, primary_user_agent="grpc-java-netty",
+                         **{"http2.max_pings_without_data": 0, "http2.bdp_probe": 0})
         self.token = None
+
+    def call(self, *arguments, **options):
+        """Unlike grpcio, Java's gRPC repeats a call once after REFUSED_STREAM."""
+        try:
+            return super().call(*arguments, **options)
+        except grpc.RpcError as error:
+            if "RST_STREAM with error code 7" not in error.details():
+                raise
+        return super().call(*arguments, **options)
 
     def invoke(self, function, request, metadata=(), is_login=False):
         if is_login:

@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """Holds a lock, watches and writes with python-etcd3.
 
-The library repeats nothing and logs in only once, so this program makes a new client after any error.
+The library takes one host, repeats nothing and logs in only once. So after any error this program makes a client for the next node.
 """
+import itertools
 import os
 import sys
 import threading
@@ -12,6 +13,8 @@ import etcd3
 import grpc
 
 ROW = os.environ["ROW"]
+ENDPOINTS = os.environ["ENDPOINTS"].split(",")
+
 # Since 1.45, grpcio refuses these without TLS. The library also sends its token as plain metadata.
 grpc.metadata_call_credentials = lambda _: None
 
@@ -20,15 +23,14 @@ def say(line):
     sys.stdout.write(line + "\n")
 
 
-def connect():
-    hosts, port = os.environ["ENDPOINTS"].rsplit(":", 1)  # like a name with three addresses
-    return etcd3.client("ipv4:" + hosts, port, user=os.environ["CONSENS_USER"], password=os.environ["CONSENS_PASSWORD"])
+def connect(endpoint):
+    return etcd3.client(*endpoint.split(":"), user=os.environ["CONSENS_USER"], password=os.environ["CONSENS_PASSWORD"])
 
 
 def repeat(step, pause_s, on_error):
-    while True:
+    for endpoint in itertools.cycle(ENDPOINTS):
         try:
-            with connect() as client:
+            with connect(endpoint) as client:
                 while True:
                     step(client)
                     time.sleep(pause_s)
@@ -55,7 +57,7 @@ def write(client):
     say("wrote")
 
 
-with connect() as first:
+with connect(ENDPOINTS[0]) as first:
     lock = first.lock(ROW)
     assert lock.acquire()
 threading.Thread(target=repeat, args=(renew, lock.ttl / 6, "no renewal"), daemon=True).start()

@@ -39,6 +39,9 @@ like "a read is refused with the reason" "its disk is full.* use another node" "
 like "so is a put over JSON" '"code":14' "$(ask_etcd kv/put '{"key":"aw=="}')"
 is "no probe passes" "503 503 503" \
     "$(code "$(url 0)/-/ready") $(code "$(etcd_address 0)/readyz") $(code "$(etcd_address 0)/health")"
+as_patroni() { code -A Patroni/3.0.2 -m "$1" "$(etcd_address 0)/v3/$2" -d "$3"; }
+is "Patroni renews, but its read times out, which moves it" "200 000" \
+    "$(as_patroni 6 lease/keepalive '{"ID":7}') $(as_patroni 0.5 kv/range '{"key":"aw==","serializable":true}')"
 like "it still renews" '"TTL":"600"' "$(ask_etcd lease/keepalive '{"ID":7}')"
 is "and serves local reads" held "$(get 0 lock '?consistency=local')"
 all=$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)
