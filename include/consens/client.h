@@ -623,7 +623,7 @@ CONSENS_API void consens_client_set_sessions(consens_client_t *client, uint32_t 
  * CONSENS_CLOSED, then blocks until the callbacks have run and the I/O thread has exited. Must not
  * be called from a callback. Futures and their responses stay valid until they are destroyed.
  * A request or watch that a callback begins meanwhile ends with CONSENS_CLOSED too. Do not repeat
- * it: after 8 such callbacks in a row, the next future gets none, and is left for you to destroy. */
+ * it: after 8 such callbacks in a row, the next future gets none, and you must destroy it. */
 CONSENS_API void consens_client_destroy(consens_client_t **client);
 
 /* ---- futures ----------------------------------------------------------------------- */

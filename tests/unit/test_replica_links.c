@@ -337,6 +337,16 @@ static void a_full_majority_keeps_its_last_space_for_deletes(void **state)
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_CREATED);
 }
 
+static void a_refusal_for_space_names_the_node_that_is_down(void **state)
+{
+    (void)state;
+    fill_disk(rig.follower);
+    fill_disk(rig.leader);
+    nodes_kill(rig.nodes, rig.other);
+    nodes_run(rig.nodes, 2000);
+    expect(send_to(rig.leader, put_of(1)), CS_DISK_FULL, "or bring back n");
+}
+
 /* ---- lost frames ---- */
 
 static void a_lone_lost_write_is_applied_once_when_the_link_returns(void **state)
@@ -594,6 +604,7 @@ int main(void)
         TEST(a_full_leader_hands_over_without_a_refusal),
         TEST(a_full_leader_refuses_values_after_a_failed_handover),
         TEST(a_full_majority_keeps_its_last_space_for_deletes),
+        TEST(a_refusal_for_space_names_the_node_that_is_down),
         TEST(a_lone_lost_write_is_applied_once_when_the_link_returns),
         TEST(a_later_write_settles_the_lost_ones_before_it),
         TEST(a_write_that_timed_out_still_settles_the_lost_ones),

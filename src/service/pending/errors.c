@@ -273,6 +273,14 @@ static void add_disk_full(const struct replica *replica,
         error_add(out, "%s rejects new values: %s", replica_own_name(replica),
                   why != NULL ? why : "");
     }
+    struct error absent = {0};
+    if (errors_add_unreachable(replica, &absent) > 0) {
+        error_add(
+            out,
+            ". Free space on that disk, or bring back %s. Once the log is full, other requests can fail too",
+            absent.text);
+        return;
+    }
     error_add(out,
               ". Reads still work, and so do deletes while the existing log segments "
               "have space; the last is reserved for deletes. Free space on that disk, "
@@ -344,11 +352,12 @@ static void add_no_leader(const struct replica *replica, struct error *out)
                           : view->leader_seat;
     if (paxos_is_held_by_disk(replica_core(replica))) {
         bool is_full = replica_storage_of(replica).space_error != NULL;
-        error_add(out,
-                  "%s cannot follow the leader because its disk is %s. Nothing was "
-                  "applied; use another node, and %s that disk. Renewals and local "
-                  "reads (consistency=local) still work",
-                  own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
+        error_add(
+            out,
+            "%s cannot follow the leader because its disk is %s. Nothing was "
+            "applied; use another node, and %s that disk. Local reads "
+            "(consistency=local) still work, and renewals if a quorum stores writes",
+            own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
     } else if (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX) {
         error_add(
             out,
