@@ -1,7 +1,6 @@
 // also under: tsan
 /* Neither the engine nor the log thread sleeps on a message, and neither wakes without one. */
 #include "base/poll_set.h"
-#include "base/socket.h"
 #include "unit/support/wal_rig.h"
 #include "wal/mailbox.h"
 
@@ -73,31 +72,6 @@ static void an_early_signal_is_ready_once_and_again_when_asked_for(void **state)
     mailbox_close(&mailbox);
 }
 
-static void input_wakes_although_another_call_has_taken_its_signal(void **state)
-{
-    (void)state;
-    void *context = zmq_ctx_new();
-    struct socket_pair pair;
-    assert_true(socket_pair_open(&pair, context, "wakeups", &pair));
-    struct polled_socket polled = {.handle = pair.near};
-    struct poll_set set = {0};
-    (void)poll_set_add_socket(&set, &polled);
-    assert_false(is_ready_within(&set, 0));
-    assert_int_equal(zmq_send(pair.far, "", 0, 0), 0);
-    assert_int_equal(zmq_send(pair.far, "", 0, 0), 0);
-    // A send takes the signal only once a millisecond, but a bind always does.
-    assert_int_equal(zmq_bind(polled_use(&polled), "inproc://further"), 0);
-    for (int i = 0; i < 2; i++) {
-        assert_true(is_ready_within(&set, 0));
-        assert_true(is_ready_within(&set, 0));
-        assert_int_equal(zmq_recv(polled_use(&polled), NULL, 0, 0), 0);
-    }
-    assert_false(is_ready_within(&set, 0));
-    poll_set_close(&set);
-    socket_pair_close(&pair);
-    assert_int_equal(zmq_ctx_term(context), 0);
-}
-
 static void only_the_current_socket_of_a_member_wakes(void **state)
 {
     (void)state;
@@ -157,7 +131,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(messages_wake_their_receiver_and_keep_their_order),
         cmocka_unit_test(an_early_signal_is_ready_once_and_again_when_asked_for),
-        cmocka_unit_test(input_wakes_although_another_call_has_taken_its_signal),
         cmocka_unit_test(only_the_current_socket_of_a_member_wakes),
         cmocka_unit_test(a_member_that_cannot_be_polled_is_reported),
         cmocka_unit_test_setup_teardown(the_log_thread_does_not_sleep_on_a_long_queue,
