@@ -345,6 +345,7 @@ static void put_output(struct exchange *exchange)
 {
     exchange->reply = json_call_head(&exchange->json_call);
     exchange->reply.body = view_of_buffer(&exchange->json_call.output);
+    exchange->reply.must_close = exchange->json_call.must_close;
     exchange->reply.is_read = exchange->json_call.sink.is_read;
     if (exchange->target.is_backup && exchange->json_call.has_response) {
         exchange->reply.content_fields = "Content-Type: application/octet-stream\r\n"

@@ -86,7 +86,9 @@ void json_call_fail(struct json_call *adapter, enum etcd_code code, const char *
         failure_to_report(&adapter->sink, (struct failure){code, text});
     adapter->has_ended = true;
     adapter->code = failure.code;
-    adapter->is_stopped = failure_is(failure, FAILURE_STOPPED);
+    adapter->must_close = failure_is(failure, FAILURE_STOPPED) ||
+                          (failure.code == ETCD_UNAVAILABLE && adapter->etcd != NULL &&
+                           etcd_is_cut_off(adapter->etcd));
     count_end(adapter, failure.code);
     if (adapter->method->gives_stream) {
         errors_put_in_stream(&adapter->output, failure.code, failure.text);

@@ -33,7 +33,7 @@ struct json_call {         // must not move while it is open
     bool is_noticed; // the engine has responded since its exchange cleared this
     bool has_response;
     bool has_ended;
-    bool is_stopped;     // it has ended because the node stops
+    bool must_close;     // its client needs another node: this one stops or is cut off
     enum etcd_code code; // once it has ended
 };
 

@@ -62,7 +62,7 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
         text_append(&stream->fields, "X-Accel-Buffering: no\r\n"); // for nginx
     } else {
         stream->reply.body = view_of_buffer(&json_call->output);
-        stream->reply.must_close = json_call->is_stopped;
+        stream->reply.must_close = json_call->must_close;
     }
     stream->reply.fields = view_of_buffer(&stream->fields);
     return &stream->reply;

@@ -176,6 +176,15 @@ static bool is_catching_up(const struct loop *loop)
     return atomic_load(&loop->all->setup.progress->is_catching_up);
 }
 
+// Behind a load balancer, only a new connection reaches another node (H4). Running renewals go on,
+// and a client that knows no other node comes back.
+static bool must_let_go(const struct loop *loop, const struct grpc_session *session)
+{
+    enum { KEPT_MS = 2000 }; // limits the rate of reconnections
+    return session->has_refused && atomic_load(&loop->all->setup.progress->is_cut_off) &&
+           loop->thread_state.now_ms >= session->opened_ms + KEPT_MS;
+}
+
 // Starts to serve a connection from the listener, beginning with the bytes already read.
 void loop_adopt(struct loop *loop, struct h2_connection *channel)
 {
@@ -274,6 +283,8 @@ static void tick(struct loop *loop)
             check_certificate(client);
             if (is_catching_up(loop)) {
                 goaway_drain(&client->session, "the node is catching up");
+            } else if (must_let_go(loop, &client->session)) {
+                goaway_drain(&client->session, "the node cannot follow the leader");
             }
             session_tick(&client->session);
             // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.

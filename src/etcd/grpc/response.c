@@ -166,6 +166,7 @@ static void take_end(struct etcd_sink *sink, enum etcd_code code, const char *te
     if (!stream->has_ended) {
         stream->has_ended = true;
         stream->code = code;
+        stream->session->has_refused |= code == ETCD_UNAVAILABLE;
         stream->is_unserved = strcmp(text, FAILURE_STOPPED.text) == 0;
         stream->is_cut_off = strcmp(text, FAILURE_NO_CONNECTION.text) == 0 ||
                              strcmp(text, FAILURE_CUT_OFF.text) == 0;

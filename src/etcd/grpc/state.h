@@ -131,6 +131,7 @@ struct grpc_session {
     bool is_trusted;
     bool is_draining;   // GOAWAY has been queued
     bool is_withheld;   // it gets no frame and runs no call while the node catches up
+    bool has_refused;   // a call has ended with ETCD_UNAVAILABLE
     bool is_asking;     // one of its requests counts in QUOTA_ASKING
     bool is_broken;     // it closes after one more attempt to send
     bool is_distrusted; // its certificate is no longer valid

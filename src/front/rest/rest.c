@@ -190,6 +190,10 @@ static const struct http_reply *respond(void *state)
         return NULL;
     }
     if (exchange->is_refused) {
+        // Behind a load balancer, only a new connection reaches another node (H4).
+        exchange->refusal.must_close |=
+            exchange->refusal.status == CS_NO_LEADER &&
+            atomic_load(&exchange->shared->progress->is_cut_off);
         put_error(exchange);
     }
     auth_review_reply(exchange);

@@ -9,6 +9,7 @@ with_threads 4
 
 mkdir "$work/volume"
 mount -t tmpfs -o size=250M tmpfs "$work/volume"
+free_ports 1 && balancer=${ports[0]}
 free_ports 3 && with_etcd
 start 0 CONSENS_DATA="$work/volume/data"
 start 1
@@ -26,6 +27,30 @@ until_true 180 is_wait_refused &
 waiter=$!
 until_true 10 grep -q created "$work/watch"
 
+# A gRPC client has its connection to that node through a load balancer.
+cat >"$work/haproxy.cfg" <<END
+listen etcd
+    bind 127.0.0.1:$balancer
+    maxconn 10
+    option httpchk GET /readyz
+    timeout check 10s
+    server full $(etcd_address 0) check inter 500ms
+    server other $(etcd_address 1) backup
+END
+haproxy -q -db -n 10 -f "$work/haproxy.cfg" &
+helpers+=($!)
+coproc /usr/bin/python3 -uc 'import etcd3, sys
+client = etcd3.client("127.0.0.1", sys.argv[1], timeout=10)
+for _ in sys.stdin:
+    try:
+        print("stored", client.put("balanced", "v").header.member_id)
+    except Exception as error:
+        print(type(error))' "$balancer"
+helpers+=($!)
+put_balanced() { echo >&"${COPROC[1]}" && read -r -u "${COPROC[0]}" balanced && [[ $balanced = stored* ]]; }
+until_true 30 put_balanced
+is "a balancer leads a client to the node" "stored $(ask_etcd maintenance/status '{}' | jq -r .header.member_id)" "$balanced"
+
 head -c 1000000 /dev/zero >"$work/large"
 served_when_full=0
 for _ in {1..300}; do
@@ -37,6 +62,10 @@ done
 is "the full node serves writes, and then refuses one without a timeout" "1 503" "$served_when_full $status"
 like "a read is refused with the reason" "its disk is full.* use another node" "$(get 0 lock)"
 like "so is a put over JSON" '"code":14' "$(ask_etcd kv/put '{"key":"aw=="}')"
+is "both close their connections" 2 \
+    "$({ curl -si "$(url 0)/lock" && curl -si "$(etcd_address 0)/v3/kv/put" -d '{"key":"aw=="}'; } | grep -c '^Connection: close')"
+until_true 20 put_balanced
+like "the balancer's client reaches another node" ^stored "$balanced"
 is "no probe passes" "503 503 503" \
     "$(code "$(url 0)/-/ready") $(code "$(etcd_address 0)/readyz") $(code "$(etcd_address 0)/health")"
 as_patroni() { code -A Patroni/3.0.2 -m "$1" "$(etcd_address 0)/v3/$2" -d "$3"; }
