@@ -158,12 +158,13 @@ static void check_revision(struct list_output *listing, const struct consens_ans
     } else if (page->revision != listing->revision && !listing->has_warned) {
         listing->has_warned = true;
         console_clear_progress();
-        log_message(
-            "consens %s: warning: the first %llu keys are from revision %llu, "
-            "the rest from others: the node's history does not have that "
-            "revision. Run the command again. If this recurs, raise server/limits/history, or upgrade a node that runs a release before 0.4.0",
-            listing->command, (unsigned long long)listing->keys,
-            (unsigned long long)listing->revision);
+        log_message("consens %s: warning: the first %llu keys are from revision %llu, "
+                    "the rest from others: the node's history does not have that "
+                    "revision. Run the command again. If this recurs, raise "
+                    "server/limits/history, or upgrade a node that runs a release "
+                    "before 0.4.0",
+                    listing->command, (unsigned long long)listing->keys,
+                    (unsigned long long)listing->revision);
     }
 }
 

@@ -275,10 +275,10 @@ static void add_disk_full(const struct replica *replica,
     }
     struct error absent = {0};
     if (errors_add_unreachable(replica, &absent) > 0) {
-        error_add(
-            out,
-            ". Free space on that disk, or bring back %s. Once the log is full, other requests can fail too",
-            absent.text);
+        error_add(out,
+                  ". Free space on that disk, or bring back %s. Once the log is full, "
+                  "other requests can fail too",
+                  absent.text);
         return;
     }
     error_add(out,
