@@ -25,8 +25,8 @@ enum { RECONNECT_MS = 50 };
 _Static_assert(2 * PLAN_LANES_MAX + 1 <= POLL_SET_MAX, "a lane, its monitor, the timer");
 
 struct lane {
-    void *socket;
-    void *monitor; // tells when the connection breaks
+    struct polled_socket socket;
+    struct polled_socket monitor; // tells when the connection breaks
     uint32_t endpoint;
     bool has_handshake;
     uint64_t opened_ns;
@@ -58,24 +58,25 @@ static void connect_lane(struct zeromq *zeromq, struct lane *lane)
     const int is_ipv6 = address_is_ipv6(&zeromq->addresses[lane->endpoint]);
     char address[ADDRESS_NAMED_TEXT_BYTES];
     address_format("tcp://", &zeromq->addresses[lane->endpoint], address, sizeof address);
-    lane->socket = zmq_socket(zeromq->context, ZMQ_DEALER);
-    CHECK(lane->socket != NULL);
-    (void)zmq_setsockopt(lane->socket, ZMQ_IPV6, &is_ipv6, sizeof is_ipv6);
-    (void)zmq_setsockopt(lane->socket, ZMQ_LINGER, &zero, sizeof zero);
-    (void)zmq_setsockopt(lane->socket, ZMQ_SNDHWM, &zero, sizeof zero);
-    (void)zmq_setsockopt(lane->socket, ZMQ_RCVHWM, &zero, sizeof zero);
-    (void)zmq_setsockopt(lane->socket, ZMQ_RECONNECT_IVL, &reconnect_ms,
+    lane->socket.handle = zmq_socket(zeromq->context, ZMQ_DEALER);
+    CHECK(lane->socket.handle != NULL);
+    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_IPV6, &is_ipv6, sizeof is_ipv6);
+    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_LINGER, &zero, sizeof zero);
+    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_SNDHWM, &zero, sizeof zero);
+    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_RCVHWM, &zero, sizeof zero);
+    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_RECONNECT_IVL, &reconnect_ms,
                          sizeof reconnect_ms);
-    credential_apply(&zeromq->setup.plan->curve, 0, lane->socket);
+    credential_apply(&zeromq->setup.plan->curve, 0, polled_use(&lane->socket));
     char monitor[48];
-    (void)snprintf(monitor, sizeof monitor, "inproc://monitor-%p", lane->socket);
+    (void)snprintf(monitor, sizeof monitor, "inproc://monitor-%p",
+                   polled_use(&lane->socket));
     const int events = ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED |
                        ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
-    CHECK(zmq_socket_monitor(lane->socket, monitor, events) == 0);
-    lane->monitor = zmq_socket(zeromq->context, ZMQ_PAIR);
-    CHECK(lane->monitor != NULL);
-    CHECK(zmq_connect(lane->monitor, monitor) == 0);
-    CHECK(zmq_connect(lane->socket, address) ==
+    CHECK(zmq_socket_monitor(polled_use(&lane->socket), monitor, events) == 0);
+    lane->monitor.handle = zmq_socket(zeromq->context, ZMQ_PAIR);
+    CHECK(lane->monitor.handle != NULL);
+    CHECK(zmq_connect(polled_use(&lane->monitor), monitor) == 0);
+    CHECK(zmq_connect(polled_use(&lane->socket), address) ==
           0); // command_line.c has checked the address
     lane->has_handshake = false;
     lane->opened_ns = now_ns();
@@ -87,10 +88,10 @@ static void make_poll_set(struct zeromq *zeromq)
 {
     poll_set_close(&zeromq->set);
     for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        (void)poll_set_add_socket(&zeromq->set, zeromq->lanes[i].socket);
+        (void)poll_set_add_socket(&zeromq->set, &zeromq->lanes[i].socket);
     }
     for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        (void)poll_set_add_socket(&zeromq->set, zeromq->lanes[i].monitor);
+        (void)poll_set_add_socket(&zeromq->set, &zeromq->lanes[i].monitor);
     }
     (void)poll_set_add_descriptor(&zeromq->set, zeromq->timer);
 }
@@ -143,10 +144,10 @@ static void zeromq_start(void *state, uint32_t client)
     zeromq->is_under_way[client] = true;
     zeromq->setup.clients[client].endpoint = lane->endpoint;
     // Cannot fail but by interruption: there is no high-water mark.
-    while (zmq_send(lane->socket, zeromq->bytes.data, zeromq->bytes.bytes, 0) < 0 &&
+    while (zmq_send(polled_use(&lane->socket), zeromq->bytes.data, zeromq->bytes.bytes,
+                    0) < 0 &&
            zmq_errno() == EINTR) {
     }
-    poll_set_ask(&zeromq->set, client % zeromq->lane_count);
 }
 
 static void set_timer(const struct zeromq *zeromq, uint64_t until_ns)
@@ -176,7 +177,7 @@ static bool has_broken(const struct zeromq *zeromq, struct lane *lane)
     const char *cause = NULL;
     bool is_new = now_ns() - lane->opened_ns < RECONNECT_MS * NS_PER_MS;
     while (cause == NULL &&
-           zmq_recv(lane->monitor, event, sizeof event, ZMQ_DONTWAIT) >= 0) {
+           zmq_recv(polled_use(&lane->monitor), event, sizeof event, ZMQ_DONTWAIT) >= 0) {
         uint16_t kind = 0; // of the first of two frames; the other is an address
         memcpy(&kind, event, sizeof kind);
         if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
@@ -235,18 +236,19 @@ static void receive_all(struct zeromq *zeromq, struct lane *lane)
     zmq_msg_t message;
     (void)zmq_msg_init(&message);
     uint64_t now = now_ns();
-    while (zmq_msg_recv(&message, lane->socket, ZMQ_DONTWAIT) >= 0) {
+    while (zmq_msg_recv(&message, polled_use(&lane->socket), ZMQ_DONTWAIT) >= 0) {
         lane->heard_ns = now;
         receive(zeromq, view_of(zmq_msg_data(&message), zmq_msg_size(&message)));
     }
+    polled_note_empty(&lane->socket);
     (void)zmq_msg_close(&message);
 }
 
 static void close_lane(struct lane *lane)
 {
-    (void)zmq_socket_monitor(lane->socket, NULL, 0);
-    (void)zmq_close(lane->monitor);
-    (void)zmq_close(lane->socket);
+    (void)zmq_socket_monitor(polled_use(&lane->socket), NULL, 0);
+    (void)zmq_close(polled_use(&lane->monitor));
+    (void)zmq_close(polled_use(&lane->socket));
 }
 
 static void reopen_lane(struct zeromq *zeromq, struct lane *lane)
