@@ -21,6 +21,8 @@ is_quiet() { # WHAT NODE
     until_true 30 serves "$2"
     is "$1" summary: "$(status "$2" | grep -oE "^summary:|$words")"
 }
+# The file is written in the background. A node that is killed before that refuses a longer list instead.
+has_members() { find "$1" -name members | grep -q .; } # DIRECTORY
 restart() { # NODE COMMAND...
     [ -z "${pids[$1]:-}" ] || kill_nine "$1"
     spawn_with_new_log "$@"
@@ -37,6 +39,7 @@ member 0 "m0=$(peer 0),m0=http://127.0.0.2:${ports[0]}"
 member 1 "m1=$(peer 1)"
 for i in 0 1; do
     is_quiet "m$i runs alone" $i
+    soon 'and stores its members' has_members m$i.etcd
     ctl $i put "of-m$i" v >/dev/null
     member $i "$both" --quota-backend-bytes 100000
 done
@@ -82,6 +85,7 @@ mkdir -p native/{0,1}
 alone 0
 alone 1
 for i in 0 1; do is_quiet "n$i runs alone" $i; done
+for i in 0 1; do soon "n$i stores its members" has_members native/$i; done
 kill_nine 0
 alone 1 --join="$(url 0)"
 is_quiet 'a URL to join that is down proves nothing' 1
@@ -99,6 +103,7 @@ is_quiet 'and no longer warns' 0
 kill_nine 1
 start 1 CLUSTER=
 is_quiet 'a node without settings runs alone' 1
+soon 'and stores its members' has_members "consens-data-${ports[1]}"
 kill_nine 1
 start 1
 soon 'CLUSTER causes the warning' warns 1
