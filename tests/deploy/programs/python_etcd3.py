@@ -2,6 +2,7 @@
 """Holds a lock, watches and writes with python-etcd3.
 
 The library takes one host, repeats nothing and logs in only once. So after any error this program makes a client for the next node.
+With --name it leaves that choice to gRPC, as with a name that has three addresses.
 """
 import itertools
 import os
@@ -13,7 +14,7 @@ import etcd3
 import grpc
 
 ROW = os.environ["ROW"]
-ENDPOINTS = os.environ["ENDPOINTS"].split(",")
+ENDPOINTS = ["ipv4:" + os.environ["ENDPOINTS"]] if "--name" in sys.argv else os.environ["ENDPOINTS"].split(",")
 
 # Since 1.45, grpcio refuses these without TLS. The library also sends its token as plain metadata.
 grpc.metadata_call_credentials = lambda _: None
@@ -24,7 +25,7 @@ def say(line):
 
 
 def connect(endpoint):
-    return etcd3.client(*endpoint.split(":"), user=os.environ["CONSENS_USER"], password=os.environ["CONSENS_PASSWORD"])
+    return etcd3.client(*endpoint.rsplit(":", 1), user=os.environ["CONSENS_USER"], password=os.environ["CONSENS_PASSWORD"])
 
 
 def repeat(step, pause_s, on_error):

@@ -35,6 +35,7 @@ ROWS = {
                           writes=True, balances=True),
     "traefik": Row("$HERE/traefik.sh", key="$ROW/http/middlewares/setting/headers/customResponseHeaders/Setting", balances=True),
     "python-etcd3": library("$HERE/python_etcd3.py", "password", lock="/locks/$ROW"),
+    "python-etcd3-name": library("$HERE/python_etcd3.py --name", "password", lock="/locks/$ROW"),
     "node-etcd3": library("node $HERE/node_etcd3.cjs", "password", balances=True),
     "node-etcd3-open": library("node $HERE/node_etcd3.cjs", "open", balances=True),
     "jetcd": library("$HERE/jetcd.py", "password", balances=True),
