@@ -16,7 +16,7 @@ cd "$work" || exit 1
 sed '/^## Clients/q' "$docs/security.md" >setup.md # clients.sh runs the rest
 sed '/^## Rights/q' "$docs/tokens.md" >tokens.md
 sed -n '/^## Rotate the secret/,$p' "$docs/secret.md" >rotate.md # access/secure_and_rotate.sh runs the rest
-pages=("$work"/{setup,tokens,rotate}.md "$docs"/{../README,network,capacity,monitoring,backup,members,on-call,recovery,settings}.md)
+pages=("$work"/{setup,tokens,rotate}.md "$docs"/{../README,network,capacity,monitoring,backup,members,on-call,going-back,recovery,settings}.md)
 mkdir blocks used
 awk '/^ *```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/upgrading.md"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs "Undo a deletion" of recovery.md as it is written, with KEYS keys (3000): on three nodes, and on one that
+# Runs the commands of going-back.md as they are written, with KEYS keys (3000): on three nodes, and on one that
 # starts as etcd with TLS, users and no native port.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
@@ -10,7 +10,7 @@ export TMPDIR=$work PATH=$work/bin:$PATH no_proxy='*' ETCDCTL_API=3 LC_ALL=C
 keys=${KEYS:-3000}
 journalctl() { cat "$log"; }
 follow() { # PATTERN: runs that line of the manual
-    eval "$(sed -n '/^## Undo a deletion/,/^## /p; /^consens ls --sizes/p' "$here/../../config/docs/recovery.md" | grep -E -- "$1" |
+    eval "$(grep -hE -- "$1" "$here"/../../config/docs/{going-back,recovery}.md |
         sed "s/^\$ //; s/5208/$revision/; s/5207/$((revision - 1))/; s|/var/backups/consens/||")"
 }
 revision=0
