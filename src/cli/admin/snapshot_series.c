@@ -1,8 +1,11 @@
 /* snapshot_series.c - names and rotates the backups of `consens snapshot save DIR --keep N`. */
+#define _GNU_SOURCE // strptime(), timegm()
 #include "cli/admin/snapshot_series.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/state_record.h"
+#include "base/timestamp.h"
 #include "kv/records/record.h"
 #include "snapshot/file.h"
 #include "wal/fields.h"
@@ -22,6 +25,7 @@
 #define DIGITS_2 "[0-9][0-9]"
 #define DIGITS_6 DIGITS_2 DIGITS_2 DIGITS_2
 #define PATTERN  "consens-" DIGITS_2 DIGITS_6 "T" DIGITS_6 "Z.snapshot"
+#define FORMAT   "consens-%Y%m%dT%H%M%SZ.snapshot"
 
 enum { NAME_BYTES = 48, NAME_TRIES = 50, NAME_PAUSE_MS = 100 };
 
@@ -42,7 +46,7 @@ static int choose_name(struct series *series)
         struct stat status;
         char name[NAME_BYTES];
         (void)gmtime_r(&now_s, &fields);
-        (void)strftime(name, sizeof name, "consens-%Y%m%dT%H%M%SZ.snapshot", &fields);
+        (void)strftime(name, sizeof name, FORMAT, &fields);
         if (snprintf(series->path, sizeof series->path, "%s/%s", series->directory,
                      name) >= (int)sizeof series->path) {
             return ENAMETOOLONG;
@@ -113,6 +117,14 @@ bool series_commit(struct series *series, struct output *output, struct error *o
 static int is_backup(const struct dirent *entry)
 {
     return fnmatch(PATTERN, entry->d_name, 0) == 0;
+}
+
+/* A name is chosen after the download, so the content is never from a later second. */
+static uint64_t time_of(const char *name)
+{
+    struct tm fields = {0};
+    return strptime(name, FORMAT, &fields) != NULL ? (uint64_t)timegm(&fields)
+                                                   : UINT64_MAX;
 }
 
 static int newest_first(const struct dirent **left, const struct dirent **right)
@@ -239,4 +251,61 @@ void series_close(struct series *series)
         (void)close(series->handle);
     }
     series->handle = -1;
+}
+
+/* ---- the backup for a time ---- */
+
+/* Sets *has_foreign if the backup is another cluster's. */
+static bool is_usable(const char *path, const char *cluster_id, bool *has_foreign)
+{
+    struct snapshot_file file;
+    struct snapshot_reader reader;
+    struct snapshot_report report;
+    snapshot_file_init(&file, path);
+    enum wal_status status = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST);
+    if (status == WAL_OK &&
+        strcmp(field_format_id(reader.head.cluster_id).text, cluster_id) != 0) {
+        snapshot_reader_close(&reader);
+        *has_foreign = true;
+        return false;
+    }
+    status = snapshot_verify_open(&reader, status, &report);
+    if (status != WAL_OK) {
+        log_message("consens: skipping a backup: %s", report.error);
+    }
+    return status == WAL_OK;
+}
+
+bool series_find(const char *directory,
+                 const char *cluster_id,
+                 uint64_t time_s,
+                 struct series_backup *out_backup,
+                 struct error *out_error)
+{
+    struct dirent **entries = NULL;
+    int count = scandir(directory, &entries, is_backup, newest_first);
+    if (count < 0) {
+        return error_set(out_error, "%.600s cannot be read: %s", directory,
+                         files_strerror(errno).text);
+    }
+    bool is_found = false;
+    bool has_foreign = false;
+    for (int i = 0; i < count; i++) {
+        if (!is_found && time_of(entries[i]->d_name) < time_s) {
+            out_backup->time_s = time_of(entries[i]->d_name);
+            (void)snprintf(out_backup->path, sizeof out_backup->path, "%s/%s", directory,
+                           entries[i]->d_name);
+            is_found = is_usable(out_backup->path, cluster_id, &has_foreign);
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+    return is_found ||
+           error_set(
+               out_error,
+               "%.600s has no intact backup of this cluster from before %s. %s",
+               directory, timestamp_format(time_s, 0).text,
+               has_foreign
+                   ? "It has another cluster's, as after a restore: to use one, name its file"
+                   : "Only names such as consens-20260131T031500Z.snapshot tell the time: to use another backup, name its file");
 }

@@ -37,6 +37,22 @@ bool series_rotate(const struct series *series,
 
 void series_close(struct series *series);
 
+struct series_backup {
+    char path[OUTPUT_PATH_BYTES];
+    uint64_t time_s; // the Unix second in which it was saved
+};
+
+/*
+ * Finds the newest intact backup of a cluster that was saved before the Unix second `time_s` began.
+ * `cluster_id` is the text of the status. Only names tell the time, because a copy changes the
+ * mtime. Reads the whole file, and names on stderr each newer one that it cannot use.
+ */
+bool series_find(const char *directory,
+                 const char *cluster_id,
+                 uint64_t time_s,
+                 struct series_backup *out_backup,
+                 struct error *out_error);
+
 /* The number of keys in any open backup. 0 also if its first record is unreadable. */
 uint64_t series_count_keys(struct snapshot_reader *reader);
 
