@@ -1,20 +1,23 @@
 /*
- * hints.c - after `clear`, `rollback` or `undo`, prints the command that reverts or resumes it.
+ * hints.c - prints the `rollback` or `undo` that previews, confirms, resumes or reverts a change.
  * Pasted into a shell, that command must reach exactly the same cluster and keys.
  */
-#define _GNU_SOURCE // program_invocation_name
+#define _GNU_SOURCE // basename(), program_invocation_name
 
 #include "cli/rollback/hints.h"
 
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "cli/remote/local_time.h"
 #include "cli/remote/sources.h"
 #include "config/shell_command.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
+
+#define BACKUP_DIRECTORY "/var/backups/consens" // of consens-backup.service
 
 /*
  * Prints one shell word, quoted if necessary, and as $'...' if it has unprintable bytes. It
@@ -47,27 +50,50 @@ static void print_option(const char *name, const char *value)
     }
 }
 
-/*
- * Prints a whole command line, without any token or password. Variables become options, because
- * they may have been set for one command only.
- */
-static void print_command(const struct remote *remote,
-                          const char *command,
-                          const char *argument,
-                          const char *fence)
+static void print_number(const char *name, uint64_t number)
 {
-    const char *prefix = remote->arguments.values[0];
-    struct sources sources = {0};
-    sources_read(&remote->target, &sources);
+    if (number > 0) {
+        (void)fprintf(stderr, " %s %llu", name, (unsigned long long)number);
+    }
+}
+
+/*
+ * Repeats sudo if it has started this program, because the user's shell cannot read the secret. A
+ * shell that sudo has started needs none, and would lose its variables.
+ */
+static void print_program(void)
+{
+    char command[ENVIRONMENT_TEXT_BYTES] = "";
+    char user[ENVIRONMENT_TEXT_BYTES];
+    (void)environment_read("SUDO_COMMAND", command);
+    command[strcspn(command, " ")] = '\0';
     (void)fputc(' ', stderr);
+    if (strcmp(basename(command), program_invocation_short_name) == 0) {
+        print_word("sudo");
+        print_option("-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
+    }
     print_word(program_invocation_name);
     (void)fputs(shell_command_is_etcd(program_invocation_name) ? " consens" : "", stderr);
-    print_option(command, argument);
+}
+
+/* Variables become options, because they may have been set for one command only. */
+void hints_print(const struct remote *remote, struct hint hint)
+{
+    const char *prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
+    struct sources sources = {0};
+    sources_read(&remote->target, &sources);
+    print_program();
+    print_number("undo", hint.undone);
+    (void)fputs(hint.undone == 0 ? " rollback" : "", stderr);
+    print_option("--resume", hint.resume);
     if (prefix[0] != '-') {
         print_word(prefix);
     }
+    print_number("--revision", hint.revision);
+    print_option("--from", hint.backup);
+    print_option("--at", hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
     print_option("--end", remote->values[OPTION_END]);
-    print_option("--fence", fence);
+    print_option("--fence", hint.fence);
     print_option("--endpoints", sources.endpoints);
     print_option("--config", sources.config);
     if (sources.secret != NULL && access(sources.secret, F_OK) == 0) {
@@ -76,23 +102,18 @@ static void print_command(const struct remote *remote,
     print_option("--ca", sources.ca);
     print_option("--token-file", remote->target.token_file);
     print_option("--user", sources.account != NULL ? sources.account->name : NULL);
-    (void)fputs(" --yes", stderr);
+    (void)fputs(hint.is_forced ? " --force" : "", stderr);
+    (void)fputs(hint.is_confirmed ? " --yes" : "", stderr);
     print_option("--", prefix[0] == '-' ? prefix : NULL);
     (void)fputc('\n', stderr);
 }
 
-void hints_print_undo(const struct remote *remote, uint64_t revision)
+void hints_explain_backups(const struct remote *remote, uint64_t time_s)
 {
-    char number[24];
-    (void)snprintf(number, sizeof number, "%llu", (unsigned long long)revision);
-    print_command(remote, "undo", number, NULL);
-}
-
-void hints_print_resume(const struct remote *remote,
-                        const char *directory,
-                        const char *fence)
-{
-    print_command(remote, "rollback --resume", directory, fence);
+    log_message("consens %s: a backup may reach further back. On a machine that has the "
+                "backups, this shows what it would restore:",
+                remote->command);
+    hints_print(remote, (struct hint){.backup = BACKUP_DIRECTORY, .time_s = time_s});
 }
 
 /*
@@ -131,7 +152,8 @@ void hints_explain_clear(const struct remote *remote,
     } else {
         log_message("consens clear: while the history has the keys, this brings back "
                     "those without a TTL, an owner or a lease:");
-        hints_print_undo(remote, cleared->revision);
+        hints_print(remote,
+                    (struct hint){.undone = cleared->revision, .is_confirmed = true});
     }
     consens_future_destroy(&future);
 }

@@ -8,11 +8,24 @@
 
 #include "cli/remote/remote.h"
 
-/* These print to stderr, with the cluster and the keys of `remote`, but no token or password. */
-void hints_print_undo(const struct remote *remote, uint64_t revision);
-void hints_print_resume(const struct remote *remote,
-                        const char *directory,
-                        const char *fence);
+struct hint {           // 0 and NULL: the command has no such part
+    uint64_t undone;    // `undo N`; without it the command is `rollback`
+    uint64_t revision;  // --revision
+    const char *backup; // --from
+    uint64_t time_s;    // --at, as Unix time
+    const char *resume;
+    const char *fence;
+    bool is_forced;
+    bool is_confirmed; // --yes
+};
+
+/*
+ * Prints one indented command to stderr. Its prefix is the first argument of `remote`, which also
+ * gives --end and the connection options, but never a token or a password.
+ */
+void hints_print(const struct remote *remote, struct hint hint);
+/* For a time that the history has lost: a sentence, and `rollback --from DIRECTORY --at TIME`. */
+void hints_explain_backups(const struct remote *remote, uint64_t time_s);
 /* Tells a terminal whether, and how, a successful `clear` can be undone. */
 void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,

@@ -122,6 +122,13 @@ static void print_totals(const struct rollback *rollback)
     }
 }
 
+static void print_resume(const struct rollback *rollback)
+{
+    hints_print(&rollback->remote, (struct hint){.resume = rollback->states.directory,
+                                                 .fence = rollback->reverts.fence,
+                                                 .is_confirmed = true});
+}
+
 /*
  * Prints the totals, and how to resume or undo the command. Returns the exit code, which is
  * CLI_CONFLICT if the written state is not exactly the wanted one.
@@ -141,7 +148,7 @@ static int conclude(const struct rollback *rollback, int code)
     if (code != CLI_OK && is_saved) {
         log_message("consens %s: some keys may have been written. To continue:",
                     remote->command);
-        hints_print_resume(remote, rollback->states.directory, rollback->reverts.fence);
+        print_resume(rollback);
     } else if (code != CLI_OK) {
         log_message("consens %s: %s", remote->command,
                     code == CLI_UNKNOWN
@@ -154,7 +161,8 @@ static int conclude(const struct rollback *rollback, int code)
             remote->command, rollback->states.directory);
     } else if (rollback->reverts.revision > 0 && isatty(STDERR_FILENO) != 0) {
         log_message("consens %s: to take this back:", remote->command);
-        hints_print_undo(remote, rollback->reverts.revision);
+        hints_print(remote, (struct hint){.undone = rollback->reverts.revision,
+                                          .is_confirmed = true});
     }
     const bool is_exact =
         rollback->counts[REVERT_SKIP_CHANGED] == 0 && !rollback->reverts.has_cascaded;
@@ -210,8 +218,7 @@ static int maybe_save(struct rollback *rollback)
         log_message("consens %s: this takes several transactions. If it is interrupted, "
                     "continue with:",
                     rollback->remote.command);
-        hints_print_resume(&rollback->remote, rollback->states.directory,
-                           rollback->reverts.fence);
+        print_resume(rollback);
     }
     return code;
 }
