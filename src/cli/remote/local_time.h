@@ -10,9 +10,9 @@
 #include "base/timestamp.h"
 
 /*
- * Reads a time of today, a date with a time, RFC 3339, or an age such as 1h30m. All times are Unix
- * seconds. Refuses a local time that daylight saving skips or repeats. The error continues a
- * sentence that begins with the text.
+ * Reads a time of today or yesterday, a date with a time as logs and date(1) print it, @SECONDS, or
+ * an age such as 1h30m. All times are Unix seconds. Refuses a local time if TZ is invalid, or if
+ * daylight saving skips or repeats it. The error continues a sentence that begins with the text.
  */
 bool local_time_parse(const char *text,
                       uint64_t now_s,
