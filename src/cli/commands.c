@@ -214,12 +214,15 @@ static const struct cli_command COMMANDS[] = {
      .key_argument = 1,
      .run_client = cli_run_lock},
     {.name = "history",
-     .about = "list the changes of a key, with their times",
+     .about = "list the changes of a key or a prefix, with their times",
      .example = "app/color",
-     .usage = "usage: consens history KEY [OPTIONS]\n",
+     .usage = "usage: consens history KEY [OPTIONS]\n"
+              "       consens history --prefix PREFIX [--since TIME] [OPTIONS]\n",
      .notes =
       "Prints the changes in the node's history, newest first: the revision, the time,\n"
-      "the event and the value. The time is \"unknown\" if no node has recorded it.\n",
+      "the event and the value. The time is \"unknown\" if no node has recorded it.\n"
+      "With --prefix, each line is one revision, with its keys instead of a value. On a\n"
+      "terminal, the commands that go back follow.\n",
      .options = cli_history_options,
      .key_argument = 1,
      .run_client = cli_run_history},

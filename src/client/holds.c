@@ -137,7 +137,7 @@ void holds_take_event(struct consens_future *future, const struct response *resp
         .items = outcome.answer.items,
         .item_count = outcome.answer.item_count,
     };
-    future_notify(future, &event);
+    future_notify(future, &(struct client_event){event, response->has_more}.event);
     outcome_fini(&outcome);
 }
 

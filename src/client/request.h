@@ -112,4 +112,9 @@ bool request_suits_any_cluster(const struct consens_request *request);
  * that a hung node leaves time for the others. */
 uint64_t request_failover_ms(const struct consens_request *request);
 
+struct client_event { // a watch's callback gets the first member of this, except for END
+    struct consens_event event;
+    bool has_more; // the items are a part of the revision after event.revision
+};
+
 #endif

@@ -1,8 +1,9 @@
 // Deletes all keys with a prefix, after saying how many they are, and which other keys are deleted with them.
 
-import { ApiError, explain, json, send } from './api.js';
+import { ApiError, ROOT, explain, json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
-import { fill, h, notice, toast } from './dom.js';
+import { copyBox, quote } from './curl.js';
+import { fill, h, notice, openDialog } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { ownedList } from './keys_delete.js';
 import { openExport } from './keys_export.js';
@@ -114,6 +115,24 @@ function signatureOf({ count, keys }) {
 }
 
 /**
+ * @param {Uint8Array} prefix
+ * @param {number} revision of the deletion
+ * @param {string} title
+ */
+function openUndo(prefix, revision, title) {
+  // Any beginning of the prefix selects the same write, so the command omits what a shell cannot take.
+  const [text] = new TextDecoder('utf-8', { ignoreBOM: true }).decode(prefix).split(/[\p{C}\ufffd]/u);
+  const words = `${revision} ${text.startsWith('-') ? '-- ' : ''}${quote(text)}`;
+  const close = h('button', { class: 'button', onclick: () => dialog.close() }, 'Close');
+  const dialog = openDialog(title,
+    h('p', {}, 'While the history has the keys, this command previews an undo. ',
+      'It skips keys with a TTL, an owner or a lease.'),
+    copyBox(`consens undo --endpoints ${quote(ROOT)} ${words}`, 'The undo command'),
+    h('div', { class: 'actions' }, close));
+  close.focus();
+}
+
+/**
  * @param {Uint8Array} prefix not empty
  * @param {import('./session.js').Context} context
  */
@@ -208,9 +227,9 @@ export function openClear(prefix, { rights, signal }) {
 
   /** @param {import('./api.js').Reply} reply */
   function onDone(reply) {
-    const { results } = /** @type {{results: {value?: string}[]}} */ (json(reply));
+    const { revision, results } = /** @type {{revision: number, results: {value?: string}[]}} */ (json(reply));
     const owned = shown?.outside.count ? ', and the keys that they owned' : '';
-    toast(`Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`);
+    openUndo(prefix, revision, `Deleted ${plural(Number(results[0].value ?? 0), 'key')}${owned}`);
   }
 
   write.submit.classList.add('danger');

@@ -1,5 +1,7 @@
 // Exporting, measuring and deleting a prefix. PREFIX_KEYS sets the size of the large one.
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { program } from './cluster.mjs';
 import { button, confirm, dialog, pathOf, sharedNode, stored, transact } from './keys_support.mjs';
 import { screenshot, test } from './rig.mjs';
 
@@ -91,9 +93,29 @@ test('prefix: a deletion counts first, and takes no key that it has not announce
     assert.equal(await count(node, 'wipe/'), PREFIX_KEYS - 2);
 
     await node.must('PUT', '/wipe/0', { body: 'a new value no longer stops it' });
-    await confirm(page, label(0));
+    await button(page, label(0)).click();
+    await confirm(page, 'Close');
     assert.deepEqual([await count(node, 'wipe/'), await count(node, 'wiped-too/')], [0, 0]);
     assert.notEqual(await stored(node, 'wipe0'), null);
+});
+
+test('prefix: a deletion shows the command that undoes it', async (rig) => {
+    const node = await sharedNode(rig);
+    const page = await rig.open(node, '#/keys');
+    const cases = [['back/', 'back/a'], ["-it's $a/", "-it's $a/a"], ['odd\\xff/', Buffer.from('odd\xff/a', 'latin1')]];
+    for (const [prefix, key] of cases) {
+        await node.must('PUT', pathOf(key), { body: 'kept' });
+        await page.getByLabel('Starts with').fill(prefix);
+        await page.waitForURL(new RegExp(`prefix=${prefix.slice(0, 3)}`));
+        await button(page, 'Delete prefix').click();
+        await button(page, 'Delete 1 key').click();
+        const command = await page.getByLabel('The undo command').locator('code').textContent();
+        await screenshot(page, 'undo');
+        assert.equal(await stored(node, key), null);
+        execFileSync('sh', ['-c', command.replace('consens undo', '"$0" undo --yes'), program], { stdio: 'pipe' });
+        assert.equal(String(await stored(node, key)), 'kept');
+        await confirm(page, 'Close');
+    }
 });
 
 test('prefix: a token exports what it may read, and deletes only what it may write', async (rig) => {
@@ -112,6 +134,7 @@ test('prefix: a token exports what it may read, and deletes only what it may wri
     await button(page, 'Delete prefix').click();
     await page.getByText('it also matches longer names').waitFor();
     await page.getByText('keys that this token cannot read').waitFor();
-    await confirm(page, 'Delete 1 key');
+    await button(page, 'Delete 1 key').click();
+    await confirm(page, 'Close');
     assert.equal(await count(node, 'p-ro/'), 1);
 });

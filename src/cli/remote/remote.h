@@ -82,6 +82,8 @@ struct remote {
     const char *node;     // status --node
     bool shows_all;       // status --all, ls -l
     bool shows_sizes;     // ls --sizes
+    bool is_prefix;       // history --prefix
+    const char *since;    // history --since
     bool keeps_leases;    // import --keep-leases
     const char *backup;   // --from
     struct cli_arguments arguments;

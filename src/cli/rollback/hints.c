@@ -17,8 +17,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define BACKUP_DIRECTORY "/var/backups/consens" // of consens-backup.service
-
 /*
  * Prints one shell word, quoted if necessary, and as $'...' if it has unprintable bytes. It
  * bypasses the log, which would truncate or mask a key.
@@ -113,7 +111,8 @@ void hints_explain_backups(const struct remote *remote, uint64_t time_s)
     log_message("consens %s: a backup may reach further back. On a machine that has the "
                 "backups, this shows what it would restore:",
                 remote->command);
-    hints_print(remote, (struct hint){.backup = BACKUP_DIRECTORY, .time_s = time_s});
+    hints_print(remote,
+                (struct hint){.backup = HINTS_BACKUP_DIRECTORY, .time_s = time_s});
 }
 
 /*

@@ -8,6 +8,8 @@
 
 #include "cli/remote/remote.h"
 
+#define HINTS_BACKUP_DIRECTORY "/var/backups/consens" // of consens-backup.service
+
 struct hint {           // 0 and NULL: the command has no such part
     uint64_t undone;    // `undo N`; without it the command is `rollback`
     uint64_t revision;  // --revision

@@ -23,3 +23,5 @@ for at in "$time" 1h '2999-01-01 00:00'; do
     is "... in the same words at $at" "$denied" "$(outcome reader get secret --at "$at")"
 done
 is '... and so is its history' "${denied/get/history}" "$(outcome reader history secret)"
+like 'the writes to its prefix are listed' '^0: [0-9]+.*1 key.app/color$' "$(outcome reader history --prefix app/ --since 1h)"
+like '... but not those to a shorter one' '^[1-9][0-9]*: consens history: forbidden' "$(outcome reader history --prefix '')"
