@@ -55,6 +55,8 @@ void etcd_destroy(struct etcd **etcd);
 bool etcd_is_loading(const struct etcd *etcd);
 /* True while the node cannot follow a leader that serves the other nodes (H4). */
 bool etcd_is_cut_off(const struct etcd *etcd);
+/* False if a request's :authority is one IP address, localhost, or this node's advertised host. */
+bool etcd_may_name_others(const struct etcd *etcd, struct cs_view authority);
 /* True once the engine may end before it reads the request of a new call. */
 bool etcd_is_ending(const struct etcd *etcd);
 

@@ -7,6 +7,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/digest.h"
 #include "base/extremes.h"
 #include "etcd/grpc/goaway.h"
 #include "etcd/grpc/node_quotas.h"
@@ -123,9 +124,36 @@ static bool send_frames(struct loop *loop, struct grpc_client *client)
     return is_connected;
 }
 
+// Addresses may share a mark, which costs a client one further attempt to connect.
+static atomic_bool *find_mark(const struct loop *loop, const char *address)
+{
+    return &loop->all->is_sent_away[digest_64(address, strlen(address), 0) % MARK_COUNT];
+}
+
+// Only a new connection reaches another node (H4). Running renewals go on. gRPC takes the next
+// address of a name only after a connection has failed, so loop_adopt() closes one. A client that
+// has named this very node is spared, because it could not renew during its back-off.
+static void maybe_let_go(const struct loop *loop, struct grpc_session *session)
+{
+    enum { KEPT_MS = 2000 }; // limits the rate at which a spared client reconnects
+    const struct etcd *etcd = loop->all->setup.etcd;
+    session->has_refused = session->has_refused && etcd_is_cut_off(etcd);
+    if (!session->has_refused || session->is_draining) {
+        return;
+    }
+    if (etcd_may_name_others(etcd,
+                             view_of(session->authority, session->authority_bytes))) {
+        atomic_store(find_mark(loop, session->address), true);
+    } else if (loop->thread_state.now_ms < session->opened_ms + KEPT_MS) {
+        return;
+    }
+    goaway_drain(session, "the node cannot follow the leader");
+}
+
 static void flush(struct loop *loop, struct grpc_client *client)
 {
     struct grpc_session *session = &client->session;
+    maybe_let_go(loop, session);
     bool is_open =
         (client->closing_ms != 0 || send_frames(loop, client)) && !session->is_broken;
     // The socket stays open for a while, because a reset could destroy the last responses.
@@ -176,18 +204,14 @@ static bool is_catching_up(const struct loop *loop)
     return atomic_load(&loop->all->setup.progress->is_catching_up);
 }
 
-// Behind a load balancer, only a new connection reaches another node (H4). Running renewals go on,
-// and a client that knows no other node comes back.
-static bool must_let_go(const struct loop *loop, const struct grpc_session *session)
-{
-    enum { KEPT_MS = 2000 }; // limits the rate of reconnections
-    return session->has_refused && atomic_load(&loop->all->setup.progress->is_cut_off) &&
-           loop->thread_state.now_ms >= session->opened_ms + KEPT_MS;
-}
-
 // Starts to serve a connection from the listener, beginning with the bytes already read.
 void loop_adopt(struct loop *loop, struct h2_connection *channel)
 {
+    if (atomic_exchange(find_mark(loop, channel->address), false) &&
+        etcd_is_cut_off(loop->all->setup.etcd)) {
+        loop_drop(loop, channel);
+        return;
+    }
     struct grpc_client *client = alloc_bytes(sizeof *client);
     *client =
         (struct grpc_client){.session = {.thread_state = &loop->thread_state,
@@ -283,9 +307,8 @@ static void tick(struct loop *loop)
             check_certificate(client);
             if (is_catching_up(loop)) {
                 goaway_drain(&client->session, "the node is catching up");
-            } else if (must_let_go(loop, &client->session)) {
-                goaway_drain(&client->session, "the node cannot follow the leader");
             }
+            maybe_let_go(loop, &client->session);
             session_tick(&client->session);
             // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.
             if (client->unsent.bytes > 0) {

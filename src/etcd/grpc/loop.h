@@ -14,6 +14,7 @@
 #include <pthread.h>
 
 enum loop_phase { SERVING, DRAINING, STOPPING };
+enum { MARK_COUNT = 4096 };
 
 STAILQ_HEAD(channel_list, h2_connection);
 
@@ -42,6 +43,7 @@ struct grpc {
     struct loop loops[LIMIT_THREADS];
     uint32_t started_count;
     atomic_bool wants_pause;
+    atomic_bool is_sent_away[MARK_COUNT]; // by the hash of a client's address (H4)
     _Atomic uint64_t logged_ms;
     uint64_t search_ms; // until then, no idle connection is found; changes in a pause
     pthread_mutex_t lock;

@@ -66,6 +66,22 @@ is "both close their connections" 2 \
     "$({ curl -si "$(url 0)/lock" && curl -si "$(etcd_address 0)/v3/kv/put" -d '{"key":"aw=="}'; } | grep -c '^Connection: close')"
 until_true 20 put_balanced
 like "the balancer's client reaches another node" ^stored "$balanced"
+with_python() { # TARGET AUTHORITY CALL...: makes each call with a new client, and prints how it ends
+    /usr/bin/python3 -c 'import etcd3, sys
+calls = {"put": lambda client: client.put("named", "v"), "renew": lambda client: list(client.refresh_lease(7))}
+options = [("grpc.default_authority", sys.argv[2]), ("grpc.use_local_subchannel_pool", 1)]
+for call in sys.argv[3:]:
+    with etcd3.client(*sys.argv[1].rsplit(":", 1), timeout=10, grpc_options=options) as client:
+        try:
+            calls[call](client)
+            print("ok")
+        except etcd3.Etcd3Exception:
+            print("failed")' "$@" | xargs
+}
+is "a client with one name for all nodes takes the next address" "failed ok" \
+    "$(with_python "ipv4:$(etcd_address 0),$(etcd_address 1)" etcd.test:2379 put put)"
+is "a client that has named this node still renews after a refusal" "failed ok" \
+    "$(with_python "$(etcd_address 0)" "$(etcd_address 0)" put renew)"
 is "no probe passes" "503 503 503" \
     "$(code "$(url 0)/-/ready") $(code "$(etcd_address 0)/readyz") $(code "$(etcd_address 0)/health")"
 as_patroni() { code -A Patroni/3.0.2 -m "$1" "$(etcd_address 0)/v3/$2" -d "$3"; }
