@@ -80,7 +80,11 @@ static void print_key(const struct settings *settings,
     const char *name = strrchr(key->path, '/') + 1;
     int depth = depth_of(key->path, strlen(key->path));
     schema_format(key, settings, node_index, value, sizeof value);
-    (void)fprintf(stream, "%*s%s = %s\n", depth * INDENT_SPACES, "", name, value);
+    // Written down, this default would stop the growth.
+    bool is_comment = strcmp(key->path, "server/limits/history") == 0 &&
+                      settings->history_retention_ms > 0;
+    (void)fprintf(stream, "%*s%s%s = %s\n", depth * INDENT_SPACES, "",
+                  is_comment ? "# " : "", name, value);
 }
 
 static void print_nodes(const struct settings *settings, FILE *stream)

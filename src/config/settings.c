@@ -61,6 +61,19 @@ void settings_warn_of_unknown(const struct settings_source *source)
     }
 }
 
+void settings_warn_of_fixed_history(const struct settings *settings)
+{
+    bool has_retention = settings->retention_ms > 0 || settings->retention_revisions > 0;
+    if (has_retention && settings->history_retention_ms == 0 &&
+        settings->limit_history_bytes < settings->budget_bytes / HISTORY_PART) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=retention_ignored history_bytes=%llu meaning=\"the retention has "
+                 "no effect, because server/limits/history fixes the history's size. "
+                 "Remove that setting, so that the history can grow\"",
+                 (unsigned long long)settings->limit_history_bytes);
+    }
+}
+
 static bool is_set(const struct settings_source *source, const char *name)
 {
     char text[ENVIRONMENT_TEXT_BYTES];

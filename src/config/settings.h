@@ -177,6 +177,8 @@ int settings_load(const struct settings_source *source,
 
 /* Logs a warning for each CONSENS_* variable that means nothing. */
 void settings_warn_of_unknown(const struct settings_source *source);
+/* Warns if limits/history keeps the history smaller than a retention would let it grow. */
+void settings_warn_of_fixed_history(const struct settings *settings);
 
 enum settings_security settings_security(const struct settings *settings);
 

@@ -236,8 +236,9 @@ static void describe_expected(const struct value_rule *rule, char *out_expected)
             min);
         break;
     case VALUE_DURATION:
-        (void)snprintf(out_expected, EXPECTED_BYTES, "a duration from %s to %s%s", min,
-                       max, rule->min <= 50 ? " such as 50ms or 2s" : "");
+        (void)snprintf(out_expected, EXPECTED_BYTES,
+                       "a duration from %s to %s%s (units: ms, s, m, h, d)", min, max,
+                       rule->min <= 50 ? " such as 50ms or 2s" : "");
         break;
     case VALUE_DURABILITY:
         (void)snprintf(out_expected, EXPECTED_BYTES,

@@ -243,15 +243,26 @@ static int link_item(zconfig_t *node, void *context, int level)
     return 0;
 }
 
+static bool have_same_path(const struct zpl *zpl, uint32_t left, uint32_t right)
+{
+    while (left != ZPL_NO_PARENT && right != ZPL_NO_PARENT &&
+           strcmp(zpl->items[left].name, zpl->items[right].name) == 0) {
+        left = zpl->items[left].parent;
+        right = zpl->items[right].parent;
+    }
+    return left == right;
+}
+
 static bool
 check_duplicates(const struct zpl *zpl, const char *file, struct error *out_error)
 {
-    for (size_t i = 0; i < zpl->item_count; i++) {
+    for (uint32_t i = 0; i < zpl->item_count; i++) {
         const struct zpl_item *later = &zpl->items[i];
-        for (size_t j = 0; j < i; j++) {
+        bool may_repeat =
+            later->depth <= 1 && i + 1 < zpl->item_count && later[1].parent == i;
+        for (uint32_t j = 0; j < i && !may_repeat; j++) {
             const struct zpl_item *earlier = &zpl->items[j];
-            if (earlier->parent == later->parent &&
-                strcmp(earlier->name, later->name) == 0) {
+            if (have_same_path(zpl, j, i)) {
                 return error_set(out_error,
                                  "%s:%u: \"%s\" is given twice; the first is on line %u",
                                  file, later->line, later->name, earlier->line);

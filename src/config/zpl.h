@@ -7,7 +7,8 @@
  * order.
  *
  * A line is `name` or `name = value`, with or without quotes, indented by four spaces per level.
- * `#` begins a comment. lines.h lists the accepted encodings.
+ * `#` begins a comment. lines.h lists the accepted encodings. A section of the first two levels may
+ * be opened again with further keys, because scripts append to the file of `consens init`.
  *
  * Thread: any. A list belongs to its caller.
  */

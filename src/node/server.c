@@ -348,6 +348,7 @@ int server_run(const struct settings *settings, const char *version)
     if (!open_keyring(&current, &error)) {
         return fail(&error, EXIT_CONFIGURATION);
     }
+    settings_warn_of_fixed_history(settings);
     resources_fit_requests(&current);
     int code = serve(&current, version);
     keyring_close(&current.keyring);

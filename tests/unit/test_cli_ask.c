@@ -239,7 +239,7 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
          "locks/deploy=41"},
         {{"put", "k", "v", "--wait", "61s"},
          "--wait: \"61s\" is invalid: expected a duration from 1ms to 60s such as 50ms "
-         "or 2s"},
+         "or 2s (units: ms, s, m, h, d)"},
         {{"incr", "k", "1.5"},
          "invalid amount \"1.5\": expected an integer, such as 1 or -5"},
         {{"incr", "k", "1", "-2"},

@@ -2,8 +2,10 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -147,9 +149,30 @@ static void other_words_are_refused(void **state)
                                  "check or show\n");
 }
 
+static bool warns_of_retention(const char *limits)
+{
+    char text[256];
+    (void)snprintf(text, sizeof text, "server\n    limits\n        memory = 1G\n%s",
+                   limits);
+    scratch_write("limits.cfg", text);
+    config("check", "limits.cfg", NULL);
+    assert_int_equal(run.code, 0);
+    return strstr(run.err, "event=retention_ignored") != NULL;
+}
+
+static void a_history_that_cancels_the_retention_gets_a_warning(void **state)
+{
+    (void)state;
+    assert_true(warns_of_retention("        retention = 7d\n        history = 32M\n"));
+    assert_false(warns_of_retention("        retention = 7d\n        history = 1G\n"));
+    assert_false(warns_of_retention("        retention = 7d\n"));
+    assert_false(warns_of_retention("        history = 16M\n"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_history_that_cancels_the_retention_gets_a_warning),
         cmocka_unit_test(a_good_file_is_counted),
         cmocka_unit_test(a_bad_file_is_one_sentence_and_code_2),
         cmocka_unit_test(check_looks_at_the_file_alone),

@@ -46,7 +46,8 @@ static void what_is_printed_reads_back_to_the_same_settings(void **state)
         "server\n    data = \"/a b/c\"\n    join = 1\n    heartbeat = 3s\n    http\n"
         "        threads = 9\n    log\n        segment = 40M\n"
         "        durability = \"interval:7ms\"\n        level = error\n"
-        "    limits\n        value = 12345\n        memory = 33%\n");
+        "    limits\n        value = 12345\n        memory = 33%\n"
+        "        retention = 7d\n");
     struct settings first;
     struct settings second;
     load(&(struct settings_source){.file = "in.cfg", .node = "n2"}, &first);

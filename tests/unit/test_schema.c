@@ -238,7 +238,17 @@ static void the_sample_has_every_key_once(void **state)
 {
     (void)state;
     struct error error = {0};
-    struct zpl *zpl = zpl_load(EVERY_KEY, &error);
+    // Derived defaults are commented out, without a space.
+    char text[ZPL_FILE_BYTES_MAX] = "";
+    size_t bytes = 0;
+    FILE *file = fopen(EVERY_KEY, "r");
+    assert_non_null(file);
+    for (int letter = 0; (letter = fgetc(file)) != EOF && bytes < sizeof text;) {
+        bytes -= bytes > 0 && text[bytes - 1] == '#' && letter >= 'a' ? 1 : 0;
+        text[bytes++] = (char)letter;
+    }
+    (void)fclose(file);
+    struct zpl *zpl = zpl_parse(EVERY_KEY, text, bytes, &error);
     assert_string_equal(error.text, "");
     size_t values = 0;
     for (size_t i = 0; i < zpl_item_count(zpl); i++) {
@@ -270,6 +280,23 @@ static void the_sample_has_every_key_at_its_default(void **state)
     }
 }
 
+static void the_sample_fixes_no_derived_default(void **state)
+{
+    (void)state;
+    char *const variables[] = {(char[]){"CONSENS_HTTP=127.0.0.1:4000"},
+                               (char[]){"CONSENS_ETCD=127.0.0.1:4379"},
+                               (char[]){"CONSENS_LIMITS_RETENTION=1h"}, NULL};
+    const struct settings_source source = {.file = EVERY_KEY, .variables = variables};
+    char error[ERROR_BYTES] = "";
+    struct settings sample;
+    assert_int_equal(settings_load(&source, &sample, error, sizeof error), 0);
+    assert_string_equal(sample.nodes[0].peer_advertise, "tcp://127.0.0.1:14000");
+    assert_string_equal(sample.nodes[0].client, "tcp://127.0.0.1:24000");
+    assert_int_equal(sample.limit_key_bytes, 8192);
+    assert_int_equal(sample.limit_value_bytes, 1536 * 1024);
+    assert_int_equal(sample.history_retention_ms, 3600000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +310,7 @@ int main(void)
         cmocka_unit_test(names_of_nodes_can_name_directories),
         cmocka_unit_test(an_eighth_node_is_refused),
         cmocka_unit_test(the_sample_has_every_key_once),
+        cmocka_unit_test(the_sample_fixes_no_derived_default),
         cmocka_unit_test(the_sample_has_every_key_at_its_default),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -127,7 +127,8 @@ static void durations_need_a_unit(void **state)
     assert_string_equal(again(&DURATION, "5s"), "5s");
     assert_string_equal(
         again(&DURATION, "50"),
-        "\"50\" is invalid: expected a duration from 10ms to 5s such as 50ms or 2s");
+        "\"50\" is invalid: expected a duration from 10ms to 5s such as 50ms or 2s"
+        " (units: ms, s, m, h, d)");
     assert_non_null(strstr(again(&DURATION, "9ms"), "is invalid"));
     assert_non_null(strstr(again(&DURATION, "6s"), "is invalid"));
     assert_non_null(strstr(again(&DURATION, "1m"), "is invalid"));

@@ -168,6 +168,11 @@ static void the_same_key_twice_is_refused_with_both_lines(void **state)
     (void)state;
     assert_string_equal(read_text("a\n    x = 1\n    y = 2\n    x = 1\n"),
                         "a.cfg:4: \"x\" is given twice; the first is on line 2");
+    assert_string_equal(
+        read_text("a\n    b\n        x = 1\na\n    b\n        y = 1\n        x = 2\n"),
+        "a.cfg:7: \"x\" is given twice; the first is on line 3");
+    assert_string_equal(read_text("a\n    b\n        n\n        n\n            x = 1\n"),
+                        "a.cfg:4: \"n\" is given twice; the first is on line 3");
     assert_string_equal(read_text("a\nb\na\n"),
                         "a.cfg:3: \"a\" is given twice; the first is on line 1");
     assert_string_equal(read_text("a\n    x = 1\nb\n    x = 1\n"),

@@ -33,6 +33,7 @@ static int check(struct settings_source *source)
     if (code != CLI_OK) {
         return code;
     }
+    settings_warn_of_fixed_history(&settings);
     if (settings.is_file_cluster || source->file == NULL) {
         (void)printf("%s: ok, %s\n", origin, plural_of(settings.node_count, "node").text);
     } else if (settings.is_file_blank) {

@@ -151,14 +151,18 @@ static struct address append_addresses(struct cs_buffer *out, const struct addre
     return any;
 }
 
+#define SERVER "server\n    limits\n        retention = 24h\n"
+
 static void append_config(struct cs_buffer *out, const struct plan *plan)
 {
     text_append(out,
                 "# All nodes use this file. \"consens config show --config " CONFIG_FILE
-                "\" lists all settings.\n"
-                "cluster\n"
-                "    secret = \"secret\"\n"
-                "    node\n");
+                "\" lists all settings.\n");
+    // Scripts append nodes to a file without --data, and keys of `server` to one with it.
+    text_append(out, plan->data == NULL ? SERVER : "");
+    text_append(out, "cluster\n"
+                     "    secret = \"secret\"\n"
+                     "    node\n");
     for (size_t i = 0; i < plan->count; i++) {
         text_append(out, "        n");
         text_append_u64(out, i + 1);
@@ -170,7 +174,7 @@ static void append_config(struct cs_buffer *out, const struct plan *plan)
         }
     }
     if (plan->data != NULL) {
-        text_append(out, "server\n    data = \"");
+        text_append(out, SERVER "    data = \"");
         text_append(out, plan->data);
         text_append(out, "\"\n");
     }
