@@ -311,7 +311,7 @@ install-program: program
 	install -m 644 config/README.md "$(DOC)/operations.md"
 	cd "$(DOC)" && sed -Ei '$(FLAT_LINKS)' $(notdir $(MANUALS)) operations.md
 	install -m 644 config/consens.1 "$(MAN)"
-	install -m 644 config/systemd/consens.service config/systemd/consens-backup.* "$(UNITS)"
+	install -m 644 config/systemd/consens.service config/systemd/consens-backup* "$(UNITS)"
 	sed -i 's|/usr/bin/consens|"$(PREFIX)/bin/consens"|' "$(UNITS)/consens.service" \
 	    "$(UNITS)/consens-backup.service"
 	@if $(COMPLETER) version >/dev/null 2>&1; then \
@@ -328,6 +328,7 @@ uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR
 	    "$(TO)/include/consens/client.h" $(patsubst %,"$(DOC)/%",$(notdir $(MANUALS))) \
 	    "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \
 	    "$(MAN)/consens.1" "$(UNITS)/consens-backup.service" "$(UNITS)/consens-backup.timer" \
+	    "$(UNITS)/consens-backup-hourly.timer" \
 	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish" "$(UNITS)/consens.service"
 	-@rmdir "$(TO)/include/consens" "$(DOC)" 2>/dev/null || :
 	$(LDCONFIG)

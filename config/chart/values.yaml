@@ -28,7 +28,8 @@ tokens: {}
 #    read: [config/]
 #    write: [app/]
 
-# Further settings, by their variables.
+# Further settings, by their variables. CONSENS_LIMITS_RETENTION is 24h, unless you set it or
+# CONSENS_LIMITS_HISTORY.
 env: {}
 #  CONSENS_LOG_LEVEL: debug
 
@@ -88,7 +89,8 @@ networkPolicy:
   enabled: true
   clients: []
 
-# A CronJob that saves verified backups on a volume of yours, and keeps the newest ones.
+# A CronJob that saves verified backups on a volume of yours. It keeps the newest `keep`, the first
+# of each of `keep` days, and one an hour for 24 hours if the schedule makes that many.
 backup:
   enabled: false
   schedule: "15 3 * * *"

@@ -13,7 +13,7 @@ mkdir -p "$tree"
 cp -R --parents Makefile config include src tests/tests.mk tests/interop/vectors.json "$tree"
 cp -R config/debian "$tree"
 cp config/systemd/consens.service "$tree/debian"
-for unit in consens-backup.service consens-backup.timer; do
+for unit in consens-backup.service consens-backup.timer consens-backup-hourly.timer; do
     cp "config/systemd/$unit" "$tree/debian/consens.$unit"
 done
 {

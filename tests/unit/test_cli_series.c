@@ -146,6 +146,138 @@ static void a_time_finds_the_newest_intact_backup_of_the_cluster_before_it(void 
     assert_not_found("missing", 70, "missing cannot be read");
 }
 
+/* With the options of consens-backup.service. */
+static struct series series_at(int time_s)
+{
+    struct series series = {.directory = ".",
+                            .keep_count = 7,
+                            .keep_days = 7,
+                            .keep_hours = 24,
+                            .keeps_nonempty = true};
+    (void)snprintf(series.path, sizeof series.path, "%s", path_at(time_s));
+    return series;
+}
+
+static void run_at(int time_s)
+{
+    const struct series series = series_at(time_s);
+    struct error error;
+    add_empty(time_s, OURS);
+    assert_true(series_rotate(&series, OURS, &error));
+}
+
+static bool exists(int time_s)
+{
+    return access(path_at(time_s), F_OK) == 0;
+}
+
+static size_t count_files(void)
+{
+    glob_t files = {0};
+    (void)glob("*", 0, NULL, &files);
+    size_t count = files.gl_pathc;
+    globfree(&files);
+    return count;
+}
+
+enum { NOON = 9 * DAY + 12 * HOUR };
+
+static void run_until_noon(void)
+{
+    for (int at = 0; at <= NOON; at += at < 8 * DAY ? DAY / 2 : HOUR) {
+        run_at(at);
+    }
+}
+
+static void assert_days_from(int first)
+{
+    for (int day = 0; day <= 9; day++) {
+        assert_int_equal(exists(day * DAY), day >= first);
+    }
+}
+
+static void a_day_of_hours_and_a_week_of_days_stay(void **state)
+{
+    (void)state;
+    run_until_noon();
+    assert_days_from(2);
+    for (int at = NOON - DAY; at <= NOON; at += HOUR) {
+        assert_true(exists(at));
+    }
+    assert_int_equal(count_files(), 25 + 7);
+}
+
+static void extra_and_failed_runs_displace_no_day_and_no_hour(void **state)
+{
+    (void)state;
+    run_until_noon();
+    for (int i = 1; i <= 10; i++) {
+        add_empty(NOON + 2 * i, OURS);
+        run_at(NOON + 2 * i + 1);
+    }
+    assert_days_from(2);
+    for (int at = NOON - DAY; at <= NOON; at += HOUR) {
+        assert_true(exists(at));
+    }
+    assert_int_equal(count_files(), 25 + 7 + 7);
+}
+
+static void an_uneven_schedule_gets_no_gap_above_an_hour(void **state)
+{
+    (void)state;
+    int now = 0;
+    for (int i = 0; now < 30 * HOUR; i++) {
+        now += 60 * (1 + i * 37 % 59);
+        run_at(now);
+    }
+    for (int at = now, newer = now; newer > now - DAY; at -= 60) {
+        assert_true(newer - at <= HOUR);
+        newer = exists(at) ? at : newer;
+    }
+}
+
+static void a_pause_or_a_wrong_clock_costs_at_most_a_day(void **state)
+{
+    (void)state;
+    run_until_noon();
+    run_at(-1000 * DAY);
+    assert_int_equal(count_files(), 25 + 7 + 1);
+    for (int hour = 0; hour < 10; hour++) {
+        run_at(1000 * DAY + hour * HOUR);
+    }
+    assert_days_from(3);
+    run_at(10 * DAY);
+    assert_days_from(3);
+}
+
+static void short_of_space_the_oldest_hourly_backups_go_first(void **state)
+{
+    (void)state;
+    const struct series series = series_at(NOON + 1);
+    run_until_noon();
+    add_empty(NOON - 1, (struct paxos_id){.low = 9});
+    series_prune(&series, OURS, 1);
+    assert_true(!exists(NOON - DAY) && exists(NOON - DAY + HOUR));
+    series_prune(&series, (struct paxos_id){0}, UINT64_MAX);
+    assert_days_from(2);
+    assert_true(exists(NOON) && exists(NOON - 1));
+    assert_int_equal(count_files(), 8 + 2);
+}
+
+static void short_of_space_the_count_and_the_last_keys_stay(void **state)
+{
+    (void)state;
+    const struct series series = series_at(10 * HOUR);
+    for (int hour = 0; hour < 10; hour++) {
+        add_empty(hour * HOUR, OURS);
+    }
+    backup_file_write(1);
+    assert_int_equal(rename(BACKUP_NAME, path_at(HOUR)), 0);
+    series_prune(&series, OURS, UINT64_MAX);
+    assert_true(exists(HOUR));
+    assert_int_equal(count_files(), 7);
+}
+
 #define IN_DIRECTORY(test)                                                               \
     cmocka_unit_test_setup_teardown(test, enter_directory, remove_directory)
 
@@ -154,6 +286,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_newest_backup_with_keys_is_spared),
         IN_DIRECTORY(a_time_finds_the_newest_intact_backup_of_the_cluster_before_it),
+        IN_DIRECTORY(a_day_of_hours_and_a_week_of_days_stay),
+        IN_DIRECTORY(extra_and_failed_runs_displace_no_day_and_no_hour),
+        IN_DIRECTORY(an_uneven_schedule_gets_no_gap_above_an_hour),
+        IN_DIRECTORY(a_pause_or_a_wrong_clock_costs_at_most_a_day),
+        IN_DIRECTORY(short_of_space_the_oldest_hourly_backups_go_first),
+        IN_DIRECTORY(short_of_space_the_count_and_the_last_keys_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,13 @@ spec:
           restartPolicy: Never
           containers:
             - name: backup
-              args: [snapshot, save, /backups, --keep, "{{ .Values.backup.keep }}"]
+              {{- $keep := quote .Values.backup.keep }}
+              {{- /* Releases before 0.9.0 refuse the other options. */}}
+              {{- if regexMatch `^v?0\.[0-8]\b` (toString .Values.image.tag) }}
+              args: [snapshot, save, /backups, --keep, {{ $keep }}]
+              {{- else }}
+              args: [snapshot, save, /backups, --keep, {{ $keep }}, --keep-days, {{ $keep }}, --keep-hours, "24", --keep-nonempty]
+              {{- end }}
               {{- include "consens.command" . | nindent 14 }}
                 - name: backups
                   mountPath: /backups

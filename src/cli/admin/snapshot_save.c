@@ -41,7 +41,7 @@ struct save {
     struct target target;
     struct etcd_url *url; // NULL: the endpoints are native
     struct output output;
-    struct series series; // its directory is NULL without --keep
+    struct series series; // its directory is NULL without --keep or --keep-days
     uint64_t timeout_ms;  // for a response
     uint64_t part_ms;     // for one part of the file
     uint32_t slow_mask;   // endpoints to retry with a longer timeout
@@ -263,36 +263,39 @@ static int write_part(struct save *save, struct cs_view part)
     return CLI_OK;
 }
 
-/* With --leave-space, refuses a backup that would take the space that a node on this disk needs. */
-static bool check_space(const struct save *save, struct error *out_error)
+/* UINT64_MAX if no file is written, or its file system has no size. */
+static uint64_t find_free_bytes(const struct save *save)
 {
     struct statvfs disk;
-    if (!save->options.leaves_space || fstatvfs(save->output.staging, &disk) != 0 ||
-        disk.f_blocks == 0) {
-        return true; // no file is written, or its file system has no size
-    }
-    unsigned long long free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    bool has_size = fstatvfs(save->output.staging, &disk) == 0 && disk.f_blocks > 0;
+    return has_size ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
+}
+
+/*
+ * Prunes the series if space is short: hourly backups, and those of runs whose --then has failed,
+ * would otherwise block all later runs. With --leave-space, refuses a backup that would take the
+ * space that a node on this disk needs.
+ */
+static bool make_space(const struct save *save, struct error *out_error)
+{
+    bool leaves_space = save->options.leaves_space;
+    uint64_t bytes = save->head.file_bytes;
     unsigned long long needed_bytes =
-        (1 + NODE_COPIES) * save->head.file_bytes + NODE_BASE_BYTES;
-    return free_bytes >= needed_bytes ||
+        bytes + (leaves_space ? NODE_COPIES * bytes + NODE_BASE_BYTES : 0);
+    unsigned long long free_bytes = find_free_bytes(save);
+    bool may_prune = save->series.keep_days > 0 ||
+                     (save->series.keep_count > 0 && leaves_space && bytes > 0);
+    if (may_prune && free_bytes < needed_bytes) {
+        series_prune(&save->series, save->head.cluster_id, needed_bytes - free_bytes);
+        free_bytes = find_free_bytes(save);
+    }
+    return !leaves_space || free_bytes >= needed_bytes ||
            error_set(
                out_error,
                "nothing was saved: the disk has %llu MiB free, but --leave-space needs "
                "at least %llu MiB for the backup and a node. Enlarge the disk, or move "
                "the backups to another one",
                free_bytes / MIB, (needed_bytes + MIB - 1) / MIB);
-}
-
-/*
- * Checks the space, and deletes backups beyond --keep first if it is short. Runs whose --then has
- * failed leave such backups, which would otherwise block all later runs.
- */
-static bool make_space(const struct save *save, struct error *out_error)
-{
-    if (save->series.directory != NULL && !check_space(save, out_error)) {
-        series_prune(&save->series, save->head.cluster_id);
-    }
-    return check_space(save, out_error);
 }
 
 /* The first part begins with the header, which has the file size. */
@@ -513,7 +516,7 @@ static int save_to(struct save *save, const char *path)
         return CLI_USAGE;
     }
     // The size is not known yet, but a node counts a small backup as served with its first part.
-    if (!check_space(save, &error)) {
+    if (!make_space(save, &error)) {
         return fail_output(&error);
     }
     save->part_ms = save->timeout_ms;
@@ -525,18 +528,32 @@ static int save_to(struct save *save, const char *path)
     return code == CLI_OK ? publish(save, series) : code;
 }
 
-static bool read_keep(struct save *save, const char *keep)
+static bool read_count(const char *option, const char *text, uint64_t *out_count)
 {
     const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
     struct value value = {0};
     struct error error = {0};
-    if (keep == NULL) {
-        log_message("consens snapshot: --keep-nonempty needs --keep N");
+    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
+        log_message("consens snapshot: %s: %s", option, error.text);
         return false;
     }
-    if (!value_parse(&rule, keep, &value, &error)) {
-        log_message("consens snapshot: --keep: %s", error.text);
+    *out_count = value.number;
+    return true;
+}
+
+static bool read_series(struct save *save)
+{
+    const struct save_options *options = &save->options;
+    if (options->keep_hours != NULL && options->keep_days == NULL) {
+        log_message("consens snapshot: --keep-hours needs --keep-days N");
         return false;
+    }
+    if (options->keep == NULL && options->keep_days == NULL) {
+        if (options->keeps_nonempty) {
+            log_message(
+                "consens snapshot: --keep-nonempty needs --keep N or --keep-days N");
+        }
+        return !options->keeps_nonempty;
     }
     if (save->remote.flags[OPTION_CONSISTENCY]) {
         log_message(
@@ -545,9 +562,10 @@ static bool read_keep(struct save *save, const char *keep)
         return false;
     }
     save->series.directory = save->remote.arguments.values[0];
-    save->series.keep_count = value.number;
-    save->series.keeps_nonempty = save->options.keeps_nonempty;
-    return true;
+    save->series.keeps_nonempty = options->keeps_nonempty;
+    return read_count("--keep", options->keep, &save->series.keep_count) &&
+           read_count("--keep-days", options->keep_days, &save->series.keep_days) &&
+           read_count("--keep-hours", options->keep_hours, &save->series.keep_hours);
 }
 
 int cli_save_snapshot(const struct remote *given, const struct save_options *options)
@@ -563,8 +581,7 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
                                     .max = CONSENS_TIMEOUT_MAX_MS};
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
         !remote_read_number(remote, OPTION_TIMEOUT, rule, &save.timeout_ms) ||
-        ((options->keep != NULL || options->keeps_nonempty) &&
-         !read_keep(&save, options->keep))) {
+        !read_series(&save)) {
         return CLI_USAGE;
     }
     struct etcd_url url;

@@ -10,6 +10,8 @@
 
 struct save_options { // NULL: not given
     const char *keep;
+    const char *keep_days;
+    const char *keep_hours;
     const char *then;
     bool keeps_nonempty;
     bool leaves_space;

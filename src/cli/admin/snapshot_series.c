@@ -1,8 +1,10 @@
 /* snapshot_series.c - names and rotates the backups of `consens snapshot save DIR --keep N`. */
-#define _GNU_SOURCE // strptime(), timegm()
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): strptime(), timegm()
 #include "cli/admin/snapshot_series.h"
 
+#include "base/alloc.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/state_record.h"
 #include "base/timestamp.h"
@@ -28,6 +30,7 @@
 #define FORMAT   "consens-%Y%m%dT%H%M%SZ.snapshot"
 
 enum { NAME_BYTES = 48, NAME_TRIES = 50, NAME_PAUSE_MS = 100 };
+enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S };
 
 static bool fail(const struct series *series, int error, struct error *out_error)
 {
@@ -165,84 +168,185 @@ static enum contents find_contents(struct snapshot_reader *reader)
     return series_count_keys(reader) > 0 ? EXPIRING_KEYS : NO_KEYS;
 }
 
-/* False also for a link, and for a file whose header or index cannot be read. Otherwise raises
- * *best to the backup's contents. */
-static bool
-is_of_cluster(const char *path, struct paxos_id cluster_id, enum contents *best)
+enum need { SURPLUS, SPARE, NEEDED }; // a spare backup stays unless space is short
+
+struct old_backup {
+    char name[NAME_BYTES];
+    uint64_t time_s;
+    uint64_t bytes;
+    enum contents best_newer;
+    bool is_last_with_keys;
+    enum need need;
+};
+
+struct rotation {
+    const struct series *series;
+    struct paxos_id cluster_id; // zero: that of the newest backup
+    uint64_t new_count;         // 1 if the new backup has been saved, else 0
+    uint64_t missing_bytes;     // of disk space
+    uint64_t now_s;
+    enum contents best;
+    struct old_backup *backups; // of the cluster, the newest first
+    size_t count;
+};
+
+struct path {
+    char text[OUTPUT_PATH_BYTES + NAME_BYTES];
+};
+
+static struct path path_of(const struct series *series, const char *name)
 {
+    struct path path;
+    (void)snprintf(path.text, sizeof path.text, "%s/%s", series->directory, name);
+    return path;
+}
+
+/*
+ * False for another cluster's backup, a link, and a file whose header or index cannot be read.
+ * Otherwise raises rotation->best to the backup's contents.
+ */
+static bool
+read_backup(struct rotation *rotation, const char *name, struct old_backup *out)
+{
+    const struct path path = path_of(rotation->series, name);
     struct stat status;
-    if (lstat(path, &status) != 0 || !S_ISREG(status.st_mode)) {
+    if (lstat(path.text, &status) != 0 || !S_ISREG(status.st_mode)) {
         return false;
     }
     struct snapshot_file file;
     struct snapshot_reader reader;
-    snapshot_file_init(&file, path);
-    bool is_ours = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK &&
-                   field_same_id(reader.head.cluster_id, cluster_id);
+    snapshot_file_init(&file, path.text);
+    bool is_open = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK;
+    if (is_open && field_same_id(rotation->cluster_id, (struct paxos_id){0})) {
+        rotation->cluster_id = reader.head.cluster_id;
+    }
+    bool is_ours = is_open && field_same_id(reader.head.cluster_id, rotation->cluster_id);
     enum contents own =
-        is_ours && *best < LASTING_KEYS ? find_contents(&reader) : NO_KEYS;
-    *best = own > *best ? own : *best;
+        is_ours && rotation->best < LASTING_KEYS ? find_contents(&reader) : NO_KEYS;
     snapshot_reader_close(&reader);
+    *out = (struct old_backup){.time_s = time_of(name),
+                               .bytes = (uint64_t)status.st_size,
+                               .best_newer = rotation->best,
+                               .is_last_with_keys = own > rotation->best};
+    (void)snprintf(out->name, sizeof out->name, "%.*s", NAME_BYTES - 1, name);
+    rotation->best = out->is_last_with_keys ? own : rotation->best;
     return is_ours;
 }
 
 /*
- * Deletes this cluster's oldest backups beyond --keep. `new_count` is 1 if the new backup has been
- * saved, else 0. Without a new backup, those with later names stay and do not count: their clock
- * may be wrong.
+ * Lists the backups that may be deleted. A later name than the new one's means that either clock
+ * was wrong, so only a plain --keep counts it, and only once the new backup is saved.
  */
-static bool delete_surplus(const struct series *series,
-                           struct paxos_id cluster_id,
-                           uint64_t new_count,
-                           struct error *out_error)
+static bool list_backups(struct rotation *rotation, struct error *out_error)
 {
+    const struct series *series = rotation->series;
+    const char *new_name = strrchr(series->path, '/') + 1;
     struct dirent **entries = NULL;
     int count = scandir(series->directory, &entries, is_backup, newest_first);
     if (count < 0) {
         return fail(series, errno, out_error);
     }
-    bool is_done = true;
-    uint64_t kept_count = new_count; // even if the clock has gone back
-    enum contents best = series->keeps_nonempty ? NO_KEYS : LASTING_KEYS;
-    (void)is_of_cluster(series->path, cluster_id, &best);
+    bool lists_later = rotation->new_count > 0 && series->keep_days == 0;
+    rotation->backups = alloc_zeroed((size_t)count + 1, sizeof *rotation->backups);
+    rotation->now_s = time_of(new_name);
+    rotation->best = series->keeps_nonempty ? NO_KEYS : LASTING_KEYS;
+    (void)read_backup(rotation, new_name, &(struct old_backup){0});
     for (int i = 0; i < count; i++) {
-        char path[OUTPUT_PATH_BYTES + sizeof entries[i]->d_name];
-        (void)snprintf(path, sizeof path, "%s/%s", series->directory, entries[i]->d_name);
+        int order = strcmp(entries[i]->d_name, new_name);
+        if ((order < 0 || (order > 0 && lists_later)) &&
+            read_backup(rotation, entries[i]->d_name,
+                        &rotation->backups[rotation->count])) {
+            rotation->count++;
+        }
         free(entries[i]);
-        const enum contents best_newer = best;
-        int order = strcmp(path, series->path);
-        if (order == 0 || (order > 0 && new_count == 0) ||
-            !is_of_cluster(path, cluster_id, &best) ||
-            kept_count++ < series->keep_count) {
-            continue;
-        }
-        if (best > best_newer) {
-            (void)printf("kept %s, the newest backup with keys%s\n", path,
-                         best_newer == EXPIRING_KEYS ? " that do not expire" : "");
-        } else if (unlink(path) == 0) {
-            (void)printf("deleted %s\n", path);
-        } else if (errno != ENOENT) {
-            is_done = error_set(out_error,
-                                "the backup is saved, but %.600s cannot be deleted: %s",
-                                path, files_strerror(errno).text);
-        }
     }
     free((void *)entries);
+    return true;
+}
+
+/* Applies the rules of the header. Returns the number of backups that stay. */
+static uint64_t choose_needs(struct rotation *rotation)
+{
+    const struct series *series = rotation->series;
+    uint64_t kept_count = rotation->new_count;
+    uint64_t newer_s = rotation->now_s; // of the last backup that stays
+    uint64_t days = 0;
+    for (size_t i = 0; i < rotation->count; i++) {
+        struct old_backup *backup = &rotation->backups[i];
+        uint64_t older_s = i + 1 < rotation->count ? backup[1].time_s : 0;
+        uint64_t day = backup->time_s / DAY_S;
+        bool begins_day = series->keep_days > 0 && day != older_s / DAY_S;
+        days += begins_day && day != rotation->now_s / DAY_S ? 1 : 0;
+        // The earliest of those hours needs a backup from before it.
+        bool is_recent = series->keep_hours > 0 && rotation->now_s - backup->time_s <
+                                                       (series->keep_hours + 1) * HOUR_S;
+        if (kept_count == 0 || (begins_day && days <= series->keep_days)) {
+            backup->need = NEEDED;
+        } else if (kept_count < series->keep_count ||
+                   (is_recent && newer_s - older_s > HOUR_S)) {
+            backup->need = backup->is_last_with_keys ? NEEDED : SPARE;
+        } else {
+            continue;
+        }
+        kept_count++;
+        newer_s = backup->time_s;
+    }
+    return kept_count;
+}
+
+static bool delete_backup(struct rotation *rotation,
+                          const struct old_backup *backup,
+                          struct error *out_error)
+{
+    const struct path path = path_of(rotation->series, backup->name);
+    if (backup->is_last_with_keys) {
+        (void)printf("kept %s, the newest backup with keys%s\n", path.text,
+                     backup->best_newer == EXPIRING_KEYS ? " that do not expire" : "");
+    } else if (unlink(path.text) == 0) {
+        (void)printf("deleted %s%s\n", path.text,
+                     backup->need == SPARE ? " early, because space is short" : "");
+        rotation->missing_bytes -= smaller(rotation->missing_bytes, backup->bytes);
+    } else if (errno != ENOENT) {
+        return error_set(out_error,
+                         "the backup is saved, but %.600s cannot be deleted: %s",
+                         path.text, files_strerror(errno).text);
+    }
+    return true;
+}
+
+static bool rotate(struct rotation *rotation, struct error *out_error)
+{
+    bool is_done = list_backups(rotation, out_error);
+    uint64_t kept_count = choose_needs(rotation);
+    for (size_t i = 0; i < rotation->count; i++) {
+        if (rotation->backups[i].need == SURPLUS) {
+            is_done =
+                delete_backup(rotation, &rotation->backups[i], out_error) && is_done;
+        }
+    }
+    for (size_t i = rotation->count; i-- > 0 && rotation->missing_bytes > 0;) {
+        if (rotation->backups[i].need == SPARE &&
+            kept_count > rotation->series->keep_count &&
+            delete_backup(rotation, &rotation->backups[i], out_error)) {
+            kept_count--;
+        }
+    }
+    free(rotation->backups);
     return is_done;
 }
 
-/* Frees space before the new backup is written. That may still fail, so it does not count yet. */
-void series_prune(const struct series *series, struct paxos_id cluster_id)
+void series_prune(const struct series *series, struct paxos_id cluster_id, uint64_t bytes)
 {
     struct error ignored;
-    (void)delete_surplus(series, cluster_id, 0, &ignored);
+    (void)rotate(&(struct rotation){series, cluster_id, .missing_bytes = bytes},
+                 &ignored);
 }
 
 bool series_rotate(const struct series *series,
                    struct paxos_id cluster_id,
                    struct error *out_error)
 {
-    return delete_surplus(series, cluster_id, 1, out_error);
+    return rotate(&(struct rotation){series, cluster_id, .new_count = 1}, out_error);
 }
 
 void series_close(struct series *series)

@@ -3,6 +3,14 @@
  * such as consens-20260131T031500Z.snapshot. Only those of the new backup's cluster count and are
  * deleted, so a cluster that is empty by accident cannot displace its predecessor's backups.
  *
+ * A backup stays if any of these rules keeps it:
+ *
+ *   keep_count  It is one of the newest N.
+ *   keep_days   It is the first of its UTC day, so further runs cannot displace it. That day is
+ *               today, or one of the last N that have a backup, so a pause or a jump of the clock
+ *               counts as one day.
+ *   keep_hours  Its deletion would leave a gap of more than an hour within the last N hours.
+ *
  * Thread: main only.
  */
 #ifndef CONSENS_CLI_ADMIN_SNAPSHOT_SERIES_H
@@ -15,7 +23,9 @@ enum { SERIES_KEEP_MAX = 100000 };
 
 struct series {
     const char *directory;
-    uint64_t keep_count;
+    uint64_t keep_count; // each 0 if it is not given
+    uint64_t keep_days;
+    uint64_t keep_hours; // only with keep_days
     bool keeps_nonempty; // the newest backup with keys stays, even beyond the count
     int handle;          // of the directory; -1: not open
     char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
@@ -24,13 +34,19 @@ struct series {
 /* Opens the directory, and deletes the staging files that killed runs have left in it. */
 bool series_open(struct series *series, struct error *out_error);
 
-/* Deletes this cluster's backups beyond the count, without relying on the new one. */
-void series_prune(const struct series *series, struct paxos_id cluster_id);
+/*
+ * Frees space for the new backup, which may still fail. Deletes this cluster's backups that no rule
+ * keeps. Until `bytes` are freed, it then deletes the oldest ones, except the daily ones and the
+ * newest, and leaves at least keep_count. An ID of zero means the cluster of the newest backup.
+ */
+void series_prune(const struct series *series,
+                  struct paxos_id cluster_id,
+                  uint64_t bytes);
 
 /* output_commit() under a new name. The output must have been opened with series->path. */
 bool series_commit(struct series *series, struct output *output, struct error *out_error);
 
-/* Then deletes the oldest backups of this cluster, but never the new one. Prints their names. */
+/* Then deletes and prints this cluster's backups that no rule keeps, but never the new one. */
 bool series_rotate(const struct series *series,
                    struct paxos_id cluster_id,
                    struct error *out_error);

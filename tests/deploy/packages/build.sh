@@ -27,5 +27,5 @@ is "no file is called etcd, and no package names it as a relation" "" \
         dpkg-deb -f "$deb" Provides Replaces Conflicts Breaks | grep etcd
         dpkg-deb --ctrl-tarfile "$deb" | tar -xO --exclude=./control --exclude=./md5sums | grep etcd
     done)"
-root/usr/bin/consens config check root/etc/consens/consens.cfg
+root/usr/bin/consens config check root/usr/share/consens/consens.cfg
 is "the settings are valid" 0 $?

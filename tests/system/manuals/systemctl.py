@@ -146,6 +146,7 @@ def start_timer():
 
 STEPS = {"enable consens": [read_service], "reenable consens": [read_service], "daemon-reload": [],
          "start consens": [start], "stop consens": [stop], "restart consens": [stop, start],
-         "start consens-backup": [back_up], "enable --now consens-backup.timer": [start_timer]}
+         "start consens-backup": [back_up],
+         "enable --now consens-backup.timer consens-backup-hourly.timer": [start_timer]}
 for step in STEPS[" ".join(sys.argv[1:]).removesuffix(".service")]:
     step()
