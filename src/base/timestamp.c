@@ -54,7 +54,7 @@ static bool take_seconds(struct cs_view *text, int *out)
 }
 
 /* Reads a date and a time as UTC, and leaves the zone, if any, to the caller. */
-bool timestamp_take(struct cs_view *text, int64_t *out_s)
+static bool take_date_and_time(struct cs_view *text, int64_t *out_s)
 {
     struct tm parts = {0};
     int month = 0;
@@ -73,7 +73,7 @@ bool timestamp_parse(struct cs_view text, uint64_t *out_s)
 {
     int64_t time_s = 0;
     struct tm offset = {0};
-    if (!timestamp_take(&text, &time_s)) {
+    if (!take_date_and_time(&text, &time_s)) {
         return false;
     }
     int64_t sign = take_any(&text, "+") ? 1 : take_any(&text, "-") ? -1 : 0;

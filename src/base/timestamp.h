@@ -15,11 +15,9 @@ struct timestamp {
 };
 
 /*
- * Reads YYYY-MM-DD, T or a space, and HH:MM[:SS[.fraction]] as a time in UTC, and removes that from
- * `text`. The result is in Unix seconds, rounded down. False: the calendar has no such time.
+ * Reads YYYY-MM-DD, T or a space, and HH:MM[:SS[.fraction]] with Z or an offset. The result is in
+ * Unix seconds, rounded down. False: the calendar has no such time after 1970.
  */
-bool timestamp_take(struct cs_view *text, int64_t *out_s);
-/* Likewise for a whole text that ends with Z or an offset. False also unless it is after 1970. */
 bool timestamp_parse(struct cs_view text, uint64_t *out_s);
 /* Shows a Unix time in the zone that is `offset_s` ahead of UTC. */
 struct timestamp timestamp_format(uint64_t time_s, long offset_s);

@@ -207,6 +207,7 @@ static void connect_parts(struct service *service)
                                         .storage = &service->storage,
                                         .work = replica_turn_work(replica)};
     service->reads.times.barrier = barrier;
+    responder->misses.timeline = &service->reads.times.timeline;
     service->reads.times.wall_us =
         service->settings.records_times ? responder->callbacks.wall_us : NULL;
     service->holds = (struct revision_pins){.replica = replica, .responder = responder};

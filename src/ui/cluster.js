@@ -4,7 +4,7 @@ import { findCandidates, openBackup, openHandOver, openMemberChange } from './ad
 import { explain } from './api.js';
 import { visible } from './bytes.js';
 import { fill, h, icon, notice, patch, segmented } from './dom.js';
-import { formatBytes, formatCount, formatDuration, formatRounded, plural } from './format.js';
+import { formatBytes, formatCount, formatDuration, formatRounded, plural, formatTime } from './format.js';
 import { openJoin } from './join.js';
 import { HISTORY_MS, monitor, pageOf } from './monitor.js';
 import { createPlot } from './plot.js';
@@ -92,6 +92,14 @@ function headline(status) {
 }
 
 /** @param {Status | null} status */
+function reach(status) {
+  if (!status?.history) return null;
+  const { oldest_revision: oldest, oldest_time: time } = status.history;
+  if (oldest >= (status.revision ?? 0)) return 'No earlier revision';
+  return `Back to revision ${formatCount(Math.max(oldest, 1))}${time ? `, by time to ${formatTime(time)}` : ''}`;
+}
+
+/** @param {Status | null} status */
 function totals(status) {
   const quota = status?.bytes_max;
   const voters = monitor.members.filter(({ membership }) => membership === 'voter');
@@ -104,6 +112,7 @@ function totals(status) {
     status?.backup_age_ms === null
       ? fact('Last backup', 'None known', String)
       : fact('Last backup', status?.backup_age_ms, formatDuration, 'ago'),
+    fact('History on this node', reach(status), String),
   ];
 }
 

@@ -42,6 +42,11 @@ export function formatDuration(ms) {
   return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
 
+const LOCAL_TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' });
+
+/** @param {string} time in RFC 3339. The result is in a form that `--at` reads. */
+export const formatTime = (time) => LOCAL_TIME.format(new Date(time));
+
 const UNITS_MS = new Map([['d', 86_400_000], ['h', 3_600_000], ['m', 60_000], ['s', 1000], ['ms', 1]]);
 const DURATION_PART = /(?=\.?\d)(\d*)(?:\.(\d*))? *(ms|s|m|h|d) */gy;
 const DURATION_LENGTH_MAX = 64;

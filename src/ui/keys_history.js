@@ -4,7 +4,7 @@ import { explain } from './api.js';
 import { toText, visible } from './bytes.js';
 import { curlBox } from './curl.js';
 import { emptyState, fill, h, notice, openDialog, segmented } from './dom.js';
-import { formatBytes, plural } from './format.js';
+import { formatBytes, plural, formatTime } from './format.js';
 import { diffView } from './keys_diff.js';
 import { openEditor } from './keys_editor.js';
 import { keyName } from './keys_names.js';
@@ -25,7 +25,6 @@ const PREVIEW_CHARACTERS = 80;
 /** @type {Aspect[]} */
 const ASPECTS = ['Change', 'Since then', 'Value'];
 const NO_BYTES = new Uint8Array();
-const LOCAL_TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' });
 const REMOVALS = new Map([['expired', 'expired'], ['owner', 'deleted with its owner']]);
 
 /** @param {Change} change */
@@ -38,7 +37,7 @@ function badgeOf({ item, reason = '' }) {
 /** @param {Change} change */
 function timeOf({ time }) {
   if (!time) return h('div', { class: 'hint' }, 'Time not recorded by this node');
-  return h('time', { class: 'hint', datetime: time, title: time }, LOCAL_TIME.format(new Date(time)));
+  return h('time', { class: 'hint', datetime: time, title: time }, formatTime(time));
 }
 
 /** @param {Uint8Array} value */

@@ -16,6 +16,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @property {number} [quorum]
  * @property {number} [failures_tolerated]
  * @property {number | null} [backup_age_ms]
+ * @property {{oldest_revision: number, oldest_time?: string | null}} [history]
  * @property {number} [revision]
  * @property {number} [keys]
  * @property {number} [bytes]

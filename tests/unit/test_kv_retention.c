@@ -95,8 +95,8 @@ static void five_minutes_of_updates_cost_one_value_each_and_then_expire(void **s
     }
     uint64_t depth = kv_revision(kv) - history_oldest_readable(history);
     assert_in_range(depth, UPDATES, UPDATES + UPDATES / 50);
-    assert_in_range(now_ms - history_oldest_ms(history), RETENTION_MS - 100,
-                    RETENTION_MS);
+    assert_in_range(now_ms - history_read_old(history, history->first).time_ms,
+                    RETENTION_MS - 100, RETENTION_MS);
 
     now_ms += RETENTION_MS + MINUTE_MS;
     assert_in_range(trim(), 10, UINT32_MAX);

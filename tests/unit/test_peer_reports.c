@@ -317,6 +317,28 @@ static void a_clock_that_is_wrong_from_the_start_leaves_no_record(void **state)
     assert_true(count_recorded(1, wall_us_of(1) / 1000000 - 60) >= 9);
 }
 
+static void a_write_before_an_outage_is_not_dated_to_its_end(void **state)
+{
+    (void)state;
+    start(3);
+    const uint64_t written_s = wall_us_of(0) / 1000000;
+    rig.starved = 1;
+    const uint64_t ticket = nodes_put(rig.nodes, 2, "k", "v");
+    assert_int_equal(nodes_await(rig.nodes, ticket, 1000)->reply.result.status,
+                     CS_CREATED);
+    rig.cut = 3;
+    nodes_kill(rig.nodes, 2);
+    nodes_run(rig.nodes, 9000);
+    assert_int_equal(kv_revision(replica_state(rig.nodes->node[1].replica)), 0);
+    rig.cut = rig.starved = 0;
+    nodes_run(rig.nodes, 9000);
+    for (uint32_t seat = 0; seat < 2; seat++) {
+        const struct timeline *timeline = &service_of(seat)->reads.times.timeline;
+        assert_true(timeline_find_oldest(timeline, 1) > written_s);
+        assert_int_equal(timeline_find_time(timeline, 1), 0);
+    }
+}
+
 static void the_newest_backup_ages_on_all_nodes(void **state)
 {
     (void)state;
@@ -456,6 +478,7 @@ static void too_many_warnings_are_cut_between_kinds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_write_before_an_outage_is_not_dated_to_its_end, end),
         cmocka_unit_test_teardown(a_peers_warning_is_named_and_changes_no_health, end),
         cmocka_unit_test_teardown(every_node_names_a_cut_link_to_the_leader, end),
         cmocka_unit_test_teardown(a_cut_between_releases_without_reports_counts, end),

@@ -103,11 +103,47 @@ static void a_compacted_revision_is_no_miss(void **state)
     nodes_free(&nodes);
 }
 
+static const struct nodes *clocked;
+static uint64_t skipped_ms;
+
+static uint64_t wall_us(void)
+{
+    return (clocked->now_ms + skipped_ms) * 1000;
+}
+
+static void the_reach_is_that_of_reads(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin(NULL);
+    assert_true(shows(nodes, OP_STATUS, "\"oldest_time\":null"));
+    clocked = nodes;
+    skipped_ms = 3600500 - nodes->now_ms;
+    nodes->node[0].service->reads.times.wall_us = wall_us;
+    nodes_run(nodes, 17000);
+    assert_true(shows(nodes, OP_STATUS, "\"oldest_time\":\"1970-01-01T01:00:01Z"));
+    char large[4096] = {0};
+    memset(large, 'x', sizeof large - 1);
+    (void)nodes_await(nodes, nodes_put(nodes, 0, "k", large), 1000);
+    (void)nodes_await(nodes, nodes_put(nodes, 0, "other", "v"), 1000);
+    (void)nodes_await(nodes, nodes_delete(nodes, 0, "k"), 1000);
+    nodes_run(nodes, 5000);
+    assert_int_equal(read_at(nodes, 102), CS_CHANGES_LOST);
+    assert_true(shows(nodes, OP_STATUS, "\"age_seconds\":0,\"oldest_revision\":103"));
+    assert_true(shows(nodes, OP_STATUS, "\"oldest_time\":\"1970-01-01T01:00:18Z"));
+    (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
+    nodes_run(nodes, 1000);
+    skipped_ms += 600000; // as in a downtime, which log time omits
+    nodes_run(nodes, 1000);
+    assert_true(shows(nodes, OP_STATUS, "\"age_seconds\":601,"));
+    nodes_free(&nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_short_history_warns_only_while_clients_miss),
         cmocka_unit_test(a_node_without_the_etcd_port_only_counts),
+        cmocka_unit_test(the_reach_is_that_of_reads),
         cmocka_unit_test(a_compacted_revision_is_no_miss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,6 +20,7 @@ struct world {
     uint32_t shown_count[SECONDS];
     uint64_t revision_at[SECONDS]; // 0: the node was not caught up
     uint64_t second_of[STEPS + 2];
+    bool was_dated[STEPS + 2];
 };
 
 static uint64_t draw(struct world *world, uint64_t bound)
@@ -28,13 +29,19 @@ static uint64_t draw(struct world *world, uint64_t bound)
     return world->chance % bound;
 }
 
-static void restart(struct timeline *timeline)
+static void reload(struct timeline *timeline)
 {
     struct cs_buffer file = {0};
     timeline_pack(timeline, CLUSTER, &file);
     timeline_fini(timeline);
     assert_true(timeline_unpack(timeline, CLUSTER, view_of_buffer(&file)));
     buffer_fini(&file);
+}
+
+static void restart(struct timeline *timeline)
+{
+    timeline_seal(timeline);
+    reload(timeline);
 }
 
 static void pass_time(struct world *world, uint64_t ms)
@@ -82,6 +89,8 @@ static void take_step(struct world *world)
         now->confirmed_ms = now->wall_ms - draw(world, 300);
     }
     timeline_add(&world->timeline, now);
+    world->was_dated[now->revision] |=
+        timeline_find_time(&world->timeline, now->revision) != 0;
 }
 
 static enum timeline_verdict check_second(const struct world *world, uint64_t s)
@@ -118,6 +127,7 @@ static void the_table_agrees_with_a_model_through_lag_steps_and_restarts(void **
         for (uint64_t revision = 1; revision <= world.now.revision; revision++) {
             uint64_t time_s = timeline_find_time(&world.timeline, revision);
             assert_true(time_s == 0 || time_s == world.second_of[revision]);
+            assert_true(time_s != 0 || !world.was_dated[revision]);
             dated_count += time_s != 0;
         }
         assert_true(dated_count > world.now.revision * 3 / 4);
@@ -210,11 +220,41 @@ static void a_file_that_is_cut_damaged_or_foreign_is_void(void **state)
     buffer_fini(&file);
 }
 
+/* Revision 9 from second 2 on; the table is saved in second 3, and loaded in second 100. */
+static void crash(struct timeline *timeline, uint64_t revision_after)
+{
+    timeline_fini(timeline);
+    for (uint64_t s = 1; s <= 3; s++) {
+        add(timeline, s, 9, 0);
+    }
+    reload(timeline);
+    add(timeline, 100, revision_after, 0);
+}
+
+static void idle_seconds_outlast_a_crash_if_nothing_was_written(void **state)
+{
+    (void)state;
+    struct timeline timeline = {0};
+    crash(&timeline, 10);
+    assert_int_equal(timeline_find_revision(&timeline, 50).verdict, TIMELINE_GAP);
+    assert_int_equal(timeline_find_revision(&timeline, 50).before_s, 3);
+    assert_int_equal(timeline_find_time(&timeline, 10), 0);
+    crash(&timeline, 9);
+    assert_int_equal(timeline_find_revision(&timeline, 50).revision, 9);
+    add(&timeline, 40, 10, 0); // the clock was wrong
+    restart(&timeline);
+    add(&timeline, 60, 11, 0);
+    assert_int_equal(timeline_find_revision(&timeline, 30).revision, 9);
+    assert_int_equal(timeline_find_revision(&timeline, 50).verdict, TIMELINE_GAP);
+    timeline_fini(&timeline);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_table_agrees_with_a_model_through_lag_steps_and_restarts),
         cmocka_unit_test(a_busy_table_is_bounded_and_reaches_as_far_as_the_history),
+        cmocka_unit_test(idle_seconds_outlast_a_crash_if_nothing_was_written),
         cmocka_unit_test(the_oldest_runs_are_dropped),
         cmocka_unit_test(a_revision_that_falls_voids_the_table),
         cmocka_unit_test(a_file_that_is_cut_damaged_or_foreign_is_void),

@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/etcd_url.h"
+#include "cli/remote/local_time.h"
 #include "client/request.h"
 #include "wire/in_json.h"
 
@@ -162,7 +163,7 @@ static void print_status(const struct consens_answer *answer)
 
 enum {
     TABLE_TIMEOUT_MS = 1000,
-    FOOTER_ROWS = 5, // a blank line, the figures, the hint, and a prompt of two lines
+    FOOTER_ROWS = 6, // a blank line, figures, history, hint, and a prompt of two lines
 };
 
 struct screen {
@@ -274,6 +275,24 @@ static void print_backup(const json_t *age_ms)
     }
 }
 
+/* After a crash, a node can have revisions that are older than its first time. */
+static void print_reach(const json_t *history, long long revision)
+{
+    const long long oldest =
+        json_integer_value(json_object_get(history, "oldest_revision"));
+    uint64_t time_s = 0;
+    if (history != NULL && oldest >= revision) {
+        (void)puts("History here: no earlier revision");
+    } else if (history != NULL) {
+        (void)printf("History here: back to revision %lld", oldest > 0 ? oldest : 1);
+        if (timestamp_parse(in_json_view(json_object_get(history, "oldest_time")),
+                            &time_s)) {
+            (void)printf(", by time to %s", local_time_format(time_s).text);
+        }
+        (void)putchar('\n');
+    }
+}
+
 static void print_footer(const json_t *status, size_t hidden_warnings)
 {
     struct cs_buffer node = {0};
@@ -289,6 +308,8 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
         }
     }
     (void)putchar('\n');
+    print_reach(json_object_get(status, "history"),
+                json_integer_value(json_object_get(status, "revision")));
     print_backup(json_object_get(status, "backup_age_ms"));
     (void)printf("--all shows ");
     if (hidden_warnings > 0) {

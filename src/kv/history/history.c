@@ -362,12 +362,6 @@ uint64_t history_oldest_readable(const struct history *history)
                                                    : history->floor;
 }
 
-uint64_t history_oldest_ms(const struct history *history)
-{
-    return history->first == history->end ? 0
-                                          : get_header(history, history->first)->time_ms;
-}
-
 uint64_t history_bytes(const struct history *history)
 {
     return history->records.bytes + history->values.bytes + history->blocks.bytes +

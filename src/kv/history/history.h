@@ -132,8 +132,6 @@ static inline uint64_t history_last_bytes(const struct history *history)
 {
     return history->appended_bytes - history->revision_start_bytes;
 }
-/* The log time of the oldest record; 0: there is none. */
-uint64_t history_oldest_ms(const struct history *history);
 /* The oldest revision after which the history has all changes and their old values. */
 uint64_t history_oldest_readable(const struct history *history);
 /* The position of the first record above a revision that is not below the floor; `end`: none. */

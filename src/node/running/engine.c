@@ -410,6 +410,7 @@ static void turn(struct engine *engine)
     warning_log_update(&engine->warning_log, engine->service, now_ms);
     bootstrap_watch(engine);
     members_writer_tick(&engine->members_writer, now_ms);
+    times_file_tick(engine, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
     etcd_join_watch(engine, now_ms);
     starting_watch(engine, now_ms);

@@ -26,6 +26,7 @@
 #include "node/starting/etcd_join.h"
 #include "node/starting/membership.h"
 #include "node/starting/starting.h"
+#include "node/starting/times_file.h"
 #include "peers/peers.h"
 #include "service/service.h"
 #include "snapshot/thread.h"
@@ -61,6 +62,7 @@ struct engine {
     struct bootstrap_warnings founding;
     struct starting *starting; // owned by the server
     struct members_writer members_writer;
+    struct times_file times_file;
     struct files files;
     bool has_files;
     struct wal_settings wal_settings;

@@ -1,15 +1,26 @@
 /*
- * Saves the table from wall-clock times to revisions at a stop, so that reads at an earlier time
- * still work after a restart. It holds no user data, so a failure is only a warning.
+ * Saves the table from wall-clock times to revisions, so that reads at an earlier time still work
+ * after a restart or a crash (H7). It holds no user data, so a failure is only a warning.
  */
 #include "node/starting/times_file.h"
 
+#include "base/task.h"
 #include "datadir/inspect.h"
 #include "node/starting/boot.h"
 #include "service/times/timeline.h"
 #include "wal/small_file.h"
 
 #include <errno.h>
+#include <poll.h>
+
+enum { SAVE_INTERVAL_MS = 30 * 1000 }; // leaves a slow disk half of the promised minute
+
+struct job {
+    const struct files *files;
+    struct cs_buffer content;
+    uint64_t reserve_bytes;
+    int error;
+};
 
 _Static_assert(TIMELINE_PACKED_BYTES_MAX % FILES_ALIGN_BYTES == 0, "whole pages");
 
@@ -43,25 +54,74 @@ void times_file_load(struct engine *engine)
     buffer_fini(&content);
 }
 
-/* Saves only after an orderly run, and never into the disk space that the node holds in reserve. */
+/* Never writes into the disk space that the node holds in reserve. */
+static void run_job(void *data)
+{
+    struct job *job = data;
+    job->error =
+        job->files->free_bytes(job->files->context) >=
+                job->content.bytes + job->reserve_bytes
+            ? small_file_replace(job->files, TIMES_NAME, view_of_buffer(&job->content))
+            : ENOSPC;
+}
+
+static void start_write(struct engine *engine)
+{
+    engine->times_file.task = task_new(run_job, sizeof(struct job));
+    struct job *job = task_data(engine->times_file.task);
+    *job = (struct job){&engine->files,
+                        .reserve_bytes = replica_reserve_bytes(engine->replica)};
+    timeline_pack(service_timeline(engine->service), cluster_of(engine), &job->content);
+    service_timeline(engine->service)->is_unsaved = false;
+    task_start(engine->times_file.task);
+}
+
+/* False: a write is still running. Only the first of a series of failures is logged. */
+static bool maybe_finish_write(struct times_file *file)
+{
+    int error = 0;
+    if (file->task != NULL && task_take(file->task, &error)) {
+        struct job *job = task_data(file->task);
+        error = error != 0 ? error : job->error;
+        if (error != 0 && !file->has_failed) {
+            warn("times_not_saved", files_strerror(error).text);
+        }
+        file->has_failed = error != 0;
+        buffer_fini(&job->content);
+        task_destroy(&file->task);
+    }
+    return file->task == NULL;
+}
+
+/* The first write waits too, because a wrong clock can still void the run's first seconds. */
+void times_file_tick(struct engine *engine, uint64_t now_ms)
+{
+    struct times_file *file = &engine->times_file;
+    if (file->due_ms == 0) {
+        file->due_ms = now_ms + SAVE_INTERVAL_MS;
+    } else if (maybe_finish_write(file) && now_ms >= file->due_ms &&
+               (service_timeline(engine->service)->is_unsaved || file->has_failed)) {
+        file->due_ms = now_ms + SAVE_INTERVAL_MS;
+        start_write(engine);
+    }
+}
+
+static void wait_for_write(struct times_file *file)
+{
+    while (!maybe_finish_write(file)) {
+        (void)poll(NULL, 0, 1);
+    }
+}
+
 void times_file_save(struct engine *engine)
 {
+    wait_for_write(&engine->times_file);
     if (engine->service == NULL || engine->exit_code != ENGINE_EXIT_OK ||
         service_timeline(engine->service)->last.wall_ms == 0 ||
         service_timeline(engine->service)->spans.bytes == 0) {
         return;
     }
-    struct cs_buffer content = {0};
-    timeline_pack(service_timeline(engine->service), cluster_of(engine), &content);
-    const struct files *files = &engine->files;
-    uint64_t free_bytes = files->free_bytes(files->context);
-    bool has_room = free_bytes >= content.bytes &&
-                    free_bytes - content.bytes >= replica_reserve_bytes(engine->replica);
-    int error = has_room
-                    ? small_file_overwrite(files, TIMES_NAME, view_of_buffer(&content))
-                    : ENOSPC;
-    if (error != 0) {
-        warn("times_not_saved", files_strerror(error).text);
-    }
-    buffer_fini(&content);
+    timeline_seal(service_timeline(engine->service));
+    start_write(engine);
+    wait_for_write(&engine->times_file);
 }

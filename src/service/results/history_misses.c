@@ -1,7 +1,10 @@
 #include "service/results/history_misses.h"
 
+#include "base/extremes.h"
 #include "base/limits.h"
+#include "base/timestamp.h"
 #include "kv/history/history.h"
+#include "service/times/timeline.h"
 #include "wire/traffic.h"
 
 enum { MEBIBYTE = 1048576 };
@@ -49,19 +52,32 @@ void history_misses_note(struct history_misses *misses,
     }
 }
 
-static uint64_t find_age_ms(const struct replica *replica)
+/*
+ * The age of the oldest change whose previous state can be read. Log time omits downtime, and the
+ * timeline has gaps, so each gives a lower bound.
+ */
+static uint64_t find_age_ms(const struct history_misses *misses,
+                            const struct replica *replica)
 {
     const struct history *history = kv_history(replica_state(replica));
-    return history->first < history->end
-               ? replica_age_ms(replica, history_oldest_ms(history))
-               : 0;
+    const uint64_t position =
+        history_find_after(history, history_oldest_readable(history));
+    if (position == history->end) {
+        return 0;
+    }
+    const struct history_record change = history_read_old(history, position);
+    const uint64_t seen_ms =
+        timeline_find_oldest(misses->timeline, change.revision) * 1000;
+    return larger(replica_age_ms(replica, change.time_ms),
+                  seen_ms != 0 ? larger(misses->timeline->last.wall_ms, seen_ms) - seen_ms
+                               : 0);
 }
 
 void history_misses_warn(const struct history_misses *misses,
                          const struct replica *replica,
                          struct error *out)
 {
-    uint64_t age_ms = find_age_ms(replica);
+    uint64_t age_ms = find_age_ms(misses, replica);
     if (replica_now_ms(replica) < misses->warn_until_ms && age_ms < LIMIT_HISTORY_MS) {
         (void)error_set(
             out,
@@ -80,12 +96,16 @@ void history_misses_write_status(const struct history_misses *misses,
 {
     const struct history *history = kv_history(replica_state(replica));
     json_open_object(json, "history");
-    json_put_u64(json, "age_seconds", find_age_ms(replica) / 1000);
+    json_put_u64(json, "age_seconds", find_age_ms(misses, replica) / 1000);
     json_put_u64(json, "oldest_revision", history_oldest_readable(history));
     json_put_u64(json, "bytes", history_bytes(history));
     json_put_u64(json, "bytes_max", replica_settings_of(replica)->history_bytes);
     json_put_u64(json, "saved_bytes", replica_storage_of(replica).history_bytes);
     json_put_u64(json, "misses", misses->counts[MISS_READ] + misses->counts[MISS_WATCH]);
+    const uint64_t oldest_s =
+        timeline_find_oldest(misses->timeline, history_oldest_readable(history));
+    json_put_text(json, "oldest_time",
+                  oldest_s != 0 ? timestamp_format(oldest_s, 0).text : NULL);
     json_close_object(json);
 }
 
@@ -100,7 +120,7 @@ void history_misses_write_metrics(const struct history_misses *misses,
     struct metric total = metric_of(
         out, "counter", "consens_history_misses_total",
         "Reads and watches that needed a revision which the history had dropped.");
-    metric_add_us(&age, NULL, find_age_ms(replica) * 1000);
+    metric_add_us(&age, NULL, find_age_ms(misses, replica) * 1000);
     metric_write_gauge(out, "consens_history_bytes", "Memory used by the history.",
                        history_bytes(kv_history(replica_state(replica))));
     metric_write_gauge(out, "consens_history_bytes_max",

@@ -24,7 +24,8 @@ struct revision_sample {
     uint64_t revision;
 };
 
-struct history_misses { // begins zeroed
+struct history_misses { // begins zeroed, but for `timeline`
+    const struct timeline *timeline;
     uint64_t counts[MISS_KINDS];
     uint64_t warn_until_ms;
     struct revision_sample samples[HISTORY_MISSES_SAMPLES]; // a ring

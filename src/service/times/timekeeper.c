@@ -46,8 +46,12 @@ void timekeeper_sample(struct timekeeper *keeper)
                                      .oldest_revision =
                                          kv_history(replica_state(replica))->floor};
     const uint64_t now_ms = sample.steady_ms;
-    keeper->fresh_ms =
-        larger(keeper->fresh_ms, now_ms - smaller(replica_lag_ms(replica), now_ms));
+    // After a start or an outage, a new leader's heartbeats can omit writes that were acknowledged
+    // long ago. So they only prolong a proof that a barrier has begun (H7).
+    if (keeper->fresh_ms != 0 && now_ms <= keeper->fresh_ms + TIMELINE_LAG_MS) {
+        keeper->fresh_ms =
+            larger(keeper->fresh_ms, now_ms - smaller(replica_lag_ms(replica), now_ms));
+    }
     if (keeper->timeline.last.wall_ms == 0) {
         keeper->started_ms = now_ms;
     } else if (timeline_is_step(&keeper->timeline, &sample)) {

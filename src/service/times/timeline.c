@@ -21,6 +21,11 @@ static size_t count_spans(const struct timeline *timeline)
     return timeline->spans.bytes / sizeof(struct period);
 }
 
+static bool is_empty(const struct period *span)
+{
+    return span->first_s > span->last_s;
+}
+
 void timeline_fini(struct timeline *timeline)
 {
     buffer_fini(&timeline->spans);
@@ -75,7 +80,9 @@ static struct period *find_last_span(const struct timeline *timeline)
 static void add_span(struct timeline *timeline, struct period span)
 {
     struct period *last = find_last_span(timeline);
-    if (last != NULL && last->value == span.value && last->last_s + 1 == span.first_s) {
+    if (last != NULL && last->value == span.value && last->last_s + 1 == span.first_s &&
+        !is_empty(&span)) {
+        timeline->is_unsaved |= is_empty(last);
         last->last_s = span.last_s;
         return;
     }
@@ -90,6 +97,32 @@ static void add_span(struct timeline *timeline, struct period span)
         drop_spans(timeline, count / DROPPED_SHARE);
     }
     buffer_append(&timeline->spans, &span, sizeof span);
+    timeline->is_unsaved = true;
+}
+
+/* A write's time is the border between two spans, so the last writes need an empty span behind them. */
+void timeline_seal(struct timeline *timeline)
+{
+    const struct period *span = find_last_span(timeline);
+    if (span != NULL && span->last_s == timeline->last.wall_ms / 1000) {
+        add_span(timeline, (struct period){span->last_s + 1, span->last_s,
+                                           timeline->last.revision});
+    }
+}
+
+/*
+ * The first second of a span that follows a gap; normally the next one. But an idle node does not
+ * save its table. If the loaded one was not sealed, and its revision is still the current one, then
+ * that was the revision of all seconds in between (H7).
+ */
+static uint32_t
+find_first_second(const struct timeline *timeline, uint64_t revision, uint32_t now_s)
+{
+    const struct period *open = &timeline->loaded;
+    return open->last_s != 0 && !is_empty(open) && open->value == revision &&
+                   open->last_s < now_s
+               ? open->last_s + 1
+               : now_s + 1;
 }
 
 /* True if the node was proven caught up shortly before `wall_ms`, so the sample may be recorded. */
@@ -115,16 +148,24 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
     const struct timeline_sample *last = &timeline->last;
     const uint32_t now_s = (uint32_t)(sample->wall_ms / 1000);
     const uint32_t last_s = (uint32_t)(last->wall_ms / 1000);
-    if (last->wall_ms == 0 || timeline_is_step(timeline, sample)) {
+    if (last->wall_ms == 0) {
+        begin_run(timeline, now_s);
+    } else if (timeline_is_step(timeline, sample)) {
+        timeline_seal(timeline);
         begin_run(timeline, now_s);
     } else if (now_s > last_s && is_current(last, sample->wall_ms)) {
         // The new sample's revision may have been applied after the second began.
         add_span(timeline, (struct period){now_s, now_s, last->revision});
+    } else if (now_s > last_s) {
+        timeline_seal(timeline);
     }
     const struct period *span = find_last_span(timeline);
     if (is_current(sample, sample->wall_ms) && (span == NULL || span->last_s != now_s)) {
         // After a gap, an empty span dates the writes in the rest of this second.
-        add_span(timeline, (struct period){now_s + 1, now_s, sample->revision});
+        add_span(timeline,
+                 (struct period){find_first_second(timeline, sample->revision, now_s),
+                                 now_s, sample->revision});
+        timeline->loaded = (struct period){0};
     }
     timeline->runs[timeline->run_count - 1].last_s = now_s;
     timeline->last = *sample;
@@ -138,24 +179,27 @@ void timeline_void_run(struct timeline *timeline)
 
 /* ---- searching ---- */
 
-/* The run's last span that begins at this second or before it, or NULL. */
+/* The run's last span that begins at this second or before it and is not empty, or NULL. */
 static const struct period *
 find_span(const struct timeline *timeline, uint32_t run, uint64_t time_s)
 {
-    const struct period *found = NULL;
     size_t low = timeline->runs[run].value;
     size_t high = run + 1 < timeline->run_count ? timeline->runs[run + 1].value
                                                 : count_spans(timeline);
     while (low < high) {
         size_t middle = (low + high) / 2;
         if (spans_of(timeline)[middle].first_s <= time_s) {
-            found = &spans_of(timeline)[middle];
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    return found;
+    while (low > timeline->runs[run].value) {
+        if (!is_empty(&spans_of(timeline)[--low])) {
+            return &spans_of(timeline)[low];
+        }
+    }
+    return NULL;
 }
 
 /*
@@ -172,12 +216,17 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
     uint32_t seen_count = 0;
     for (uint32_t i = 0; i < timeline->run_count; i++) {
         const struct period *span = find_span(timeline, i, time_s);
+        if (seen_count == 0 && match.verdict == TIMELINE_KNOWN &&
+            timeline->runs[i].first_s <= time_s) {
+            // A run inferred this second at its start, by a clock that was later set back.
+            match = (struct timeline_match){.verdict = TIMELINE_GAP};
+        }
         seen_count +=
             timeline->runs[i].first_s <= time_s && time_s <= timeline->runs[i].last_s;
         if (span != NULL && time_s <= span->last_s) {
             match.verdict = TIMELINE_KNOWN;
             match.revision = span->value;
-        } else if (span != NULL && span->first_s <= span->last_s) {
+        } else if (span != NULL) {
             match.before_s = larger(match.before_s, span->last_s);
         }
     }
@@ -187,8 +236,8 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
     return match;
 }
 
-/* The second in which this node applied the revision; 0 if that fell into a gap. */
-uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
+/* The index of the first span with at least this revision, or the number of spans. */
+static size_t find_index(const struct timeline *timeline, uint64_t revision)
 {
     const struct period *spans = spans_of(timeline);
     size_t low = 0;
@@ -201,6 +250,25 @@ uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
             high = middle;
         }
     }
+    return low;
+}
+
+uint64_t timeline_find_oldest(const struct timeline *timeline, uint64_t revision)
+{
+    for (size_t i = find_index(timeline, larger(revision, 1)); i < count_spans(timeline);
+         i++) {
+        if (!is_empty(&spans_of(timeline)[i])) {
+            return spans_of(timeline)[i].first_s;
+        }
+    }
+    return 0;
+}
+
+/* The second in which this node applied the revision; 0 if that fell into a gap. */
+uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision)
+{
+    const struct period *spans = spans_of(timeline);
+    const size_t low = find_index(timeline, revision);
     for (uint32_t i = 0; i < timeline->run_count; i++) {
         if (timeline->runs[i].value == low) {
             return 0; // a step or a restart lies between the two spans
@@ -256,6 +324,7 @@ bool timeline_unpack(struct timeline *timeline, uint64_t cluster, struct cs_view
                                       load_u64(row + WORD_BYTES)};
         if (i >= run_count) {
             buffer_append(&timeline->spans, &period, sizeof period);
+            timeline->loaded = period;
         } else if (period.value <= span_count &&
                    (i == 0 || period.value >= timeline->runs[i - 1].value)) {
             timeline->runs[timeline->run_count++] = period;

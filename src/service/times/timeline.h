@@ -48,6 +48,8 @@ struct timeline { // all 0: empty
     uint32_t run_count;
     struct cs_buffer spans; // of struct period, by rising revision
     struct timeline_sample last;
+    struct period loaded; // the last span that was unpacked, until another is added
+    bool is_unsaved; // more has happened than idle seconds; whoever saves it clears this
 };
 
 enum timeline_verdict {
@@ -69,10 +71,14 @@ bool timeline_is_step(const struct timeline *timeline,
                       const struct timeline_sample *sample);
 /* Call it several times a second; a longer pause leaves a gap. */
 void timeline_add(struct timeline *timeline, const struct timeline_sample *sample);
+/* Call it after the last sample before a stop. A sample must have been added. */
+void timeline_seal(struct timeline *timeline);
 /* Makes a gap of the seconds since the last start or step. A sample must have been added. */
 void timeline_void_run(struct timeline *timeline);
 struct timeline_match timeline_find_revision(const struct timeline *timeline,
                                              uint64_t time_s);
+/* The first second on record with this revision or a later one; 0: none. */
+uint64_t timeline_find_oldest(const struct timeline *timeline, uint64_t revision);
 /* The second during which the node applied this revision; 0: unknown. */
 uint64_t timeline_find_time(const struct timeline *timeline, uint64_t revision);
 

@@ -15,15 +15,18 @@ on 0 put app/color green --quiet
 green=$(mark 0)
 
 is 'get prints only the value' blue "$(on 0 get app/color --at "$blue" 2>err)"
-is '... and the time and the revision on stderr' "consens get: $blue is revision 2" "$(cat err)"
+is '... and the time and the revision on stderr' "consens get: $blue is revision 2" "$(head -n 1 err)"
+like '... and a warning with the writes to that key that came next' 'BEFORE any write.*: --revision 3(, --revision 5|$)' "$(cat err)"
+is '... but none for another key' "0: consens get: $blue is revision 2 1" "$(outcome on 0 get app/a --at "$blue" --local)"
+like 'rollback warns too' 'BEFORE any write.*: --revision 3' "$(outcome on 0 rollback app/ --at "$blue")"
 is 'ls lacks a later key' 'app/a app/color' "$(on 0 ls app/ --at "$blue" 2>err | xargs)"
 is 'export equals that of the revision' "$(on 0 export --revision 2)" "$(on 0 export --at "$blue" 2>err)"
 like 'a later key is not found' '^1: .*not_found' "$(outcome on 0 get app/later --at "$blue")"
 india=$(TZ=IST-5:30 date -d "$blue" +%FT%T)
-is 'a time is local' "0: consens get: $india+05:30 is revision 2 blue" \
-    "$(TZ=IST-5:30 outcome on 0 get app/color --at "${india/T/ }")"
+is 'a time is local' "0: consens get: $india+05:30 is revision 2 1" \
+    "$(TZ=IST-5:30 outcome on 0 get app/a --at "${india/T/ }")"
 like 'an age before the start is refused' "^4: .*not on this node's record" "$(outcome on 0 ls --at 1h30m)"
-like 'so is the future' '^2: .*in the future' "$(outcome on 0 ls --at '2999-01-01 00:00')"
+like 'so is the future' '^2: .*in the future.*yesterday' "$(outcome on 0 ls --at '2999-01-01 00:00')"
 like '... a bad time' '^2: .*is invalid' "$(outcome on 0 ls --at 25:00)"
 like '... and a revision beside it' '^2: .*either --at or --revision' "$(outcome on 0 ls --at 1s --revision 1)"
 
@@ -46,6 +49,8 @@ is '... also none' '1: consens history: the key has never existed' "$(outcome on
 stop 0
 run data
 is 'a restart keeps the times' 'blue green' "$(get 0 app/color "?at=$blue") $(get 0 app/color "?at=$green")"
+like 'a terminal shows the reach' 'History here: back to revision 1, by time to 2' \
+    "$(/usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" status --endpoints "$(url 0)" </dev/null)"
 on 0 snapshot save backup >err 2>&1
 stop 0
 PORT=${ports[0]} "$consens" snapshot restore backup --data restored >err 2>&1

@@ -18,7 +18,7 @@ kill -CONT "${pids[0]}"
 green=$(mark 0 1 2)
 like 'a frozen node has a gap, and names a time before it' 'not on this .* such as 2' "$(get 0 app/color "?at=$red")"
 is '... but knows the times around it' 'blue green' "$(get 0 app/color "?at=$blue") $(get 0 app/color "?at=$green")"
-like 'the command asks the other nodes' '^0: .*revision 2 red$' "$(outcome on 0 get app/color --at "$red")"
+like 'the command asks the other nodes' '^0: .*revision 2 .*: --revision 3 red$' "$(outcome on 0 get app/color --at "$red")"
 like '... unless discovery is off' '^4: ' "$(CONSENS_DISCOVERY=off outcome on 0 get app/color --at "$red")"
 is 'history also asks them' "$(on 1 history app/color | grep -c unknown)" "$(on 0 history app/color | grep -c unknown)"
 
@@ -26,8 +26,8 @@ on 0 snapshot save backup >out 2>&1 # after the crash, the history begins here
 kill_nine 0
 start 0
 until_true 30 all_ready
-is 'a crash loses the times and the history' '410 410' \
-    "$(code "$(url 0)/app/color?at=$green") $(code "$(url 0)/app/color?revision=1")"
+is 'a crash loses the history before the snapshot' '410 410' \
+    "$(code "$(url 0)/app/color?at=$blue") $(code "$(url 0)/app/color?revision=1")"
 like '... so the command also reads from another node' '^0: .*"blue"' "$(outcome on 0 export --at "$blue")"
 like 'history says where it ends' '^0: 3.*green .*begins at revision 3$' "$(CONSENS_DISCOVERY=off outcome on 0 history app/color)"
 
