@@ -82,12 +82,38 @@ static void another_range_or_a_changed_file_is_refused(void **state)
     assert_int_equal(load(&REMOTE, directory.text), CLI_USAGE);
 }
 
+static void the_inverse_has_only_the_keys_that_were_written(void **state)
+{
+    (void)state;
+    const struct error directory = save(0);
+    struct states states = {.remote = &REMOTE};
+    struct import_key keys[STATE_COUNT];
+    assert_int_equal(states_load(&states, directory.text), CLI_OK);
+    states_note_write(&states, 0, 7);
+    states_note_write(&states, 2, STATES_IN_DOUBT);
+    assert_int_equal(states_note_progress(&states, 0), CLI_OK);
+    states_fini(&states);
+
+    states = (struct states){.remote = &REMOTE};
+    assert_int_equal(states_load_inverse(&states, directory.text), CLI_OK);
+    states_rewind(&states);
+    assert_int_equal(states_take(&states, keys), CLI_CONTINUE);
+    assert_int_equal(keys[STATE_WANTED].key.bytes, 0);
+    assert_int_equal(keys[STATE_BEFORE].revision, 7);
+    assert_int_equal(states_take(&states, keys), CLI_CONTINUE);
+    assert_true(view_is_text(keys[STATE_BEFORE].key, "ab"));
+    assert_int_equal(keys[STATE_BEFORE].revision, 0);
+    assert_int_equal(states_take(&states, keys), CLI_OK);
+    states_fini(&states);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(saved_states_give_each_key_once),
         cmocka_unit_test(a_resumed_run_never_lowers_the_progress),
         cmocka_unit_test(another_range_or_a_changed_file_is_refused),
+        cmocka_unit_test(the_inverse_has_only_the_keys_that_were_written),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

@@ -7,6 +7,7 @@
 #include "base/extremes.h"
 #include "base/log.h"
 #include "base/state_record.h"
+#include "base/text.h"
 #include "base/timestamp.h"
 #include "kv/records/record.h"
 #include "snapshot/file.h"
@@ -359,21 +360,23 @@ void series_close(struct series *series)
 
 /* ---- the backup for a time ---- */
 
-/* Sets *has_foreign if the backup is another cluster's. */
-static bool is_usable(const char *path, const char *cluster_id, bool *has_foreign)
+/* Sets the backup's revision, or *has_foreign if it is another cluster's. */
+static bool
+is_usable(struct series_backup *backup, const char *cluster_id, bool *has_foreign)
 {
     struct snapshot_file file;
     struct snapshot_reader reader;
     struct snapshot_report report;
-    snapshot_file_init(&file, path);
+    snapshot_file_init(&file, backup->path);
     enum wal_status status = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST);
     if (status == WAL_OK &&
-        strcmp(field_format_id(reader.head.cluster_id).text, cluster_id) != 0) {
+        !text_begins(field_format_id(reader.head.cluster_id).text, cluster_id)) {
         snapshot_reader_close(&reader);
         *has_foreign = true;
         return false;
     }
     status = snapshot_verify_open(&reader, status, &report);
+    backup->revision = report.head.revision;
     if (status != WAL_OK) {
         log_message("consens: skipping a backup: %s", report.error);
     }
@@ -399,7 +402,7 @@ bool series_find(const char *directory,
             out_backup->time_s = time_of(entries[i]->d_name);
             (void)snprintf(out_backup->path, sizeof out_backup->path, "%s/%s", directory,
                            entries[i]->d_name);
-            is_found = is_usable(out_backup->path, cluster_id, &has_foreign);
+            is_found = is_usable(out_backup, cluster_id, &has_foreign);
         }
         free(entries[i]);
     }

@@ -56,11 +56,12 @@ void series_close(struct series *series);
 struct series_backup {
     char path[OUTPUT_PATH_BYTES];
     uint64_t time_s; // the Unix second in which it was saved
+    uint64_t revision;
 };
 
 /*
  * Finds the newest intact backup of a cluster that was saved before the Unix second `time_s` began.
- * `cluster_id` is the text of the status. Only names tell the time, because a copy changes the
+ * `cluster_id` is the status's text, or its start. Only names tell the time, as a copy changes the
  * mtime. Reads the whole file, and names on stderr each newer one that it cannot use.
  */
 bool series_find(const char *directory,

@@ -12,6 +12,7 @@
 #include "cli/console.h"
 #include "cli/keys/long_list.h"
 #include "cli/remote/at.h"
+#include "cli/remote/from.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
 #include "client/request.h"
@@ -293,7 +294,8 @@ static int print_backup(struct list_output *listing)
 static int
 print_keys(struct remote *remote, struct key_scan *scan, struct list_output *listing)
 {
-    int code = at_apply(remote);
+    int code = from_apply(remote);
+    code = code == CLI_OK ? at_apply(remote) : code;
     if (code != CLI_OK) {
         return code;
     }

@@ -75,6 +75,15 @@ uint64_t canvass_identify(consens_client_t *client)
     return probe(client, NULL);
 }
 
+uint64_t canvass_identify_anew(const struct remote *remote)
+{
+    consens_client_t *client = NULL;
+    const uint64_t cluster =
+        remote_connect(remote, &client) == CLI_OK ? probe(client, NULL) : 0;
+    consens_client_destroy(&client);
+    return cluster;
+}
+
 /*
  * Returns a client for this endpoint alone, or NULL. Each endpoint is tried once. An advertised
  * address may lead to another cluster, whose revisions mean nothing here.

@@ -19,6 +19,8 @@ struct canvass {
 
 /* A number that identifies the client's cluster; 0: no node has told it. */
 uint64_t canvass_identify(consens_client_t *client);
+/* The same with a connection of its own. */
+uint64_t canvass_identify_anew(const struct remote *remote);
 
 /* Returns an exit code. Call canvass_close() in any case. */
 int canvass_open(const struct remote *remote, struct canvass *out);

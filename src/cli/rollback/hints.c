@@ -82,15 +82,17 @@ void hints_print(const struct remote *remote, struct hint hint)
     sources_read(&remote->target, &sources);
     print_program();
     print_number("undo", hint.undone);
-    (void)fputs(hint.undone == 0 ? " rollback" : "", stderr);
+    print_option("undo", hint.saved);
+    (void)fputs(hint.undone == 0 && hint.saved == NULL ? " rollback" : "", stderr);
     print_option("--resume", hint.resume);
     if (prefix[0] != '-') {
         print_word(prefix);
     }
-    print_number("--revision", hint.revision);
     print_option("--from", hint.backup);
     print_option("--at", hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
+    print_number("--revision", hint.revision);
     print_option("--end", remote->values[OPTION_END]);
+    print_option("--timeout", remote->values[OPTION_TIMEOUT]);
     print_option("--fence", hint.fence);
     print_option("--endpoints", sources.endpoints);
     print_option("--config", sources.config);
@@ -118,9 +120,7 @@ void hints_explain_backups(const struct remote *remote, uint64_t time_s)
 /*
  * Lists one key of the range, as a cheap test that the node can still read this revision (0: now).
  */
-consens_future_t *hints_try_revision(const struct remote *remote,
-                                     consens_client_t *client,
-                                     uint64_t revision)
+consens_request_t *hints_request_revision(const struct remote *remote, uint64_t revision)
 {
     const char *prefix = remote->arguments.values[0];
     consens_request_t *list = consens_request_list(prefix, strlen(prefix));
@@ -129,9 +129,20 @@ consens_future_t *hints_try_revision(const struct remote *remote,
     if (revision > 0) {
         consens_request_set_revision(list, revision);
     }
+    return list;
+}
+
+/* The history drops the oldest values first, so the first key stands for all. */
+bool hints_can_undo(const struct remote *remote,
+                    consens_client_t *client,
+                    uint64_t revision)
+{
+    consens_request_t *list = hints_request_revision(remote, revision - 1);
     consens_future_t *future = consens_send(client, list);
+    const bool is_lost = consens_future_get(future)->code == CONSENS_CHANGES_LOST;
+    consens_future_destroy(&future);
     consens_request_destroy(&list);
-    return future;
+    return !is_lost;
 }
 
 /* Tells a person how to undo a `clear`, after checking that the history still allows it. */
@@ -143,9 +154,7 @@ void hints_explain_clear(const struct remote *remote,
         view_is_text(view_of(cleared->value, cleared->value_bytes), "0")) {
         return;
     }
-    // The history drops the oldest values first, so the first key stands for all.
-    consens_future_t *future = hints_try_revision(remote, client, cleared->revision - 1);
-    if (consens_future_get(future)->code == CONSENS_CHANGES_LOST) {
+    if (!hints_can_undo(remote, client, cleared->revision)) {
         log_message("consens clear: the node's history no longer has the deleted keys. "
                     "To get them from a backup, see \"Undo a deletion\" in recovery.md");
     } else {
@@ -154,5 +163,4 @@ void hints_explain_clear(const struct remote *remote,
         hints_print(remote,
                     (struct hint){.undone = cleared->revision, .is_confirmed = true});
     }
-    consens_future_destroy(&future);
 }

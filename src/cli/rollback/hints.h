@@ -11,7 +11,8 @@
 #define HINTS_BACKUP_DIRECTORY "/var/backups/consens" // of consens-backup.service
 
 struct hint {           // 0 and NULL: the command has no such part
-    uint64_t undone;    // `undo N`; without it the command is `rollback`
+    uint64_t undone;    // `undo N`
+    const char *saved;  // `undo DIR`; without either, the command is `rollback`
     uint64_t revision;  // --revision
     const char *backup; // --from
     uint64_t time_s;    // --at, as Unix time
@@ -33,9 +34,11 @@ void hints_explain_clear(const struct remote *remote,
                          consens_client_t *client,
                          const struct consens_answer *cleared);
 
-/* Lists the first key of the command's range at this revision; 0 is the current one. */
-consens_future_t *hints_try_revision(const struct remote *remote,
-                                     consens_client_t *client,
-                                     uint64_t revision);
+/* A list of the first key of the command's range at this revision; 0 is the current one. */
+consens_request_t *hints_request_revision(const struct remote *remote, uint64_t revision);
+/* False if the history has lost the state before this revision. */
+bool hints_can_undo(const struct remote *remote,
+                    consens_client_t *client,
+                    uint64_t revision);
 
 #endif

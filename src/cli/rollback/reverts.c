@@ -11,15 +11,25 @@
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
+#include "kv/store/items.h"
 
 enum {
-    TXN_BYTES = 1000 * 1000, // a larger value is sent alone
-    PART_BYTES = 64,         // encoding overhead of a condition and an operation
+    TXN_BYTES = 1000 * 1000,        // a larger value is sent alone
+    PART_BYTES = 64,                // encoding overhead of a condition and an operation
+    HELD_BYTES = 256 * 1024 * 1024, // of current values that a preview keeps in memory
 };
 
 static struct cs_view key_of(const struct revert *revert)
 {
     return revert->write->base.command.op.key;
+}
+
+int64_t reverts_growth(const struct import_key *wanted, const struct import_key *now)
+{
+    return (int64_t)items_count_bytes(wanted->key.bytes > 0,
+                                      wanted->key.bytes + wanted->value.bytes) -
+           (int64_t)items_count_bytes(now->key.bytes > 0,
+                                      now->key.bytes + now->value.bytes);
 }
 
 /*
@@ -28,24 +38,32 @@ static struct cs_view key_of(const struct revert *revert)
  */
 bool reverts_add(struct reverts *reverts,
                  const struct import_key *wanted,
-                 const struct import_key *now)
+                 const struct import_key *now,
+                 uint64_t index)
 {
     const bool deletes = wanted->key.bytes == 0;
     const struct cs_view key = deletes ? now->key : wanted->key;
     const uint32_t parts = deletes ? 2 : 1; // with its cascade_guard
     const size_t bytes = parts * (3 * key.bytes + PART_BYTES) + wanted->value.bytes;
-    if (reverts->count > 0 && (reverts->part_count + parts > REVERTS_PARTS_MAX ||
-                               reverts->bytes + bytes > TXN_BYTES)) {
+    if (reverts->count > 0 &&
+        (reverts->part_count + parts > REVERTS_PARTS_MAX ||
+         reverts->bytes + bytes > TXN_BYTES || reverts->held_bytes > HELD_BYTES)) {
         return false;
     }
     struct revert *revert = &reverts->items[reverts->count++];
+    *revert = (struct revert){.revision = now->revision,
+                              .index = index,
+                              .growth_bytes = reverts_growth(wanted, now)};
     revert->action = deletes              ? REVERT_DELETE
                      : now->key.bytes > 0 ? REVERT_UPDATE
                                           : REVERT_CREATE;
     revert->write = request_of(deletes ? OP_DELETE : OP_PUT, key.data, key.bytes,
                                wanted->value.data, wanted->value.bytes);
-    revert->revision = now->revision;
-    text_show(now->value, revert->shown);
+    if (!reverts->remote->rollback.is_confirmed) {
+        buffer_append(&revert->current, now->value.data, now->value.bytes);
+    }
+    reverts->held_bytes += revert->current.bytes;
+    reverts->growth_bytes += revert->growth_bytes;
     reverts->part_count += parts;
     reverts->bytes += bytes;
     return true;
@@ -55,12 +73,14 @@ void reverts_clear(struct reverts *reverts)
 {
     while (reverts->count > 0) {
         consens_request_destroy(&reverts->items[--reverts->count].write);
+        buffer_fini(&reverts->items[reverts->count].current);
     }
     reverts->part_count = 0;
-    reverts->bytes = 0;
+    reverts->bytes = reverts->held_bytes = 0;
+    reverts->growth_bytes = 0;
 }
 
-/* Lists the items whose action is in this range, and returns their number. */
+/* Lists the items to write whose action is in this range, and returns their number. */
 static uint32_t select_items(struct reverts *reverts,
                              enum revert_action first,
                              enum revert_action last,
@@ -68,8 +88,10 @@ static uint32_t select_items(struct reverts *reverts,
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < reverts->count; i++) {
-        if (reverts->items[i].action >= first && reverts->items[i].action <= last) {
-            out_items[count++] = &reverts->items[i];
+        struct revert *item = &reverts->items[i];
+        if (item->action >= first && item->action <= last && item->written == 0 &&
+            (!reverts->only_frees || item->growth_bytes < 0)) {
+            out_items[count++] = item;
         }
     }
     return count;
@@ -344,8 +366,15 @@ int reverts_write(struct reverts *reverts)
         consens_future_t *future = send_request(reverts, build_txn(reverts, &attempt));
         const struct consens_answer *answer = consens_future_get(future);
         is_pending = adapt(reverts, &attempt, answer);
-        if (!is_pending && (code = check_answer(reverts, answer)) == CLI_OK) {
+        const bool is_full =
+            answer->code == CONSENS_MEMORY_FULL || answer->code == CONSENS_DISK_FULL;
+        if (is_full && reverts->may_split && attempt.writes[0]->growth_bytes < 0) {
+            code = CLI_CONTINUE;
+        } else if (!is_pending && (code = check_answer(reverts, answer)) == CLI_OK) {
             reverts->revision = answer->revision;
+            for (uint32_t i = 0; i < attempt.write_count; i++) {
+                attempt.writes[i]->written = answer->revision;
+            }
             report_cascades(reverts, answer);
         }
         consens_future_destroy(&future);

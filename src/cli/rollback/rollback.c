@@ -5,7 +5,9 @@
  *              wanted                      before
  *   rollback   a revision or a backup      the start of the command
  *   undo N     revision N - 1              revision N
+ *   undo DIR   what that command replaced  what it wrote
  */
+#include "base/clock.h"
 #include "base/escape.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -13,11 +15,15 @@
 #include "cli/console.h"
 #include "cli/remote/at.h"
 #include "cli/remote/canvass.h"
+#include "cli/remote/from.h"
+#include "cli/remote/local_time.h"
+#include "cli/rollback/diff.h"
 #include "cli/rollback/hints.h"
 #include "cli/rollback/reverts.h"
 #include "cli/rollback/states.h"
 #include "client/request.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 // clang-format off
@@ -29,7 +35,9 @@
 const struct cli_option cli_undo_options[] = {YES_OPTION, {0}};
 const struct cli_option cli_rollback_options[] = {
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
-     .help = "go back to a backup, or to a snapshot of etcd"},
+     .help = "go back to a backup, or to a snapshot of etcd.\n"
+             "In a directory: the newest backup, or the last one\n"
+             "before --at and --revision"},
     {"resume", "DIR", CLI_FIELD(struct remote, rollback.resume),
      .help = "continue an interrupted rollback or undo"},
     YES_OPTION,
@@ -52,15 +60,58 @@ static const struct {
     [REVERT_SKIP_OWNING] = {"skip", "owning", "it owns other keys"},
 };
 
+enum { PREVIEW_BYTES = 24 * 1024 }; // of changed lines, for each of the three actions
+
+// A preview takes one pass. Writing takes two, so that it needs no more space than its result.
+enum pass { PASS_ALL, PASS_FREEING, PASS_GROWING };
+
 struct rollback {
     struct remote remote; // its argument is the prefix, and it names no state
     struct states states;
     struct reverts reverts;
+    struct hint confirmation; // this command, with a state that cannot move
+    enum pass pass;
+    size_t shown_bytes[REVERT_SKIP_CHANGED];
+    uint64_t unshown_count;                             // values beyond PREVIEW_BYTES
     uint64_t compared_count;                            // keys of the two states
     unsigned long long counts[REVERT_SKIP_CHANGED + 1]; // the last: all skips
 };
 
 /* ---- output ---- */
+
+/*
+ * Prints a change in one line. If that cannot show the values exactly, their changed lines replace
+ * it on a terminal, and otherwise go to stderr, because scripts read stdout.
+ */
+static void
+print_change(struct rollback *rollback, const char *key, const struct revert *revert)
+{
+    const struct cs_view current = view_of_buffer(&revert->current);
+    const struct cs_view wanted = revert->write->base.command.op.value;
+    const char *word = ACTIONS[revert->action].word;
+    FILE *stream = isatty(STDOUT_FILENO) != 0 ? stdout : stderr;
+    struct cs_buffer lines = {0};
+    char from[TEXT_SHOWN_BYTES];
+    char to[TEXT_SHOWN_BYTES];
+    text_show(current, from);
+    text_show(wanted, to);
+    const bool is_hidden = !view_is_text(current, from) || !view_is_text(wanted, to);
+    const bool has_lines =
+        is_hidden && rollback->shown_bytes[revert->action] < PREVIEW_BYTES;
+    if (!has_lines || stream != stdout) {
+        (void)printf("%-6s %s: \"%s%s%s\"\n", word, key, from,
+                     revert->action == REVERT_UPDATE ? "\" -> \"" : "", to);
+    }
+    if (has_lines) {
+        diff_append(&lines, current, wanted);
+        (void)fflush(stdout);
+        (void)fprintf(stream, "%-6s %s:\n%.*s", word, key, (int)lines.bytes,
+                      (const char *)lines.data);
+    }
+    rollback->shown_bytes[revert->action] += has_lines ? strlen(key) + lines.bytes : 0;
+    rollback->unshown_count += is_hidden && !has_lines;
+    buffer_fini(&lines);
+}
 
 /*
  * Counts the key and prints its line. With --yes only skipped keys, which need attention, get one.
@@ -81,21 +132,24 @@ report_key(struct rollback *rollback, struct cs_view key, const struct revert *r
         json_put_text(&json, "action", ACTIONS[revert->action].word);
         json_put_bytes(&json, "key", key);
         json_put_text(&json, "reason", ACTIONS[revert->action].reason);
+        if (!is_skipped && revert->action != REVERT_CREATE) {
+            json_put_bytes(&json, "current", view_of_buffer(&revert->current));
+        }
+        if (!is_skipped && revert->action != REVERT_DELETE) {
+            json_put_bytes(&json, "wanted", revert->write->base.command.op.value);
+        }
         (void)json_print_line(&json);
         return;
     }
     escape_append(&line, key);
-    (void)printf("%-6s %.*s: ", ACTIONS[revert->action].word, (int)line.bytes,
-                 (const char *)line.data);
-    buffer_fini(&line);
+    buffer_append(&line, "", 1);
     if (is_skipped) {
-        (void)puts(ACTIONS[revert->action].text);
-        return;
+        (void)printf("skip   %s: %s\n", (const char *)line.data,
+                     ACTIONS[revert->action].text);
+    } else {
+        print_change(rollback, (const char *)line.data, revert);
     }
-    char wanted[TEXT_SHOWN_BYTES];
-    text_show(revert->write->base.command.op.value, wanted);
-    (void)printf("\"%s%s%s\"\n", revert->shown,
-                 revert->action == REVERT_UPDATE ? "\" -> \"" : "", wanted);
+    buffer_fini(&line);
 }
 
 static void print_totals(const struct rollback *rollback)
@@ -129,8 +183,31 @@ static void print_resume(const struct rollback *rollback)
                                                  .is_confirmed = true});
 }
 
+static void print_confirmation(const struct rollback *rollback)
+{
+    const struct remote *remote = &rollback->remote;
+    const unsigned long long *counts = rollback->counts;
+    if (rollback->unshown_count > 0) {
+        log_message(
+            "consens %s: the lines of %s are not shown. Use a longer prefix, or --json",
+            remote->command, plural_of(rollback->unshown_count, "more value").text);
+    }
+    if (counts[REVERT_CREATE] + counts[REVERT_UPDATE] + counts[REVERT_DELETE] > 0) {
+        log_message("consens %s: to write this:", remote->command);
+        hints_print(remote, rollback->confirmation);
+    }
+}
+
+/* Asks with a new client, because the command's own refuses another cluster. */
+static bool is_cluster_replaced(const struct rollback *rollback)
+{
+    const uint64_t cluster = canvass_identify_anew(&rollback->remote);
+    return cluster != 0 && rollback->states.cluster != 0 &&
+           cluster != rollback->states.cluster;
+}
+
 /*
- * Prints the totals, and how to resume or undo the command. Returns the exit code, which is
+ * Prints the totals, and how to confirm, resume or undo the command. Returns the exit code, which is
  * CLI_CONFLICT if the written state is not exactly the wanted one.
  */
 static int conclude(const struct rollback *rollback, int code)
@@ -143,9 +220,16 @@ static int conclude(const struct rollback *rollback, int code)
     }
     const int flushed = console_flush(code);
     if (!remote->rollback.is_confirmed) {
+        if (flushed == CLI_OK) {
+            print_confirmation(rollback);
+        }
         return flushed;
     }
-    if (code != CLI_OK && is_saved) {
+    if (code != CLI_OK && is_saved && is_cluster_replaced(rollback)) {
+        log_message(
+            "consens %s: the cluster was replaced or restored, so this command cannot be resumed. Check the nodes, and begin again with a preview",
+            remote->command);
+    } else if (code != CLI_OK && is_saved) {
         log_message("consens %s: some keys may have been written. To continue:",
                     remote->command);
         print_resume(rollback);
@@ -155,14 +239,12 @@ static int conclude(const struct rollback *rollback, int code)
                         ? "all changes were written, or none. Without --yes, the "
                           "command shows what still differs"
                         : "nothing was written");
-    } else if (is_saved) {
-        log_message(
-            "consens %s: the replaced keys stay in %s/before.jsonl, which import reads",
-            remote->command, rollback->states.directory);
-    } else if (rollback->reverts.revision > 0 && isatty(STDERR_FILENO) != 0) {
+    } else if (is_saved || rollback->reverts.revision > 0) {
         log_message("consens %s: to take this back:", remote->command);
-        hints_print(remote, (struct hint){.undone = rollback->reverts.revision,
-                                          .is_confirmed = true});
+        hints_print(remote,
+                    (struct hint){.undone = is_saved ? 0 : rollback->reverts.revision,
+                                  .saved = is_saved ? rollback->states.directory : NULL,
+                                  .is_confirmed = true});
     }
     const bool is_exact =
         rollback->counts[REVERT_SKIP_CHANGED] == 0 && !rollback->reverts.has_cascaded;
@@ -187,22 +269,6 @@ static bool is_expiring(const struct import_key *key)
     return key->ttl_ms > 0 || key->owner.bytes > 0 || key->lease != 0;
 }
 
-/* Writes or shows the collected changes. Returns the exit code. */
-static int flush(struct rollback *rollback)
-{
-    struct reverts *reverts = &rollback->reverts;
-    const bool is_confirmed = rollback->remote.rollback.is_confirmed;
-    int code = is_confirmed ? reverts_write(reverts) : reverts_skip_owners(reverts);
-    for (uint32_t i = 0; i < reverts->count && code == CLI_OK; i++) {
-        report_key(rollback, reverts->items[i].write->base.command.op.key,
-                   &reverts->items[i]);
-    }
-    reverts_clear(reverts);
-    return code == CLI_OK && is_confirmed
-               ? states_note_progress(&rollback->states, rollback->compared_count)
-               : code;
-}
-
 /*
  * Saves both states to disk before the first of several transactions. These may push the states out
  * of the node's history, and an interrupted command could then not be resumed.
@@ -223,6 +289,60 @@ static int maybe_save(struct rollback *rollback)
     return code;
 }
 
+/* Records each item's write for `undo DIR`; one that is still to come is in doubt. */
+static int note_writes(struct rollback *rollback, uint64_t done_count)
+{
+    for (uint32_t i = 0; i < rollback->reverts.count; i++) {
+        const struct revert *item = &rollback->reverts.items[i];
+        const bool is_due = item->written == 0 && item->action < REVERT_SKIP_CHANGED;
+        states_note_write(&rollback->states, item->index,
+                          is_due ? STATES_IN_DOUBT : item->written);
+    }
+    return states_note_progress(&rollback->states, done_count);
+}
+
+/*
+ * The quota ignores the space that a transaction frees, so a full store gets those writes alone
+ * first. A command of one transaction stays atomic if it adds data, since the rest might not fit.
+ */
+static int write_changes(struct rollback *rollback)
+{
+    struct reverts *reverts = &rollback->reverts;
+    reverts->may_split = rollback->states.progress != NULL || reverts->growth_bytes <= 0;
+    int code = note_writes(rollback, 0);
+    code = code == CLI_OK ? reverts_write(reverts) : code;
+    if (code == CLI_CONTINUE) {
+        reverts->may_split = false;
+        code = maybe_save(rollback);
+        code = code == CLI_OK ? note_writes(rollback, 0) : code;
+        reverts->only_frees = true;
+        code = code == CLI_OK ? reverts_write(reverts) : code;
+        reverts->only_frees = false;
+        code = code == CLI_OK ? reverts_write(reverts) : code;
+    }
+    if (code == CLI_OK && rollback->states.progress == NULL && reverts->revision > 0 &&
+        !hints_can_undo(&rollback->remote, reverts->client, reverts->revision)) {
+        (void)states_save(&rollback->states); // the only copy of the replaced values
+    }
+    const uint64_t done_count =
+        rollback->pass == PASS_GROWING ? rollback->compared_count : 0;
+    return code == CLI_OK ? note_writes(rollback, done_count) : code;
+}
+
+/* Writes or shows the collected changes. Returns the exit code. */
+static int flush(struct rollback *rollback)
+{
+    struct reverts *reverts = &rollback->reverts;
+    const bool is_confirmed = rollback->remote.rollback.is_confirmed;
+    int code = is_confirmed ? write_changes(rollback) : reverts_skip_owners(reverts);
+    for (uint32_t i = 0; i < reverts->count && code == CLI_OK; i++) {
+        report_key(rollback, reverts->items[i].write->base.command.op.key,
+                   &reverts->items[i]);
+    }
+    reverts_clear(reverts);
+    return code;
+}
+
 /*
  * Decides whether one key is left alone, skipped or reverted. A write that another client has made
  * since the state `before` is never overwritten. Returns the exit code.
@@ -236,24 +356,32 @@ static int compare_key(struct rollback *rollback, const struct import_key *keys)
     // An earlier run has created the key. No revision shows that it was deleted again.
     const bool is_gone =
         now->key.bytes == 0 && rollback->compared_count < rollback->states.done_count;
+    const bool has_changed = is_gone || !is_same(now, before) ||
+                             (before->revision != 0 && now->revision != before->revision);
+    const bool expires = is_expiring(wanted) || is_expiring(now);
+    const bool is_early = expires || has_changed || reverts_growth(wanted, now) < 0;
     int code = CLI_OK;
-    if (is_same(wanted, before) || is_same(wanted, now)) {
+    if (is_same(wanted, before) || is_same(wanted, now) ||
+        rollback->pass == (is_early ? PASS_GROWING : PASS_FREEING)) {
         return CLI_OK;
     }
-    if (is_expiring(wanted) || is_expiring(now)) {
+    if (expires) {
         report_key(rollback, key, &(struct revert){.action = REVERT_SKIP_EXPIRING});
-    } else if (now->revision != before->revision || !is_same(now, before) || is_gone) {
+    } else if (has_changed) {
         report_key(rollback, key, &(struct revert){.action = REVERT_SKIP_CHANGED});
-    } else if (!reverts_add(&rollback->reverts, wanted, now)) {
+    } else if (!reverts_add(&rollback->reverts, wanted, now, rollback->compared_count)) {
         code = maybe_save(rollback);
         code = code == CLI_OK ? flush(rollback) : code;
-        (void)reverts_add(&rollback->reverts, wanted, now);
+        (void)reverts_add(&rollback->reverts, wanted, now, rollback->compared_count);
     }
     return code;
 }
 
-static int compare(struct rollback *rollback)
+static int run_pass(struct rollback *rollback, enum pass pass)
 {
+    rollback->pass = pass;
+    rollback->compared_count = 0;
+    states_rewind(&rollback->states);
     struct import_key keys[STATE_COUNT];
     int code = CLI_OK;
     while ((code = states_take(&rollback->states, keys)) == CLI_CONTINUE &&
@@ -263,25 +391,52 @@ static int compare(struct rollback *rollback)
         console_show_progress(rollback->compared_count,
                               states_percent_taken(&rollback->states));
     }
+    return code;
+}
+
+static int compare(struct rollback *rollback)
+{
+    const bool is_confirmed = rollback->remote.rollback.is_confirmed;
+    int code = run_pass(rollback, is_confirmed ? PASS_FREEING : PASS_ALL);
+    code = code == CLI_OK && is_confirmed ? run_pass(rollback, PASS_GROWING) : code;
     return code == CLI_OK ? flush(rollback) : code;
 }
 
 /* ---- the commands ---- */
 
-/* Checks that a node can read the keys at this revision (0: now). Returns the exit code. */
-static int check_revision(const struct rollback *rollback, uint64_t revision)
+static bool is_readable(const struct consens_answer *answer)
 {
-    const struct remote *remote = &rollback->remote;
-    consens_future_t *future =
-        hints_try_revision(remote, rollback->reverts.client, revision);
+    return answer->code == CONSENS_OK;
+}
+
+/*
+ * Finds a node that can read the keys at this revision (0: now), as --at does, so that the command
+ * which confirms a time works too. Returns the exit code.
+ */
+static int check_revision(struct rollback *rollback, uint64_t revision)
+{
+    struct remote *remote = &rollback->remote;
+    struct canvass canvass = {0};
+    consens_request_t *list = hints_request_revision(remote, revision);
+    consens_future_t *future = consens_send(rollback->reverts.client, list);
+    if (consens_future_get(future)->code == CONSENS_CHANGES_LOST &&
+        canvass_open(remote, &canvass) == CLI_OK) {
+        const struct endpoint *node = canvass_ask(&canvass, list, is_readable, &future);
+        remote->preferred = node != NULL ? *node : remote->preferred;
+    }
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_check(remote, answer);
     if (answer->code == CONSENS_CHANGES_LOST) {
-        log_message("consens %s: another node's history may be longer (--endpoints). "
-                    "Otherwise use a backup: consens rollback PREFIX --from BACKUP",
-                    remote->command);
+        log_message(
+            "consens %s: on a machine with the backups, this shows a rollback to the last one before that change, which also reverts all later writes:",
+            remote->command);
+        hints_print(remote, (struct hint){.backup = HINTS_BACKUP_DIRECTORY,
+                                          .time_s = clock_wall_us() / 1000000,
+                                          .revision = revision});
     }
     consens_future_destroy(&future);
+    consens_request_destroy(&list);
+    canvass_close(&canvass);
     return code;
 }
 
@@ -298,6 +453,10 @@ static int begin(struct rollback *rollback, const struct remote *given, char **p
                               .arguments = {1, prefix}};
     rollback->states.remote = rollback->reverts.remote = remote;
     rollback->reverts.fence = given->values[OPTION_FENCE];
+    rollback->confirmation = (struct hint){.backup = given->backup,
+                                           .resume = given->rollback.resume,
+                                           .fence = rollback->reverts.fence,
+                                           .is_confirmed = true};
     consens_request_t *txn = consens_request_txn();
     const bool is_valid = remote_set_options(given, txn);
     consens_request_destroy(&txn);
@@ -331,12 +490,12 @@ static int finish(struct rollback *rollback, int code)
  * Demands --force for an empty prefix or an empty wanted state: an unset shell variable or the
  * wrong backup must not empty the store. Returns the exit code.
  */
-static int check_extent(const struct rollback *rollback)
+static int check_extent(struct rollback *rollback)
 {
     const struct remote *remote = &rollback->remote;
     const bool is_empty = rollback->states.readers[STATE_WANTED].input.file_bytes == 0;
-    if (remote->rollback.is_forced ||
-        (!is_empty && remote->arguments.values[0][0] != '\0')) {
+    rollback->confirmation.is_forced = is_empty || remote->arguments.values[0][0] == '\0';
+    if (remote->rollback.is_forced || !rollback->confirmation.is_forced) {
         return CLI_OK;
     }
     log_message("consens rollback: %s, so --yes also needs --force",
@@ -354,8 +513,14 @@ export_both(struct rollback *rollback, const struct remote *given, uint64_t revi
 {
     struct states *states = &rollback->states;
     const char *at = given->values[OPTION_AT];
+    uint64_t time_s = clock_wall_us() / 1000000;
     int code = at != NULL ? at_resolve(&rollback->remote, at, &revision)
                           : check_revision(rollback, revision);
+    if (at != NULL && code == CLI_NOT_APPLIED &&
+        local_time_parse(at, time_s, &time_s, &(struct error){0})) {
+        hints_explain_backups(&rollback->remote, time_s);
+    }
+    rollback->confirmation.revision = revision;
     code = code == CLI_OK ? states_export(states, STATE_BEFORE, NULL) : code;
     if (code == CLI_OK) {
         code = given->backup != NULL ? states_export(states, STATE_WANTED, given->backup)
@@ -369,19 +534,25 @@ int cli_run_rollback(struct remote *remote)
     const struct value_rule rule = {.type = VALUE_COUNT, .min = 1, .max = INT64_MAX};
     const char *directory = remote->rollback.resume;
     uint64_t revision = 0;
-    if (!cli_require_argument(remote->command, &remote->arguments, "prefix") ||
-        !remote_read_number(remote, OPTION_REVISION, rule, &revision)) {
+    int code = cli_require_argument(remote->command, &remote->arguments, "prefix")
+                   ? from_apply(remote)
+                   : CLI_USAGE;
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!remote_read_number(remote, OPTION_REVISION, rule, &revision)) {
         return CLI_USAGE;
     }
     if ((remote->values[OPTION_AT] != NULL) + (revision > 0) + (remote->backup != NULL) +
             (directory != NULL) !=
         1) {
-        log_message("consens rollback: pass exactly one of --at TIME, --revision N, "
-                    "--from BACKUP and --resume DIR");
+        log_message(
+            "consens rollback: pass exactly one of --at TIME, --revision N, "
+            "--from BACKUP and --resume DIR. Only a directory of backups takes a time or a revision");
         return CLI_USAGE;
     }
     struct rollback rollback = {0};
-    int code = begin(&rollback, remote, remote->arguments.values);
+    code = begin(&rollback, remote, remote->arguments.values);
     if (code == CLI_OK && directory != NULL) {
         code = states_load(&rollback.states, directory);
         code = code == CLI_OK ? states_export(&rollback.states, STATE_NOW, NULL) : code;
@@ -391,13 +562,25 @@ int cli_run_rollback(struct remote *remote)
     return finish(&rollback, code);
 }
 
+static int export_write(struct rollback *rollback, uint64_t revision)
+{
+    struct states *states = &rollback->states;
+    int code = check_revision(rollback, revision - 1);
+    code = code == CLI_OK ? check_revision(rollback, revision) : code;
+    code = code == CLI_OK ? states_export_past(states, STATE_WANTED, revision - 1) : code;
+    return code == CLI_OK ? states_export_past(states, STATE_BEFORE, revision) : code;
+}
+
 int cli_run_undo(struct remote *remote)
 {
     const struct cli_arguments *arguments = &remote->arguments;
     char *prefix = arguments->count > 1 ? arguments->values[1] : (char[]){""};
     uint64_t revision = 0;
-    if (arguments->count < 1 || arguments->count > 2 ||
-        !text_parse_u64(view_of_text(arguments->values[0]), &revision) || revision == 0) {
+    const char *first = arguments->count > 0 ? arguments->values[0] : "";
+    struct stat status;
+    const bool is_saved = !text_parse_u64(view_of_text(first), &revision) &&
+                          stat(first, &status) == 0 && S_ISDIR(status.st_mode);
+    if (arguments->count > 2 || (!is_saved && revision == 0)) {
         log_message(
             "consens undo: expected the revision of a write, and at most one prefix: "
             "consens undo 5208 app/");
@@ -406,10 +589,13 @@ int cli_run_undo(struct remote *remote)
     struct rollback rollback = {0};
     struct states *states = &rollback.states;
     int code = begin(&rollback, remote, &prefix);
-    code = code == CLI_OK ? check_revision(&rollback, revision) : code;
-    code = code == CLI_OK ? check_revision(&rollback, revision - 1) : code;
-    code = code == CLI_OK ? states_export_past(states, STATE_WANTED, revision - 1) : code;
-    code = code == CLI_OK ? states_export_past(states, STATE_BEFORE, revision) : code;
+    if (is_saved) {
+        rollback.confirmation.saved = first;
+        code = code == CLI_OK ? states_load_inverse(states, first) : code;
+    } else {
+        rollback.confirmation.undone = revision;
+        code = code == CLI_OK ? export_write(&rollback, revision) : code;
+    }
     code = code == CLI_OK ? states_export(states, STATE_NOW, NULL) : code;
     return finish(&rollback, code);
 }

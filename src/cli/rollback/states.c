@@ -6,7 +6,9 @@
 #include "cli/rollback/states.h"
 
 #include "base/digest.h"
+#include "base/json.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/console.h"
 #include "cli/keys/list.h"
 #include "fs/files.h"
@@ -16,7 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { CHUNK_BYTES = 64 * 1024, WORD_BYTES = 8, CLUSTER_AT = 16, PROGRESS_FILE = 2 };
+enum { CHUNK_BYTES = 64 * 1024, WORD_BYTES = 8, PROGRESS_FILE = 2 };
+enum { CLUSTER_AT = 16, WRITES_AT = 24 }; // in the progress file
 
 static const char *const NAMES[] = {"wanted.jsonl", "before.jsonl", "progress"};
 
@@ -112,6 +115,17 @@ int states_take(struct states *states, struct import_key out_keys[STATE_COUNT])
     }
     out_keys[STATE_NOW] = out_keys[count - 1];
     return least.bytes > 0 ? CLI_CONTINUE : CLI_OK;
+}
+
+/* Requires that no key or every key was taken, so that no input is buffered. */
+void states_rewind(struct states *states)
+{
+    for (int id = 0; id < STATE_COUNT && states->readers[id].input.file != NULL; id++) {
+        struct input *input = &states->readers[id].input;
+        input->error = fseek(input->file, 0, SEEK_SET) == 0 ? 0 : errno;
+        input->taken_bytes = 0;
+        states->readers[id].has_next = false;
+    }
 }
 
 /* For the progress line. It counts bytes, because the number of keys is not known in advance. */
@@ -252,18 +266,74 @@ int states_load(struct states *states, const char *directory)
     return CLI_OK;
 }
 
+/* A missing key gets no line. */
+static bool
+append_key(struct input *input, const struct import_key *key, uint64_t revision)
+{
+    struct cs_buffer line = {0};
+    struct json json = json_over(&line);
+    json_open_object(&json, NULL);
+    json_put_bytes_flat(&json, "key", key->key);
+    json_put_bytes_flat(&json, "value", key->value);
+    json_put_u64(&json, "revision", revision == STATES_IN_DOUBT ? 0 : revision);
+    json_close_object(&json);
+    text_append(&line, "\n");
+    const size_t bytes = key->key.bytes > 0 ? line.bytes : 0;
+    const bool is_written = fwrite(line.data, 1, bytes, input->file) == bytes;
+    input->file_bytes += bytes;
+    buffer_fini(&line);
+    return is_written;
+}
+
+/* Needs no history, which a large change may have displaced, and omits every key that was spared. */
+int states_load_inverse(struct states *states, const char *directory)
+{
+    struct states saved = {.remote = states->remote, .cluster = states->cluster};
+    struct export_reader *readers = states->readers;
+    struct import_key keys[STATE_COUNT];
+    uint8_t word[WORD_BYTES];
+    int code = states_load(&saved, directory);
+    code = code == CLI_OK ? export_from(states, STATE_WANTED, NULL) : code;
+    code = code == CLI_OK ? export_from(states, STATE_BEFORE, NULL) : code;
+    while (code == CLI_OK && fread(word, sizeof word, 1, saved.progress) == 1 &&
+           (code = states_take(&saved, keys)) == CLI_CONTINUE) {
+        const uint64_t revision = load_u64(word);
+        const bool is_done =
+            revision == 0 ||
+            (append_key(&readers[STATE_WANTED].input, &keys[STATE_BEFORE], 0) &&
+             append_key(&readers[STATE_BEFORE].input, &keys[STATE_WANTED], revision));
+        code = is_done ? CLI_OK : fail(states, "a temporary file");
+    }
+    code = code == CLI_OK && ferror(saved.progress) != 0 ? fail(states, directory) : code;
+    states_fini(&saved);
+    return code;
+}
+
+/* A failure sets the file's error indicator. */
+static void store_word(FILE *file, uint64_t at, uint64_t number)
+{
+    uint8_t word[WORD_BYTES];
+    store_u64(word, number);
+    if (file != NULL && fseeko(file, (off_t)at, SEEK_SET) == 0) {
+        (void)fwrite(word, sizeof word, 1, file);
+    }
+}
+
+void states_note_write(struct states *states, uint64_t index, uint64_t revision)
+{
+    store_word(states->progress, WRITES_AT + index * WORD_BYTES, revision);
+}
+
 /*
  * Records durably how many keys are done, so that a resumed run does not create a key again that
  * another client has deleted since.
  */
 int states_note_progress(struct states *states, uint64_t done_count)
 {
-    FILE *file = states->progress;
-    uint8_t word[WORD_BYTES];
-    store_u64(word, done_count);
-    const bool is_noted = file == NULL || done_count <= states->done_count ||
-                          (fseek(file, WORD_BYTES, SEEK_SET) == 0 &&
-                           fwrite(word, sizeof word, 1, file) == 1 && sync_file(file));
+    if (done_count > states->done_count) {
+        store_word(states->progress, WORD_BYTES, done_count);
+    }
+    const bool is_noted = states->progress == NULL || sync_file(states->progress);
     return is_noted ? CLI_OK : fail(states, states->directory);
 }
 

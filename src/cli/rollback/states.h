@@ -4,7 +4,9 @@
  *
  *   wanted.jsonl   the state to go back to
  *   before.jsonl   the state that it replaces
- *   progress       little-endian u64: a digest of the range and both files, done_count, cluster
+ *   progress       little-endian u64: a digest of the range and both files, done_count, cluster;
+ *                  then for each key of the two files the revision in which the command has
+ *                  written it, STATES_IN_DOUBT, or 0. Zeros at the end may be missing
  *
  * Functions that return an int return CLI_OK, or the exit code of a printed error.
  *
@@ -15,6 +17,8 @@
 
 #include "cli/import/import_fields.h"
 #include "cli/output.h"
+
+#define STATES_IN_DOUBT UINT64_MAX // the write may have been sent
 
 // The first two are saved. Without STATE_NOW, STATE_BEFORE is the current state.
 enum state_id { STATE_WANTED, STATE_BEFORE, STATE_NOW, STATE_COUNT };
@@ -43,15 +47,23 @@ int states_export(struct states *states, enum state_id id, const char *backup);
 int states_export_past(struct states *states, enum state_id id, uint64_t revision);
 /* Opens saved states, unless they have changed or are those of another range or cluster. */
 int states_load(struct states *states, const char *directory);
+/*
+ * Fills the first two states with only the keys that the command of this directory has written, in
+ * the opposite direction. A write in doubt has revision 0. Rewind them before the first key.
+ */
+int states_load_inverse(struct states *states, const char *directory);
 
 /* Returns CLI_CONTINUE and the next key as each state has it: all zero if it is missing there. The
  * views are valid until the next call. CLI_OK: no key is left. */
 int states_take(struct states *states, struct import_key out_keys[STATE_COUNT]);
+void states_rewind(struct states *states);
 uint64_t states_percent_taken(const struct states *states);
 
 /* Both are durable on return. The second does nothing unless the states are saved. */
 int states_save(struct states *states);
 int states_note_progress(struct states *states, uint64_t done_count);
+/* Becomes durable, or fails, with the next states_note_progress(). */
+void states_note_write(struct states *states, uint64_t index, uint64_t revision);
 void states_fini(struct states *states);
 
 #endif

@@ -186,6 +186,12 @@ def check_seed(seed):
     assert missed <= skipped <= expiring | set(others), (missed - skipped, skipped - expiring - set(others))
     assert code == (3 if skipped else 0), (code, err)
     seen["concurrent writes reported"] += len(skipped - expiring)
+    if "to take this back" in err:
+        assert run(shlex.split(err.splitlines()[-1]), lambda: None)[0] in (0, 3)
+        seen["taken back"] += 1
+    # Deleting a key that the command has already deleted leaves no trace.
+    unknown = {key: None for key in differing if key in others and others[key] is None and wanted.get(key) is None}
+    assert changed(contents(), unknown) == changed(before, others), "the result was not taken back"
 
 
 def check_late_owner(count, has_owners):
@@ -211,7 +217,8 @@ try:
     direct("ls", "--count")
     for case in (450, False), (5, True):
         result = check_late_owner(*case)
-        assert result == (3, {"p/0"}, "") and set(contents()) - {"owned"} == {"far", "p/0", "p/kept"}, result
+        assert result[:2] == (3, {"p/0"}) and result[2].startswith("consens rollback: to take this back"), result
+        assert set(contents()) - {"owned"} == {"far", "p/0", "p/kept"}
     result = check_late_owner(450, True)
     assert result[0] == 3 and '"far"' in result[2], result
     for number in range(int(sys.argv[3]), int(sys.argv[3]) + int(sys.argv[4])):

@@ -7,6 +7,7 @@
 cd "$work" && free_ports 1 && mkdir tmp || exit 1
 c() { "$consens" "$@"; }
 said() { { c "$@" 2>&1; echo "exit $?"; } | paste -sd'|'; }
+printed() { { c "$@" 2>err; echo "exit $?"; } | paste -sd'|'; }
 now() { c ls --count --json | jq .revision; }
 contents() { c export "$1" | sed 's/,"revision":.*//' | md5sum; }
 on_terminal() { /usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" "$@" </dev/null | tr -d '\r'; }
@@ -16,7 +17,7 @@ c init --secret secret >out 2>&1
 like 'without a native port' 'CONSENS_CLIENT=.*exit 4' "$(said rollback a/ --revision 1 --timeout 100ms)"
 with_etcd && consens=${NODE:-$consens} start 0 CONSENS_LIMITS_HISTORY=$((8 + keys / 2000))M
 until_true 30 c put a/changed old >out 2>&1
-is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" | head -1)"
+is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" 2>err | head -1)"
 
 # ---- one transaction
 { c put a/deleted back && c put a/same 1 && past=$(now) && wanted=$(contents a/) && c snapshot save backup
@@ -24,9 +25,9 @@ is 'the first write can be undone' 'delete a/changed: "old"' "$(c undo "$(now)" 
 before=$(now)
 difference='update a/changed: "new" -> "old"|create a/deleted: "back"|delete a/later: "1"|1 to create, 1 to update, '
 difference+='1 to delete, 0 to skip. Nothing is written without --yes|exit 0'
-is 'the difference' "$difference" "$(said rollback a/ --revision "$past")"
-is '... to a backup' "$difference" "$(said rollback a/ --from backup)"
-is '... of a range, as JSON' 'update false' "$(c rollback a/ --end a/d --from backup --json | jq -r '.action // .written' | xargs)"
+is 'the difference' "$difference" "$(printed rollback a/ --revision "$past")"
+is '... to a backup' "$difference" "$(printed rollback a/ --from backup)"
+is '... of a range, as JSON' 'update false' "$(c rollback a/ --end a/d --from backup --json 2>err | jq -r '.action // .written' | xargs)"
 like 'the whole store needs --force' 'whole store.*--force.exit 2' "$(said rollback '' --from backup --yes)"
 like 'so does a state without keys' 'no keys.*--force.exit 2' "$(said rollback b --from backup --yes)"
 head -c 100 backup >short
@@ -35,11 +36,11 @@ like 'two sources' 'exit 2' "$(said rollback a/ --from backup --revision 1 --yes
 like 'a future revision' 'future_revision.*exit 2' "$(said undo 999 --yes)"
 like 'a stale fencing token' 'nothing was written.exit 3' "$(said rollback a/ --from backup --yes --fence b=1)"
 is 'none of these has written' "$before" "$(now)"
-is 'a rollback' '1 created, 1 updated, 1 deleted, 0 skipped|exit 0' "$(said rollback a/ --revision "$past" --yes)"
+is 'a rollback' '1 created, 1 updated, 1 deleted, 0 skipped|exit 0' "$(printed rollback a/ --revision "$past" --yes)"
 is '... takes one revision and no file' "$wanted $((before + 1)) outside" "$(contents a/) $(now) $(c get b)$(ls tmp)"
 c put a/changed old >out
 is 'undo leaves a key that was written since' \
-    'skip   a/changed: it has changed since|1 created, 0 updated, 1 deleted, 1 skipped|exit 3' "$(said undo $((before + 1)) --yes)"
+    'skip   a/changed: it has changed since|1 created, 0 updated, 1 deleted, 1 skipped|exit 3' "$(printed undo $((before + 1)) --yes)"
 like '--force' ' 1 deleted.*exit 0' "$(said rollback b --from backup --yes --force)"
 
 # ---- TTLs, owners and rights
@@ -50,7 +51,7 @@ c token add writer --write t/ >'a token' 2>out && c token add viewer --read t/ >
 for token in root.token 'a token'; do
     { c put t/a 1 && c put t/z 1; } >out
     is "$token: skipped keys" 't/had expiring t/has expiring t/owned expiring t/owner owning' \
-        "$(c rollback t/ --revision "$past" --yes --json --token-file "$token" | jq -r '.key, .reason | values' | xargs)"
+        "$(c rollback t/ --revision "$past" --yes --json --token-file "$token" 2>err | jq -r '.key, .reason | values' | xargs)"
     is "$token: they stay, and nothing cascades" 't/has t/owned t/owner t/same 1' "$(c ls t/ | xargs) $(c get far)"
 done
 c put t/a 1 >out
@@ -62,7 +63,7 @@ for prefix in "t/it's \$HOME" $'t/\e[1m\n\xff!' "t/$(printf %03000d 0)" -dash; d
     token='a token' && [ "$prefix" = -dash ] && token=root.token
     c put -- "$prefix/k" 1 >out
     hint=$(on_terminal clear --token-file "$token" -- "$prefix" | tail -1)
-    is 'the hint of clear works as printed' '1 created, 0 updated, 0 deleted, 0 skipped' "$(env -i bash -c "$hint" 2>&1)"
+    is 'the hint of clear works as printed' '1 created, 0 updated, 0 deleted, 0 skipped' "$(env -i bash -c "$hint" 2>err)"
     is '... and has no secret or control character' '' "$(grep -aE 'cs1_|[[:cntrl:]]' <<<"$hint")"
 done
 is 'a script gets no hint' '1|exit 0' "$(said clear t/it)"
@@ -77,7 +78,7 @@ like 'binary and long keys' '2 created, 0 updated, 1 deleted.*exit 0' "$(said ro
 is '... are back' "$wanted" "$(contents l/)"
 for i in $(seq $((6 + keys / 2000))); do c put "l/$i" @value >out; done
 like 'a clear beyond the history says so' 'history no longer has' "$(on_terminal clear l/)"
-like '... and undo names the backup' 'changes_lost.*--from BACKUP.exit 4' "$(said undo "$(now)" l/ --yes)"
+like '... and undo names the backup' 'changes_lost.*--from /var/backups/consens --at 2.*exit 4' "$(said undo "$(now)" l/ --yes)"
 
 # ---- several transactions
 fill() { seq -f '{"key":"m/%06g","value":"'"$(printf %0100d "$1")"'"}' "$1" "$2" | c import >out; }

@@ -1,0 +1,75 @@
+/* from.c - turns --from DIRECTORY into --from FILE before the command runs. */
+#include "cli/remote/from.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "cli/admin/snapshot_series.h"
+#include "cli/remote/canvass.h"
+#include "cli/remote/local_time.h"
+
+#include <inttypes.h>
+#include <sys/stat.h>
+
+/* Finds the newest backup from before `time_s` that has no write after `revision`. */
+static int find(const struct remote *remote,
+                uint64_t time_s,
+                uint64_t revision,
+                struct series_backup *out)
+{
+    const uint64_t cluster = canvass_identify_anew(remote);
+    if (cluster == 0) {
+        log_message(
+            "consens %s: no node has told the cluster's ID, which selects the backups in a directory. Name a backup's file instead",
+            remote->command);
+        return CLI_NOT_APPLIED;
+    }
+    char id[24];
+    struct error error = {0};
+    (void)snprintf(id, sizeof id, "%016" PRIx64, cluster);
+    for (; series_find(remote->backup, id, time_s, out, &error); time_s = out->time_s) {
+        if (out->revision <= revision) {
+            return CLI_OK;
+        }
+    }
+    log_message("consens %s: %s", remote->command, error.text);
+    return CLI_NOT_APPLIED;
+}
+
+int from_apply(struct remote *remote)
+{
+    static struct series_backup backup; // `remote` keeps its path
+    const struct value_rule rule = {.type = VALUE_COUNT, .min = 1, .max = INT64_MAX};
+    const char *at = remote->values[OPTION_AT];
+    const uint64_t now_s = clock_wall_us() / 1000000;
+    uint64_t time_s = now_s;
+    uint64_t revision = UINT64_MAX;
+    struct error error = {0};
+    struct stat status;
+    if (remote->backup == NULL ||
+        (stat(remote->backup, &status) == 0 ? !S_ISDIR(status.st_mode) : at == NULL)) {
+        return CLI_OK;
+    }
+    if (at != NULL && (!local_time_parse(at, now_s, &time_s, &error) || time_s > now_s)) {
+        log_message("consens %s: --at: \"%.64s\" %s", remote->command, at,
+                    error.text[0] != '\0' ? error.text : "is in the future");
+        return CLI_USAGE;
+    }
+    if (!remote_read_number(remote, OPTION_REVISION, rule, &revision)) {
+        return CLI_USAGE;
+    }
+    // If only the time limits the choice, a backup of that very second may be too new.
+    const bool is_by_time = at != NULL && revision == UINT64_MAX;
+    const int code = find(remote, time_s + !is_by_time, revision, &backup);
+    if (code == CLI_OK) {
+        const uint64_t gap_s = time_s - backup.time_s;
+        log_message("consens %s: using %s, the backup of %s at revision %" PRIu64
+                    ". It goes %" PRIu64 "m%02" PRIu64
+                    "s further back than %s, and lacks the writes in between",
+                    remote->command, backup.path, local_time_format(backup.time_s).text,
+                    backup.revision, gap_s / 60, gap_s % 60,
+                    local_time_format(time_s).text);
+        remote->backup = backup.path;
+        remote->values[OPTION_AT] = remote->values[OPTION_REVISION] = NULL;
+    }
+    return code;
+}
