@@ -264,7 +264,8 @@ static const struct cli_command COMMANDS[] = {
       "deleted. Without --yes it only shows the difference. It skips and lists keys\n"
       "that are written meanwhile, or have or had a TTL, an owner or a lease, and does\n"
       "not delete keys that own others (exit code 3). If one transaction is too small,\n"
-      "it saves both states in TMPDIR or /var/tmp, and prints how to resume.\n",
+      "it saves both states in TMPDIR or /var/tmp, and prints how to resume.\n"
+      "It ends with the command that confirms the preview, or takes the result back.\n",
      .takes = TAKES_PAST | TAKES_END | TAKES_GUARD,
      .options = cli_rollback_options,
      .key_argument = 1,
@@ -276,7 +277,8 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "Gives the keys that REVISION wrote or deleted their previous state, and skips\n"
       "those that have changed since. Without --yes it only shows the difference.\n"
-      "Without PREFIX it reads all keys. In other respects it works like rollback.\n",
+      "Without PREFIX it reads all keys. In other respects it works like rollback.\n"
+      "In place of REVISION, the directory that a large change has saved reverts that.\n",
      .takes = TAKES_END | TAKES_GUARD,
      .options = cli_undo_options,
      .key_argument = 2,

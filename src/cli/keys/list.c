@@ -39,7 +39,8 @@ const struct cli_option cli_list_options[] = {
 const struct cli_option cli_export_options[] = {
     {"from", "BACKUP", CLI_FIELD(struct remote, backup),
      .help = "read a backup, or a snapshot of etcd, instead of\n"
-             "a cluster"},
+             "a cluster. In a directory: the cluster's newest\n"
+             "backup, or the last one before --at"},
     {0},
 };
 
