@@ -149,7 +149,7 @@ static void a_busy_table_is_bounded_and_reaches_as_far_as_the_history(void **sta
         uint64_t history_s;
         uint64_t reach_s;
         uint64_t spans_max;
-    } CASES[] = {{300, 300, TIMELINE_SPANS_KEPT},
+    } CASES[] = {{300, 86400, TIMELINE_SPANS_KEPT},
                  {86400, 86400, 100000},
                  {UINT32_MAX, 864000, TIMELINE_SPANS_MAX}};
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {

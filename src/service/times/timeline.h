@@ -23,8 +23,8 @@
 
 enum {
     TIMELINE_RUNS_MAX = 255,
-    TIMELINE_SPANS_MAX = 1 << 20,  // 16 MiB: 12 days with a write in every second
-    TIMELINE_SPANS_KEPT = 1 << 14, // fewer stay even if the history has moved on
+    TIMELINE_SPANS_MAX = 1 << 20, // 16 MiB: 12 days with a write in every second
+    TIMELINE_SPANS_KEPT = 100000, // a day's times outlast the history, to choose a backup
     TIMELINE_PACKED_BYTES_MAX = 16 * (1 + TIMELINE_RUNS_MAX + TIMELINE_SPANS_MAX),
     TIMELINE_LAG_MS = 1000, // a state that may be older is not recorded
 };
