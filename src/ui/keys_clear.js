@@ -1,6 +1,6 @@
 // Deletes all keys with a prefix, after saying how many they are, and which other keys are deleted with them.
 
-import { ApiError, ROOT, explain, json, send } from './api.js';
+import { ApiError, ROOT, connection, explain, json, send } from './api.js';
 import { fromJson, startsWith } from './bytes.js';
 import { copyBox, quote } from './curl.js';
 import { fill, h, notice, openDialog } from './dom.js';
@@ -123,11 +123,12 @@ function openUndo(prefix, revision, title) {
   // Any beginning of the prefix selects the same write, so the command omits what a shell cannot take.
   const [text] = new TextDecoder('utf-8', { ignoreBOM: true }).decode(prefix).split(/[\p{C}\ufffd]/u);
   const words = `${revision} ${text.startsWith('-') ? '-- ' : ''}${quote(text)}`;
+  const target = connection.isProxied ? '' : `--endpoints ${quote(ROOT)} `; // the command needs a node's own ports
   const close = h('button', { class: 'button', onclick: () => dialog.close() }, 'Close');
   const dialog = openDialog(title,
     h('p', {}, 'While the history has the keys, this command previews an undo. ',
       'It skips keys with a TTL, an owner or a lease.'),
-    copyBox(`consens undo --endpoints ${quote(ROOT)} ${words}`, 'The undo command'),
+    copyBox(`consens undo ${target}${words}`, 'The undo command'),
     h('div', { class: 'actions' }, close));
   close.focus();
 }

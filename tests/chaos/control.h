@@ -19,7 +19,8 @@ struct chaos_control {
     uint64_t write_count;  // counted here: calls that a fault struck
     uint32_t is_lying; // syncs are said to be done and are not: a power loss takes all
     uint32_t unused;
-    uint64_t unused_more[3];
+    int64_t steady_clock_ns; // added to CLOCK_MONOTONIC and CLOCK_BOOTTIME; it only rises
+    uint64_t unused_more[2];
 };
 
 _Static_assert(sizeof(struct chaos_control) == 64, "as chaos/control.py packs it");

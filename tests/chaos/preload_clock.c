@@ -1,11 +1,12 @@
 /*
  * preload_clock.c - LD_PRELOAD: a wall clock that jumps, as control.h says. The monotonic clock
- * is left alone: the kernel promises that it never goes back.
+ * only jumps ahead: the kernel promises that it never goes back.
  */
 #define _GNU_SOURCE 1
 
 #include "chaos/control.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -14,14 +15,16 @@
 
 #define SECOND_NS INT64_C(1000000000)
 
-static void jump(struct timespec *time)
+static void jump(struct timespec *time, bool is_wall)
 {
     struct chaos_control *control = chaos_control();
     if (control == NULL) {
         return;
     }
-    int64_t ns = (int64_t)time->tv_sec * SECOND_NS + time->tv_nsec +
-                 __atomic_load_n(&control->wall_clock_ns, __ATOMIC_RELAXED);
+    int64_t ns =
+        (int64_t)time->tv_sec * SECOND_NS + time->tv_nsec +
+        __atomic_load_n(is_wall ? &control->wall_clock_ns : &control->steady_clock_ns,
+                        __ATOMIC_RELAXED);
     time->tv_sec = ns / SECOND_NS;
     time->tv_nsec = ns % SECOND_NS;
 }
@@ -29,8 +32,9 @@ static void jump(struct timespec *time)
 int clock_gettime(clockid_t clock, struct timespec *time)
 {
     int result = (int)syscall(SYS_clock_gettime, clock, time);
-    if (result == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE)) {
-        jump(time);
+    bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
+    if (result == 0 && (is_wall || clock == CLOCK_MONOTONIC || clock == CLOCK_BOOTTIME)) {
+        jump(time, is_wall);
     }
     return result;
 }

@@ -317,10 +317,11 @@ static bool is_prefix(const struct walk *walk)
 }
 
 /* Without a known time, the command names the backup of a day ago. */
-static void explain_backups(const struct walk *walk, uint64_t time_s)
+static void explain_backups(const struct walk *walk)
 {
-    hints_explain_backups(walk->remote,
-                          time_s != 0 ? time_s : clock_wall_us() / 1000000 - DAY_S);
+    hints_explain_backups(walk->remote, walk->since_s != 0
+                                            ? walk->since_s
+                                            : clock_wall_us() / 1000000 - DAY_S);
 }
 
 /* Prints the newest change first, and says so if the node's history ends before the key's does. */
@@ -343,7 +344,7 @@ static int print_changes(struct walk *walk)
     if (code == CLI_NOT_FOUND && count == 0 && is_prefix(walk)) {
         log_message("consens history: for the keys that begin with it, add --prefix");
     } else if (code == CLI_NOT_FOUND && walk->oldest > 1) {
-        explain_backups(walk, walk->since_s);
+        explain_backups(walk);
     }
     return code == CLI_NOT_FOUND && count > 0 ? CLI_OK : code;
 }
@@ -352,7 +353,7 @@ static int print_changes(struct walk *walk)
 
 /*
  * Finds the revision at --since, and the current one. If only another node's history reaches that
- * far, as after a crash, the walk and the printed commands use that node.
+ * far, as after a crash, the walk uses that node.
  */
 static int find_range(struct walk *walk, struct remote *remote)
 {
@@ -377,7 +378,7 @@ static int find_range(struct walk *walk, struct remote *remote)
     consens_future_destroy(&future);
     consens_request_destroy(&request);
     if (node != NULL) {
-        remote->target.endpoints = node->name;
+        remote->preferred = *node;
         consens_client_destroy(&canvass->client);
         code = remote_connect(remote, &canvass->client);
     }
@@ -463,6 +464,10 @@ static void explain_groups(const struct walk *walk)
                                                  .time_s = write->time_s});
         }
     }
+    if (walk->write_count > count && walk->start == walk->oldest) {
+        log_message("consens history: to preview a rollback to the time of --since:");
+        hints_print(walk->remote, (struct hint){.revision = walk->start});
+    }
 }
 
 /* Prints the newest write first, and then says what the list lacks. */
@@ -495,10 +500,12 @@ static int print_writes(struct walk *walk)
             ". Up to there, "
             "the list has only the last write of each existing key, and no deletions",
             walk->oldest);
-        explain_backups(walk, walk->since_s);
     }
     if (isatty(STDERR_FILENO) != 0) {
         explain_groups(walk);
+    }
+    if (!is_whole) {
+        explain_backups(walk);
     }
     return code;
 }

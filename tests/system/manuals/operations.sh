@@ -271,6 +271,7 @@ repair() { # WHAT PATTERN OUTPUT: deletes app/, and follows the block with this 
     like "$1" "^0 $3" "$? ${output//$'\n'/ }"
 }
 repair "undo brings the keys back" '\Aconsens undo' '.*2 created'
+like "history lists that deletion" "^$deletion.*deleted.2 keys" "$(on 1 "$exported; $(typed 'history --prefix')" 2>&1)"
 repair "rollback shows them, from the history and from a backup" '\Aconsens rollback' '.*2 to create.*2 to create'
 on 1 "$exported; consens undo $deletion app/ --yes" &>out
 repair "export and import bring them back" '\Aconsens export' '.*2 keys'
