@@ -94,7 +94,7 @@ function headline(status) {
 /** @param {Status | null} status */
 function reach(status) {
   if (!status?.history) return null;
-  const { oldest_revision: oldest, oldest_time: time } = status.history;
+  const { history: { oldest_revision: oldest }, history_since: time } = status;
   if (oldest >= (status.revision ?? 0)) return 'No earlier revision';
   return `Back to revision ${formatCount(Math.max(oldest, 1))}${time ? `, by time to ${formatTime(time)}` : ''}`;
 }

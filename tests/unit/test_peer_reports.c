@@ -330,7 +330,9 @@ static void a_write_before_an_outage_is_not_dated_to_its_end(void **state)
     nodes_kill(rig.nodes, 2);
     nodes_run(rig.nodes, 9000);
     assert_int_equal(kv_revision(replica_state(rig.nodes->node[1].replica)), 0);
-    rig.cut = rig.starved = 0;
+    rig.cut = 0;
+    nodes_run(rig.nodes, 1000); // the new leader cannot decide its log's tail yet
+    rig.starved = 0;
     nodes_run(rig.nodes, 9000);
     for (uint32_t seat = 0; seat < 2; seat++) {
         const struct timeline *timeline = &service_of(seat)->reads.times.timeline;

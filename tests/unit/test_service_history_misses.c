@@ -115,12 +115,12 @@ static void the_reach_is_that_of_reads(void **state)
 {
     (void)state;
     struct nodes *nodes = begin(NULL);
-    assert_true(shows(nodes, OP_STATUS, "\"oldest_time\":null"));
+    assert_true(shows(nodes, OP_STATUS, "\"history_since\":null"));
     clocked = nodes;
     skipped_ms = 3600500 - nodes->now_ms;
     nodes->node[0].service->reads.times.wall_us = wall_us;
     nodes_run(nodes, 17000);
-    assert_true(shows(nodes, OP_STATUS, "\"oldest_time\":\"1970-01-01T01:00:01Z"));
+    assert_true(shows(nodes, OP_STATUS, "\"history_since\":\"1970-01-01T01:00:01Z"));
     char large[4096] = {0};
     memset(large, 'x', sizeof large - 1);
     (void)nodes_await(nodes, nodes_put(nodes, 0, "k", large), 1000);
@@ -129,7 +129,7 @@ static void the_reach_is_that_of_reads(void **state)
     nodes_run(nodes, 5000);
     assert_int_equal(read_at(nodes, 102), CS_CHANGES_LOST);
     assert_true(shows(nodes, OP_STATUS, "\"age_seconds\":0,\"oldest_revision\":103"));
-    assert_true(shows(nodes, OP_STATUS, "\"oldest_time\":\"1970-01-01T01:00:18Z"));
+    assert_true(shows(nodes, OP_STATUS, "\"history_since\":\"1970-01-01T01:00:18Z"));
     (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
     nodes_run(nodes, 1000);
     skipped_ms += 600000; // as in a downtime, which log time omits

@@ -276,16 +276,18 @@ static void print_backup(const json_t *age_ms)
 }
 
 /* After a crash, a node can have revisions that are older than its first time. */
-static void print_reach(const json_t *history, long long revision)
+static void print_reach(const json_t *status)
 {
+    const json_t *history = json_object_get(status, "history");
     const long long oldest =
         json_integer_value(json_object_get(history, "oldest_revision"));
     uint64_t time_s = 0;
-    if (history != NULL && oldest >= revision) {
+    if (history != NULL &&
+        oldest >= json_integer_value(json_object_get(status, "revision"))) {
         (void)puts("History here: no earlier revision");
     } else if (history != NULL) {
         (void)printf("History here: back to revision %lld", oldest > 0 ? oldest : 1);
-        if (timestamp_parse(in_json_view(json_object_get(history, "oldest_time")),
+        if (timestamp_parse(in_json_view(json_object_get(status, "history_since")),
                             &time_s)) {
             (void)printf(", by time to %s", local_time_format(time_s).text);
         }
@@ -308,8 +310,7 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
         }
     }
     (void)putchar('\n');
-    print_reach(json_object_get(status, "history"),
-                json_integer_value(json_object_get(status, "revision")));
+    print_reach(status);
     print_backup(json_object_get(status, "backup_age_ms"));
     (void)printf("--all shows ");
     if (hidden_warnings > 0) {

@@ -102,11 +102,12 @@ void history_misses_write_status(const struct history_misses *misses,
     json_put_u64(json, "bytes_max", replica_settings_of(replica)->history_bytes);
     json_put_u64(json, "saved_bytes", replica_storage_of(replica).history_bytes);
     json_put_u64(json, "misses", misses->counts[MISS_READ] + misses->counts[MISS_WATCH]);
+    json_close_object(json);
+    // Outside the object, which is one line in the piped status that scripts read.
     const uint64_t oldest_s =
         timeline_find_oldest(misses->timeline, history_oldest_readable(history));
-    json_put_text(json, "oldest_time",
+    json_put_text(json, "history_since",
                   oldest_s != 0 ? timestamp_format(oldest_s, 0).text : NULL);
-    json_close_object(json);
 }
 
 void history_misses_write_metrics(const struct history_misses *misses,
