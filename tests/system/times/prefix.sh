@@ -33,6 +33,7 @@ is 'JSON has the time of the key' "$(on 0 history app/a --limit 1 --json | jq -c
     "$(on 0 history --prefix app/ --json | sed -n 2p)"
 like 'a terminal gets previews' '^undo 5 app/\|.*rollback app/ --revision 3$' "$(commands app/ --since "$since")"
 like '... also if the list is cut' 'rollback app/ --revision 3$' "$(commands app/ --since "$since" --limit 1)"
+like 'the printed undo only previews' '^0: .*1 to delete.*Nothing is written' "$(eval "outcome on 0 $(commands app/ | cut -d'|' -f1)")"
 like 'the future is refused' '^2: .*future' "$(outcome on 0 history --prefix app/ --since '2999-01-01 00:00')"
 like '... a bad time' '^2: .*--since' "$(outcome on 0 history --prefix app/ --since 25:00)"
 like '... a time without a prefix' '^2: .*--prefix' "$(outcome on 0 history app/ --since 1h)"
