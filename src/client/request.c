@@ -455,6 +455,7 @@ void request_init_copy(struct consens_request *copy,
     copy->compares_revision = request->compares_revision;
     copy->has_reads = request->has_reads;
     copy->has_special_option = request->has_special_option;
+    copy->fails_if_full = request->fails_if_full;
     copy->limit = request->limit;
     copy->actual = request->actual;
     if (request->refusal != CONSENS_OK) {
@@ -465,7 +466,8 @@ void request_init_copy(struct consens_request *copy,
         request_refuse(copy, unwanted.refusal,
                        "a key is too long: it has 1 to 1024 bytes, or up to 8192 with "
                        "consens_request_set_long_keys()");
-        copy->limit = unwanted.limit;
+        copy->fails_if_full = request->fails_if_full;
+    copy->limit = unwanted.limit;
         copy->actual = unwanted.bytes;
     }
     move_arguments(&copy->base.command.op, storage);

@@ -50,6 +50,7 @@ struct consens_request {
     bool compares_revision;   // likewise: a condition on a revision or a version
     struct long_key in_parts; // the first one of a transaction
     bool has_special_option;  // one that keeps it out of batches (batches.c)
+    bool fails_if_full;       // without a retry, because the caller can free space
     struct cs_buffer texts[REQUEST_TEXTS];
 };
 

@@ -363,12 +363,15 @@ int reverts_write(struct reverts *reverts)
         if (attempt.write_count == 0) {
             break;
         }
-        consens_future_t *future = send_request(reverts, build_txn(reverts, &attempt));
+        const bool can_free = reverts->may_split && attempt.writes[0]->growth_bytes < 0;
+        consens_request_t *txn = build_txn(reverts, &attempt);
+        txn->fails_if_full = can_free;
+        consens_future_t *future = send_request(reverts, txn);
         const struct consens_answer *answer = consens_future_get(future);
         is_pending = adapt(reverts, &attempt, answer);
         const bool is_full =
             answer->code == CONSENS_MEMORY_FULL || answer->code == CONSENS_DISK_FULL;
-        if (is_full && reverts->may_split && attempt.writes[0]->growth_bytes < 0) {
+        if (is_full && can_free) {
             code = CLI_CONTINUE;
         } else if (!is_pending && (code = check_answer(reverts, answer)) == CLI_OK) {
             reverts->revision = answer->revision;

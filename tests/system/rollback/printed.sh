@@ -12,7 +12,7 @@ follow() { local line && line=$(tail -1 err) && env -i TMPDIR="$TMPDIR" bash -c 
 on_terminal() { /usr/bin/python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' "$consens" "$@" </dev/null | sed 's/.*\x1b\[K//; s/\r//g'; }
 fill() { seq -f '{"key":"'"$1"'%04g","value":"'"$(printf "%0$3d" 0)"'"}' "$2" | c import >out 2>&1; }
 export TZ=UTC TMPDIR=$work/tmp CONSENS_ENDPOINTS=tcp://127.0.0.1:$((ports[0] + 20000))
-start 0 CONSENS_LIMITS_HISTORY=8M CONSENS_LIMITS_MEMORY=12M
+start 0 CONSENS_LIMITS_MEMORY=1M
 
 # ---- the preview
 title='# The settings of the billing service, by hand'
@@ -65,30 +65,47 @@ is '... and can be taken back' '0 1501' "$? $(c ls m/ --count)"
 run clear m/
 
 # ---- the quota
-head -c 500000 /dev/zero | tr '\0' x >value
-exhaust() { for i in {1..30}; do run put "$1$i" @value || break; done; for i in {1..9}; do fill "$1$i-" 1 60000 || break; done; }
+head -c 1000000 /dev/zero | tr '\0' x >large && head -c 100000 large >small
+exhaust() {
+    for i in {1..20}; do [ "$(code -XPUT "$(url 0)/q/z$i" --data-binary @small)" = 507 ] && break; done
+    below 'the store is full' 20 "$i"
+}
+sizes() { c ls q/ --sizes; }
 for count in 300 1200; do
-    run clear q/ && fill q/a $count 300 && good=$(contents q/) && run snapshot save file && run clear q/
-    exhaust q/z
-    like 'the store is full' memory_full "$(<out)"
-    bad=$(contents q/)
-    run rollback q/ --from file --yes
-    is "$count keys return at the quota" "0 $good" "$? $(contents q/)"
+    fill q/a $count 400 && good=$(contents q/) && run snapshot save file && run clear q/ && exhaust && bad=$(sizes)
+    timeout 50 "$consens" rollback q/ --from file --yes --timeout 1m >out 2>err
+    is "$count keys return at the quota, without waiting for space" "0 $good" "$? $(contents q/)"
 done
 follow
-is '... and that is taken back without the history' "0 $bad" "$? $(contents q/)"
-run put q/a00 1 && bad=$(contents q/)
-run rollback q/a --end q/a0900 --from file --yes
-like 'a small rollback that does not fit writes nothing' "^4 $bad.*nothing was written" "$? $(contents q/) $(tail -1 err)"
-run rollback q/z --from file
+is '... and that is taken back' "0 $bad" "$? $(sizes)"
+run put q/a00 1 && bad=$(sizes)
+run rollback q/a --end q/a0900 --from file --yes --timeout 500ms
+is 'a small rollback that does not fit deletes nothing' "$bad" "$(sizes)"
+run rollback q/ --from file --yes --fence gone=1
+sed -i "s/ --fence 'gone=1'//" err && like 'a refused rollback can be resumed' ' --resume ' "$(tail -1 err)"
 follow
-is 'the confirmation has --force where that is needed' '0 0' "$? $(c ls q/z --count)"
+is '... at the quota' "0 $good" "$? $(contents q/)"
+
+# ---- another cluster, with a short history
+run clear q/ && exhaust
+run rollback q/a --from file --yes --timeout 1m &
+waiting=$!
+until_true 30 grep -qe --resume err
+kill_nine 0
+rm -r "consens-data-${ports[0]}"
+start 0 CONSENS_LIMITS_HISTORY=8M
+wait $waiting
+like 'a new cluster gets no advice to resume' 'cannot be resumed' "$(tail -1 err)"
+run rollback a/ --from backups --yes
+like '... and no backup of the old one' "^4 .*another cluster's" "$? $(<err)"
+run put a/file good && run snapshot save backups/consens-20200102T100000Z.snapshot
+run put a/file bad && spoiled=$(now) && run snapshot save backups/consens-20200102T110000Z.snapshot
+for i in {1..9}; do run put "q/$i" @large; done
+run rollback q/ --from backups
 follow
-is 'one transaction that exceeds the history is taken back' "0 $bad" "$? $(contents q/)"
-run rollback q/a --from file --yes
-c clear q/z >out
+is 'the confirmation has --force where that is needed' '0 0' "$? $(c ls q/ --count)"
 follow
-is 'a rollback that was stuck resumes' "0 $good" "$? $(contents q/)"
-run undo "$(c export --from backups 2>err | jq .revision)" a/
-follow
-like 'a lost revision leads to the backup before it' 'using .*T100000Z' "$(head -1 err)"
+is 'one transaction that exceeds the history is taken back' '0 9' "$? $(c ls q/ --count)"
+run undo "$spoiled" a/
+follow && follow
+is 'a lost revision leads to the backup before it' good "$(c get a/file)"
