@@ -151,6 +151,19 @@ groups:
           description: >-
             Check "systemctl status consens-backup.timer consens-backup.service", or the job that takes your backups.
 
+      # Only for an hourly schedule: the last backup was fresh during 20 of the last 48 hours.
+      - alert: ConsensBackupLate
+        expr: >-
+          time() - cluster:consens:backup_timestamp_seconds > 3 * 3600 < 26 * 3600
+          and count_over_time((time() - cluster:consens:backup_timestamp_seconds < 3600)[2d:1h]) >= 20
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            has missed its hourly backups for 3 hours.
+          description: >-
+            Check "systemctl status consens-backup-hourly.timer consens-backup.service", or the job that takes your backups.
+
   - name: consens-capacity
     rules:
       - alert: ConsensDiskFull

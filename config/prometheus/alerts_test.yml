@@ -118,6 +118,7 @@ tests:
       - {series: 'consens_backups_total{job="restarted", instance="n1"}', values: 0+0x99 1+0x9 0+0x220}
       - {series: 'consens_backup_age_seconds{job="restarted", instance="n1"}', values: _x100 0+300x9}
       - {series: 'consens_backups_total{job="new", instance="n1"}', values: _x200 0+0x130}
+      - {series: 'consens_backup_age_seconds{job="was-hourly", instance="n1"}', values: 1800+0x275 0+300x50}
     promql_expr_test:
       - expr: ALERTS
         eval_time: 25h50m
@@ -126,6 +127,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="ConsensBackupMissing", job="never"}', value: 1}
           - {labels: '{alertname="ConsensBackupMissing", job="stopped"}', value: 1}
+          - {labels: '{alertname="ConsensBackupLate", job="was-hourly"}', value: 1}
 
   - name: an unreachable peer alerts once, and not its namesake in another cluster
     interval: 1m

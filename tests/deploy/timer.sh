@@ -6,7 +6,7 @@
 manual=config/docs/backup.md
 prepare_packages
 dpkg-deb -R build/deb/consens_*.deb "$work/earlier"
-find "$work/earlier" -name 'consens-backup.*' -delete
+find "$work/earlier" -name 'consens-backup*' -delete
 sed -i 's/^Version:.*/Version: 0.7.0/' "$work/earlier/DEBIAN/control"
 sed -Ei '/consens-backup/s/deb-systemd-(helper|invoke)/false/' "$work/earlier/DEBIAN"/p*
 dpkg-deb -Znone -b "$work/earlier" >/dev/null
@@ -17,18 +17,22 @@ boot "$work"/{build,earlier.deb,override.conf,copy-backup,rclone.conf} /usr/bin/
 
 INSTALL='dpkg -i build/deb/consens_*.deb'
 RUN='systemctl reset-failed; systemctl start consens-backup'
-timer() { inside 'systemctl show -P ActiveState,UnitFileState consens-backup.timer' | xargs; }
+timer() { inside "systemctl show -P ActiveState,UnitFileState consens-backup${1:-}.timer" | xargs; }
 saves() { # WHAT, KEYS, COMMANDS
     must "$1" "$3"'; consens snapshot verify $(ls /var/backups/consens/*.snapshot | tail -n 1)'
     like 'with its keys' "^keys: $2$" "$output"
 }
 
 must 'a package without the timer is upgraded, twice' "dpkg -i earlier.deb; $INSTALL; $INSTALL"
-is 'the timer stays off' 'inactive disabled' "$(timer)"
+is 'the timer stays off' 'inactive disabled inactive disabled' "$(timer) $(timer -hourly)"
 must 'the package is installed anew' "dpkg -P consens; $INSTALL"
 is 'the timer runs' 'active enabled' "$(timer)"
 must 'the package is upgraded' "$INSTALL; consens ready --wait 1m; consens put a 1"
 is 'it still runs' 'active enabled' "$(timer)"
+is 'and so does the hourly one' 'active enabled' "$(timer -hourly)"
+inside 'systemctl stop consens-backup.timer'
+is 'which stops with it' 'inactive enabled' "$(timer -hourly)"
+inside 'systemctl disable consens-backup-hourly.timer; systemctl start consens-backup.timer'
 # systemd draws the random delay anew whenever the clock is set.
 saves 'the next day has a backup of the single node' 1 'printf "[Timer]\nRandomizedDelaySec=0\n" |
     install -D -m 644 /dev/stdin /run/systemd/system/consens-backup.timer.d/now.conf; systemctl daemon-reload

@@ -169,6 +169,7 @@ tier_check_release() {
     step build-arm64 counts tests/tools/cross.sh
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
     step build-deb counts tests/deploy/packages/build.sh
+    step upgrade-deb counts tests/deploy/packages/upgrade.sh
     for piece in package timer swap compose memory power kubelet; do
         step "machine-$piece" counts "tests/deploy/$piece.sh"
     done

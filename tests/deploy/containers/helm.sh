@@ -65,6 +65,7 @@ delete_pods() {
 kubectl() {
     case "$1 ${2:-}" in
     exec\ *) bash "$work/pods/store.$2" "${@:4}" ;;
+    logs\ *) cat "$work/pods/store.$2.log" ;;
     'delete pod') delete_pods "${@:3}" ;;
     *) command kubectl "$@" ;;
     esac
@@ -121,6 +122,11 @@ part_files() {
         like "the schema refuses $wrong" "don't meet the specifications" "$(render --set "$wrong")"
     done
     like 'a backup needs a volume' 'need backup.volume' "$(render --set backup.enabled=true)"
+    like 'backups are pruned by age' 'keep, "3", --keep-days, "3", --keep-hours, "24", --keep-nonempty' "$(render -f values.yaml --set backup.keep=3)"
+    like 'unless the image is too old' 'keep, "7"]' "$(render -f values.yaml --set image.tag=0.8.0)"
+    retention() { render "$@" | sed -n '/CONSENS_LIMITS_RETENTION/{n;s/.*: //p}' | xargs; }
+    is 'the retention is a day, unless the values decide' 24h,7d, \
+        "$(retention),$(retention --set env.CONSENS_LIMITS_RETENTION=7d),$(retention --set env.CONSENS_LIMITS_HISTORY=32M)"
     like 'tokens need a secret' 'would protect nothing' "$(render -f values.yaml --set insecure=true)"
     like 'a ServiceMonitor declares its token' '"token","add","prometheus".*"--monitor","--https-only"' "$(render --set serviceMonitor.enabled=true)"
 }
@@ -178,6 +184,17 @@ part_life() {
     is 'no container has failed or was restarted' '' "$(cat exits)"
 }
 
+go_back() {
+    client app/greeting -XPUT -d spoiled >/dev/null
+    seq -f "{\"key\":\"large/%g\",\"value\":\"$(printf %0100000d 0)\"}" 200 | inside 0 import &>output
+    inside 0 undo "$(inside 0 clear large/ --json | jq .revision)" large/ --yes &>output
+    is 'a deletion of 20 MB is undone' 200 "$(inside 0 ls large/ --count)"
+    inside 0 clear large/ >output
+    TIME=$(date -u +%FT%TZ) eval "$(block 'with_backups()')" >output
+    eval "with_backups $(grep -o 'rollback .*--yes.*' output | tail -n 1)" >output
+    is 'a copy of the backup job rolls back' hello "$(client app/greeting)"
+}
+
 part_rescue() {
     [ -e stop ] || {
         upgrade --set replicas=5
@@ -199,6 +216,7 @@ part_rescue() {
     FILE=$(find "volumes/$(kubectl get pvc backups -o jsonpath='{.spec.volumeName}')" -type f -printf %f)
     like 'and leaves one file' '^consens-[^.]*.snapshot$' "$FILE"
 
+    go_back
     client app/greeting -XPUT -d newer >/dev/null
     lose_volume 0 2
     until_true 120 grep -qE 'consens-1:[-0-9a-f]{8,}' node-pod-1.log

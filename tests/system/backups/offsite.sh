@@ -65,6 +65,24 @@ leave_room_for 6
 run_unit
 is 'and the run succeeds if that is enough' 0 $?
 
+fill() {
+    rm backups/* && mount -o remount,size=400m backups
+    for age in '2 days' '5 hours' '4 hours' '3 hours' '2 hours' '1 hour'; do
+        cp large "backups/consens-$(date -ud "$age ago" +%Y%m%dT%H%M%SZ).snapshot"
+    done
+    daily=$(find backups -type f | sort | head -n 1)
+}
+outcome() { echo "$1 $(grep -c 'early, because space is short' out) $(ls "$daily")"; } # CODE
+fill && leave_room_for 8
+run_unit
+is 'an hourly backup makes room' "0 1 $daily" "$(outcome $?)"
+fill && leave_room_for 5
+run_unit
+like 'also if the disk is too full to begin' "^74 [1-3] $daily" "$(outcome $?)"
+fill && mount -o "remount,size=$((13 * $(stat -c %s large) / 2))" backups
+"$consens" snapshot save backups --keep-days 7 --keep-hours 24 --endpoints "$(url 0)" >out
+is 'and without --leave-space, as in the chart' "0 1 $daily" "$(outcome $?)"
+
 kill_nine 0
 rm -r consens-data* backups/* etc
 PATH=${consens%/*}:$PATH follow 'age -d'

@@ -33,6 +33,8 @@ put_until 0 key value >out
 is 'it goes once a new one has keys' 2006 "$(rotate 2006 --keep 1 --keep-nonempty)"
 save file --keep-nonempty
 like 'the option needs --keep' '^2 .*needs --keep' "$? $(<out)"
+save b --keep 1 --keep-hours 24
+like 'hours need days' '^2 .*needs --keep-days' "$? $(<out)"
 
 save 'a $(name)' --then 'cp "$CONSENS_BACKUP" copy' && "$consens" snapshot verify copy >out
 is 'the command gets the whole file, under any name' 0 $?
