@@ -106,7 +106,7 @@ static void an_unknown_zone_refuses_only_local_times(void **state)
     }
     expect("", "14:00", "2026-01-05T14:00:00Z");
     expect(":Etc/UTC", "14:00", "2026-01-05T14:00:00Z");
-    expect("<-02>2<-01>,M3.5.0/-1,M10.5.0/0", "14:00", "2026-01-05T14:00:00-02:00");
+    expect("<-02>2<-01>,M3.5.0/-1,J300/0", "14:00", "2026-01-05T14:00:00-02:00");
 }
 
 static void anything_else_is_invalid(void **state)

@@ -180,7 +180,8 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
         }
     } else if (canvass.has_listed && time_s > now_s) {
         log_message(
-            "consens %s: %s lies ahead. For an earlier day, add the date, or write \"yesterday 18:00\"",
+            "consens %s: %s lies ahead. For an earlier day, add the date, "
+            "or write \"yesterday 18:00\"",
             remote->command, local_time_format(time_s).text);
     } else if (canvass.has_listed) {
         log_message("consens %s: no node that was reached can read at %s",

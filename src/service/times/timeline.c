@@ -100,7 +100,7 @@ static void add_span(struct timeline *timeline, struct period span)
     timeline->is_unsaved = true;
 }
 
-/* A write's time is the border between two spans, so the last writes need an empty span behind them. */
+/* A write's time is the border between two spans, so an empty span follows the last writes. */
 void timeline_seal(struct timeline *timeline)
 {
     const struct period *span = find_last_span(timeline);
