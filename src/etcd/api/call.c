@@ -8,7 +8,6 @@
 #include "base/block_cache.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "config/advertised.h"
 #include "front/inproc/inproc.h"
 #include "limits/memory.h"
 #include "limits/resources.h"
@@ -17,7 +16,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 enum {
     HELD_BYTES_MIN = 64 * 1024, // a call may hold this much even if the budget is spent
@@ -46,20 +44,6 @@ bool etcd_is_loading(const struct etcd *etcd)
 bool etcd_is_cut_off(const struct etcd *etcd)
 {
     return atomic_load(&etcd->progress->is_cut_off);
-}
-
-bool etcd_may_name_others(const struct etcd *etcd, struct cs_view authority)
-{
-    struct advertised used;
-    struct advertised own;
-    struct error ignored;
-    if (!advertised_read(authority, &used, &ignored)) {
-        return true;
-    }
-    const char *own_url = etcd->settings->own_written.etcd_advertise;
-    bool is_own = advertised_read(view_of_text(own_url), &own, &ignored) &&
-                  strcasecmp(used.host, own.host) == 0;
-    return used.is_name && !is_own;
 }
 
 bool etcd_is_ending(const struct etcd *etcd)

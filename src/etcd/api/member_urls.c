@@ -12,6 +12,8 @@
 #include "wire/announcement.h"
 #include "wire/member_entry.h"
 
+#include <strings.h>
+
 static void copy(struct cs_view text, char out[SETTINGS_TEXT_BYTES])
 {
     memset(out, 0, SETTINGS_TEXT_BYTES);
@@ -198,4 +200,18 @@ bool member_urls_check_security(struct etcd_call *call, struct cs_view list)
     call_fail(call, ETCD_FAILED_PRECONDITION, "consens: no member was added: %s",
               why.text);
     return false;
+}
+
+bool etcd_may_name_others(const struct etcd *etcd, struct cs_view authority)
+{
+    struct advertised used;
+    struct advertised own;
+    struct error ignored;
+    if (!advertised_read(authority, &used, &ignored)) {
+        return true;
+    }
+    const char *own_url = etcd->settings->own_written.etcd_advertise;
+    bool is_own = advertised_read(view_of_text(own_url), &own, &ignored) &&
+                  strcasecmp(used.host, own.host) == 0;
+    return used.is_name && !is_own;
 }
