@@ -494,10 +494,8 @@ static void refuse(struct calls *calls,
                      holds_may_move(call, response, calls->links.address_count)) &&
                     may_repeat && now_ms < future->deadline_ms;
     call->is_in_doubt = call->is_in_doubt || is_unknown;
-    if (future->request->fails_if_full && !call->is_in_doubt) {
-        is_again &= response->result.status != CS_MEMORY_FULL &&
-                    response->result.status != CS_DISK_FULL;
-    }
+    is_again &=
+        call->is_in_doubt || !request_ends_at(future->request, response->result.status);
     if (is_expired) {
         tries_forget_session(&calls->tries, call->session);
     }

@@ -2,7 +2,7 @@
  * hints.c - prints the `rollback` or `undo` that previews, confirms, resumes or reverts a change.
  * Pasted into a shell, that command must reach exactly the same cluster and keys.
  */
-#define _GNU_SOURCE // basename(), program_invocation_name
+#define _GNU_SOURCE // program_invocation_name
 
 #include "cli/rollback/hints.h"
 
@@ -66,7 +66,8 @@ static void print_program(void)
     (void)environment_read("SUDO_COMMAND", command);
     command[strcspn(command, " ")] = '\0';
     (void)fputc(' ', stderr);
-    if (strcmp(basename(command), program_invocation_short_name) == 0) {
+    const char *slash = strrchr(command, '/');
+    if (slash != NULL && strcmp(slash + 1, program_invocation_short_name) == 0) {
         print_word("sudo");
         print_option("-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
     }

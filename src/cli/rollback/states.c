@@ -285,7 +285,7 @@ append_key(struct input *input, const struct import_key *key, uint64_t revision)
     return is_written;
 }
 
-/* Needs no history, which a large change may have displaced, and omits every key that was spared. */
+/* Needs no history, which a large change may have displaced, and omits every spared key. */
 int states_load_inverse(struct states *states, const char *directory)
 {
     struct states saved = {.remote = states->remote, .cluster = states->cluster};
