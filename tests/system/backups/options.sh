@@ -27,7 +27,7 @@ is 'the newest with keys outlasts empty ones' '2002 2004' "$(rotate 2004 --keep 
 like 'and is named' "^kept $(of_year 2002)" "$(<out)"
 put_until 0 'lock?ttl=1h' holder >out
 is 'it also outlasts those that have only a lock' '2002 2004' "$(rotate 2004 --keep 1 --keep-nonempty)"
-is 'but only with the option' 2005 "$(rotate 2005 --keep 1)"
+is 'but only with the option' 2005 "$(rotate 2005 --keep 7 --keep 1)"
 cp full "$(of_year 2002)"
 put_until 0 key value >out
 is 'it goes once a new one has keys' 2006 "$(rotate 2006 --keep 1 --keep-nonempty)"
