@@ -18,9 +18,9 @@ static int find(const struct remote *remote,
 {
     const uint64_t cluster = canvass_identify_anew(remote);
     if (cluster == 0) {
-        log_message(
-            "consens %s: no node has told the cluster's ID, which selects the backups in a directory. Name a backup's file instead",
-            remote->command);
+        log_message("consens %s: no node has told the cluster's ID, which selects the "
+                    "backups in a directory. Name a backup's file instead",
+                    remote->command);
         return CLI_NOT_APPLIED;
     }
     char id[24];

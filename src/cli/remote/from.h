@@ -10,7 +10,7 @@
 
 /*
  * If --from is a directory, replaces it, --at and --revision by the newest intact backup that is
- * later than neither, and names that on stderr. Returns CLI_OK, or the exit code of a printed error.
+ * later than neither, and names that on stderr. Returns the exit code.
  */
 int from_apply(struct remote *remote);
 

@@ -198,16 +198,8 @@ static void print_confirmation(const struct rollback *rollback)
     }
 }
 
-/* Asks with a new client, because the command's own refuses another cluster. */
-static bool is_cluster_replaced(const struct rollback *rollback)
-{
-    const uint64_t cluster = canvass_identify_anew(&rollback->remote);
-    return cluster != 0 && rollback->states.cluster != 0 &&
-           cluster != rollback->states.cluster;
-}
-
 /*
- * Prints the totals, and how to confirm, resume or undo the command. Returns the exit code, which is
+ * Prints the totals, and the command that may follow. Returns the exit code, which is
  * CLI_CONFLICT if the written state is not exactly the wanted one.
  */
 static int conclude(const struct rollback *rollback, int code)
@@ -225,10 +217,10 @@ static int conclude(const struct rollback *rollback, int code)
         }
         return flushed;
     }
-    if (code != CLI_OK && is_saved && is_cluster_replaced(rollback)) {
-        log_message(
-            "consens %s: the cluster was replaced or restored, so this command cannot be resumed. Check the nodes, and begin again with a preview",
-            remote->command);
+    if (code != CLI_OK && is_saved && states_is_cluster_replaced(&rollback->states)) {
+        log_message("consens %s: the cluster was replaced or restored, so this command "
+                    "cannot be resumed. Check the nodes, and begin again with a preview",
+                    remote->command);
     } else if (code != CLI_OK && is_saved) {
         log_message("consens %s: some keys may have been written. To continue:",
                     remote->command);
@@ -427,9 +419,10 @@ static int check_revision(struct rollback *rollback, uint64_t revision)
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_check(remote, answer);
     if (answer->code == CONSENS_CHANGES_LOST) {
-        log_message(
-            "consens %s: on a machine with the backups, this shows a rollback to the last one before that change, which also reverts all later writes:",
-            remote->command);
+        log_message("consens %s: on a machine with the backups, this shows a rollback "
+                    "to the last one before that change, which also reverts all later "
+                    "writes:",
+                    remote->command);
         hints_print(remote, (struct hint){.backup = HINTS_BACKUP_DIRECTORY,
                                           .time_s = clock_wall_us() / 1000000,
                                           .revision = revision});
@@ -546,9 +539,9 @@ int cli_run_rollback(struct remote *remote)
     if ((remote->values[OPTION_AT] != NULL) + (revision > 0) + (remote->backup != NULL) +
             (directory != NULL) !=
         1) {
-        log_message(
-            "consens rollback: pass exactly one of --at TIME, --revision N, "
-            "--from BACKUP and --resume DIR. Only a directory of backups takes a time or a revision");
+        log_message("consens rollback: pass exactly one of --at TIME, --revision N, "
+                    "--from BACKUP and --resume DIR. Only a directory of backups takes "
+                    "a time or a revision");
         return CLI_USAGE;
     }
     struct rollback rollback = {0};

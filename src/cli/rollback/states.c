@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/console.h"
 #include "cli/keys/list.h"
+#include "cli/remote/canvass.h"
 #include "fs/files.h"
 
 #include <errno.h>
@@ -264,6 +265,13 @@ int states_load(struct states *states, const char *directory)
     }
     states->done_count = load_u64(words + WORD_BYTES);
     return CLI_OK;
+}
+
+/* Asks with a new client, because the command's own refuses another cluster. */
+bool states_is_cluster_replaced(const struct states *states)
+{
+    const uint64_t cluster = canvass_identify_anew(states->remote);
+    return cluster != 0 && states->cluster != 0 && cluster != states->cluster;
 }
 
 /* A missing key gets no line. */

@@ -47,6 +47,8 @@ int states_export(struct states *states, enum state_id id, const char *backup);
 int states_export_past(struct states *states, enum state_id id, uint64_t revision);
 /* Opens saved states, unless they have changed or are those of another range or cluster. */
 int states_load(struct states *states, const char *directory);
+/* True if another cluster responds now, for which states_load() would refuse them. */
+bool states_is_cluster_replaced(const struct states *states);
 /*
  * Fills the first two states with only the keys that the command of this directory has written, in
  * the opposite direction. A write in doubt has revision 0. Rewind them before the first key.

@@ -54,7 +54,7 @@ find_revision "deleted=$keys"
 like 'the node that was asked has the address' 'keys_deleted user=- address=127.0.0.1 ' "$(cat node-0.log)"
 filter() { mv deleted.json past.json && jq 'select(.key != "app/lock")' past.json >deleted.json; }
 undo 'history, through jq' 'export .*--revision' 'import .*leases$' filter
-follow 'export .*--from' 2>out
+follow '^consens export .*--from' 2>out
 is 'the backup gives the same file' '' "$(cmp past.json deleted.json 2>&1)"
 is 'a second import writes only the key that loses its lease' '{"code":"ok","keys":1,"kept":'$((keys - 1))'}' \
     "$(consens import deleted.json --if-absent --json 2>out)"
@@ -81,7 +81,7 @@ code -XPUT "$(url 0)/app/[1-20]?ttl=1h" --data-binary @value >out
 { consens put app/0 owned --owner app/9 && consens snapshot save keys.snapshot && consens clear app/; } >out
 find_revision 'address=127.0.0.1 deleted=21'
 like 'the history has lost it' changes_lost "$(follow 'export .*--revision' 2>&1)"
-is 'the backup has it' '21 keys' "$(follow 'export .*--from' && follow 'import .*leases$')"
+is 'the backup has it' '21 keys' "$(follow '^consens export .*--from' && follow 'import .*leases$')"
 like 'with TTLs and owners' '"owner":"app/9".*"ttl_ms":3600000' "$(consens ls --json --keys | paste -s)"
 kill_nine 0
 
@@ -107,7 +107,7 @@ undo 'as etcd' '^etcdctl get' 'import .*--endpoints'
 printf 'version("apps") = "0"\n\ndel apps\n\ndel app/ --prefix\n\n' | etcdctl txn --command-timeout 1m >out
 find_revision "deleted=$((keys - 1))"
 etcdctl put app/newer new >out
-undo 'as etcd, from a snapshot' 'export .*--from' 'import .*--endpoints'
+undo 'as etcd, from a snapshot' '^consens export .*--from' 'import .*--endpoints'
 
 # ---- a snapshot that etcd wrote
 kill_nine 0
@@ -117,5 +117,5 @@ spawn_with_new_log 1 etcd --data-dir real --listen-client-urls "$(url 1)" --adve
     --listen-peer-urls "$(url 2)"
 until_true 30 etcdctl put app/k v >out 2>&1
 etcdctl snapshot save keys.snapshot >out 2>&1
-follow 'export .*--from'
+follow '^consens export .*--from'
 like "etcd's snapshot is read" '^\{"key":"app/k","value":"v",' "$(cat deleted.json)"
