@@ -86,7 +86,7 @@ static void a_crash_at_any_call_of_a_save_keeps_the_earlier_times(void **state)
     }
 }
 
-static void a_failed_save_is_repeated_and_an_idle_node_does_not_write(void **state)
+static void a_failed_save_is_repeated_and_idle_seconds_survive(void **state)
 {
     (void)state;
     begin(1);
@@ -95,10 +95,12 @@ static void a_failed_save_is_repeated_and_an_idle_node_does_not_write(void **sta
     const uint64_t written_s = put();
     run(MINUTE_S);
     assert_true(sim_disk_has_failed(disk));
-    const uint64_t calls = sim_disk_counters_of(disk).calls;
     run(3 * MINUTE_S);
-    assert_int_equal(sim_disk_counters_of(disk).calls, calls);
+    const uint64_t idle_s = put() - MINUTE_S;
     assert_int_equal(time_after_crash(1), written_s);
+    run(1);
+    const struct timeline *timeline = service_timeline(engine.service);
+    assert_int_equal(timeline_find_revision(timeline, idle_s).revision, 1);
     end();
 }
 
@@ -106,7 +108,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_crash_at_any_call_of_a_save_keeps_the_earlier_times),
-        cmocka_unit_test(a_failed_save_is_repeated_and_an_idle_node_does_not_write),
+        cmocka_unit_test(a_failed_save_is_repeated_and_idle_seconds_survive),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -220,32 +220,18 @@ static void a_file_that_is_cut_damaged_or_foreign_is_void(void **state)
     buffer_fini(&file);
 }
 
-/* Revision 9 from second 2 on; the table is saved in second 3, and loaded in second 100. */
-static void crash(struct timeline *timeline, uint64_t revision_after)
-{
-    timeline_fini(timeline);
-    for (uint64_t s = 1; s <= 3; s++) {
-        add(timeline, s, 9, 0);
-    }
-    reload(timeline);
-    add(timeline, 100, revision_after, 0);
-}
-
-static void idle_seconds_outlast_a_crash_if_nothing_was_written(void **state)
+static void the_seconds_after_the_last_save_are_a_gap(void **state)
 {
     (void)state;
     struct timeline timeline = {0};
-    crash(&timeline, 10);
+    for (uint64_t s = 1; s <= 3; s++) {
+        add(&timeline, s, 9, 0);
+    }
+    reload(&timeline);
+    add(&timeline, 100, 10, 0);
     assert_int_equal(timeline_find_revision(&timeline, 50).verdict, TIMELINE_GAP);
     assert_int_equal(timeline_find_revision(&timeline, 50).before_s, 3);
     assert_int_equal(timeline_find_time(&timeline, 10), 0);
-    crash(&timeline, 9);
-    assert_int_equal(timeline_find_revision(&timeline, 50).revision, 9);
-    add(&timeline, 40, 10, 0); // the clock was wrong
-    restart(&timeline);
-    add(&timeline, 60, 11, 0);
-    assert_int_equal(timeline_find_revision(&timeline, 30).revision, 9);
-    assert_int_equal(timeline_find_revision(&timeline, 50).verdict, TIMELINE_GAP);
     timeline_fini(&timeline);
 }
 
@@ -254,7 +240,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_table_agrees_with_a_model_through_lag_steps_and_restarts),
         cmocka_unit_test(a_busy_table_is_bounded_and_reaches_as_far_as_the_history),
-        cmocka_unit_test(idle_seconds_outlast_a_crash_if_nothing_was_written),
+        cmocka_unit_test(the_seconds_after_the_last_save_are_a_gap),
         cmocka_unit_test(the_oldest_runs_are_dropped),
         cmocka_unit_test(a_revision_that_falls_voids_the_table),
         cmocka_unit_test(a_file_that_is_cut_damaged_or_foreign_is_void),

@@ -13,7 +13,7 @@
 #include <errno.h>
 #include <poll.h>
 
-enum { SAVE_INTERVAL_MS = 30 * 1000 }; // leaves a slow disk half of the promised minute
+enum { SAVE_INTERVAL_MS = 50 * 1000 }; // leaves a slow disk the rest of the promised minute
 
 struct job {
     const struct files *files;
@@ -72,7 +72,6 @@ static void start_write(struct engine *engine)
     *job = (struct job){&engine->files,
                         .reserve_bytes = replica_reserve_bytes(engine->replica)};
     timeline_pack(service_timeline(engine->service), cluster_of(engine), &job->content);
-    service_timeline(engine->service)->is_unsaved = false;
     task_start(engine->times_file.task);
 }
 
@@ -100,7 +99,7 @@ void times_file_tick(struct engine *engine, uint64_t now_ms)
     if (file->due_ms == 0) {
         file->due_ms = now_ms + SAVE_INTERVAL_MS;
     } else if (maybe_finish_write(file) && now_ms >= file->due_ms &&
-               (service_timeline(engine->service)->is_unsaved || file->has_failed)) {
+               service_timeline(engine->service)->spans.bytes > 0) {
         file->due_ms = now_ms + SAVE_INTERVAL_MS;
         start_write(engine);
     }

@@ -82,7 +82,6 @@ static void add_span(struct timeline *timeline, struct period span)
     struct period *last = find_last_span(timeline);
     if (last != NULL && last->value == span.value && last->last_s + 1 == span.first_s &&
         !is_empty(&span)) {
-        timeline->is_unsaved |= is_empty(last);
         last->last_s = span.last_s;
         return;
     }
@@ -97,7 +96,6 @@ static void add_span(struct timeline *timeline, struct period span)
         drop_spans(timeline, count / DROPPED_SHARE);
     }
     buffer_append(&timeline->spans, &span, sizeof span);
-    timeline->is_unsaved = true;
 }
 
 /* A write's time is the border between two spans, so an empty span follows the last writes. */
@@ -108,21 +106,6 @@ void timeline_seal(struct timeline *timeline)
         add_span(timeline, (struct period){span->last_s + 1, span->last_s,
                                            timeline->last.revision});
     }
-}
-
-/*
- * The first second of a span that follows a gap; normally the next one. But an idle node does not
- * save its table. If the loaded one was not sealed, and its revision is still the current one, then
- * that was the revision of all seconds in between (H7).
- */
-static uint32_t
-find_first_second(const struct timeline *timeline, uint64_t revision, uint32_t now_s)
-{
-    const struct period *open = &timeline->loaded;
-    return open->last_s != 0 && !is_empty(open) && open->value == revision &&
-                   open->last_s < now_s
-               ? open->last_s + 1
-               : now_s + 1;
 }
 
 /* True if the node was proven caught up shortly before `wall_ms`, so the sample may be recorded. */
@@ -162,10 +145,7 @@ void timeline_add(struct timeline *timeline, const struct timeline_sample *sampl
     const struct period *span = find_last_span(timeline);
     if (is_current(sample, sample->wall_ms) && (span == NULL || span->last_s != now_s)) {
         // After a gap, an empty span dates the writes in the rest of this second.
-        add_span(timeline,
-                 (struct period){find_first_second(timeline, sample->revision, now_s),
-                                 now_s, sample->revision});
-        timeline->loaded = (struct period){0};
+        add_span(timeline, (struct period){now_s + 1, now_s, sample->revision});
     }
     timeline->runs[timeline->run_count - 1].last_s = now_s;
     timeline->last = *sample;
@@ -216,11 +196,6 @@ struct timeline_match timeline_find_revision(const struct timeline *timeline,
     uint32_t seen_count = 0;
     for (uint32_t i = 0; i < timeline->run_count; i++) {
         const struct period *span = find_span(timeline, i, time_s);
-        if (seen_count == 0 && match.verdict == TIMELINE_KNOWN &&
-            timeline->runs[i].first_s <= time_s) {
-            // A run inferred this second at its start, by a clock that was later set back.
-            match = (struct timeline_match){.verdict = TIMELINE_GAP};
-        }
         seen_count +=
             timeline->runs[i].first_s <= time_s && time_s <= timeline->runs[i].last_s;
         if (span != NULL && time_s <= span->last_s) {
@@ -324,7 +299,6 @@ bool timeline_unpack(struct timeline *timeline, uint64_t cluster, struct cs_view
                                       load_u64(row + WORD_BYTES)};
         if (i >= run_count) {
             buffer_append(&timeline->spans, &period, sizeof period);
-            timeline->loaded = period;
         } else if (period.value <= span_count &&
                    (i == 0 || period.value >= timeline->runs[i - 1].value)) {
             timeline->runs[timeline->run_count++] = period;

@@ -48,8 +48,6 @@ struct timeline { // all 0: empty
     uint32_t run_count;
     struct cs_buffer spans; // of struct period, by rising revision
     struct timeline_sample last;
-    struct period loaded; // the last span that was unpacked, until another is added
-    bool is_unsaved; // more has happened than idle seconds; whoever saves it clears this
 };
 
 enum timeline_verdict {

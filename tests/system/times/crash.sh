@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# After a crash of all nodes, each has the times that it had saved, and the idle ones since. Release 0.8.0 reads them too.
+# After a crash of all nodes, each has the times that it had saved. Release 0.8.0 reads them too.
 # needs: more time (test_times_crash and test_service_timeline)
 released=$(realpath "$("$(dirname "$0")/../../released/build.sh" a808278)") || exit 1
 # shellcheck source=tests/system/times/lib.sh
@@ -10,9 +10,9 @@ start_cluster 3
 put_until 0 app/color blue >out
 blue=$(mark 0 1 2)
 on 0 put app/color red --quiet
+idle=$(mark 0 1 2)
 until_true 60 have_saved
 is 'running nodes save their times within a minute' 0 $?
-idle=$(mark 0 1 2)
 listed=$(on 0 history app/color)
 
 for i in 0 1 2; do kill_nine $i; done
