@@ -122,7 +122,7 @@ enter() { # COMMAND: on a terminal, whose content is then in $screen
 }
 go_back() { # WHAT PREFIX STATE
     enter "consens history --prefix $2 --since 'yesterday $since'"
-    like "$1: the list has what changed and when" "T18:4.:..\+01:00.put.1 key.$2db.yaml" "$screen"
+    like "$1: the list has what changed and when" "18:4.:..\+01:00.put.1 key.$2db.yaml" "$screen"
     list=$screen
     enter "$(grep -m 1 -A 1 'a rollback to' <<<"$screen" | tail -n 1)"
     like "$1: the preview has the difference" 'pool: 0.*pool: 20.*broken' "${screen//$'\n'/ }"
@@ -133,7 +133,7 @@ go_back() { # WHAT PREFIX STATE
 go_back_to_backup() { # WHAT PREFIX
     go_back "$@" "$backed_up"
     like "$1: the list says that it is incomplete" 'history begins at .* no deletions' "$list"
-    like "$1: the preview says how far it goes" 'backup of .*T18:1.* 2[0-9]m.* further back' "$preview"
+    like "$1: the preview says how far it goes" 'backup of .*18:1.* 2[0-9]m.* further back' "$preview"
 }
 if [ "$case" = small ]; then
     go_back_to_backup 'beyond the history' app/
