@@ -36,7 +36,8 @@ static const struct refusal refusals[] = {
     {{"7", "--port", "39536"}, "expected 1 to 39535"},
     {{"--every", "5s"}, "needs one of --kill, --pause, --partition or --slow-disk"},
     {{"--kill", "1", "--every", "999ms"},
-     "--every: \"999ms\" is invalid: expected a duration from 1s to 1h (units: ms, s, m, h, d)\n"},
+     "--every: \"999ms\" is invalid: expected a duration from 1s to 1h "
+     "(units: ms, s, m, h, d)\n"},
     {{"--kill"}, "option --kill needs a value"},
     {{"--slow-disc", "1"}, "did you mean \"--slow-disk\"?"},
 };

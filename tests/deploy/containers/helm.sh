@@ -191,7 +191,7 @@ go_back() {
     is 'a deletion of 20 MB is undone' 200 "$(inside 0 ls large/ --count)"
     inside 0 clear large/ >output
     TIME=$(date -u +%FT%TZ) eval "$(block 'with_backups()')" >output
-    eval "with_backups $(grep -o 'rollback .*--yes.*' output | tail -n 1)" >output
+    eval "with_backups $(grep -o 'rollback .*--yes.*' output | tail -n 1)" >/dev/null
     is 'a copy of the backup job rolls back' hello "$(client app/greeting)"
 }
 
