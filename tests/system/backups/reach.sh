@@ -27,6 +27,8 @@ undoes() { # WHAT, NAME=VALUE...
 free_ports 1
 "$consens" init "127.0.0.1:${ports[0]}" &>out
 CONSENS_CONFIG=consens.cfg undoes 'the file of init'
+printf 'server\n    limits\n        retention = 90m\n' >>consens.cfg
+like '... to which a script can append its own retention' 'retention = 5400s' "$("$consens" config show --config consens.cfg)"
 sed "s/:3000/:${ports[0]}/" "$config/debian/consens.cfg" >package.cfg
 CONSENS_CONFIG=package.cfg undoes 'the package'
 mapfile -t limits < <(sed -En 's/^  (CONSENS_LIMITS_\w+): (\S+).*/\1=\2/p' "$config/compose.yaml")
