@@ -131,6 +131,7 @@ static void assert_not_found(const char *directory, int time_s, const char *word
 static void a_time_finds_the_newest_intact_backup_of_the_cluster_before_it(void **state)
 {
     (void)state;
+    assert_not_found(".", 10, "Only names");
     add_empty(30, OURS);
     add_empty(20, OURS);
     add_empty(10, (struct paxos_id){.low = 9});
@@ -141,8 +142,8 @@ static void a_time_finds_the_newest_intact_backup_of_the_cluster_before_it(void 
     assert_found(30, 20);
     assert_found(31, 30);
     assert_found(70, 30);
-    assert_not_found(".", 20, "It has another cluster's");
-    assert_not_found(".", 10, "before 2024-10-04T00:00:10Z. Only names");
+    assert_not_found(".", 20, "its file: --from ./consens-20241004T000010Z.snapshot");
+    assert_not_found(".", 10, "before 2024-10-04T00:00:10Z. Its oldest file is from");
     assert_not_found("missing", 70, "missing cannot be read");
 }
 
@@ -205,6 +206,18 @@ static void a_day_of_hours_and_a_week_of_days_stay(void **state)
         assert_true(exists(at));
     }
     assert_int_equal(count_files(), 25 + 7);
+}
+
+static void a_damaged_first_backup_displaces_no_intact_one(void **state)
+{
+    (void)state;
+    add_damaged(0);
+    run_at(HOUR);
+    run_at(2 * HOUR);
+    for (int i = 0; i < 8; i++) {
+        run_at(3 * DAY + i * HOUR);
+    }
+    assert_found(DAY, HOUR);
 }
 
 static void extra_and_failed_runs_displace_no_day_and_no_hour(void **state)
@@ -287,6 +300,7 @@ int main(void)
         cmocka_unit_test(only_the_newest_backup_with_keys_is_spared),
         IN_DIRECTORY(a_time_finds_the_newest_intact_backup_of_the_cluster_before_it),
         IN_DIRECTORY(a_day_of_hours_and_a_week_of_days_stay),
+        IN_DIRECTORY(a_damaged_first_backup_displaces_no_intact_one),
         IN_DIRECTORY(extra_and_failed_runs_displace_no_day_and_no_hour),
         IN_DIRECTORY(an_uneven_schedule_gets_no_gap_above_an_hour),
         IN_DIRECTORY(a_pause_or_a_wrong_clock_costs_at_most_a_day),

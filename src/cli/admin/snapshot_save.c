@@ -528,19 +528,6 @@ static int save_to(struct save *save, const char *path)
     return code == CLI_OK ? publish(save, series) : code;
 }
 
-static bool read_count(const char *option, const char *text, uint64_t *out_count)
-{
-    const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
-    struct value value = {0};
-    struct error error = {0};
-    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
-        log_message("consens snapshot: %s: %s", option, error.text);
-        return false;
-    }
-    *out_count = value.number;
-    return true;
-}
-
 static bool read_series(struct save *save)
 {
     const struct save_options *options = &save->options;
@@ -563,9 +550,11 @@ static bool read_series(struct save *save)
     }
     save->series.directory = save->remote.arguments.values[0];
     save->series.keeps_nonempty = options->keeps_nonempty;
-    return read_count("--keep", options->keep, &save->series.keep_count) &&
-           read_count("--keep-days", options->keep_days, &save->series.keep_days) &&
-           read_count("--keep-hours", options->keep_hours, &save->series.keep_hours);
+    return series_read_count("--keep", options->keep, &save->series.keep_count) &&
+           series_read_count("--keep-days", options->keep_days,
+                             &save->series.keep_days) &&
+           series_read_count("--keep-hours", options->keep_hours,
+                             &save->series.keep_hours);
 }
 
 int cli_save_snapshot(const struct remote *given, const struct save_options *options)

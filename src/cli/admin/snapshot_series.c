@@ -9,6 +9,7 @@
 #include "base/state_record.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "config/value.h"
 #include "kv/records/record.h"
 #include "snapshot/file.h"
 #include "wal/fields.h"
@@ -265,6 +266,28 @@ static bool list_backups(struct rotation *rotation, struct error *out_error)
     return true;
 }
 
+/* A day's first backup outlasts the others of that day, so a damaged one must not count. */
+static void omit_damaged_firsts(struct rotation *rotation)
+{
+    struct old_backup *backups = rotation->backups;
+    for (size_t i = rotation->count; i-- > 1 && rotation->series->keep_days > 0;) {
+        const uint64_t day = backups[i].time_s / DAY_S;
+        if (backups[i - 1].time_s / DAY_S != day ||
+            (i + 1 < rotation->count && backups[i + 1].time_s / DAY_S == day)) {
+            continue;
+        }
+        const struct path path = path_of(rotation->series, backups[i].name);
+        struct snapshot_file file;
+        struct snapshot_report report;
+        snapshot_file_init(&file, path.text);
+        if (snapshot_file_verify(&file, KV_RECORD_NEWEST, &report) != WAL_OK) {
+            log_message("consens snapshot: this backup does not count: %s", report.error);
+            memmove(&backups[i], &backups[i + 1],
+                    (--rotation->count - i) * sizeof *backups);
+        }
+    }
+}
+
 /* Applies the rules of the header. Returns the number of backups that stay. */
 static uint64_t choose_needs(struct rotation *rotation)
 {
@@ -318,6 +341,7 @@ static bool delete_backup(struct rotation *rotation,
 static bool rotate(struct rotation *rotation, struct error *out_error)
 {
     bool is_done = list_backups(rotation, out_error);
+    omit_damaged_firsts(rotation);
     uint64_t kept_count = choose_needs(rotation);
     for (size_t i = 0; i < rotation->count; i++) {
         if (rotation->backups[i].need == SURPLUS) {
@@ -350,6 +374,19 @@ bool series_rotate(const struct series *series,
     return rotate(&(struct rotation){series, cluster_id, .new_count = 1}, out_error);
 }
 
+bool series_read_count(const char *option, const char *text, uint64_t *out_count)
+{
+    const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
+    struct value value = {0};
+    struct error error = {0};
+    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
+        log_message("consens snapshot: %s: %s", option, error.text);
+        return false;
+    }
+    *out_count = value.number;
+    return true;
+}
+
 void series_close(struct series *series)
 {
     if (series->handle >= 0) {
@@ -360,9 +397,9 @@ void series_close(struct series *series)
 
 /* ---- the backup for a time ---- */
 
-/* Sets the backup's revision, or *has_foreign if it is another cluster's. */
+/* Sets the backup's revision, or keeps in `foreign` the first path of another cluster's. */
 static bool
-is_usable(struct series_backup *backup, const char *cluster_id, bool *has_foreign)
+is_usable(struct series_backup *backup, const char *cluster_id, struct error *foreign)
 {
     struct snapshot_file file;
     struct snapshot_reader reader;
@@ -372,7 +409,7 @@ is_usable(struct series_backup *backup, const char *cluster_id, bool *has_foreig
     if (status == WAL_OK &&
         !text_begins(field_format_id(reader.head.cluster_id).text, cluster_id)) {
         snapshot_reader_close(&reader);
-        *has_foreign = true;
+        error_add(foreign, "%s", foreign->text[0] == '\0' ? backup->path : "");
         return false;
     }
     status = snapshot_verify_open(&reader, status, &report);
@@ -396,23 +433,35 @@ bool series_find(const char *directory,
                          files_strerror(errno).text);
     }
     bool is_found = false;
-    bool has_foreign = false;
+    struct error foreign = {0};
+    const uint64_t oldest_s = count > 0 ? time_of(entries[count - 1]->d_name) : 0;
     for (int i = 0; i < count; i++) {
         if (!is_found && time_of(entries[i]->d_name) < time_s) {
             out_backup->time_s = time_of(entries[i]->d_name);
             (void)snprintf(out_backup->path, sizeof out_backup->path, "%s/%s", directory,
                            entries[i]->d_name);
-            is_found = is_usable(out_backup, cluster_id, &has_foreign);
+            is_found = is_usable(out_backup, cluster_id, &foreign);
         }
         free(entries[i]);
     }
     free((void *)entries);
-    return is_found ||
-           error_set(
-               out_error,
-               "%.600s has no intact backup of this cluster from before %s. %s",
-               directory, timestamp_format(time_s, 0).text,
-               has_foreign
-                   ? "It has another cluster's, as after a restore: to use one, name its file"
-                   : "Only names such as consens-20260131T031500Z.snapshot tell the time: to use another backup, name its file");
+    if (is_found) {
+        return true;
+    }
+    (void)error_set(out_error,
+                    "%.400s has no intact backup of this cluster from before %s. ",
+                    directory, timestamp_format(time_s, 0).text);
+    if (foreign.text[0] != '\0') {
+        error_add(out_error,
+                  "It has another cluster's, as after a restore. To use that, pass "
+                  "only its file: --from %s",
+                  foreign.text);
+    } else if (count > 0) {
+        error_add(out_error, "Its oldest file is from %s",
+                  timestamp_format(oldest_s, 0).text);
+    } else {
+        error_add(out_error, "Only names such as consens-20260131T031500Z.snapshot tell "
+                             "the time: to use another backup, name its file");
+    }
+    return false;
 }

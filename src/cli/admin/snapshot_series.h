@@ -6,7 +6,7 @@
  * A backup stays if any of these rules keeps it:
  *
  *   keep_count  It is one of the newest N.
- *   keep_days   It is the first of its UTC day, so further runs cannot displace it. That day is
+ *   keep_days   It is its UTC day's first intact one, so later runs cannot displace it. That day is
  *               today, or one of the last N that have a backup, so a pause or a jump of the clock
  *               counts as one day.
  *   keep_hours  Its deletion would leave a gap of more than an hour within the last N hours.
@@ -30,6 +30,9 @@ struct series {
     int handle;          // of the directory; -1: not open
     char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
 };
+
+/* Reads the number of a rule; 0 if `text` is NULL. False: an error was printed. */
+bool series_read_count(const char *option, const char *text, uint64_t *out_count);
 
 /* Opens the directory, and deletes the staging files that killed runs have left in it. */
 bool series_open(struct series *series, struct error *out_error);
