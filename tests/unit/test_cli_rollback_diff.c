@@ -70,7 +70,7 @@ static void large_values_show_both_sides_and_say_that_more_differs(void **state)
     const char *shown = diff_of(view_of(values[0], sizeof values[0]),
                                 view_of(values[1], sizeof values[1]));
     assert_non_null(strstr(shown, "\\x00...\n  (and more such lines)\n  +1: \\x01"));
-    assert_non_null(strstr(shown, "  (and more changes)\n"));
+    assert_non_null(strstr(shown, "  (and more changes; --json has both values)\n"));
 }
 
 int main(void)

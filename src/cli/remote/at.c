@@ -151,7 +151,8 @@ static void warn_of_near_writes(const struct remote *remote,
     consens_request_destroy(&request);
     if (near.count > 0 || !atomic_load(&near.is_complete)) {
         log_message(
-            "consens %s: warning: that is the state BEFORE any write of that second. If you copied "
+            "consens %s: warning: that is the state BEFORE any write of that second. If "
+            "you copied "
             "the time of a write and want its value, use its revision instead%s%s",
             remote->command, near.list.text, near.count > NEAR_SHOWN ? ", ..." : "");
     }
@@ -179,10 +180,9 @@ int at_resolve(struct remote *remote, const char *text, uint64_t *out_revision)
             consens_client_destroy(&client);
         }
     } else if (canvass.has_listed && time_s > now_s) {
-        log_message(
-            "consens %s: %s lies ahead. For an earlier day, add the date, "
-            "or write \"yesterday 18:00\"",
-            remote->command, local_time_format(time_s).text);
+        log_message("consens %s: %s lies ahead. For an earlier day, add the date, "
+                    "or write \"yesterday 18:00\"",
+                    remote->command, local_time_format(time_s).text);
     } else if (canvass.has_listed) {
         log_message("consens %s: no node that was reached can read at %s",
                     remote->command, local_time_format(time_s).text);

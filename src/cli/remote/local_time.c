@@ -15,9 +15,10 @@ enum { DAY_S = 24 * 3600, GROUP_BYTES = 40 };
 
 // strptime() reads only the date: it knows no fractions, and ignores a zone's name. Go appends the
 // name and its monotonic clock to the offset, and date(1) puts the year last.
-#define TIME_PATTERN                                                                       \
-    "^[[ ]*([^:]*[ T]|[^:]*[0-9]{4}:)?([0-9]{1,2})(:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?)"    \
-    "( [AP]M)? ?(Z|[A-Z]{3,5})?(([+-][01]?[0-9])(:?([0-5][0-9]))?( [A-Z]+| [+-][0-9]+)?)?" \
+#define TIME_PATTERN                                                                     \
+    "^[[ ]*([^:]*[ T]|[^:]*[0-9]{4}:)?([0-9]{1,2})(:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?)"  \
+    "( [AP]M)? ?(Z|[A-Z]{3,5})?"                                                         \
+    "(([+-][01]?[0-9])(:?([0-5][0-9]))?( [A-Z]+| [+-][0-9]+)?)?"                         \
     "( [0-9]{4})?( m=[0-9.+-]+)?[] ]*$"
 enum group {
     DATE = 1,
@@ -52,9 +53,10 @@ static const char *const DATE_FORMATS[] = {"",
 #define RULE_NAME   "([A-Z]{3,}|<[A-Z0-9+-]{3,}>)"
 #define RULE_OFFSET "([+-]?([01]?[0-9]|2[0-4])(:[0-9]{1,2}){0,2})"
 #define RULE_DAY    "(,(J?[0-9]+|M[0-9]+\\.[1-5]\\.[0-6])(/[0-9:+-]+)?)"
-#define RULE        RULE_NAME RULE_OFFSET "(" RULE_NAME RULE_OFFSET "?(" RULE_DAY "{2})?)?"
+#define RULE_SUMMER "(" RULE_NAME RULE_OFFSET "?(" RULE_DAY "{2})?)"
+#define RULE        RULE_NAME RULE_OFFSET RULE_SUMMER "?"
 
-/* Ignores case. Unless `out_groups` is NULL, it gets the first GROUPS groups; "" if one is absent. */
+/* Ignores case. Unless `out_groups` is NULL, it gets the first GROUPS groups; "" if absent. */
 static bool match(const char *pattern, const char *text, char (*out_groups)[GROUP_BYTES])
 {
     regex_t regex;
@@ -121,7 +123,7 @@ static bool check_zone(struct error *out_error)
                      zone);
 }
 
-/* True if local clocks showed `shown_s` at that time, and the zone had this name, if one is given. */
+/* True if local clocks showed `shown_s` at that time, and the zone had this name, if any. */
 static bool is_shown_at(int64_t time_s, int64_t shown_s, const char *name)
 {
     const struct tm local = local_at(time_s);
@@ -152,7 +154,8 @@ apply_zone(int64_t shown_s, const char *name, uint64_t *out_s, struct error *out
            error_set(
                out_error,
                name[0] != '\0'
-                   ? "names a zone other than the local one: give its offset instead, such as -05:00"
+                   ? "names a zone other than the local one: give its offset instead, "
+                     "such as -05:00"
                    : "does not exist in this time zone, whose clocks skipped it");
 }
 
@@ -212,9 +215,9 @@ bool local_time_parse(const char *text,
     if (!is_time || !(is_local || match("^(UTC|GMT|Z)?$", groups[ZONE], NULL)) ||
         !read_shown(groups, (time_t)now_s + offset_s, &shown_s)) {
         return error_set(
-            out_error,
-            "is invalid: expected a time such as 14:00, \"yesterday 18:00\", \"2026-01-05 14:00:30\" "
-            "or 2026-01-05T14:00:00Z, or an age such as 10m or 1h30m");
+            out_error, "is invalid: expected a time such as 14:00, \"yesterday 18:00\", "
+                       "\"2026-01-05 14:00:30\" "
+                       "or 2026-01-05T14:00:00Z, or an age such as 10m or 1h30m");
     }
     *out_s = shown_s - (uint64_t)offset_s;
     return !is_local || (check_zone(out_error) &&

@@ -122,7 +122,7 @@ void diff_append(struct cs_buffer *out, struct cs_view current, struct cs_view w
             context.text.bytes = 0;
             append_change(out, &from, &to);
         } else {
-            text_append(out, "  (and more changes)\n");
+            text_append(out, "  (and more changes; --json has both values)\n");
             break;
         }
     }

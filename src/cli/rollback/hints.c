@@ -112,7 +112,7 @@ void hints_print(const struct remote *remote, struct hint hint)
 void hints_explain_backups(const struct remote *remote, uint64_t time_s)
 {
     log_message("consens %s: a backup may reach further back. On a machine that has the "
-                "backups, this shows what it would restore:",
+                "backups, this previews a rollback of all keys with this prefix:",
                 remote->command);
     hints_print(remote,
                 (struct hint){.backup = HINTS_BACKUP_DIRECTORY, .time_s = time_s});
@@ -157,7 +157,7 @@ void hints_explain_clear(const struct remote *remote,
     }
     if (!hints_can_undo(remote, client, cleared->revision)) {
         log_message("consens clear: the node's history no longer has the deleted keys. "
-                    "To get them from a backup, see \"Undo a deletion\" in recovery.md");
+                    "To get them from a backup, see going-back.md");
     } else {
         log_message("consens clear: while the history has the keys, this brings back "
                     "those without a TTL, an owner or a lease:");

@@ -339,7 +339,7 @@ static void report_cascades(struct reverts *reverts, const struct consens_answer
             console_clear_progress();
             log_message("consens %s: \"%.1024s\" became an owner just before revision "
                         "%llu deleted it, and its keys went with it, such as "
-                        "\"%.1024s\". See \"Undo a deletion\" in recovery.md",
+                        "\"%.1024s\". See going-back.md",
                         reverts->remote->command, (const char *)owned->owner,
                         (unsigned long long)answer->revision, (const char *)owned->key);
         }

@@ -251,9 +251,9 @@ int states_load(struct states *states, const char *directory)
     }
     if (fread(words, sizeof words, 1, states->progress) != 1 ||
         load_u64(words) != digest) {
-        log_message("consens rollback: the files in %s have changed, or were saved for "
+        log_message("consens %s: the files in %s have changed, or were saved for "
                     "another prefix or --end. Nothing was written",
-                    directory);
+                    states->remote->command, directory);
         return CLI_USAGE;
     }
     const uint64_t cluster = load_u64(words + CLUSTER_AT);

@@ -13,7 +13,7 @@
 #include <errno.h>
 #include <poll.h>
 
-enum { SAVE_INTERVAL_MS = 50 * 1000 }; // leaves a slow disk the rest of the promised minute
+enum { SAVE_INTERVAL_MS = 50 * 1000 }; // the disk gets the rest of the promised minute
 
 struct job {
     const struct files *files;

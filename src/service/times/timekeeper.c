@@ -106,7 +106,9 @@ timekeeper_resolve(struct timekeeper *keeper, struct past *past, struct error *o
         error_add(out_why, "is not on this node's record, which has gaps after "
                            "downtime, lag, a crash or a clock step. "
                            "Name a revision, or another time");
-        if (match.before_s != 0) {
+        if (match.before_s != 0 &&
+            timeline_find_revision(&keeper->timeline, match.before_s).revision >=
+                keeper->timeline.last.oldest_revision) {
             error_add(out_why, ", such as %s", timestamp_format(match.before_s, 0).text);
         }
         break;

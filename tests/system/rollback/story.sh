@@ -113,7 +113,9 @@ nap 1 && must until_true 60 is_recording # a write keeps its time once its secon
 pass_hours 19 32
 [ "$case" != swapped ] || must ctl --user "$root" compact "$(admin put load/0 0 --json | jq .revision)"
 
-# ---- the morning
+# ---- the morning, under a steady load on other keys
+for i in {1..1000}; do admin put "load/$((i % 10))" "$(yaml "$i")"; sleep 0.2; done &>/dev/null &
+helpers+=($!)
 enter() { # COMMAND: on a terminal, whose content is then in $screen
     screen=$(timed timeout 120 script -qec "$1" /dev/null </dev/null)
     is "$1" 0 $?

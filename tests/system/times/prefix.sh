@@ -25,6 +25,7 @@ all="${later}3 put 4 keys app/a app/b app/c ...|1 put 1 key app/a|"
 is 'each revision has a line, and a pipe gets no advice' "$all" "$(writes app/; cat err)"
 is '--since omits earlier ones' "$later" "$(writes app/ --since "$since"; cat err)"
 is '... and may lie before the first start' "$all" "$(writes app/ --since 24h; cat err)"
+is '... or be a day' "$all" "$(writes app/ --since yesterday; cat err)"
 is '--limit keeps the latest' "$later" "$(writes app/ --limit 2)"
 like '... and says so' 'earlier writes' "$(cat err)"
 is '... only if there are more' "$all" "$(writes app/ --limit 4; cat err)"
@@ -50,3 +51,6 @@ is 'beyond the history, the last writes remain' '5 put 1 key app/\x1b\n|' "$(wri
 like '... with a warning and the command for a backup' \
     "history begins at .*no deletions.* rollback app/ --from /var/backups/consens --at $since " "$(paste -s err)"
 like '... which a key gets too' '^0: .* rollback apt --from /var/backups/consens --at 2' "$(outcome on 0 history apt)"
+import new/a && import new/b
+like 'the last command for recent writes needs no backup' 'rollback new/ --revision [0-9]+$' "$(commands new/)"
+like '... nor does a list that is cut' '^undo [0-9]+ new/(\|rollback new/ --revision [0-9]+)?$' "$(commands new/ --limit 1)"

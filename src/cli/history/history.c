@@ -1,0 +1,163 @@
+/*
+ * history.c - `consens history` walks back through a key's changes. A read at the revision before a
+ * change yields the one before it.
+ */
+#include "base/clock.h"
+#include "base/escape.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "cli/console.h"
+#include "cli/history/prefix.h"
+#include "cli/remote/local_time.h"
+
+#include <inttypes.h>
+
+enum {
+    WRITES_DEFAULT = 1000,
+    WRITES_MAX = 10000, // each takes memory, and a request for its time
+};
+
+const struct cli_option cli_history_options[] = {
+    {"prefix", NULL, CLI_FIELD(struct remote, is_prefix),
+     .help = "list the writes to all keys that begin with KEY"},
+    {"since", "TIME", CLI_FIELD(struct remote, since),
+     .help = "with --prefix: only from this time on, such as 09:00 or 24h"},
+    {"limit", "N", CLI_FIELD(struct remote, values[OPTION_LIMIT]),
+     .help = "only the latest N changes; with --prefix, 1000 by default"},
+    {0},
+};
+
+static void print_change(struct history_walk *walk,
+                         struct key_change change,
+                         const struct consens_answer *read)
+{
+    const bool is_put = change.reason == REASON_WRITTEN;
+    const uint64_t time_s =
+        is_put && read->time_s != 0
+            ? read->time_s
+            : walk_find_time(walk, is_put ? read->revision : change.revision);
+    const struct write write = {change.revision, time_s,
+                                .event = walk_name_event(change.reason)};
+    const struct cs_view value = view_of(read->value, read->value_bytes);
+    struct cs_buffer line = {0};
+    struct json json = walk_begin_line(walk, &write, &line);
+    walk->since_s = time_s != 0 ? time_s : walk->since_s;
+    if (walk->remote->is_json) {
+        if (is_put) {
+            json_put_bytes_flat(&json, "value", value);
+        }
+        json_close_line(&json);
+    } else {
+        text_append(&line, is_put ? "\t" : "");
+        escape_append(&line, value);
+        text_append(&line, "\n");
+    }
+    console_write(line.data, line.bytes);
+    buffer_fini(&line);
+}
+
+/* Prints the last change up to the read's revision. CLI_NOT_FOUND: the history has none. */
+static int step(struct history_walk *walk, const struct consens_answer *read)
+{
+    struct key_change change = {read->item_revision, REASON_WRITTEN};
+    walk->cursor = read->revision;
+    if (read->code == CONSENS_CHANGES_LOST) {
+        walk->oldest = read->oldest_revision;
+        return CLI_NOT_FOUND;
+    }
+    if (read->code == CONSENS_NOT_FOUND) {
+        int code = walk->oldest == 0 ? walk_collect(walk) : CLI_OK;
+        if (code != CLI_OK || walk->deletions.bytes == 0) {
+            return code != CLI_OK ? code : CLI_NOT_FOUND;
+        }
+        walk->deletions.bytes -= sizeof change;
+        memcpy(&change, walk->deletions.data + walk->deletions.bytes, sizeof change);
+    } else if (read->code != CONSENS_OK) {
+        return remote_check(walk->remote, read);
+    }
+    print_change(walk, change, read);
+    walk->cursor = change.revision - 1;
+    return console_flush(CLI_OK);
+}
+
+/* True if the missing key ends in a slash, or other keys begin with it. */
+static bool is_prefix(const struct history_walk *walk)
+{
+    consens_future_t *future = walk_read_key(walk, OP_LIST, 0);
+    const bool has_keys = consens_future_get(future)->item_count > 0;
+    consens_future_destroy(&future);
+    return has_keys || walk->key.data[walk->key.bytes - 1] == '/';
+}
+
+/* Prints the newest change first, and says so if the node's history ends before the key's does. */
+static int print_changes(struct history_walk *walk)
+{
+    uint64_t count = 0;
+    int code = CLI_OK;
+    do {
+        consens_future_t *future = walk_read_key(walk, OP_GET, walk->cursor);
+        code = step(walk, consens_future_get(future));
+        consens_future_destroy(&future);
+    } while (code == CLI_OK && ++count < walk->limit && walk->cursor > 0);
+    if (code == CLI_NOT_FOUND && walk->oldest > 1) {
+        log_message(
+            "consens history: the node's history begins at revision %" PRIu64 "%s",
+            walk->oldest, count == 0 ? ", and the key has not existed since" : "");
+    } else if (code == CLI_NOT_FOUND && count == 0) {
+        log_message("consens history: the key has never existed");
+    }
+    if (code == CLI_NOT_FOUND && count == 0 && is_prefix(walk)) {
+        log_message("consens history: for the keys that begin with it, add --prefix");
+    } else if (code == CLI_NOT_FOUND && walk->oldest > 1) {
+        walk_explain_backups(walk);
+    }
+    return code == CLI_NOT_FOUND && count > 0 ? CLI_OK : code;
+}
+
+/* A day without a time means its start, as for journalctl. */
+static bool read_since(const char *text, uint64_t *out_s, struct error *out_error)
+{
+    const uint64_t now_s = clock_wall_us() / 1000000;
+    struct error midnight = {0};
+    error_add(&midnight, "%s 00:00", text);
+    return local_time_parse(text, now_s, out_s, out_error) ||
+           (text[0] != '\0' &&
+            local_time_parse(midnight.text, now_s, out_s, &(struct error){0}));
+}
+
+int cli_run_history(struct remote *remote)
+{
+    const struct value_rule count = {.type = VALUE_COUNT,
+                                     .min = 1,
+                                     .max = remote->is_prefix ? WRITES_MAX : INT64_MAX};
+    const struct value_rule duration = {VALUE_DURATION, .min = 1,
+                                        .max = CLIENT_TIMEOUT_MAX_MS};
+    uint64_t limit = remote->is_prefix ? WRITES_DEFAULT : UINT64_MAX;
+    uint64_t timeout_ms = 0;
+    if (remote->arguments.count != 1 || (remote->since != NULL && !remote->is_prefix)) {
+        log_message(
+            "consens history: name one key: consens history KEY, or one prefix: consens "
+            "history --prefix PREFIX [--since TIME]");
+        return CLI_USAGE;
+    }
+    if (!remote_read_number(remote, OPTION_LIMIT, count, &limit) ||
+        !remote_read_number(remote, OPTION_TIMEOUT, duration, &timeout_ms)) {
+        return CLI_USAGE;
+    }
+    struct history_walk walk = {.remote = remote,
+                                .key = view_of_text(remote->arguments.values[0]),
+                                .limit = limit};
+    struct error error = {0};
+    if (remote->since != NULL && !read_since(remote->since, &walk.since_s, &error)) {
+        log_message("consens history: --since: \"%.64s\" %s", remote->since, error.text);
+        return CLI_USAGE;
+    }
+    int code = canvass_open(remote, &walk.canvass);
+    code = code == CLI_OK ? walk_choose_node(&walk, remote) : code;
+    if (code == CLI_OK) {
+        code = remote->is_prefix ? history_print_prefix(&walk) : print_changes(&walk);
+    }
+    canvass_close(&walk.canvass);
+    buffer_fini(&walk.deletions);
+    return code;
+}

@@ -1,0 +1,230 @@
+/* walk.c - only a watch tells when a missing key was deleted, or what was written to a prefix. */
+#include "cli/history/walk.h"
+
+#include "base/clock.h"
+#include "base/extremes.h"
+#include "base/log.h"
+#include "cli/remote/local_time.h"
+#include "cli/rollback/hints.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { DAY_S = 24 * 60 * 60 };
+
+const char *walk_name_event(enum change_reason reason)
+{
+    return reason == REASON_WRITTEN ? "put" : change_reason_word(reason);
+}
+
+bool walk_is_readable(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
+}
+
+static bool has_time(const struct consens_answer *answer)
+{
+    return answer->time_s != 0;
+}
+
+consens_request_t *
+walk_request_key(const struct history_walk *walk, uint32_t operation, uint64_t revision)
+{
+    consens_request_t *request =
+        request_of(operation, walk->key.data, walk->key.bytes, NULL, 0);
+    request->base.past.revision = revision;
+    (void)remote_set_options(walk->remote, request); // cli_run_history() has checked them
+    if (operation == OP_LIST) {
+        consens_request_set_limit(request, 1);
+    }
+    return request;
+}
+
+consens_future_t *
+walk_read_key(const struct history_walk *walk, uint32_t operation, uint64_t revision)
+{
+    consens_request_t *request = walk_request_key(walk, operation, revision);
+    consens_future_t *future = consens_send(walk->canvass.client, request);
+    consens_request_destroy(&request);
+    return future;
+}
+
+uint64_t walk_find_time(struct history_walk *walk, uint64_t revision)
+{
+    consens_request_t *request = walk_request_key(walk, OP_HEAD, revision);
+    consens_future_t *future = consens_send(walk->canvass.client, request);
+    if (!has_time(consens_future_get(future))) {
+        (void)canvass_ask(&walk->canvass, request, has_time, &future);
+    }
+    uint64_t time_s = consens_future_get(future)->time_s;
+    consens_future_destroy(&future);
+    consens_request_destroy(&request);
+    return time_s;
+}
+
+static uint32_t probe_operation(const struct history_walk *walk)
+{
+    return walk->remote->is_prefix ? OP_LIST : OP_HEAD;
+}
+
+static uint64_t find_oldest(const struct history_walk *walk)
+{
+    consens_future_t *future = walk_read_key(walk, probe_operation(walk), 1);
+    const uint64_t oldest = larger(consens_future_get(future)->oldest_revision, 1);
+    consens_future_destroy(&future);
+    return oldest;
+}
+
+int walk_choose_node(struct history_walk *walk, struct remote *remote)
+{
+    consens_future_t *future = walk_read_key(walk, probe_operation(walk), 0);
+    const struct consens_answer *now = consens_future_get(future);
+    int code = walk_is_readable(now) ? CLI_OK : remote_check(remote, now);
+    walk->cursor = now->revision;
+    consens_future_destroy(&future);
+    uint64_t oldest = code == CLI_OK ? find_oldest(walk) : 0;
+    for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX && oldest > 1; i++) {
+        consens_request_t *request =
+            walk_request_key(walk, probe_operation(walk), oldest - 1);
+        const struct endpoint *node =
+            canvass_ask(&walk->canvass, request, walk_is_readable, &future);
+        consens_future_destroy(&future);
+        consens_request_destroy(&request);
+        if (node == NULL) {
+            break;
+        }
+        remote->preferred = *node;
+        consens_client_destroy(&walk->canvass.client);
+        code = remote_connect(remote, &walk->canvass.client);
+        oldest = code == CLI_OK ? find_oldest(walk) : 0;
+    }
+    return code;
+}
+
+/* ---- the replay ---- */
+
+void walk_drop_writes(struct history_walk *walk, size_t kept_count)
+{
+    for (; walk->write_count > kept_count; walk->write_count--) {
+        for (size_t i = 0; i < KEYS_SHOWN; i++) {
+            buffer_fini(&walk->writes[walk->write_count - 1].keys[i]);
+        }
+    }
+}
+
+void walk_add_key(struct history_walk *walk,
+                  const struct consens_item *item,
+                  uint64_t revision)
+{
+    const char *event = walk_name_event((enum change_reason)item->reason);
+    size_t at = 0;
+    while (at < walk->write_count && walk->writes[at].revision > revision) {
+        at++;
+    }
+    if (at > walk->limit || revision > walk->cursor) {
+        return;
+    }
+    struct write *write = &walk->writes[at];
+    if (at == walk->write_count || write->revision != revision) {
+        walk_drop_writes(walk, walk->limit);
+        memmove(write + 1, write, (walk->write_count++ - at) * sizeof *write);
+        *write = (struct write){.revision = revision, .event = event};
+    }
+    write->event = strcmp(write->event, event) == 0 ? event : "mixed";
+    if (write->key_count++ < KEYS_SHOWN) {
+        buffer_append(&write->keys[write->key_count - 1], item->key, item->key_bytes);
+    }
+}
+
+static void take_event(const struct consens_event *event, void *context)
+{
+    struct history_walk *walk = context;
+    if (event->kind == CONSENS_EVENT_END || atomic_load(&walk->is_replayed)) {
+        return;
+    }
+    if (walk->writes != NULL) {
+        for (uint32_t i = 0; i < event->item_count; i++) {
+            walk_add_key(walk, event->items[i],
+                         event->revision +
+                             ((const struct client_event *)event)->has_more);
+        }
+    } else if (event->item_count > 0 && event->revision <= walk->cursor) {
+        const struct key_change change = {event->revision,
+                                          (enum change_reason)event->items[0]->reason};
+        buffer_append(&walk->deletions, &change,
+                      change.reason != REASON_WRITTEN ? sizeof change : 0);
+    }
+    atomic_store(&walk->is_replayed, event->revision >= walk->cursor);
+}
+
+/*
+ * Collects the changes from walk->oldest to the cursor, by a watch that starts in the past.
+ * CLI_CONTINUE: the node has dropped that start from its history meanwhile.
+ */
+static int replay(struct history_walk *walk)
+{
+    consens_request_t *request = walk_request_key(walk, OP_WATCH, 0);
+    if (walk->writes == NULL) {
+        consens_request_set_exact(request);
+    }
+    consens_request_set_every(request);
+    consens_request_set_keys_only(request);
+    consens_request_set_since(request, walk->oldest);
+    const uint64_t until_ms = clock_now_ms() + request->base.timeout_ms;
+    consens_future_t *future =
+        consens_watch(walk->canvass.client, request, take_event, walk);
+    int code = CLI_OK;
+    while (code == CLI_OK && !atomic_load(&walk->is_replayed)) {
+        if (consens_future_wait(future, 1)) {
+            const struct consens_answer *end = consens_future_get(future);
+            code = end->code == CONSENS_CHANGES_LOST ? CLI_CONTINUE
+                                                     : remote_check(walk->remote, end);
+        } else if (clock_now_ms() >= until_ms) {
+            log_message("consens history: the search timed out; raise --timeout");
+            code = CLI_TIMED_OUT;
+        }
+    }
+    consens_future_destroy(&future);
+    consens_request_destroy(&request);
+    return code;
+}
+
+int walk_collect(struct history_walk *walk)
+{
+    int code = CLI_CONTINUE;
+    for (uint64_t share = 0; code == CLI_CONTINUE; share = larger(1, share * 4)) {
+        const uint64_t oldest = smaller(find_oldest(walk), walk->cursor);
+        walk->oldest = larger(oldest + (walk->cursor - oldest) * share / 64, walk->start);
+        walk->deletions.bytes = 0; // those of a failed attempt
+        walk_drop_writes(walk, 0);
+        code = walk->oldest < walk->cursor ? replay(walk) : CLI_OK;
+    }
+    return code;
+}
+
+/* ---- output ---- */
+
+struct json walk_begin_line(const struct history_walk *walk,
+                            const struct write *write,
+                            struct cs_buffer *line)
+{
+    const struct timestamp time = local_time_format(write->time_s);
+    struct json json = json_over(line);
+    if (walk->remote->is_json) {
+        json_open_object(&json, NULL);
+        json_put_u64(&json, "revision", write->revision);
+        json_put_text(&json, "time", write->time_s != 0 ? time.text : NULL);
+        json_put_text(&json, "event", write->event);
+    } else {
+        (void)printf("%" PRIu64 "\t%s\t%s", write->revision,
+                     write->time_s != 0 ? time.text : "unknown", write->event);
+    }
+    return json;
+}
+
+void walk_explain_backups(const struct history_walk *walk)
+{
+    hints_explain_backups(walk->remote, walk->since_s != 0
+                                            ? walk->since_s
+                                            : clock_wall_us() / 1000000 - DAY_S);
+}

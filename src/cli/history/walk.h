@@ -1,0 +1,83 @@
+/*
+ * walk.h - the reads and the watch by which both forms of `consens history` find past changes.
+ * Functions that return an int return an exit code.
+ *
+ * Thread: main, and the watch's during walk_collect().
+ */
+#ifndef CONSENS_CLI_HISTORY_WALK_H
+#define CONSENS_CLI_HISTORY_WALK_H
+
+#include "base/json.h"
+#include "cli/remote/canvass.h"
+#include "cli/remote/items.h"
+#include "client/request.h"
+
+#include <stdatomic.h>
+
+enum { KEYS_SHOWN = 3 }; // of one write
+
+struct key_change {
+    uint64_t revision;
+    enum change_reason reason;
+};
+
+struct write { // the changes of one revision within the prefix
+    uint64_t revision;
+    uint64_t time_s; // 0: unknown
+    uint64_t key_count;
+    const char *event;
+    struct cs_buffer keys[KEYS_SHOWN];
+};
+
+struct history_walk {
+    const struct remote *remote;
+    struct canvass canvass;
+    struct cs_view key;
+    uint64_t cursor; // the revision to read next; 0: the current one
+    uint64_t oldest; // at which the walk ends; 0: not known yet
+    // Of struct key_change, oldest first. The node's history bounds their number.
+    struct cs_buffer deletions;
+    atomic_bool
+        is_replayed; // until then, the watch's thread owns `deletions` and `writes`
+    uint64_t limit;
+    uint64_t since_s; // --since; for a key, the earliest time that was printed
+    uint64_t start;   // the revision at --since; 0: no node has it
+    // Newest first; NULL without --prefix. One write beyond the limit shows that there are more.
+    struct write *writes;
+    size_t write_count;
+};
+
+const char *walk_name_event(enum change_reason reason);
+bool walk_is_readable(const struct consens_answer *answer);
+/*
+ * Builds a request for the key at this revision (0: the current one), with the command's options.
+ */
+consens_request_t *
+walk_request_key(const struct history_walk *walk, uint32_t operation, uint64_t revision);
+consens_future_t *
+walk_read_key(const struct history_walk *walk, uint32_t operation, uint64_t revision);
+/*
+ * Returns the Unix time of the key's last change up to that revision, or 0. A node may lack a time
+ * that another has recorded, so the others are asked too.
+ */
+uint64_t walk_find_time(struct history_walk *walk, uint64_t revision);
+/* Sets the cursor, and moves to the node with the longest history, which a crash shortens. */
+int walk_choose_node(struct history_walk *walk, struct remote *remote);
+void walk_drop_writes(struct history_walk *walk, size_t kept_count);
+/* Adds a changed key to the write of its revision, unless that is too old for the limit. */
+void walk_add_key(struct history_walk *walk,
+                  const struct consens_item *item,
+                  uint64_t revision);
+/*
+ * Finds the changes back to --since, or as far as the history reaches. A busy node drops its oldest
+ * ones meanwhile, so the retries skip 1/64, 1/16, 1/4 and finally all of the range.
+ */
+int walk_collect(struct history_walk *walk);
+/* Writes the columns that both forms of the command have. */
+struct json walk_begin_line(const struct history_walk *walk,
+                            const struct write *write,
+                            struct cs_buffer *line);
+/* Without a known time, the command names the backup of a day ago. */
+void walk_explain_backups(const struct history_walk *walk);
+
+#endif
