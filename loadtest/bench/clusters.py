@@ -18,6 +18,7 @@ PEER_STEP, CLIENT_STEP = 10000, 20000  # a node derives these ports from its HTT
 PATIENCE_S = 120
 ETCD = os.path.abspath(path) if (path := os.environ.get("ETCD_PROGRAM")) else "etcd"
 ETCDCTL = os.path.join(os.path.dirname(ETCD), "etcdctl")
+HTTP_URLS_FLAG = "--listen-client-http-urls"
 LOOPBACK = "127.0.0.1"
 ENVIRONMENT = {"PATH": os.environ["PATH"]}  # no token, proxy or setting of the caller
 
@@ -133,11 +134,11 @@ class Cluster:
         wait_for("a node to stop", lambda: self.processes[node].poll() is not None)
         del self.processes[node]
 
-    def endpoint(self, protocol: str) -> str:
-        """The leader's, for a protocol of the load generator."""
+    def endpoint(self, protocol: str, node: int) -> str:
+        """For a protocol of the load generator."""
         if protocol == "zeromq":
-            return f"tcp://127.0.0.1:{self.ports[self.leader] + CLIENT_STEP}"
-        return url((self.ports if protocol == "http" else self.etcd_ports)[self.leader])
+            return f"tcp://127.0.0.1:{self.ports[node] + CLIENT_STEP}"
+        return url((self.ports if protocol == "http" else self.etcd_ports)[node])
 
     def count_snapshots(self) -> float:
         found = re.search(rf"^{self.snapshot_metric} (\S+)", self.metrics(), re.M)
@@ -171,12 +172,6 @@ class Cluster:
                 name = f"{(task / 'comm').read_text().strip()} {task.name}"
                 threads[name] = int((task / "schedstat").read_text().split()[0]) / 1e3
         return threads
-
-    def is_disk_thread(self, name: str) -> bool:
-        """Takes a name from leader_threads_us(). A thread that has ended counts as one."""
-        with contextlib.suppress(OSError):
-            return "\nwrite_bytes: 0\n" not in (self.proc(self.leader) / "task" / name.split()[-1] / "io").read_text()
-        return True
 
     def written_bytes(self, node: int) -> int:
         return int((self.proc(node) / "io").read_text().split("\nwrite_bytes:")[1].split()[0])
@@ -240,17 +235,18 @@ class SecureConsens(Consens):
     def ballot(self) -> str:
         return ",".join(re.findall(r'"ballot": *"(.*?)"', run(self.program, "status", "--json", *self.config)))
 
-    def endpoint(self, protocol: str) -> str:
-        return super().endpoint(protocol).replace("http:", "https:")
+    def endpoint(self, protocol: str, node: int) -> str:
+        return super().endpoint(protocol, node).replace("http:", "https:")
 
 
 class Etcd(Cluster):
+    """etcd, or a build of consens with the same flags."""
     snapshot_metric = "etcd_debugging_snap_save_total_duration_seconds_count"
 
-    def __init__(self, size: int = 3, retention: str = "1m", **settings: str) -> None:
+    def __init__(self, size: int = 3, retention: str = "1m", build: Optional[Path] = None, **settings: str) -> None:
         super().__init__(size, **settings)
         self.retention = retention
-        self.command: list[object] = [ETCD]
+        self.command: list[object] = [build / "consens", "etcd"] if build else [ETCD]
 
     def host(self, node: int) -> str:
         return LOOPBACK
@@ -286,12 +282,8 @@ class Etcd(Cluster):
 
 
 class TlsEtcd(Etcd):
-    """etcd, or a build of consens with the same flags. The load needs a client certificate; the status does not."""
-
-    def __init__(self, build: Optional[Path], **settings: str) -> None:
-        super().__init__(**settings)
-        if build:
-            self.command = [build / "consens", "etcd"]
+    """The load needs a client certificate; the status does not.
+    HTTP has a port of its own, or etcd would serve gRPC with TLS through Go's much slower HTTP server."""
 
     def prepare(self) -> None:
         def issue(name: str, *options: object) -> tuple[Path, Path]:
@@ -307,14 +299,14 @@ class TlsEtcd(Etcd):
                          "--key-file", server[1]]
         self.access = ["--ca", ca, "--cert", client[0], "--key", client[1]]
 
-    def tls_url(self, node: int) -> str:
-        return f"https://127.0.0.1:{self.etcd_ports[node] + CLIENT_STEP}"
+    def spawn(self, node: int, *command: object, **environment: str) -> None:
+        super().spawn(node, *command, HTTP_URLS_FLAG, url(self.etcd_ports[node]), **environment)
 
     def client_urls(self, node: int) -> str:
-        return f"{super().client_urls(node)},{self.tls_url(node)}"
+        return f"https://127.0.0.1:{self.etcd_ports[node] + CLIENT_STEP}"
 
-    def endpoint(self, protocol: str) -> str:
-        return self.tls_url(self.leader)
+    def endpoint(self, protocol: str, node: int) -> str:
+        return self.client_urls(node)
 
 
 class Redis(Cluster):

@@ -5,7 +5,6 @@ import itertools
 import json
 import math
 import mmap
-import os
 import re
 import sys
 import threading
@@ -21,18 +20,21 @@ from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
 from history import SETTINGS as LONG_HISTORY, fill, measure_restart
 from links import Distant, Traffic, calibrate_delay_us, measure_round_trip_us
-from load import BUILD, Outcome, Workload, find_warmup_s, generate, preload, write_keys, split_threads
+from load import BUILD, Outcome, Workload, find_warmup_s, generate, preload, write_keys
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
 from turns import Tally, order, pair_ratios, take_turns
+from waits import ON_SLOW_DISKS, ON_SLOW_LINKS, SYNC_MS, TRIP_MS, SlowDisks, count_waits
 
 OURS, BASE = "consens", "earlier"
 TWIN = "same build"  # a second cluster of OURS: any difference between them is noise
 LIMIT = "limit"  # raw/limit.c
 STORES = (OURS, "etcd", BASE)
+PLACES = {"leader": "at the leader", "follower": "at a follower"}
 IDLE_AFTER_S, IDLE_S = 3, 5  # heartbeats slow down first; etcd probes its peers every 5 s
 NEIGHBOR_SECONDS = 8  # of a heavy load, at most
+QUIET = {"ETCD_LOG_LEVEL": "error"}  # at full load, etcd would spend time on a warning for each slow request
 WALKS = 3  # through all changes of members, per run
 
 BATCHED_PUT = Workload("zeromq", "put", 16, 64)
@@ -51,7 +53,6 @@ HANDSHAKE = Workload("grpc", "connect", 32, connections=32)
 STEADY_PUTS, STEADY_MAX_S = 8000, 60  # large ones, enough for two snapshots
 STALL_WARMUP_S, FLOOD_WARMUP_S = 0.2, 2.5
 FRONT_THREADS = 4  # in the group `threads`
-CORES_PER_HTTP_WORKER = 4
 WARM_BYTES = 256 << 20  # more than a node takes in one turn
 
 Figures = dict[str, float]
@@ -80,6 +81,9 @@ class Bench:
                 print(f"  run {number + 1} of {self.runs}: {system}", file=sys.stderr)
                 yield system
 
+    def find_build(self, system: str) -> Optional[Path]:
+        return None if system == "etcd" else self.builds[system]
+
     def both_releases(self, size: int = 3,
                       has_etcd_api: bool = False) -> contextlib.AbstractContextManager[dict[str, Consens]]:
         return running((OURS, BASE), lambda system: Consens(self.builds[system], size, has_etcd_api))
@@ -98,6 +102,7 @@ class Bench:
         self.require(report["failed"] == 0, f"{row}, {system}: requests failed: {report['results']}")
         return {"rate": outcome.rate, "p99_ms": report["latency"]["all"]["p99_us"] / 1e3, "cpu_us": outcome.cpu_us,
                 "threads": len(outcome.threads_us), "leader_us": outcome.leader_us,
+                "busiest_us": max(outcome.threads_us.values()),
                 "written_bytes": outcome.written_bytes, "election": int(outcome.has_election)}
 
     def record(self, row: str, system: str, figures: Figures) -> None:
@@ -114,27 +119,23 @@ class Bench:
         self.require(all(rates.values()), f"{row}: a system served nothing in most turns. Raise TURN_SECONDS")
         print(f"  {row}:", ", ".join(f"{system} {rate:.0f}/s" for system, rate in rates.items()), file=sys.stderr)
 
-    def turn(self, row: str, system: str, cluster: Cluster, workload: Workload, fronts: Optional[int] = None,
-             seed: int = 1) -> Figures:
-        """With the number of front threads, the figures include the CPU time of each kind of thread."""
+    def turn(self, row: str, system: str, cluster: Cluster, workload: Workload, seed: int = 1) -> Figures:
         cluster.await_leader()  # it may have changed during the turns of the others
         warmup_s = self.warmups_s[row] = max(self.warmups_s.get(row, 0), find_warmup_s(cluster, workload))
         outcome = generate(cluster, workload, self.turn_seconds, warmup_s=warmup_s, seed=seed)
-        return self.read(row, system, outcome) | ({} if fronts is None else split_threads(cluster, outcome, fronts))
+        return self.read(row, system, outcome)
 
-    def measure(self, row: str, clusters: Mapping[str, Cluster], workload: Workload,
-                fronts: Optional[int] = None) -> None:
-        self.compare(row, clusters, lambda system: self.turn(row, system, clusters[system], workload, fronts))
+    def measure(self, row: str, clusters: Mapping[str, Cluster], workload: Workload) -> None:
+        self.compare(row, clusters, lambda system: self.turn(row, system, clusters[system], workload))
 
-    def measure_big(self, row: str, clusters: Mapping[str, Consens], workload: Workload,
-                    fronts: Optional[int] = None) -> None:
+    def measure_big(self, row: str, clusters: Mapping[str, Consens], workload: Workload) -> None:
         """The snapshot of a big store outlasts its turn, and must not slow down the next store."""
         seeds = itertools.count(1)
 
         def turn(system: str) -> Figures:
             for cluster in clusters.values():
                 cluster.await_snapshots()
-            return self.turn(row, system, clusters[system], workload, fronts, next(seeds))
+            return self.turn(row, system, clusters[system], workload, next(seeds))
 
         self.compare(row, clusters, turn)
 
@@ -165,7 +166,7 @@ def puts(bench: Bench) -> None:
     def turn(system: str) -> Figures:
         if system == "Redis":
             return set_redis_keys(redis, count)
-        return bench.turn(f"put_{size}", system, clusters[system], BATCHED_PUT, fronts=0)
+        return bench.turn(f"put_{size}", system, clusters[system], BATCHED_PUT)
 
     for size in (1, 3, 5):
         with bench.both_releases(size) as clusters, Redis(1) as redis:
@@ -177,12 +178,11 @@ def requests(bench: Bench) -> None:
     workloads = {"single_put": Workload("zeromq", "put", 1024), "single_get": Workload("zeromq", "get", 1024),
                  "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET,
                  "http_put_1024": replace(HTTP_PUT, clients=1024)}
-    workers = max(1, len(os.sched_getaffinity(0)) // CORES_PER_HTTP_WORKER)
     with bench.both_releases() as clusters:
         for cluster in clusters.values():
             preload(cluster, BATCHED_GET)
         for row, workload in workloads.items():
-            bench.measure(row, clusters, workload, fronts=workers * (workload.protocol == "http"))
+            bench.measure(row, clusters, workload)
 
 
 def noise(bench: Bench) -> None:
@@ -195,8 +195,9 @@ def library(bench: Bench) -> None:
         cluster = clusters[system]
         cluster.await_leader()
         ballot, before = cluster.ballot(), cluster.total_cpu_us()
-        output = run(BUILD / "loadtest-library-shared", "--endpoints", cluster.endpoint("zeromq"), "--mix", *calls[row],
-                     "--ms", round(bench.turn_seconds * 1000), LD_LIBRARY_PATH=str(bench.builds[system]))
+        output = run(BUILD / "loadtest-library-shared", "--endpoints", cluster.endpoint("zeromq", cluster.leader),
+                     "--mix", *calls[row], "--ms", round(bench.turn_seconds * 1000),
+                     LD_LIBRARY_PATH=str(bench.builds[system]))
         return {"cpu_us": (cluster.total_cpu_us() - before) / read_figure(r"calls=(\d+)", output),
                 "rate": read_figure(r"rate=(\d+)", output), "election": int(cluster.ballot() != ballot)}
 
@@ -210,7 +211,7 @@ def watches(bench: Bench) -> None:
     for system in bench.alternate(OURS, BASE):
         with Consens(bench.builds[system]) as cluster:
             output = run(BUILD / "loadtest-watching", "--port", cluster.ports[cluster.leader], "--endpoint",
-                         cluster.endpoint("zeromq"), "--seconds", math.ceil(bench.seconds))
+                         cluster.endpoint("zeromq", cluster.leader), "--seconds", math.ceil(bench.seconds))
         bench.add("watch", system, event_ms=read_figure(r"^watch .* p50_us=(\S+)", output) / 1e3,
                   put_ms=read_figure(r"^put .* p50_us=(\S+)", output) / 1e3)
 
@@ -222,12 +223,12 @@ def large(bench: Bench) -> None:
         for row, workload in {"pod": replace(LARGE_PUT, value_bytes=7000), "large": LARGE_PUT}.items():
             for system, cluster in clusters.items():
                 bench.read(row, system, generate(cluster, workload, bench.turn_seconds, "--preload"))
-            bench.measure_big(row, clusters, workload, fronts=0)
+            bench.measure_big(row, clusters, workload)
         seconds = STEADY_PUTS / max(median(bench.samples["large.rate"][OURS]), STEADY_PUTS / STEADY_MAX_S)
         before = clusters[OURS].count_snapshots()
         written = bench.read("large", OURS, generate(clusters[OURS], LARGE_PUT, seconds))["written_bytes"]
         snapshots = clusters[OURS].count_snapshots() - before
-    bench.add("large", OURS, amplification=written / LARGE_PUT.value_bytes, steady_bytes=written, snapshots=snapshots)
+    bench.add("large", OURS, amplification=written / LARGE_PUT.value_bytes, snapshots=snapshots)
     bench.require(snapshots, "large: there was no snapshot")
 
 
@@ -297,11 +298,11 @@ def secure(bench: Bench) -> None:
 
 
 def with_etcd_api(bench: Bench, system: str, **settings: str) -> Cluster:
-    return Etcd() if system == "etcd" else Consens(bench.builds[system], has_etcd_api=True, **settings)
+    return Etcd(**QUIET) if system == "etcd" else Consens(bench.builds[system], has_etcd_api=True, **settings)
 
 
 def with_tls(bench: Bench, system: str, **settings: str) -> Cluster:
-    return TlsEtcd(None if system == "etcd" else bench.builds[system], **settings)
+    return TlsEtcd(build=bench.find_build(system), **(QUIET if system == "etcd" else settings))
 
 
 def lone(bench: Bench) -> None:
@@ -318,17 +319,48 @@ def lone(bench: Bench) -> None:
             bench.compare(row, (OURS, BASE, "etcd", LIMIT), turn)
 
 
-def zones(bench: Bench) -> None:
-    def start(system: str) -> Cluster:
-        return Distant(None if system == "etcd" else bench.builds[system], delay_us)
+def followers(bench: Bench) -> None:
+    workloads = {"get_1": LONE_GET, "get_64": replace(GRPC_GET, clients=64)}
+    with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
+        for cluster in clusters.values():
+            write_keys(cluster, LONE_GET)
+        for row, workload in workloads.items():
+            bench.measure(f"follower_{row}", clusters, replace(workload, is_at_follower=True))
 
+
+def zones(bench: Bench) -> None:
+    workloads = {"put_1": LONE_PUT, "get_1": LONE_GET, "get_64": replace(GRPC_GET, clients=64)}
     delay_us = calibrate_delay_us()
-    with running(STORES, start) as clusters:
-        bench.measure("zones", clusters, LONE_PUT)
+    with running(STORES, lambda system: Distant(bench.find_build(system), delay_us)) as clusters:
+        for cluster in clusters.values():
+            write_keys(cluster, LONE_GET)
+        for (row, workload), place in itertools.product(workloads.items(), PLACES):
+            bench.measure(f"zones_{row}_{place}", clusters, replace(workload, is_at_follower=place == "follower"))
         bench.add("zones", OURS, trip_ms=measure_round_trip_us(delay_us) / 1e3)
         for system, cluster in clusters.items():  # a get needs a round trip, and little else
             get_us = generate(cluster, LONE_GET, 1).report["latency"]["all"]["p50_us"]
             bench.require(get_us > 2 * delay_us, f"zones, {system}: a get took {get_us} us, so it missed the relays")
+
+
+def trips(bench: Bench) -> None:
+    """The stores mostly wait, so all are measured at once."""
+    delay_us = TRIP_MS * 1000 // 2
+    trip_ms = measure_round_trip_us(delay_us, pings=15) / 1e3
+    with running(STORES, lambda system: Distant(bench.find_build(system), delay_us)) as clusters, \
+            ThreadPoolExecutor() as pool:
+        for _ in range(bench.runs):
+            results = pool.map(lambda cluster: count_waits(cluster, ON_SLOW_LINKS, trip_ms), clusters.values())
+            for system, figures in zip(clusters, results):
+                bench.require(figures["put_leader"] >= 1, f"trips, {system}: a put missed the relays")
+                bench.record("trips", system, figures)
+
+
+def syncs(bench: Bench) -> None:
+    with running(STORES, lambda system: SlowDisks(bench.find_build(system))) as clusters:
+        for system in bench.alternate(*STORES):
+            figures = count_waits(clusters[system], ON_SLOW_DISKS, SYNC_MS)
+            bench.require(figures["put_leader"] >= 1, f"syncs, {system}: a put waited for no delayed sync")
+            bench.record("syncs", system, figures)
 
 
 def idle(bench: Bench) -> None:
@@ -351,7 +383,8 @@ def idle(bench: Bench) -> None:
 
 def etcd(bench: Bench) -> None:
     workloads = {"grpc_put_64": replace(GRPC_PUT, clients=64), "grpc_put": GRPC_PUT, "grpc_get": GRPC_GET,
-                 "grpc_watch": FAN_OUT, "json_put": Workload("etcd", "put", 64)}
+                 "grpc_watch": FAN_OUT, "grpc_watch_16": replace(FAN_OUT, clients=16),
+                 "json_put": Workload("etcd", "put", 64)}
     with running(STORES, lambda system: with_etcd_api(bench, system)) as clusters:
         for cluster in clusters.values():
             write_keys(cluster, GRPC_GET)
@@ -370,11 +403,6 @@ def tls(bench: Bench) -> None:
 
 
 def threads(bench: Bench) -> None:
-    """The loads with 1,024 in flight only serve the calculation for larger machines."""
-    def turn(system: str) -> Figures:
-        return bench.turn(f"threads_{row}", system, clusters[system], workload,
-                          FRONT_THREADS if system == OURS else None)
-
     plain = {"get_64": SPREAD_GET, "list": LIST, "watch": FAN_OUT,
              "get": replace(GRPC_GET, connections=8), "put": replace(GRPC_PUT, connections=8)}
     for start, workloads in ((with_etcd_api, plain), (with_tls, {"handshake": HANDSHAKE})):
@@ -383,15 +411,14 @@ def threads(bench: Bench) -> None:
             for cluster, workload in itertools.product(clusters.values(), (GRPC_GET, LIST)):
                 write_keys(cluster, workload)
             for row, workload in workloads.items():
-                bench.compare(f"threads_{row}", [OURS] if row in ("get", "put") else clusters, turn)
+                bench.measure(f"threads_{row}", clusters, workload)
                 count_cores(bench, f"threads_{row}")
 
 
 def count_cores(bench: Bench, row: str) -> None:
     """With so many cores, and perfect scaling, etcd would serve as much as the busiest thread of consens allows."""
-    for system, busiest in bench.samples[f"{row}.busiest_us"].items():
-        for etcd_us, busiest_us in zip(bench.samples[f"{row}.leader_us"].get("etcd", []), busiest):
-            bench.add(row, system, cores=etcd_us / busiest_us)
+    for etcd_us, busiest_us in zip(bench.samples[f"{row}.leader_us"]["etcd"], bench.samples[f"{row}.busiest_us"][OURS]):
+        bench.add(row, OURS, cores=etcd_us / busiest_us, ceiling=1e6 / busiest_us)
 
 
 def scale(bench: Bench) -> None:
@@ -548,7 +575,7 @@ def stalls(bench: Bench) -> None:
     workload = replace(GRPC_PUT, keys=100000)
     for system in (OURS, "etcd"):
         print(f"  {bench.stall_seconds:g} s: {system}", file=sys.stderr)
-        with with_etcd_api(bench, system) as cluster, ThreadPoolExecutor() as pool:
+        with Etcd() if system == "etcd" else with_etcd_api(bench, system) as cluster, ThreadPoolExecutor() as pool:
             peak = generate(cluster, workload, 3 * bench.seconds, "--preload", warmup_s=STALL_WARMUP_S)
             bench.record("stall_peak", system, bench.read("stall_peak", system, peak))
             before = cluster.count_snapshots()
@@ -572,5 +599,5 @@ def stalls(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    noise, lone, zones, idle, puts, requests, library, watches, large, million, failover, members, secure, etcd, tls,
-    threads, scale, cost, history, overload, neighbors, gray, stalls)}
+    noise, lone, followers, zones, trips, syncs, idle, puts, requests, library, watches, large, million, failover,
+    members, secure, etcd, tls, threads, scale, cost, history, overload, neighbors, gray, stalls)}

@@ -11,7 +11,7 @@ from typing import Iterator, Optional
 from clusters import LOOPBACK, PATIENCE_S, PEER_STEP, Cluster, Etcd, Failure, free_ports, run, url, wait_for
 from load import BUILD
 
-ROUND_TRIP_US = 1000
+ROUND_TRIP_US = 2000
 PINGS = 200
 HEADER_BYTES = 52  # of IPv4, and of TCP with timestamps
 
@@ -26,13 +26,13 @@ def relay(source: int, target: int, delay_us: int) -> Iterator[None]:
             process.kill()
 
 
-def measure_round_trip_us(delay_us: int) -> float:
+def measure_round_trip_us(delay_us: int, pings: int = PINGS) -> float:
     port, times = next(free_ports()), []
     with socket.create_server((LOOPBACK, port)) as listener, relay(port + PEER_STEP, port, delay_us), \
             wait_for("a relay", lambda: socket.create_connection((LOOPBACK, port + PEER_STEP))) as near:
         listener.settimeout(PATIENCE_S)
         with listener.accept()[0] as far:
-            for _ in range(PINGS):
+            for _ in range(pings):
                 begun = time.monotonic()
                 for sender, receiver in ((near, far), (far, near)):
                     sender.send(b"x")
@@ -48,13 +48,11 @@ def calibrate_delay_us() -> int:
 
 
 class Distant(Etcd):
-    """etcd, or a build of consens with the same flags. Each node advertises a relay to its peers."""
+    """Each node advertises a relay to its peers."""
 
     def __init__(self, build: Optional[Path], delay_us: int) -> None:
-        super().__init__()
+        super().__init__(build=build)
         self.delay_us = delay_us
-        if build:
-            self.command = [build / "consens", "etcd"]
 
     def prepare(self) -> None:
         for port in self.ports:

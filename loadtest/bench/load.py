@@ -1,11 +1,11 @@
-"""One run of the load generator on a cluster's leader, and its cost in the servers."""
+"""One run of the load generator on one node, and its cost in the servers."""
 import functools
 import json
 import time
 from dataclasses import dataclass, replace
 from typing import Any
 
-from clusters import ROOT, Cluster, Consens, Failure, run
+from clusters import ROOT, Cluster, Failure, run
 
 BUILD = ROOT / "build/release"
 WARMUP_S, WARMUP_MAX_S = 0.05, 2
@@ -24,6 +24,7 @@ class Workload:
     connections: int = 4  # of gRPC, at most
     watchers: int = 0
     prefix: str = "bench-"
+    is_at_follower: bool = False
 
 
 @dataclass
@@ -45,16 +46,17 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
                 sum(map(cluster.written_bytes, cluster.nodes)))
 
     connections = min(workload.connections, workload.clients + workload.watchers) if workload.protocol == "grpc" else 1
+    endpoint = cluster.endpoint(workload.protocol, cluster.nodes[cluster.leader - workload.is_at_follower])
     old_ballot, old_cpu, old_threads, old_written = read_counters()
     output = run(
         BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", seed, "--protocol", workload.protocol,
-        "--endpoints", cluster.endpoint(workload.protocol), "--connections", connections, "--mix", workload.mix,
+        "--endpoints", endpoint, "--connections", connections, "--mix", workload.mix,
         "--clients", workload.clients, "--batch", workload.batch, "--keys", workload.keys,
         "--watchers", workload.watchers, "--prefix", workload.prefix,
         "--value-size", workload.value_bytes, "--warmup", f"{warmup_s * 1000:.0f}ms",
         "--duration", f"{seconds * 1000:.0f}ms", *cluster.access, *options, codes=(0, NO_RESPONSES))
     if not output:
-        raise Failure(f"{cluster.endpoint(workload.protocol)} did not take all {workload.keys} keys of the preload")
+        raise Failure(f"{endpoint} did not take all {workload.keys} keys of the preload")
     report = json.loads(output)
     ballot, cpu, threads, written = read_counters()
     fan_out = workload.watchers or 1
@@ -88,22 +90,3 @@ def preload(cluster: Cluster, workload: Workload) -> Outcome:
 def write_keys(cluster: Cluster, workload: Workload) -> None:
     """The same with only puts, for a workload that may finish nothing in a moment."""
     generate(cluster, replace(workload, mix="put", clients=16, connections=1, watchers=0), 0.3, "--preload", warmup_s=0)
-
-
-def split_threads(cluster: Cluster, outcome: Outcome, front_count: int) -> dict[str, float]:
-    """The front's threads have no names. They are the busiest beside the engine and those of ZeroMQ and the disk."""
-    engine = find_engine(cluster, cluster.leader) if isinstance(cluster, Consens) else ""
-    rest = dict(outcome.threads_us)
-    figures = {"busiest_us": max(rest.values())} | ({"engine_us": rest.pop(engine)} if engine else {})
-    names = [name for name in rest if not name.startswith("ZMQ") and not cluster.is_disk_thread(name)]
-    if front := [rest.pop(name) for name in sorted(names, key=rest.__getitem__, reverse=True)[:front_count]]:
-        figures.update(front_us=sum(front), busiest_front_us=front[0])
-    return figures | {"other_us": max(rest.values())}
-
-
-@functools.cache
-def find_engine(cluster: Cluster, _leader: int) -> str:
-    """Writes 1,000 keys. The engine thread has no name, but it does most of the work of batched gets.
-    The leader is a parameter so that an election makes the cache miss."""
-    threads = preload(cluster, Workload("zeromq", "get", 16, 64)).threads_us
-    return max((name for name in threads if not name.startswith("ZMQ")), key=threads.__getitem__)

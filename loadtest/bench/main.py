@@ -3,7 +3,7 @@
 
 measure  runs the groups, saves the samples of each as build/bench/GROUP.json, and reports
 report   makes build/bench/results.md and the plots from the saved samples
-publish  reports, and replaces the measured figures in loadtest/results.md, without releases, targets and details
+publish  reports, and replaces the measured figures in loadtest/results.md and README.md
 
 ROWS selects the groups to measure or to publish. The other settings are environment variables too.
 Exits with 1 if a measurement is invalid. loadtest/README.md describes them."""
@@ -12,6 +12,7 @@ import os
 import platform
 import re
 import resource
+import shlex
 import shutil
 import signal
 import subprocess
@@ -19,24 +20,25 @@ import sys
 import time
 from dataclasses import astuple
 from pathlib import Path
-from typing import Any, Collection
+from typing import Any, Collection, Optional
 
 import page
 import plot
-import projection
 import tables
-from clusters import ETCD, OUT, ROOT, Failure, run
+from clusters import ETCD, HTTP_URLS_FLAG, OUT, ROOT, Failure, run
 from gray import Plan
 from gray_faults import FAULTS
 from groups import BASE, GROUPS, OURS, Bench
 from load import BUILD
 from turns import Tally
+from waits import REPEATS
 
 LAST_RELEASE = "a808278"  # 0.8.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
-PROJECTION = "Calculated limits"
+ALLOWS_NO_LTO = "LTO=0" in os.environ.get("MAKEFLAGS", "").split()  # make's command line, not an exported variable
 PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(
-    ("lone", "zones", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray", "stalls"), ("etcd", ETCD))
+    ("lone", "followers", "zones", "trips", "syncs", "idle", "etcd", "tls", "threads", "scale", "neighbors", "gray",
+     "stalls"), ("etcd", ETCD))
 
 Record = dict[str, Any]  # of one group: machine, method, tally, samples, problems, missing
 
@@ -61,15 +63,33 @@ def read_gray_plan() -> Plan:
                 int(read_setting("GRAY_JOBS", jobs, 1)), read_setting("GRAY_RESUME", 0, 0) > 0)
 
 
+def find_obstacle(group: str) -> Optional[str]:
+    if group == "gray" and os.geteuid() != 0:
+        return "needs root, for network namespaces, firewall rules and mounts"
+    if group in ("tls", "threads") and HTTP_URLS_FLAG not in subprocess.getoutput(shlex.join([ETCD, "--help"])):
+        return (f"would be unfair to an etcd without {HTTP_URLS_FLAG}. "
+                "ETCD_PROGRAM=$(tests/tools/etcd.sh)/etcd names a newer one")
+    return None
+
+
 def choose_groups() -> list[str]:
-    names = read_names("ROWS", GROUPS)
-    if "gray" in names and os.geteuid() != 0:
-        reason = "bench: the group gray needs root, for network namespaces, firewall rules and mounts"
-        if os.environ.get("ROWS"):
-            sys.exit(reason)
-        print(f"{reason}; it is left out", file=sys.stderr)
-        names.remove("gray")
+    names = []
+    for name in read_names("ROWS", GROUPS):
+        if not (obstacle := find_obstacle(name)):
+            names.append(name)
+        elif os.environ.get("ROWS"):
+            sys.exit(f"bench: the group {name} {obstacle}")
+        else:
+            print(f"bench: the group {name} is left out. It {obstacle}", file=sys.stderr)
     return names
+
+
+def require_lto(build: Path, remedy: str) -> Path:
+    """With LTO, gcc gives a suffix to static functions of equal names."""
+    if not ALLOWS_NO_LTO and b".lto_priv." not in (build / "consens").read_bytes():
+        sys.exit(f"bench: {build}/consens has no symbols of LTO, and is slower without it. {remedy}, "
+                 "or measure it anyway with `make bench LTO=0`")
+    return build
 
 
 class Builds(dict[str, Path]):
@@ -78,11 +98,12 @@ class Builds(dict[str, Path]):
     def __missing__(self, system: str) -> Path:
         self[system] = Path(os.environ.get("EARLIER_BUILD") or Path(subprocess.check_output(
             [ROOT / "tests/released/build.sh", LAST_RELEASE, "release"], text=True).strip()).parent).resolve()
-        return self[system]
+        return require_lto(self[system], "Remove that build")
 
 
 def describe_machine() -> str:
     commit = subprocess.getoutput(f"git -C '{ROOT}' describe --always --dirty --exclude '*' 2>/dev/null") or "unknown"
+    commit += " with LTO=0" * ALLOWS_NO_LTO
     model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.M)
     return (f"Commit {commit}, {time.strftime('%F', time.gmtime())}, {len(os.sched_getaffinity(0))} cores of "
             f"{model[1] if model else platform.machine()}, Linux {platform.release().split('-')[0]}")
@@ -93,6 +114,7 @@ def describe_method(group: str, bench: Bench) -> str:
              f"{bench.runs} x {bench.seconds:g} s")
     method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run",
               "idle": "1 run", "gray": f"{bench.runs} x each fault",
+              **dict.fromkeys(("trips", "syncs"), f"{bench.runs} x {REPEATS} calls"),
               "overload": f"{bench.runs} turns of {bench.seconds:g} s"}.get(group, usual)
     if group not in PEERS:
         return method
@@ -106,7 +128,7 @@ def measure() -> None:
     turn_seconds, rounds = read_setting("TURN_SECONDS", 0.5, 0.1), int(read_setting("ROUNDS", 12, 1))
     stall_seconds = read_setting("STALL_SECONDS", 600, 1)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
-    builds = Builds({OURS: BUILD})
+    builds = Builds({OURS: require_lto(BUILD, "Run `make bench`")})
     machine = describe_machine()
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
@@ -159,8 +181,6 @@ def report(records: dict[str, Record], samples: tables.Samples, problems: list[s
         if table.plot:
             (OUT / table.plot).write_text(plot.draw(table.plot, samples))
             results.append(f"![{table.title}]({table.plot})\n\n")
-    if limits := projection.format_limits(samples, projection.COLUMNS):
-        results.append(f"### {PROJECTION}\n\n{limits}\n")
     (OUT / "results.md").write_text("".join(results))
     print(*results, sep="")
 
@@ -174,11 +194,12 @@ def publish(records: dict[str, Record], samples: tables.Samples) -> None:
     conditions = {(*key, table.title + (f" ({tally.kept}/{tally.stolen}/{tally.dropped})" if tally.kept else ""))
                   for table in complete
                   for key, tally in tally_by_conditions([records[name] for name in table.groups.split()]).items()}
-    if projection.GROUPS <= set(records):
-        texts[PROJECTION] = projection.format_limits(samples, projection.PUBLISHED_COLUMNS)
-        conditions |= {(records[name]["machine"], records[name]["method"], PROJECTION) for name in projection.GROUPS}
     path.write_text(page.update(path.read_text(), texts, samples, conditions))
     print(f"bench: published {'; '.join(texts) or 'nothing: no table has all its groups'}", file=sys.stderr)
+    readme = ROOT / "README.md"
+    readme.write_text(page.update_readme(readme.read_text(), texts, samples))
+    print("bench: check by hand the machine and etcd's version in README.md, and \"Where etcd wins\" in results.md",
+          file=sys.stderr)
     for table in complete:
         if table.plot:
             shutil.copy(OUT / table.plot, path.parent)

@@ -67,8 +67,8 @@ class CheckedLoad:
 
     def __init__(self, stack: contextlib.ExitStack, cluster: Consens) -> None:
         self.process = stack.enter_context(subprocess.Popen(
-            [BUILD / "checked-load", cluster.endpoint("zeromq")], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-            text=True, bufsize=1, env=ENVIRONMENT))
+            [BUILD / "checked-load", cluster.endpoint("zeromq", cluster.leader)], stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, text=True, bufsize=1, env=ENVIRONMENT))
 
     def read(self) -> list[int]:
         assert self.process.stdin and self.process.stdout

@@ -1,4 +1,5 @@
-"""Replaces the findings, tables and conditions in the text of loadtest/results.md. Those without samples stay."""
+"""Replaces the findings, tables and conditions of loadtest/results.md, and the rows of README.md.
+Those without samples stay."""
 import itertools
 import re
 import sys
@@ -26,13 +27,34 @@ FINDINGS = {
         "and one unreplicated Redis that syncs each write serves {put_3.rate Redis}.",
     "Other workloads": "Writes resume {failover.ms} ms after the leader is killed.",
 }
+CEILINGS = "That gives {threads_put.ceiling} puts or {threads_get.ceiling} gets a second over gRPC."
+
+# By label: the tables that have the row's figures, and its cells.
+README_ROWS = {
+    "Puts over gRPC, one at a time": (["One request at a time"], "{grpc_put_1.rate}/s | {grpc_put_1.rate etcd}/s |"),
+    "Puts over gRPC, 1,024 in flight": (
+        ["etcd's API"],
+        "{grpc_put.rate}/s, p99 {grpc_put.p99_ms} ms | {grpc_put.rate etcd}/s, p99 {grpc_put.p99_ms etcd} ms |"),
+    "Linearizable reads over gRPC, 1,024 in flight": (["etcd's API"], "{grpc_get.rate}/s | {grpc_get.rate etcd}/s |"),
+    "One at a time at a follower, with a round trip of 2 ms between nodes": (
+        ["Between zones"], "{zones_get_1_follower.rate} reads/s, {zones_put_1_follower.rate} puts/s | "
+                           "{zones_get_1_follower.rate etcd} reads/s, {zones_put_1_follower.rate etcd} puts/s |"),
+    "HTTP writes, 64 connections": (
+        ["Single requests", "etcd's API"], "{http_put.rate}/s | {json_put.rate etcd}/s on its JSON gateway |"),
+    "ZeroMQ writes, 16 batches of 64 in flight": (["Batched puts beside Redis"], "{put_3.rate}/s | |"),
+    "From `kill -9` of the leader to the next acknowledged write": (["Other workloads"], "{failover.ms} ms | |"),
+}
+
+
+def fill(template: str, samples: Samples) -> str:
+    return re.sub(r"{([\w.]+) ?(\w*)}", lambda at: short(median(samples[at[1]][at[2] or OURS])), template)
 
 
 def find_part(text: str, title: str, pattern: str) -> re.Match[str]:
     """Group 1 is the first match of the pattern in that section."""
     found = re.search(rf"^#+ {re.escape(title)}\n(?:(?!#).*\n)*?({pattern})", text, re.M)
     if found is None:
-        sys.exit(f"bench: loadtest/results.md has no section `{title}` with lines like {pattern}. Add it")
+        sys.exit(f"bench: results.md or README.md lacks the section `{title}` with lines like {pattern}. Add it")
     return found
 
 
@@ -59,6 +81,17 @@ def update(text: str, tables: dict[str, str], samples: Samples, conditions: Cond
         text = replace_part(find_part(text, title, r"(?:\|.*\n)+"), table)
     for number, (title, finding) in enumerate(FINDINGS.items(), 1):
         if title in tables:
-            sentence = re.sub(r"{([\w.]+) ?(\w*)}", lambda at: short(median(samples[at[1]][at[2] or OURS])), finding)
-            text = replace_part(find_part(text, "Benchmark results", rf"{number}\. .*"), f"{number}. {sentence}")
+            text = replace_part(find_part(text, "Summary", rf"{number}\. .*"), f"{number}. {fill(finding, samples)}")
+    if "The leader's CPU time" in tables:
+        text = replace_part(find_part(text, "Larger machines", "That gives .*"), fill(CEILINGS, samples))
     return update_conditions(text, conditions)
+
+
+def update_readme(text: str, tables: dict[str, str], samples: Samples) -> str:
+    for label, (titles, cells) in README_ROWS.items():
+        if missing := [title for title in titles if title not in tables]:
+            print(f"bench: README.md keeps its row \"{label}\", which needs: {'; '.join(missing)}", file=sys.stderr)
+        else:
+            found = find_part(text, "Performance", rf"\| {re.escape(label)} \|.*")
+            text = replace_part(found, f"| {label} | {fill(cells, samples)}")
+    return text

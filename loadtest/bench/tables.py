@@ -4,22 +4,26 @@ from statistics import median
 from typing import Callable, Optional
 
 from gray_faults import FAULTS
-from groups import BASE, LIMIT, OURS, TWIN
+from groups import BASE, LIMIT, OURS, PLACES, STORES, TWIN
 from neighbors import LOADS
 from scale import KEYS_PER_MB
 from turns import pair_ratios
+from waits import PAUSE_MS
 
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
+Bounds = tuple[Optional[float], Optional[float]]  # at the leader and at a follower
+WORK_TRIPS = 0.25  # a call also computes and syncs, so it takes a little longer than its whole round trips
 RATE_KEPT = 0.95  # of the last release's, at least
 
 
 @dataclass(frozen=True)
 class Row:
-    label: str  # may name {mb}, {keys} and {fewer_keys} of `scale`, and {trip_ms} of `zones`
+    label: str  # may name {mb}, {keys} and {fewer_keys} of `scale`
     figure: str
     at_least: Optional[float] = None  # the target
     at_most: Optional[float] = None
     aim: Optional[float] = None  # a goal beyond the target: at least this for a rate, otherwise at most
+    slack: float = 0  # by which a value may exceed an upper bound
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
     ordered: tuple[str, ...] = ()  # another target: the median of the first system is at most that of the second
@@ -49,13 +53,13 @@ def at_both_sizes(label: str, figure: str) -> tuple[Row, ...]:
 
 
 def by_thread(label: str, row: str) -> tuple[Row, ...]:
-    return (Row(f"{label}, µs", f"{row}.leader_us"), Detail("the busiest thread", f"{row}.busiest_us"),
-            Detail("the engine", f"{row}.engine_us"), Detail("the busiest front thread", f"{row}.busiest_front_us"))
+    return Row(f"{label}, µs", f"{row}.leader_us"), Detail("the busiest thread", f"{row}.busiest_us")
 
 
-def release_goals(label: str, row: str) -> tuple[Row, ...]:
-    return (Row(f"{label}, /s", f"{row}.rate", at_least=1.05, aim=1.2),
-            Row(f"{label}, CPU time, µs", f"{row}.cpu_us", at_most=0.9, aim=0.8))
+def waits(label: str, figure: str, at_most: Bounds = (None, None), aim: Bounds = (None, None),
+          slack: float = 0) -> tuple[Row, ...]:
+    return tuple(Row(text, f"{figure}_{place}", at_most=bound, aim=goal, slack=slack, is_absolute=True)
+                 for text, place, bound, goal in zip((label, "… at a follower"), PLACES, at_most, aim))
 
 
 def beside_last_release(tables: tuple[Table, ...]) -> Table:
@@ -72,11 +76,32 @@ def beside_last_release(tables: tuple[Table, ...]) -> Table:
 
 TABLES: tuple[Table, ...] = (
     Table("Noise", "noise", (OURS, TWIN), has_values=False, rows=(Row("Puts/s, one at a time", "noise.rate"),)),
-    Table("One request at a time", "lone zones", (OURS, "etcd", LIMIT), (
+    Table("One request at a time", "lone", (OURS, "etcd", LIMIT), (
         Row("Puts/s", "grpc_put_1.rate"),
-        Row("Gets/s", "grpc_get_1.rate"),
-        Row("Puts/s, round trip of {trip_ms} ms", "zones.rate"))),
-    Table("An idle follower", "idle", (OURS, "etcd", BASE), is_published=False, rows=(
+        Row("Gets/s", "grpc_get_1.rate"))),
+    Table("At a follower", "followers", (OURS, "etcd"), (
+        Row("Gets/s, one at a time", "follower_get_1.rate"),
+        Row("Gets/s, 64 in flight", "follower_get_64.rate"))),
+    Table("Between zones", "zones", (OURS, "etcd"), (
+        *(Row(label.format(words), f"zones_{row}_{place}.rate") for place, words in PLACES.items()
+          for row, label in (("put_1", "Puts/s {}, one at a time"), ("get_1", "Gets/s {}, one at a time"),
+                             ("get_64", "Gets/s {}, 64 in flight"))),
+        Row("The measured round trip, ms", "zones.trip_ms"))),
+    Table("Round trips of a call", "trips", STORES, has_ratios=False, rows=(
+        *waits("Put", "trips.put"),
+        *waits("Get", "trips.get", (1, 1), slack=WORK_TRIPS),
+        *waits("Get, with four clients on each node", "trips.crowded_get", (1.2, 1.2)),
+        *waits("Free Lock", "trips.lock", (1, 2), slack=WORK_TRIPS),
+        *waits("Free Campaign", "trips.campaign", (1, 2), slack=WORK_TRIPS),
+        *waits("From Unlock to the next holder", "trips.hand_over", (3, 4), aim=(2, 3), slack=WORK_TRIPS),
+        *waits("Renewal of a lease", "trips.renewal"),
+        *waits("TimeToLive of a lease", "trips.time_to_live"),
+        *waits("Start of a watch", "trips.watch"))),
+    Table("Syncs of a call", "syncs", STORES, has_ratios=False, rows=(
+        *waits("Put", "syncs.put"),
+        *waits(f"Put, {PAUSE_MS} ms after the last", "syncs.late_put", aim=(1.1, None)),
+        *waits("Renewal of a lease", "syncs.renewal"))),
+    Table("An idle follower", "idle", STORES, (
         Row("Bytes/s without a lease", "idle.bytes"),
         Row("Bytes/s with one lease", "idle_lease.bytes"))),
     Table("etcd's API", "etcd", (OURS, "etcd"), plot="etcd.svg", rows=(
@@ -85,6 +110,7 @@ TABLES: tuple[Table, ...] = (
         Row("p99 latency of a put, 1,024 in flight, ms", "grpc_put.p99_ms"),
         Row("Gets/s, 1,024 in flight", "grpc_get.rate", at_least=5),
         Row("Events/s to 500 watchers", "grpc_watch.rate"),
+        Row("Events/s to 500 watchers, 16 puts in flight", "grpc_watch_16.rate"),
         Row("Puts/s as JSON, 64 connections", "json_put.rate"))),
     Table("gRPC with TLS", "tls", (OURS, "etcd"), (
         Row("Puts/s, one at a time", "tls_put_1.rate"),
@@ -99,8 +125,10 @@ TABLES: tuple[Table, ...] = (
         *by_thread("An event to one of 500 watchers", "threads_watch"),
         *by_thread("A list of 1 MB", "threads_list"),
         *by_thread("A get, 64 connections", "threads_get_64"),
+        *by_thread("A get, 1,024 in flight", "threads_get"),
+        *by_thread("A put, 1,024 in flight", "threads_put"),
         *by_thread("A TLS handshake", "threads_handshake"))),
-    Table("Cores that etcd needs to keep up", "threads", (OURS,), first_head="cores", rows=(
+    Table("Cores that etcd needs to keep up", "threads", (OURS,), first_head="cores", is_published=False, rows=(
         Row("Events to 500 watchers", "threads_watch.cores", at_least=6, is_absolute=True),
         Row("Lists of 1 MB", "threads_list.cores", at_least=5, is_absolute=True),
         Row("Gets, 64 connections", "threads_get_64.cores", at_least=10, is_absolute=True),
@@ -203,14 +231,10 @@ TABLES: tuple[Table, ...] = (
         Detail("time to a refusal, p99, ms", "overload.p99_ms"),
         Detail("neither served nor refused, /s", "overload.lost"),
         Detail("an election in the run (1: yes)", "overload.new_ballot"))),
-    Table("Goals beside the last release", "lone requests large idle", (OURS, BASE), is_published=False, rows=(
-        *release_goals("Lone gRPC put", "grpc_put_1"),
-        *release_goals("Lone HTTP PUT", "http_put_1"),
-        Row("Put of 7 kB, CPU time, µs", "pod.cpu_us", aim=0.8),
-        Row("Put of 64 kB, CPU time, µs", "large.cpu_us", aim=0.8),
-        Row("HTTP PUT, 64 connections, CPU time, µs", "http_put.cpu_us", aim=0.85),
-        Row("HTTP GET, 64 connections, CPU time, µs", "http_get.cpu_us", aim=0.85),
-        Row("An idle follower with one lease, bytes/s", "idle_lease.bytes", aim=0.5))),
+    Table("Goals beside the last release", "followers etcd", (OURS, BASE), is_published=False, rows=(
+        Row("Gets/s at a follower, one at a time", "follower_get_1.rate", at_least=1.4, aim=1.6),
+        Row("Gets/s at a follower, 64 in flight", "follower_get_64.rate", at_least=1.2, aim=1.5),
+        Row("Events/s to 500 watchers, 16 puts in flight", "grpc_watch_16.rate", at_least=1.6, aim=2.5))),
 )
 TABLES += (beside_last_release(TABLES),)
 
@@ -245,15 +269,14 @@ def judge(row: Row, values: list[float], unit: str) -> str:
     verdicts = []
     for name, sign, bound in (("", "≥", row.at_least), ("", "≤", row.at_most), ("aim ", aim_sign, row.aim)):
         if bound is not None and values:
-            is_met = min(values) >= bound if sign == "≥" else max(values) <= bound
+            is_met = min(values) >= bound if sign == "≥" else max(values) <= bound + row.slack
             verdicts.append(f"{name}{sign} {bound:g}{unit}: {'met' if is_met else '**missed**'}")
     return "; ".join(verdicts)
 
 
 def format_label(samples: Samples, row: Row) -> str:
-    mb, trip_ms = (samples.get(figure, {OURS: [0]})[OURS][0] for figure in ("full.size_mb", "zones.trip_ms"))
-    return row.label.format(mb=short(mb), keys=short(mb * KEYS_PER_MB), fewer_keys=short(mb * KEYS_PER_MB / 10),
-                            trip_ms=short(trip_ms))
+    mb = samples.get("full.size_mb", {OURS: [0]})[OURS][0]
+    return row.label.format(mb=short(mb), keys=short(mb * KEYS_PER_MB), fewer_keys=short(mb * KEYS_PER_MB / 10))
 
 
 def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
@@ -269,7 +292,7 @@ def format_row(samples: Samples, table: Table, row: Row) -> dict[str, str]:
     if row.ordered and all(pair := [find_values(samples, row, system) for system in row.ordered]):
         return cells | {"target": judge(replace(row, at_most=median(pair[1])), medians(pair[0]), "")}
     if not table.has_ratios or not others:
-        return cells | {"target": judge(row, medians(*values), "")}
+        return cells | {"target": judge(row, medians(*values[:1] if row.is_absolute else values), "")}
     ratios = [pair_ratios(values[0], each) for each in values[1:]]
     for other, each in zip(others, ratios):
         cells[f"{first} / {other}"] = format_values(each if table.has_spread else medians(each), format_ratio)
