@@ -23,6 +23,11 @@ STATIC  := # set by `make dist`, to the libraries that the static ones need
 RELEASE  = $(shell sed -n 's/.*define RELEASE_VERSION "\(.*\)"/\1/p' src/base/level.h)
 JOBS    ?= $(shell nproc 2>/dev/null || echo 1)
 
+# A program that is measured or installed has LTO, unless this very command line says LTO=0.
+ifneq ($(filter bench deb install install-program,$(MAKECMDGOALS)),)
+LTO := 1
+endif
+
 # Several goals, as in `make clean all`, run in their order. A -j on the command line wins.
 ifeq ($(MAKELEVEL)$(word 2,$(filter-out build/%,$(MAKECMDGOALS)))$(filter clean,$(MAKECMDGOALS)),0)
 MAKEFLAGS += -j$(JOBS)
@@ -155,7 +160,7 @@ LIBCONSENS := $(if $(filter debug release,$(VARIANT)),$(B)/$(SONAME) $(B)/libcon
 quoted = $(1) '$(subst ','\'',$(value $(1)))'
 all: program $(LIBCONSENS) ## build the program, build/consens, and libconsens
 	@$(if $(LIBCONSENS),printf 'define %s\n%s\nendef\n' $(foreach name,CC VARIANT WERROR \
-	    LTO CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
+	    CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
 
 # A make that is killed must not leave a half-written file, which the next one would accept.
 FINISH = mv $@.new $@
@@ -222,9 +227,15 @@ $(B)/lto/%.o: %.c $(B)/flags | $(B)/has-headers
 MILESTONES := $(PROGRAM)=95 $(shell echo $(MAIN) $(LTO_OBJECTS) $(OBJECTS) | \
     awk '{ for (i = 0; i < 5; i++) print $$(1 + int(i * NF / 5)) "=" 20 * i }')
 
-$(PROGRAM): $(MAIN) $(LTO_OBJECTS) $(ARCHIVE)
+# Rewritten only when LTO is switched, which links the program again and keeps all objects.
+LINK_LTO := $(if $(LTO_OBJECTS),$(LTO_FLAGS) -flto-partition=one)
+$(B)/link-flags: FORCE
+	@mkdir -p $(@D)
+	@echo '$(LINK_LTO)' | cmp -s - $@ || echo '$(LINK_LTO)' >$@
+
+$(PROGRAM): $(MAIN) $(LTO_OBJECTS) $(ARCHIVE) $(B)/link-flags
 	@$(call report,LINK $@)
-	@$(LINK) $(if $(LTO_OBJECTS),$(LTO_FLAGS) -flto-partition=one) -o $@.new $^ $(LIBS) && $(FINISH)
+	@$(LINK) $(LINK_LTO) -o $@.new $(filter %.o %.a,$^) $(LIBS) && $(FINISH)
 
 # libconsens is src/client and the objects that it needs from the archive, joined into one.
 $(B)/libconsens.o: $(filter $(B)/src/client/%,$(OBJECTS)) $(ARCHIVE)

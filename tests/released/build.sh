@@ -23,7 +23,7 @@ if [ ! -e "$program" ] || { [ "$variant" = release ] && [ ! -e "$to/${goals[0]}"
     # The LIBS of d24b885 name libmsgpackc, which it does not use and msgpack-c 6 does not have.
     libs=()
     [ "$release" != d24b885 ] || libs=(LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm')
-    env -u MAKEFLAGS -u MAKELEVEL -u WERROR \
+    env -u MAKEFLAGS -u MAKELEVEL -u WERROR -u LTO \
         make -s -C "$to" -j "${JOBS:-$(nproc)}" VARIANT="$variant" CFLAGS='-g0 -w' \
         "${libs[@]}" "${goals[@]}" >"$to/log" 2>&1 || {
         tail -n 20 "$to/log" >&2

@@ -11,7 +11,7 @@ mount -t tmpfs tmpfs "$to"
 cp -a /etc "$work/etc" && mount --bind "$work/etc" /etc # the loader's cache is there
 variant=$(basename "$(dirname "$(readlink -f "${CONSENS:-build/release/consens}")")")
 build=(make --no-print-directory WERROR="${WERROR:-}" VARIANT="$variant" CC="${CC:-gcc}"
-    CFLAGS="${CFLAGS:-}" LDFLAGS="${LDFLAGS:-}")
+    CFLAGS="${CFLAGS:-}" LDFLAGS="${LDFLAGS:-}" LTO="${LTO:-1}")
 (umask 077 && "${build[@]}" install) >"$work/install.log" 2>&1
 is 'make install' 0 $?
 is 'everybody can read it, whatever the umask' '' "$(find "$to" ! -type l ! -perm -o=r)"
@@ -164,7 +164,7 @@ cat >"$tree/config/deps.sh" <<'SH'
 [ -e "$CALLS.deps" ] && [ "$*" != '--check test' ] || { echo "missing: $*" && exit 1; }
 SH
 export CALLS=$work/calls
-own() { (unset MAKEFLAGS MAKELEVEL MFLAGS WERROR VARIANT && cd "$tree" &&
+own() { (unset MAKEFLAGS MAKELEVEL MFLAGS WERROR VARIANT LTO && cd "$tree" &&
     PATH=$work/tools:$PATH make --no-print-directory "$@") >"$work/own.log" 2>&1; }
 
 own CC=cc
