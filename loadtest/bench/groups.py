@@ -25,7 +25,7 @@ from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
 from scale import measure_objects, measure_pages
 from turns import Tally, order, pair_ratios, take_turns
-from waits import ON_SLOW_DISKS, ON_SLOW_LINKS, SYNC_MS, TRIP_MS, SlowDisks, count_waits
+from waits import ON_SLOW_DISKS, ON_SLOW_LINKS, SYNC_MS, SYNC_REPEATS, TRIP_MS, SlowDisks, count_waits
 
 OURS, BASE = "consens", "earlier"
 TWIN = "same build"  # a second cluster of OURS: any difference between them is noise
@@ -358,7 +358,7 @@ def trips(bench: Bench) -> None:
 def syncs(bench: Bench) -> None:
     with running(STORES, lambda system: SlowDisks(bench.find_build(system))) as clusters:
         for system in bench.alternate(*STORES):
-            figures = count_waits(clusters[system], ON_SLOW_DISKS, SYNC_MS)
+            figures = count_waits(clusters[system], ON_SLOW_DISKS, SYNC_MS, SYNC_REPEATS)
             bench.require(figures["put_leader"] >= 1, f"syncs, {system}: a put waited for no delayed sync")
             bench.record("syncs", system, figures)
 

@@ -31,7 +31,7 @@ from gray_faults import FAULTS
 from groups import BASE, GROUPS, OURS, Bench
 from load import BUILD
 from turns import Tally
-from waits import REPEATS
+from waits import REPEATS, SYNC_REPEATS
 
 LAST_RELEASE = "a808278"  # 0.8.0
 GRAY_JOBS_PER_CORE, GRAY_JOBS_MAX = 3, 8  # a trial mostly waits, but takes up to 1 GB of memory
@@ -114,7 +114,7 @@ def describe_method(group: str, bench: Bench) -> str:
              f"{bench.runs} x {bench.seconds:g} s")
     method = {"stalls": f"{bench.stall_seconds:g} s", "scale": "1 run at full size", "neighbors": "1 run",
               "idle": "1 run", "gray": f"{bench.runs} x each fault",
-              **dict.fromkeys(("trips", "syncs"), f"{bench.runs} x {REPEATS} calls"),
+              "trips": f"{bench.runs} x {REPEATS} calls", "syncs": f"{bench.runs} x {SYNC_REPEATS} calls",
               "overload": f"{bench.runs} turns of {bench.seconds:g} s"}.get(group, usual)
     if group not in PEERS:
         return method

@@ -15,6 +15,7 @@ from objects import field, parse
 TRIP_MS, SYNC_MS = 40, 20
 PAUSE_MS = 25  # the put then meets the seal, which consens writes after 20 ms
 REPEATS = 5
+SYNC_REPEATS = 15  # more, because some of etcd's calls meet the periodic commit of its database
 CLIENTS_PER_NODE = 4
 QUEUING_TRIPS = 8  # after so many, a second contender waits for the lock in any store
 KEY = field(1, b"key")
@@ -120,13 +121,13 @@ ON_SLOW_LINKS: tuple[Call, ...] = (put, get, crowded_get, watch, lock, campaign,
 ON_SLOW_DISKS: tuple[Call, ...] = (put, late_put, renewal)
 
 
-def count_waits(cluster: Cluster, calls: tuple[Call, ...], unit_ms: float) -> dict[str, float]:
+def count_waits(cluster: Cluster, calls: tuple[Call, ...], unit_ms: float, repeats: int = REPEATS) -> dict[str, float]:
     """The median latency of each call in that unit, as CALL_leader and CALL_follower."""
     async def measure() -> None:
         nodes = [await connect(cluster.etcd_ports[cluster.leader - step]) for step in cluster.nodes]
         for place, ordered in (("leader", nodes), ("follower", nodes[::-1])):
             for call in calls:
-                seconds = median([await call(*ordered) for _ in range(REPEATS)])
+                seconds = median([await call(*ordered) for _ in range(repeats)])
                 figures[f"{call.__name__}_{place}"] = round(seconds * 1e3 / unit_ms, 1)
         for node in nodes:
             node.transport.close()
