@@ -19,7 +19,7 @@ from clusters import ETCD, OUT, C, Cluster, Consens, Etcd, Failure, Redis, Secur
 from gray import Plan, Store, Trial, measure_trials
 from gray_faults import FAULTS
 from history import SETTINGS as LONG_HISTORY, fill, measure_restart
-from links import Distant, Traffic, calibrate_delay_us, measure_round_trip_us
+from links import ROUND_TRIP_US, Distant, Traffic, calibrate_delay_us, measure_round_trip_us
 from load import BUILD, Outcome, Workload, find_warmup_s, generate, preload, write_keys
 from members import Changing, CheckedLoad, probe_disk
 from neighbors import LOADS, Node, measure as measure_neighbor
@@ -331,12 +331,15 @@ def followers(bench: Bench) -> None:
 def zones(bench: Bench) -> None:
     workloads = {"put_1": LONE_PUT, "get_1": LONE_GET, "get_64": replace(GRPC_GET, clients=64)}
     delay_us = calibrate_delay_us()
+    trip_us = measure_round_trip_us(delay_us)
+    if not math.isclose(trip_us, ROUND_TRIP_US, rel_tol=0.1):
+        raise Failure(f"a relay's round trip is {trip_us:.0f} us, not {ROUND_TRIP_US}. Repeat it on a quiet machine")
+    bench.add("zones", OURS, trip_ms=trip_us / 1e3)
     with running(STORES, lambda system: Distant(bench.find_build(system), delay_us)) as clusters:
         for cluster in clusters.values():
             write_keys(cluster, LONE_GET)
         for (row, workload), place in itertools.product(workloads.items(), PLACES):
             bench.measure(f"zones_{row}_{place}", clusters, replace(workload, is_at_follower=place == "follower"))
-        bench.add("zones", OURS, trip_ms=measure_round_trip_us(delay_us) / 1e3)
         for system, cluster in clusters.items():  # a get needs a round trip, and little else
             get_us = generate(cluster, LONE_GET, 1).report["latency"]["all"]["p50_us"]
             bench.require(get_us > 2 * delay_us, f"zones, {system}: a get took {get_us} us, so it missed the relays")
