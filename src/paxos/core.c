@@ -102,7 +102,7 @@ struct paxos_core *paxos_init(void *memory,
     core->random = settings->seed | 1;
     // A rolled-back disk may start with the same boot number again. A reply to the earlier process
     // must not match a read request of this one (R3).
-    core->reads.counter = settings->nonce >> 2;
+    core->reads.counter_base = settings->nonce >> 2;
     bytes += aligned(sizeof *core);
     void *ring = bytes;
     bytes += aligned(settings->ring_entries * sizeof(struct slot_record));

@@ -461,9 +461,9 @@ void reads_receive_round_ack(struct paxos_core *core,
                              const struct paxos_message *message);
 /* Starts, repeats and completes read rounds. Runs at the end of each step. */
 void reads_pump(struct paxos_core *core);
-/* When the round in flight goes to the remaining members (R6); UINT64_MAX: never. */
-uint64_t reads_widen_ms(const struct paxos_core *core);
-/* On a role change, pending reads start over under the next leader. */
+/* When a round goes to the remaining members (R6), or the next begins (R8); UINT64_MAX: never. */
+uint64_t reads_next_ms(const struct paxos_core *core);
+/* On a change of role or leader, pending reads start over under the next leader. */
 void reads_forget_role(struct paxos_core *core);
 
 #endif

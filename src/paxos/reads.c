@@ -1,45 +1,82 @@
 #include "paxos/core.h"
 
+#include "base/extremes.h"
+
 /*
  * Linearizable reads on every node. The leader confirms with a round of messages that it still
- * leads. One round is in flight at a time; reads that arrive meanwhile share the next (R1). Other
- * nodes ask the leader, one request at a time (R3).
+ * leads (R1). Other nodes ask the leader (R3), and their request may replace the round (R7). Rounds
+ * and requests are numbered and paced alike (R8).
  */
 
-enum { FULL_ROUND_PERIOD = 64 }; // so that the fastest quorum is found again (R6)
-
-static bool has_remote(const struct read_group *group)
-{
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (group->remote[seat].is_waiting) {
-            return true;
-        }
-    }
-    return false;
-}
+enum {
+    FULL_ROUND_PERIOD = 64, // so that the fastest quorum is found again (R6)
+    ROUND_GAP_MIN_MS = 4,   // faster rounds gain less from overlapping than it costs (R8)
+    // The gaps between READ_ROUNDS_MAX rounds then add up to the duration of one.
+    ROUND_GAP_DIVISOR = READ_ROUNDS_MAX * READ_ROUNDS_MAX / 2,
+};
 
 void reads_add(struct paxos_core *core)
 {
     core->effects->read_id = ++core->reads.last_id;
 }
 
-static void finish_own(struct paxos_core *core, uint64_t read_id, cs_slot slot)
-{
-    if (read_id > core->reads.done_id) {
-        core->reads.done_id = read_id;
-        core->effects->read_ready_id = read_id;
-        core->effects->read_ready_slot = slot;
-    }
-}
-
 void reads_forget_role(struct paxos_core *core)
 {
     struct reads *reads = &core->reads;
-    reads->flying = (struct read_group){0};
-    reads->open = (struct read_group){0};
-    reads->round = 0;
+    reads->counter_base += reads->round;
+    reads->round = reads->confirmed = 0;
+    reads->asked_id = reads->done_id;
+    reads->open.asking_seats = 0;
     reads->spare_seats = 0;
-    reads->is_asking = false;
+}
+
+static const struct read_group *group_of(const struct reads *reads, uint64_t round)
+{
+    return &reads->flying[round % READ_ROUNDS_MAX];
+}
+
+static uint64_t count_flying(const struct reads *reads)
+{
+    return reads->round - reads->confirmed;
+}
+
+/* When the waiting reads get their round (R8); UINT64_MAX: none waits, or the ring is full. */
+static uint64_t find_begin_ms(const struct reads *reads)
+{
+    uint64_t count = count_flying(reads);
+    bool is_wanted = reads->last_id > reads->asked_id || reads->open.asking_seats != 0;
+    if (!is_wanted || count == READ_ROUNDS_MAX) {
+        return UINT64_MAX;
+    }
+    uint64_t gap_ms =
+        larger(ROUND_GAP_MIN_MS, count * reads->duration_ms / ROUND_GAP_DIVISOR);
+    return count == 0 ? 0 : group_of(reads, reads->round)->began_ms + gap_ms;
+}
+
+/* A round covers all waiting reads, which arrived before its first message (R1, R3). */
+static void begin_round(struct paxos_core *core)
+{
+    struct reads *reads = &core->reads;
+    reads->open.read_id = reads->asked_id = reads->last_id;
+    reads->open.began_ms = reads->sent_ms = core->now_ms;
+    reads->open.slot = core->log.decided;
+    reads->round++;
+    reads->flying[reads->round % READ_ROUNDS_MAX] = reads->open;
+    reads->open.asking_seats = 0;
+}
+
+/* Confirms this node's reads of this round and of all earlier ones. */
+static void end_round(struct paxos_core *core, uint64_t round, cs_slot slot)
+{
+    struct reads *reads = &core->reads;
+    const struct read_group *group = group_of(reads, round);
+    reads->confirmed = round;
+    reads->duration_ms = core->now_ms - group->began_ms;
+    if (group->read_id > reads->done_id) {
+        reads->done_id = group->read_id;
+        core->effects->read_ready_id = reads->done_id;
+        core->effects->read_ready_slot = slot;
+    }
 }
 
 /* ---- leader ---- */
@@ -51,10 +88,8 @@ void reads_receive(struct paxos_core *core, const struct paxos_message *message)
     if (!may_lead || !ballot_equal(message->ballot, core->proposer.ballot)) {
         return;
     }
-    struct remote_read *remote = &core->reads.open.remote[message->from];
-    remote->is_waiting = true;
-    remote->boot = message->read.boot;
-    remote->counter = message->read.counter;
+    core->reads.open.asking_seats |= 1u << message->from;
+    core->reads.open.requests[message->from] = message->read;
 }
 
 /*
@@ -62,79 +97,102 @@ void reads_receive(struct paxos_core *core, const struct paxos_message *message)
  * Returns when the others get it too, so that a stalled member delays reads only briefly (R6);
  * UINT64_MAX: never.
  */
-uint64_t reads_widen_ms(const struct paxos_core *core)
+static uint64_t find_widen_ms(const struct paxos_core *core)
 {
     const struct reads *reads = &core->reads;
-    return reads->flying.is_active && reads->spare_seats != 0 ? reads->widen_ms
-                                                              : UINT64_MAX;
+    return count_flying(reads) > 0 && reads->spare_seats != 0
+               ? group_of(reads, reads->round)->began_ms + core->settings.read_widen_ms
+               : UINT64_MAX;
 }
 
-/* Resends the round to peers that have not acked it. The ack may have been lost. */
+/* Resends the newest round to peers that have not acked it. The ack may have been lost. */
 static void repeat_round(struct paxos_core *core)
 {
-    core->reads.flying.sent_ms = core->now_ms;
+    core->reads.sent_ms = core->now_ms;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (core->peers[seat].read_round_acked < core->reads.flying.round) {
+        if (core->peers[seat].read_round_acked < core->reads.round) {
             leader_probe(core, seat);
         }
     }
 }
 
-/* Starts a round for all waiting reads, which arrived before its first message (R1). */
-static void launch(struct paxos_core *core)
+/* The mask of the peers that have confirmed this round. */
+static uint32_t find_confirming(const struct paxos_core *core, uint64_t round)
 {
-    struct reads *reads = &core->reads;
-    reads->flying = reads->open;
-    reads->flying.is_active = true;
-    reads->flying.read_id = reads->last_id;
-    reads->round++;
-    reads->flying.round = reads->round;
-    reads->flying.slot = core->log.decided;
-    reads->open = (struct read_group){0};
-    reads->flying.sent_ms = core->now_ms;
-    reads->widen_ms = core->now_ms + core->settings.read_widen_ms;
-    leader_send_decide_to(core, ~reads->spare_seats); // empty Accepts carry the round
-}
-
-/* The mask of the members that have confirmed the round in flight, including the leader. */
-static uint32_t find_confirming(const struct paxos_core *core)
-{
-    uint32_t confirmed = 1u << core->settings.seat;
+    uint32_t confirmed = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
-        bool has_acked =
-            peer->has_promised && peer->read_round_acked >= core->reads.flying.round;
+        bool has_acked = peer->has_promised && peer->read_round_acked >= round;
         confirmed |= (uint32_t)has_acked << seat;
     }
     return confirmed;
 }
 
-static bool is_confirmed(const struct paxos_core *core)
+static bool is_quorum_with(const struct paxos_core *core, uint32_t peers)
 {
-    uint32_t confirmed = find_confirming(core);
+    uint32_t confirmed = peers | 1u << core->settings.seat;
     return quorum_accepts(paxos_config_voters(&core->config), confirmed);
 }
 
-static void confirm(struct paxos_core *core)
+static void reply(struct paxos_core *core,
+                  uint32_t seat,
+                  const struct paxos_read *request,
+                  cs_slot slot)
 {
-    struct read_group *group = &core->reads.flying;
-    bool narrows =
-        core->now_ms < core->reads.widen_ms && group->round % FULL_ROUND_PERIOD != 0;
-    core->reads.spare_seats =
-        narrows ? known_members_in_config(core) & ~find_confirming(core) : 0;
-    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        if (!group->remote[seat].is_waiting) {
-            continue;
-        }
+    if (core->peers[seat].decided_told < slot) {
         leader_send_decide(core, seat); // it responds once it has applied the slot
-        struct paxos_message *message = core_send_now(core, PAXOS_READ_REPLY, seat);
-        message->ballot = core->proposer.ballot;
-        message->read.boot = group->remote[seat].boot;
-        message->read.counter = group->remote[seat].counter;
-        message->read.slot = group->slot;
     }
-    finish_own(core, group->read_id, group->slot);
-    *group = (struct read_group){0};
+    struct paxos_message *message = core_send_now(core, PAXOS_READ_REPLY, seat);
+    message->ballot = core->proposer.ballot;
+    message->read = *request;
+    message->read.slot = slot;
+}
+
+/* A request needs no round if its sender's confirmation completes a quorum (R7). */
+static void reply_without_round(struct paxos_core *core)
+{
+    struct read_group *open = &core->reads.open;
+    for (uint32_t seat = 0; open->asking_seats >> seat != 0; seat++) {
+        bool confirms = open->requests[seat].slot != 0 && core->peers[seat].has_promised;
+        if (mask_has(open->asking_seats, seat) && confirms &&
+            is_quorum_with(core, 1u << seat)) {
+            reply(core, seat, &open->requests[seat], core->log.decided);
+            open->asking_seats &= ~(1u << seat);
+        }
+    }
+}
+
+/* A peer's last request covers its earlier ones, whose replies might not fit into the step. */
+static void reply_up_to(struct paxos_core *core, uint64_t round)
+{
+    for (uint32_t replied = 0; round > core->reads.confirmed; round--) {
+        const struct read_group *group = group_of(&core->reads, round);
+        for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+            if (mask_has(group->asking_seats & ~replied, seat)) {
+                reply(core, seat, &group->requests[seat], group->slot);
+            }
+        }
+        replied |= group->asking_seats;
+    }
+}
+
+static void maybe_confirm(struct paxos_core *core)
+{
+    struct reads *reads = &core->reads;
+    uint64_t round = reads->confirmed;
+    while (round < reads->round &&
+           is_quorum_with(core, find_confirming(core, round + 1))) {
+        round++;
+    }
+    if (round == reads->confirmed) {
+        return;
+    }
+    reply_up_to(core, round);
+    end_round(core, round, group_of(reads, round)->slot);
+    bool narrows = reads->duration_ms < core->settings.read_widen_ms &&
+                   round % FULL_ROUND_PERIOD != 0;
+    uint32_t needed = find_confirming(core, round) | 1u << core->settings.seat;
+    reads->spare_seats = narrows ? known_members_in_config(core) & ~needed : 0;
 }
 
 static void pump_leader(struct paxos_core *core)
@@ -144,20 +202,18 @@ static void pump_leader(struct paxos_core *core)
     if (core->log.decided < core->proposer.sync_length) {
         return;
     }
-    if (reads->flying.is_active && is_confirmed(core)) {
-        confirm(core);
-    }
-    bool is_wanted = reads->last_id > reads->done_id || has_remote(&reads->open);
-    if (!reads->flying.is_active && is_wanted) {
-        launch(core);
-        if (is_confirmed(core)) {
-            confirm(core); // a single-node cluster
-        }
-    } else if (core->now_ms >= reads_widen_ms(core)) {
+    reply_without_round(core);
+    maybe_confirm(core);
+    bool is_flying = count_flying(reads) > 0;
+    if (core->now_ms >= find_begin_ms(reads)) {
+        reads->spare_seats = is_flying ? 0 : reads->spare_seats;
+        begin_round(core);
+        leader_send_decide_to(core, ~reads->spare_seats); // empty Accepts carry the round
+        maybe_confirm(core);                              // a single voter
+    } else if (core->now_ms >= find_widen_ms(core)) {
         leader_send_decide_to(core, reads->spare_seats);
         reads->spare_seats = 0;
-    } else if (reads->flying.is_active &&
-               core->now_ms >= reads->flying.sent_ms + core->settings.resend_ms) {
+    } else if (is_flying && core->now_ms >= reads->sent_ms + core->settings.resend_ms) {
         repeat_round(core);
     }
 }
@@ -179,13 +235,20 @@ void reads_receive_reply(struct paxos_core *core, const struct paxos_message *me
 {
     struct reads *reads = &core->reads;
     const struct paxos_read *read = &message->read;
-    // Only the reply to the latest request counts (R3).
-    if (reads->is_asking && read->boot == core->settings.boot &&
-        read->counter == reads->counter && read->slot <= SLOT_MAX &&
-        ballot_equal(message->ballot, reads->asked_ballot)) {
-        reads->is_asking = false;
-        finish_own(core, reads->asked_id, read->slot);
+    uint64_t round = read->counter - reads->counter_base;
+    // Only the reply to a request in flight counts (R3).
+    bool is_flying = round > reads->confirmed && round <= reads->round;
+    if (core->role == PAXOS_FOLLOWER && is_flying && read->boot == core->settings.boot &&
+        read->slot <= SLOT_MAX && ballot_equal(message->ballot, reads->asked_ballot)) {
+        end_round(core, round, read->slot);
     }
+}
+
+/* True if this node could acknowledge a round of this ballot now (R7). */
+static bool can_confirm(const struct paxos_core *core, struct paxos_ballot ballot)
+{
+    return ballot_equal(core->promised, ballot) && ballot_equal(core->accepted, ballot) &&
+           !members_abstains(core);
 }
 
 static void pump_follower(struct paxos_core *core)
@@ -196,23 +259,25 @@ static void pump_follower(struct paxos_core *core)
         leader == core->settings.seat) {
         return;
     }
-    // The leader may need two rounds for its reply.
-    uint64_t due_ms = reads->asked_ms + core->settings.read_retry_ms +
-                      2 * (uint64_t)round_trips_longest_ms(core, election_heard(core));
-    if (!reads->is_asking || !ballot_equal(reads->asked_ballot, core->election.leader)) {
-        reads->is_asking = true;
-        reads->counter++;
-        reads->asked_id = reads->last_id;
+    if (!ballot_equal(reads->asked_ballot, core->election.leader)) {
+        reads_forget_role(core);
         reads->asked_ballot = core->election.leader;
+    }
+    // The leader may need two rounds for its reply.
+    uint64_t due_ms = reads->sent_ms + core->settings.read_retry_ms +
+                      2 * (uint64_t)round_trips_longest_ms(core, election_heard(core));
+    if (core->now_ms >= find_begin_ms(reads)) {
+        begin_round(core);
     } else if (!round_trips_is_overdue(core, leader, due_ms)) {
         return;
     }
-    // An overdue request is repeated unchanged, so that a slow reply still counts (R3).
-    reads->asked_ms = core->now_ms;
+    // An overdue request is repeated with its number, so that a slow reply still counts (R3).
+    reads->sent_ms = core->now_ms;
     struct paxos_message *message = core_send_now(core, PAXOS_READ, leader);
     message->ballot = core->election.leader;
     message->read.boot = core->settings.boot;
-    message->read.counter = reads->counter;
+    message->read.counter = reads->counter_base + reads->round;
+    message->read.slot = can_confirm(core, message->ballot);
 }
 
 void reads_pump(struct paxos_core *core)
@@ -222,4 +287,11 @@ void reads_pump(struct paxos_core *core)
     } else if (core->role == PAXOS_FOLLOWER) {
         pump_follower(core);
     }
+}
+
+uint64_t reads_next_ms(const struct paxos_core *core)
+{
+    uint64_t begin_ms = find_begin_ms(&core->reads);
+    // A round that is due and has not begun waits for a leader, not for a tick.
+    return smaller(begin_ms > core->now_ms ? begin_ms : UINT64_MAX, find_widen_ms(core));
 }

@@ -200,35 +200,31 @@ struct peer {
     uint64_t progress_ms; // last advancing ack, or first entry sent after it
 };
 
-struct remote_read { // a peer's read request (R3)
-    bool is_waiting;
-    uint64_t boot;
-    uint64_t counter;
-};
+enum {
+    READ_ROUNDS_MAX = 16
+}; // in flight; a read then waits an eighth of one at most (R8)
 
-struct read_group { // reads that share one round (R1)
-    bool is_active;
-    uint64_t round;
-    cs_slot slot;     // served once this slot is applied
+struct read_group { // reads that share one round (R1), or one request to the leader (R3)
+    cs_slot slot;   // leader: served once this slot is applied
     uint64_t read_id; // this node's own reads up to this id
-    uint64_t sent_ms;
-    struct remote_read remote[PAXOS_MEMBERS_MAX];
+    uint64_t began_ms;
+    uint32_t asking_seats; // leader: the peers that have a request here
+    struct paxos_read requests[PAXOS_MEMBERS_MAX];
 };
 
-struct reads {
-    uint64_t last_id;         // id of the newest read
-    uint64_t done_id;         // reads up to here are confirmed
-    uint64_t round;           // leader: rounds sent under this ballot
-    uint32_t spare_seats;     // members that the last round did not need (R6) ...
-    uint64_t widen_ms;        // ... get the round in flight at this time
-    struct read_group flying; // their round is in flight
-    struct read_group open;   // they wait for the next round
-    // on other nodes: one request to the leader at a time
-    bool is_asking;
-    uint64_t counter;
-    uint64_t asked_id; // the request covers reads up to this id
+struct reads {                                 // a follower's rounds are its requests
+    uint64_t last_id;                          // id of the newest read
+    uint64_t asked_id;                         // reads up to here have a round
+    uint64_t done_id;                          // reads up to here are confirmed
+    uint64_t round;                            // rounds begun under this ballot
+    uint64_t confirmed;                        // the later ones are in flight
+    uint64_t sent_ms;                          // when the newest was sent or repeated
+    uint64_t duration_ms;                      // of the last confirmed round
+    uint32_t spare_seats;                      // members that this one did not need (R6)
+    struct read_group flying[READ_ROUNDS_MAX]; // a ring, by round
+    struct read_group open;                    // they wait for the next round
+    uint64_t counter_base; // a request's number is this plus its round
     struct paxos_ballot asked_ballot;
-    uint64_t asked_ms;
 };
 
 enum paxos_phase {     // of phase 1

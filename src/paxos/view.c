@@ -36,7 +36,8 @@ static uint64_t next_tick_ms(const struct paxos_core *core)
         uint64_t tell_ms = leader_report_ms(core, seat);
         next = tell_ms < next ? tell_ms : next;
     }
-    next = reads_widen_ms(core) < next ? reads_widen_ms(core) : next;
+    uint64_t reads_ms = reads_next_ms(core);
+    next = reads_ms < next ? reads_ms : next;
     // Resend timers need no tick of their own: they are checked with each event, and rounds end
     // often enough.
     return core->election.round_end_ms < next ? core->election.round_end_ms : next;

@@ -2,8 +2,8 @@
  * m4_reads.pml - linearizable reads: rounds of the leader, requests of the other nodes, a
  * change of leaders under them.
  *
- * Rules: R1-R3 as built (src/paxos/reads.c): one round in flight, one group that waits for the
- * next; other nodes ask the leader they follow, one request at a time.
+ * Rules: R1-R3, R7 and R8 as built (src/paxos/reads.c): rounds overlap, and one group waits for the
+ * next; other nodes ask a leader, in requests that overlap and may confirm it.
  * Property: I13, a read's slot >= every slot acknowledged before the read began.
  * Bounds: 3 nodes, BALLOTS ballots, SLOTS writes in all; two readers with READS reads each:
  * node 2, which never leads, and node 0, which leads ballot 1 and asks afterwards. One
@@ -22,7 +22,8 @@
  *     follower takes its leader's whole log in one step, or any part above S_b.
  *   Applying: a node answers once it has applied the slot; it waits, so only the slot counts.
  *   Acknowledged is whatever any node has ever known decided: the most that can be.
- * Not modelled: the change of epochs (not built).
+ * Not modelled: the change of epochs (not built); more than three voters, changes of members and
+ * abstention, which tests/scenarios has.
  *
  * State counts: tests/models/README.md.
  */
@@ -73,11 +74,12 @@ byte round_acked[(BALLOTS + 1) * NODES];
 #define ROUND_ACKED(b, n) round_acked[(b) * NODES + (n)]
 
 /* The leader's groups, by node; remote requests are of reader node 2 or 0, by number. */
-bit flying[NODES];
-byte flying_round[NODES];
-byte flying_index[NODES];
-byte flying_own[NODES];    /* own reads numbered <= this */
-byte flying_remote[NODES]; /* request number of the other reader, or 0 */
+byte confirmed[NODES]; /* later rounds are in flight */
+byte flying_index[NODES * ROUNDS];
+byte flying_own[NODES * ROUNDS];    /* own reads numbered <= this */
+byte flying_remote[NODES * ROUNDS]; /* request number of the other reader, or 0 */
+#define AT(r) (n * ROUNDS + (r) - 1)
+byte asked[NODES]; /* own reads up to here have a round */
 byte open_remote[NODES];
 
 /* A node's own reads. */
@@ -86,10 +88,9 @@ byte done[NODES];
 byte floor_of[NODES * (READS + 1)];
 #define FLOOR(n, i) floor_of[(n) * (READS + 1) + (i)]
 /* Asking, when not leading. */
-bit asking[NODES];
 byte counter[NODES];
-byte asked_upto[NODES];
-byte asked_ballot[NODES];
+byte asked_upto[REQUESTS + 1]; /* the reads that request i of node 2 covers; 0: it is over */
+bit confirms[REQUESTS + 1];    /* a copy of it was marked (R7) */
 byte ballot_of[NODES * (REQUESTS + 1)]; /* where request i went */
 byte answer[NODES * (REQUESTS + 1)];    /* 1 + the smallest index answered, or 0 */
 #define BALLOT_OF(n, i) ballot_of[(n) * (REQUESTS + 1) + (i)]
@@ -111,17 +112,22 @@ inline finish_own(n, upto, index)
     i = 0
 }
 
-inline forget_role(n)
+inline forget_role(m)
 {
-    flying[n] = 0;
-    flying_round[n] = 0;
-    flying_index[n] = 0;
-    flying_own[n] = 0;
-    flying_remote[n] = 0;
-    open_remote[n] = 0;
-    asking[n] = 0;
-    asked_upto[n] = 0;
-    asked_ballot[n] = 0
+    for (i : m * ROUNDS .. m * ROUNDS + ROUNDS - 1) {
+        flying_index[i] = 0;
+        flying_own[i] = 0;
+        flying_remote[i] = 0
+    }
+    i = 0;
+    confirmed[m] = 0;
+    asked[m] = done[m];
+    open_remote[m] = 0
+}
+
+inline send_answer(r, index)
+{
+    ANSWER(2, r) = (ANSWER(2, r) == 0 -> index + 1 : MIN(ANSWER(2, r), index + 1))
 }
 
 inline note_decided(n, slot)
@@ -202,28 +208,28 @@ inline note_decided(n, slot)
 #else
 #define MAY_READ(b) (decided[n] >= sync_length[b])
 #endif
-#if MUTANT == 2 /* the round is not a new one: acks of the last one count */
-#define NEXT_ROUND(b) MAX(round[b], 1)
-#else
-#define NEXT_ROUND(b) (round[b] + 1)
-#endif
 #define LAUNCH(b) \
-    :: d_step { (role[n] == LEADER && promised[n] == b && MAY_READ(b) && !flying[n] && \
-                 (begun[n] > done[n] || open_remote[n] > 0) && NEXT_ROUND(b) <= ROUNDS) -> \
-        flying[n] = 1; \
-        round[b] = NEXT_ROUND(b); \
-        flying_round[n] = round[b]; \
-        flying_index[n] = decided[n]; \
-        flying_own[n] = begun[n]; \
-        flying_remote[n] = open_remote[n]; \
+    :: d_step { (role[n] == LEADER && promised[n] == b && MAY_READ(b) && \
+                 (begun[n] > asked[n] || open_remote[n] > 0) && round[b] < ROUNDS) -> \
+        round[b]++; \
+        asked[n] = begun[n]; \
+        flying_index[AT(round[b])] = decided[n]; \
+        flying_own[AT(round[b])] = begun[n]; \
+        flying_remote[AT(round[b])] = open_remote[n]; \
         open_remote[n] = 0 }
 
+#define OLDEST AT(confirmed[n] + 1)
+#if MUTANT == 2 /* the round is not a new one: acks of the last one count */
+#define NEEDED 1
+#else
+#define NEEDED (confirmed[n] + 1)
+#endif
 #if MUTANT == 3 /* no quorum asked: a lease without a lease */
 #define IS_CONFIRMED(b) true
 #elif MUTANT == 4 /* acks of any ballot count */
-#define ANY_ACK(m) (ROUND_ACKED(1, m) >= flying_round[n] || \
-                    ROUND_ACKED(2, m) >= flying_round[n] || \
-                    (BALLOTS > 2 && ROUND_ACKED(BALLOTS, m) >= flying_round[n]))
+#define ANY_ACK(m) (ROUND_ACKED(1, m) >= NEEDED || \
+                    ROUND_ACKED(2, m) >= NEEDED || \
+                    (BALLOTS > 2 && ROUND_ACKED(BALLOTS, m) >= NEEDED))
 #define IS_CONFIRMED(b) (1 + (n != 0 && ANY_ACK(0) -> 1 : 0) + (n != 1 && ANY_ACK(1) -> 1 : 0) + \
                          (n != 2 && ANY_ACK(2) -> 1 : 0) >= QUORUM)
 #elif MUTANT == 5 /* who has promised once counts as if it had acked */
@@ -231,36 +237,53 @@ inline note_decided(n, slot)
                          (n != 1 && ACKED(b, 1) > 0 -> 1 : 0) + \
                          (n != 2 && ACKED(b, 2) > 0 -> 1 : 0) >= QUORUM)
 #else
-#define IS_CONFIRMED(b) (1 + (n != 0 && ROUND_ACKED(b, 0) >= flying_round[n] -> 1 : 0) + \
-                         (n != 1 && ROUND_ACKED(b, 1) >= flying_round[n] -> 1 : 0) + \
-                         (n != 2 && ROUND_ACKED(b, 2) >= flying_round[n] -> 1 : 0) >= QUORUM)
+#define IS_CONFIRMED(b) (1 + (n != 0 && ROUND_ACKED(b, 0) >= NEEDED -> 1 : 0) + \
+                         (n != 1 && ROUND_ACKED(b, 1) >= NEEDED -> 1 : 0) + \
+                         (n != 2 && ROUND_ACKED(b, 2) >= NEEDED -> 1 : 0) >= QUORUM)
 #endif
 #if MUTANT == 6 /* own reads that came after the round began share it */
 #define OWN_UPTO begun[n]
+#elif MUTANT == 15 /* a round confirms the later ones in flight */
+#define OWN_UPTO asked[n]
 #else
-#define OWN_UPTO flying_own[n]
+#define OWN_UPTO flying_own[OLDEST]
 #endif
 #if MUTANT == 7 /* requests that came after the round began share it */
-#define REMOTE (open_remote[n] > 0 -> open_remote[n] : flying_remote[n])
+#define REMOTE (open_remote[n] > 0 -> open_remote[n] : flying_remote[OLDEST])
 #else
-#define REMOTE flying_remote[n]
+#define REMOTE flying_remote[OLDEST]
 #endif
 #define CONFIRM(b) \
-    :: d_step { (role[n] == LEADER && promised[n] == b && flying[n] && IS_CONFIRMED(b)) -> \
+    :: d_step { (role[n] == LEADER && promised[n] == b && confirmed[n] < round[b] && \
+                 IS_CONFIRMED(b)) -> \
         i = REMOTE; \
         if \
-        :: (i > 0) -> \
-            ANSWER(2, i) = (ANSWER(2, i) == 0 -> flying_index[n] + 1 : \
-                                 MIN(ANSWER(2, i), flying_index[n] + 1)) \
+        :: (i > 0) -> send_answer(i, flying_index[OLDEST]) \
         :: else \
         fi; \
-        i = 0; \
-        finish_own(n, OWN_UPTO, flying_index[n]); \
-        flying[n] = 0; \
-        flying_round[n] = 0; \
-        flying_index[n] = 0; \
-        flying_own[n] = 0; \
-        flying_remote[n] = 0 }
+        finish_own(n, OWN_UPTO, flying_index[OLDEST]); \
+        flying_index[OLDEST] = 0; \
+        flying_own[OLDEST] = 0; \
+        flying_remote[OLDEST] = 0; \
+        confirmed[n]++ }
+
+/* R7: node 2 and the leader are a quorum. */
+#if MUTANT == 12 /* a request without the mark counts */
+#define NEEDS_NO_ROUND(b) MAY_READ(b)
+#elif MUTANT == 13 /* R2 is skipped */
+#define NEEDS_NO_ROUND(b) confirms[open_remote[n]]
+#else
+#define NEEDS_NO_ROUND(b) (confirms[open_remote[n]] && MAY_READ(b))
+#endif
+#define REPLY(b) \
+    :: d_step { (role[n] == LEADER && promised[n] == b && open_remote[n] > 0 && \
+                 NEEDS_NO_ROUND(b)) -> \
+        send_answer(open_remote[n], decided[n]); \
+        if \
+        :: (MUTANT == 14) -> finish_own(n, begun[n], decided[n]) /* and the leader's reads */ \
+        :: else \
+        fi; \
+        open_remote[n] = 0 }
 
 /* A request of node 2 comes, again or late. */
 #define RECEIVE_READ(b, r) \
@@ -268,34 +291,30 @@ inline note_decided(n, slot)
                  BALLOT_OF(2, r) == b && open_remote[n] != r) -> \
         open_remote[n] = r }
 
-/* A reader's side. */
+/* A reader's side. It may follow a ballot below its promise, and marks each copy anew. */
 #define ASK(b) \
-    :: d_step { (n == 2 && begun[n] > done[n] && counter[n] < REQUESTS && \
-                 promised[n] <= b && HAS(led, b)) -> \
-        asking[n] = 1; \
+    :: d_step { (n == 2 && begun[n] > done[n] && counter[n] < REQUESTS && HAS(led, b)) -> \
         counter[n]++; \
-        asked_upto[n] = begun[n]; \
-        asked_ballot[n] = b; \
-        BALLOT_OF(n, counter[n]) = b }
+        asked_upto[counter[n]] = begun[n]; \
+        confirms[counter[n]] = (STANDS_UNDER(b) || MUTANT == 16); \
+        BALLOT_OF(n, counter[n]) = b } \
+    :: d_step { (n == 2 && asked_upto[counter[n]] > 0 && BALLOT_OF(n, counter[n]) == b && \
+                 STANDS_UNDER(b)) -> \
+        confirms[counter[n]] = 1 }
 
-#if MUTANT == 8 /* the answer to an older number counts */
-#define IS_OURS(r) (r <= counter[n])
+#if MUTANT == 8 /* the answer to an older number counts for the latest */
+#define ANSWERS_UPTO(r) asked_upto[counter[n]]
+#elif MUTANT == 9 /* reads that came after the request was sent share its answer */
+#define ANSWERS_UPTO(r) begun[n]
 #else
-#define IS_OURS(r) (r == counter[n])
-#endif
-#if MUTANT == 9 /* reads that came after the request was sent share its answer */
-#define ANSWERS_UPTO begun[n]
-#else
-#define ANSWERS_UPTO asked_upto[n]
+#define ANSWERS_UPTO(r) asked_upto[r]
 #endif
 #define RECEIVE_ANSWER(r) \
-    :: d_step { (n == 2 && asking[n] && IS_OURS(r) && ANSWER(n, r) > 0) -> \
-        asking[n] = 0; \
+    :: d_step { (n == 2 && r <= counter[n] && asked_upto[r] > 0 && ANSWER(n, r) > 0) -> \
         x = ANSWER(n, r) - 1; \
-        finish_own(n, ANSWERS_UPTO, x); \
+        finish_own(n, ANSWERS_UPTO(r), x); \
         x = 0; \
-        asked_upto[n] = 0; \
-        asked_ballot[n] = 0 }
+        asked_upto[r] = 0 }
 
 #if MUTANT == 11 /* a restarted node numbers its requests from 1 again */
 #define COUNTER_AFTER_RESTART 0
@@ -315,6 +334,7 @@ inline note_decided(n, slot)
     ACK_ROUND(b, 2) \
     LAUNCH(b) \
     CONFIRM(b) \
+    REPLY(b) \
     RECEIVE_READ(b, 1) \
     RECEIVE_READ(b, 2) \
     ASK(b)
@@ -331,7 +351,9 @@ active [NODES] proctype node()
     FOR_BALLOT(3)
 #endif
     RECEIVE_ANSWER(1)
+#if REQUESTS >= 2
     RECEIVE_ANSWER(2)
+#endif
     :: d_step { /* a read begins: at node 2, or at node 0 while it leads */
         ((n == 2 || (n == 0 && role[n] == LEADER)) && begun[n] < READS) ->
         begun[n]++;
@@ -347,7 +369,10 @@ active [NODES] proctype node()
         od;
         i = 0;
         done[n] = begun[n];
-        decided[n] = 0;
-        forget_role(n) }
+        for (i : 1 .. REQUESTS) {
+            asked_upto[i] = 0
+        }
+        i = 0;
+        decided[n] = 0 }
     od
 }

@@ -179,8 +179,17 @@ static void judge_read(struct monitor *monitor, const struct sent *sent)
            ull(monitor->settings.boot), ull(reads->counter));
     if (read->counter > reads->counter) { // a repeated request covers no further reads
         reads->counter = read->counter;
-        reads->counter_id = reads->last_id;
+        reads->covered_ids[read->counter % REQUESTS_FLYING_MAX] = reads->last_id;
     }
+    const struct paxos_ballot ballot = sent->message->ballot;
+    bool abstains = monitor->lost.is_active || monitor->step->config->is_guest != 0;
+    EXPECT(monitor, RULE_R7,
+           read->slot == 0 ||
+               (ballot_equal(ballot, monitor->promised) &&
+                ballot_equal(ballot, monitor->step->view->accepted) && !abstains),
+           "ReadReq confirms %s with promised %s, accepted %s, abstains %d",
+           spec_ballot(ballot), spec_ballot(monitor->promised),
+           spec_ballot(monitor->step->view->accepted), abstains);
 }
 
 /*

@@ -10,7 +10,7 @@
  *   election.c   heartbeat rounds, happy, take-overs (E0-E8)
  *   acceptor.c   promises, the follower's log (P1, A2, A3, A8, A9)
  *   proposer.c   phase 1 and 2 (P2, P3, P7, A5, A7, A10), what is decided (A5, A6)
- *   reads.c      linearizable reads (R1-R3)
+ *   reads.c      linearizable reads (R1-R3, R7, R8)
  *   claims.c     messages as they are sent: phases 1 and 2 (D1, D3, A1, A4)
  *   snapshots.c  logs that begin behind a snapshot (S6)
  *   answers.c    the rest of them: heartbeats, Hello, reads, Fetch (D1, D3, G2, A8)
@@ -22,7 +22,7 @@
 
 #include "monitor/monitor.h"
 
-enum { STREAMS_MAX = 8, ASKED_MAX = 32 };
+enum { STREAMS_MAX = 8, ASKED_MAX = 64, REQUESTS_FLYING_MAX = 16 };
 
 struct model_entry {
     struct paxos_digest chain;
@@ -183,6 +183,7 @@ struct model_asked { // a read of another node, at its leader
     uint64_t counter;
     uint64_t floor; // read rounds up to this one began before it
     cs_slot decided;
+    struct paxos_ballot confirms; // the ballot that a copy of it has confirmed (R7)
 };
 
 struct model_read { // an own read
@@ -198,8 +199,8 @@ struct model_reads {
     size_t capacity;
     uint64_t last_id;
     uint64_t ready_id;
-    uint64_t counter;    // of the newest READ sent
-    uint64_t counter_id; // reads up to this one rest on it
+    uint64_t counter;                          // of the newest READ sent
+    uint64_t covered_ids[REQUESTS_FLYING_MAX]; // by counter: the last read before it
     struct model_asked asked[PAXOS_MEMBERS_MAX][ASKED_MAX];
     uint32_t asked_next[PAXOS_MEMBERS_MAX];
 };

@@ -1,7 +1,7 @@
 /*
- * reads.c - linearizable reads (R1-R3). A read is confirmed by a quorum that answered a
+ * reads.c - linearizable reads (R1-R3, R7, R8). A read is confirmed by a quorum that answered a
  * round which its leader began after the read had come. `floor` of a read is the last
- * round that had been sent before.
+ * round that had been sent before. A request may also stand for its sender in that quorum.
  */
 #include "monitor/model.h"
 
@@ -52,11 +52,11 @@ static void queue(struct model_reads *reads, const struct model_read *read)
     reads->ring[reads->first + reads->count++] = *read;
 }
 
-static const struct model_asked *
-find_asked(const struct monitor *monitor, uint32_t seat, const struct paxos_read *read)
+static struct model_asked *
+find_asked(struct monitor *monitor, uint32_t seat, const struct paxos_read *read)
 {
     for (uint32_t i = 0; i < ASKED_MAX; i++) {
-        const struct model_asked *asked = &monitor->reads.asked[seat][i];
+        struct model_asked *asked = &monitor->reads.asked[seat][i];
         if (asked->counter == read->counter && asked->boot == read->boot) {
             return asked;
         }
@@ -79,6 +79,26 @@ is_forgotten(const struct monitor *monitor, uint32_t seat, const struct paxos_re
     return false;
 }
 
+/* Of several copies the first one sets the floor, and any one may confirm. */
+static void note_request(struct monitor *monitor, const struct paxos_message *message)
+{
+    struct model_asked *asked = find_asked(monitor, message->from, &message->read);
+    if (asked == NULL && !is_forgotten(monitor, message->from, &message->read)) {
+        uint32_t *next = &monitor->reads.asked_next[message->from];
+        asked = &monitor->reads.asked[message->from][*next];
+        *asked = (struct model_asked){
+            .boot = message->read.boot,
+            .counter = message->read.counter,
+            .floor = monitor->round_before,
+            .decided = monitor->view.decided,
+        };
+        *next = (*next + 1) % ASKED_MAX;
+    }
+    if (asked != NULL && message->read.slot != 0) {
+        asked->confirms = message->ballot;
+    }
+}
+
 /* What came: own reads, and those of other nodes. */
 void spec_reads_note(struct monitor *monitor)
 {
@@ -97,39 +117,30 @@ void spec_reads_note(struct monitor *monitor)
         queue(reads, &read);
         reads->last_id = id;
     } else if (message != NULL && message->type == PAXOS_READ) {
-        uint32_t *next = &reads->asked_next[message->from];
-        if (find_asked(monitor, message->from, &message->read) != NULL ||
-            is_forgotten(monitor, message->from, &message->read)) {
-            return; // doubled on the way: the first time counts
-        }
-        reads->asked[message->from][*next] = (struct model_asked){
-            .boot = message->read.boot,
-            .counter = message->read.counter,
-            .floor = monitor->round_before,
-            .decided = monitor->view.decided,
-        };
-        *next = (*next + 1) % ASKED_MAX;
+        note_request(monitor, message);
     }
 }
 
-/* Has a quorum, this leader included, answered a round above `floor`? */
-static bool is_confirmed(const struct monitor *monitor, uint64_t floor)
+/* The mask of the peers that have answered a round above `floor`. */
+static uint32_t find_answered(const struct monitor *monitor, uint64_t floor)
 {
-    uint32_t answered = 1u << monitor->settings.seat;
+    uint32_t answered = 0;
     for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         answered |= (uint32_t)(monitor->leading.peers[i].round_acked > floor) << i;
     }
-    return is_quorum(voters_of(monitor->step->config), answered);
+    return answered;
 }
 
 static void
-judge_confirmed(struct monitor *monitor, uint64_t floor, cs_slot decided, cs_slot slot)
+judge_confirmed(struct monitor *monitor, uint32_t peers, cs_slot decided, cs_slot slot)
 {
+    uint32_t confirming = peers | 1u << monitor->settings.seat;
     cs_slot least = slot_larger(decided, monitor->leading.sync_length);
     EXPECT(monitor, RULE_R1,
-           monitor->step->view->role == PAXOS_LEADER && is_confirmed(monitor, floor),
-           "confirms a read as %s; no quorum has answered a round above %llu",
-           paxos_role_name(monitor->step->view->role), ull(floor));
+           monitor->step->view->role == PAXOS_LEADER &&
+               is_quorum(voters_of(monitor->step->config), confirming),
+           "confirms a read as %s; only the seats %#x have confirmed since it began",
+           paxos_role_name(monitor->step->view->role), confirming);
     EXPECT(monitor, RULE_R1, slot >= least && slot <= monitor->step->view->decided,
            "confirms a read at slot %llu, expected %llu (decided when it came, S_b) to "
            "%llu",
@@ -146,7 +157,13 @@ void spec_reads_judge_reply(struct monitor *monitor, const struct paxos_message 
     EXPECT(monitor, RULE_R1, asked != NULL, "answers read %llu.%llu that nobody asked",
            ull(reply->boot), ull(reply->counter));
     if (asked != NULL) {
-        judge_confirmed(monitor, asked->floor, asked->decided, reply->slot);
+        uint32_t sender = (uint32_t)ballot_equal(asked->confirms, monitor->promised)
+                          << message->to;
+        uint32_t pair = sender | 1u << monitor->settings.seat;
+        uint32_t peers = is_quorum(voters_of(monitor->step->config), pair)
+                             ? sender
+                             : find_answered(monitor, asked->floor);
+        judge_confirmed(monitor, peers, asked->decided, reply->slot);
     }
 }
 
@@ -163,12 +180,13 @@ static void judge_answer(struct monitor *monitor, uint64_t ready_id, cs_slot slo
     }
     EXPECT(monitor, RULE_R3,
            message->read.boot == monitor->settings.boot &&
-               message->read.counter == reads->counter,
+               reads->counter - message->read.counter < REQUESTS_FLYING_MAX,
            "takes answer %llu.%llu, asked was %llu.%llu", ull(message->read.boot),
            ull(message->read.counter), ull(monitor->settings.boot), ull(reads->counter));
-    EXPECT(monitor, RULE_R3, ready_id <= reads->counter_id,
+    uint64_t covered_id = reads->covered_ids[message->read.counter % REQUESTS_FLYING_MAX];
+    EXPECT(monitor, RULE_R3, ready_id <= covered_id,
            "confirms reads to %llu, the question stood for those to %llu", ull(ready_id),
-           ull(reads->counter_id));
+           ull(covered_id));
     EXPECT(monitor, RULE_R3, slot >= message->read.slot,
            "confirms reads at slot %llu, the leader said %llu", ull(slot),
            ull(message->read.slot));
@@ -191,7 +209,7 @@ void spec_reads_judge(struct monitor *monitor)
     while (reads->count > 0 && reads->ring[reads->first].id <= effects->read_ready_id) {
         const struct model_read *read = &reads->ring[reads->first];
         if (is_leading) {
-            judge_confirmed(monitor, read->floor, read->decided,
+            judge_confirmed(monitor, find_answered(monitor, read->floor), read->decided,
                             effects->read_ready_slot);
         }
         reads->first++;

@@ -207,7 +207,7 @@ void checks_before_send(struct world *world,
 
 void checks_read(struct world *world, int at, const struct read *read)
 {
-    if (read->slot < read->floor) {
+    if (read->slot < read->floor && !world->history.is_on) {
         print_violation(world, "I13 %s read %llu at slot %llu misses slot %llu",
                         world->processes[at].name, (unsigned long long)read->number,
                         (unsigned long long)read->slot, (unsigned long long)read->floor);

@@ -101,6 +101,9 @@ void network_send(struct world *world,
                               .token = token,
                               .from = from,
                               .message = *message};
+    world->series.message_count +=
+        message->type == PAXOS_READ || message->type == PAXOS_READ_REPLY ||
+        message->type == PAXOS_ACCEPT || message->type == PAXOS_ROUND_ACK;
     for (int to = 0; to < PROCESSES_MAX; to++) {
         const struct process *process = &world->processes[to];
         if (process->exists && process->seat == message->to) {

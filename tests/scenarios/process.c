@@ -166,9 +166,7 @@ static void answer_reads(struct world *world, int at)
             checks_read(world, at, read);
         }
         if (read->is_confirmed && process->view.decided >= read->slot) {
-            print(world, "%llums %s read %llu answered at slot %llu\n",
-                  (unsigned long long)world->now_ms, process->name,
-                  (unsigned long long)read->number, (unsigned long long)read->slot);
+            readers_note_answer(world, at, read);
         } else {
             process->reads[kept++] = *read;
         }
@@ -250,6 +248,7 @@ static void carry_out(struct world *world, int at)
         disk_append(world, at, &effects->persist);
     }
     send_all(world, at);
+    readers_note_decided(world, at);
     answer_reads(world, at);
     if (effects->serve.wanted) {
         serve(world, at);
@@ -298,6 +297,7 @@ cs_slot process_propose(struct world *world, int at)
         return 0;
     }
     world->proposals++;
+    readers_note_proposal(world, at, slot);
     return slot;
 }
 
@@ -310,6 +310,7 @@ void process_read(struct world *world, int at)
     take_step(world, at, &event);
     process->reads[process->read_count++] = (struct read){.id = world->effects.read_id,
                                                           .number = ++world->reads,
+                                                          .began_ms = world->now_ms,
                                                           .floor = floor};
     carry_out(world, at);
 }

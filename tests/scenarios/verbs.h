@@ -53,4 +53,10 @@ bool faults_drop(struct world *world, const struct words *words);
 bool faults_hold(struct world *world, const struct words *words);
 bool faults_deliver(struct world *world, const struct words *words);
 
+/* ---- readers.c ---- */
+bool readers_run_series(struct world *world, const struct words *words);
+bool readers_record(struct world *world, const struct words *words);
+bool readers_check(struct world *world, const struct words *words);
+bool readers_mark(struct world *world, const struct words *words);
+
 #endif

@@ -11,6 +11,7 @@
  *   storage.c    the disk of a process: what is durable, what is on its way
  *   network.c    messages on their way, cuts, drops, holds
  *   checks.c     the global invariants, after every step
+ *   readers.c    latencies of reads, and the clients' history
  *   output.c     what a command prints
  *   verbs.c      the commands of a transcript
  *   transcript.c files of commands and what they print: compared, or rewritten
@@ -21,6 +22,7 @@
 #define CONSENS_TESTS_SCENARIOS_WORLD_H
 
 #include "base/check.h"
+#include "lincheck/lincheck.h"
 
 #include <consens/paxos.h>
 
@@ -33,6 +35,7 @@ enum {
     ENVELOPES_MAX = 8192,                  // messages on their way
     RULES_MAX = 16,                        // drops and holds in force
     READS_MAX = 32,                        // unanswered, of one process
+    OPERATIONS_MAX = 64,                   // of a recorded history
     BALLOTS_MAX = 512,                     // sent or accepted in a scenario
     OUTPUT_BYTES = 64 * 1024,              // of one command
     NAME_BYTES = 8,
@@ -85,6 +88,7 @@ struct read { // a linearizable read that waits
     cs_slot floor;   // what it must not miss (I13)
     cs_slot slot;    // confirmed at; valid if is_confirmed
     bool is_confirmed;
+    uint64_t began_ms;
 };
 
 struct process {
@@ -162,6 +166,20 @@ struct checks {
     cs_slot decided; // the largest decided anywhere
 };
 
+struct client_history { // of `record`
+    bool is_on;
+    uint32_t count;
+    struct lincheck_operation operations[OPERATIONS_MAX];
+    cs_slot slots[OPERATIONS_MAX];
+};
+
+struct series { // of `reads`
+    bool is_on;
+    uint32_t count;         // answered
+    uint32_t message_count; // requests, rounds and their replies
+    uint64_t longest_ms;
+};
+
 struct world {
     uint64_t now_ms;
     uint64_t sequence;
@@ -177,6 +195,8 @@ struct world {
     uint32_t rule_count;
     struct paxos_effects effects;
     struct checks checks;
+    struct client_history history;
+    struct series series;
     uint32_t ballot_count;
     // From here on world_reset() changes nothing; votes beyond ballot_count mean nothing.
     uint64_t violations;
@@ -262,6 +282,12 @@ void checks_before_send(struct world *world,
 void checks_leading(struct world *world, int at);
 void checks_read(struct world *world, int at, const struct read *read);
 bool digests_equal(struct paxos_digest left, struct paxos_digest right);
+
+/* ---- readers.c ---- */
+void readers_note_proposal(struct world *world, int at, cs_slot slot);
+/* A write is acknowledged once the node that proposed it has decided it. */
+void readers_note_decided(struct world *world, int at);
+void readers_note_answer(struct world *world, int at, const struct read *read);
 
 /* ---- output.c ---- */
 void print(struct world *world, const char *format, ...)

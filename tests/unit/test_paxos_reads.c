@@ -1,5 +1,5 @@
 /*
- * Linearizable reads (R1-R3, R6): rounds of the leader, questions of the others.
+ * Linearizable reads (R1-R3, R6-R8): rounds of the leader, questions of the others.
  */
 #include "unit/support/paxos_rig.h"
 
@@ -198,7 +198,6 @@ static void a_late_reply_counts_for_the_reads_before_the_first_request(void **st
     paxos_rig_make_follower(&rig, 2);
     (void)read_here(&rig);
     uint64_t counter = paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.counter;
-    (void)read_here(&rig);
     const struct paxos_message *again = NULL;
     uint64_t waited_ms = 0;
     for (; waited_ms < 1000 && again == NULL; waited_ms += 10) {
@@ -211,9 +210,10 @@ static void a_late_reply_counts_for_the_reads_before_the_first_request(void **st
     struct paxos_message late = paxos_rig_message(PAXOS_READ_REPLY, 1, &rig);
     late.ballot = again->ballot;
     late.read = again->read;
+    (void)read_here(&rig);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.counter, counter + 1);
     paxos_rig_receive(&rig, &late);
     assert_int_equal(rig.effects.read_ready_id, 1);
-    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.counter, counter + 1);
     paxos_rig_fini(&rig);
 }
 
@@ -318,6 +318,132 @@ static void a_late_round_goes_to_the_others_and_the_next_to_all(void **state)
     paxos_rig_fini(&rig);
 }
 
+static struct paxos_message
+request_from(struct paxos_rig *rig, uint32_t seat, uint64_t counter)
+{
+    struct paxos_message request = paxos_rig_message(PAXOS_READ, seat, rig);
+    request.ballot = rig->view.promised;
+    request.read.counter = counter;
+    return request;
+}
+
+static void must_confirm_nothing(struct paxos_rig *rig,
+                                 const struct paxos_message *message)
+{
+    paxos_rig_must_ignore(rig, message);
+    assert_int_equal(rig->effects.read_ready_id, 0);
+}
+
+static void a_confirmation_counts_for_its_own_ballot_and_request(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead_with_one_decided(&rig);
+    (void)read_here(&rig);
+    struct paxos_message request = request_from(&rig, 2, 1);
+    request.read.slot = 1;
+    request.ballot.round--;
+    must_confirm_nothing(&rig, &request);
+    request.ballot.round++;
+    paxos_rig_receive(&rig, &request);
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_READ_REPLY, 2));
+    assert_int_equal(rig.effects.read_ready_id, 0);
+    paxos_rig_receive(&rig, &request);
+    assert_int_equal(rig.effects.now_count, 1); // it knows the decided slot by now
+    paxos_rig_fini(&rig);
+}
+
+static void a_confirmation_needs_the_promise_of_its_sender(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make_leader(&rig);
+    struct paxos_message request = request_from(&rig, 2, 1);
+    request.read.slot = 1;
+    paxos_rig_receive(&rig, &request);
+    assert_null(paxos_rig_sent_now(&rig, PAXOS_READ_REPLY, 2));
+    paxos_rig_fini(&rig);
+}
+
+static void a_follower_confirms_only_a_ballot_that_it_has_accepted(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make_follower(&rig, 2);
+    (void)read_here(&rig);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.slot, 1);
+    struct paxos_message prepare = paxos_rig_prepare(&rig, paxos_rig_ballot(9, 2));
+    paxos_rig_receive(&rig, &prepare);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 2)->read.slot, 0);
+    paxos_rig_fini(&rig);
+}
+
+enum { GAP_MS = 4, FLYING_MAX = 16 };
+
+static void each_of_16_requests_in_flight_covers_the_reads_before_it(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    struct paxos_ballot ballot = paxos_rig_make_follower(&rig, 2);
+    struct paxos_message reply = paxos_rig_message(PAXOS_READ_REPLY, 1, &rig);
+    reply.ballot = ballot;
+    (void)read_here(&rig);
+    reply.read = paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read;
+    for (uint64_t id = 2; id <= FLYING_MAX + 1; id++) {
+        rig.now_ms += GAP_MS;
+        (void)read_here(&rig);
+        assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1) != NULL,
+                         id <= FLYING_MAX);
+    }
+    rig.now_ms += rig.settings.read_retry_ms;
+    (void)read_here(&rig); // the last request is repeated, and does not cover this read
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_READ, 1));
+    reply.read.counter += FLYING_MAX; // not sent yet
+    must_confirm_nothing(&rig, &reply);
+    reply.read.counter -= FLYING_MAX;
+    paxos_rig_receive(&rig, &reply);
+    assert_int_equal(rig.effects.read_ready_id, 1);
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_READ, 1));
+    must_confirm_nothing(&rig, &reply); // the 17th request has its place in the ring
+    reply.read.counter += FLYING_MAX - 1;
+    paxos_rig_receive(&rig, &reply);
+    assert_int_equal(rig.effects.read_ready_id, FLYING_MAX);
+    paxos_rig_fini(&rig);
+}
+
+static void an_ack_ends_the_rounds_up_to_its_own_with_one_reply(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead_with_one_decided(&rig);
+    for (uint64_t counter = 1; counter <= 4; counter++) {
+        struct paxos_message request = request_from(&rig, 2, counter);
+        rig.now_ms += GAP_MS;
+        paxos_rig_receive(&rig, &request);
+    }
+    struct paxos_message ack = round_ack(&rig, 1, 3);
+    paxos_rig_receive(&rig, &ack);
+    assert_int_equal(rig.effects.now_count, 1);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ_REPLY, 2)->read.counter, 3);
+    paxos_rig_fini(&rig);
+}
+
+static void a_leader_takes_no_reply_for_its_own_round(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    struct paxos_ballot ballot = paxos_rig_make_follower(&rig, 0);
+    struct paxos_message reply = paxos_rig_message(PAXOS_READ_REPLY, 1, &rig);
+    reply.ballot = ballot;
+    (void)read_here(&rig);
+    reply.read = paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read;
+    paxos_rig_lead(&rig);
+    must_confirm_nothing(&rig, &reply);
+    reply.read.counter++;
+    must_confirm_nothing(&rig, &reply);
+    paxos_rig_fini(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -334,6 +460,12 @@ int main(void)
         cmocka_unit_test(one_node_alone_answers_at_once),
         cmocka_unit_test(rounds_go_to_the_last_quorum_and_every_64th_to_all),
         cmocka_unit_test(a_late_round_goes_to_the_others_and_the_next_to_all),
+        cmocka_unit_test(a_confirmation_counts_for_its_own_ballot_and_request),
+        cmocka_unit_test(a_confirmation_needs_the_promise_of_its_sender),
+        cmocka_unit_test(a_follower_confirms_only_a_ballot_that_it_has_accepted),
+        cmocka_unit_test(each_of_16_requests_in_flight_covers_the_reads_before_it),
+        cmocka_unit_test(an_ack_ends_the_rounds_up_to_its_own_with_one_reply),
+        cmocka_unit_test(a_leader_takes_no_reply_for_its_own_round),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
