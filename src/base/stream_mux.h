@@ -30,9 +30,8 @@ static inline bool mux_stream_is_tag(struct cs_view frame)
 }
 
 struct mux_stream_event {
-    struct shared
-        *bytes;  // a response, perhaps for many streams; NULL: a stream has taken it
-    uint64_t id; // replaces that of the response
+    struct shared *bytes; // a struct response and its items; NULL: a stream has taken it
+    uint64_t id;          // replaces that of the response
     // Called once, on any thread, when the event has been read or dropped.
     void (*on_read)(void *account, uint64_t weight);
     void *account;
@@ -50,6 +49,7 @@ struct mux_socket {
     void *event_data;
     void *socket;        // opened for the first message
     bool may_have_input; // its owner sets this on an event; sending does too
+    struct memo *memo;   // its owner's cache for the streams (limits/memo.h), or NULL
     struct mux_slot *slots;
     uint32_t slot_count;
     uint32_t first_free; // 0: none

@@ -8,6 +8,7 @@
 #include "base/spare.h"
 #include "base/text.h"
 #include "limits/descriptors.h"
+#include "limits/memo.h"
 #include "limits/memory.h"
 #include "limits/socket_memory.h"
 #include "limits/starvation.h"
@@ -54,6 +55,7 @@ struct streams {
     struct stream_list running;
     struct stream_list ended; // kept until no epoll event can refer to them
     struct mux_socket mux;
+    struct memo memo;
     uint64_t unsent_bytes; // of all streams, in MEMORY_TRANSFERS
     uint64_t held_bytes;   // their other memory
     uint64_t starvation;   // a cursor
@@ -482,7 +484,9 @@ static void *run(void *context)
             tick(all, now_ms);
         }
         destroy_ended(all);
+        memo_clear(&all->memo);
     }
+    all->mux.memo = NULL;
     end_all(all);
     mux_socket_fini(&all->mux);
     return NULL;
@@ -496,6 +500,7 @@ struct streams *streams_start(struct listener *listener)
     all->listener = listener;
     all->poll = epoll_create1(EPOLL_CLOEXEC);
     mux_socket_init(&all->mux, all->poll, &all->mux);
+    all->mux.memo = &all->memo;
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     CHECK(pthread_mutex_init(&all->lock, NULL) == 0);
     struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL

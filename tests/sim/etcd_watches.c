@@ -114,6 +114,36 @@ static void judge_changes(struct world *world,
     }
 }
 
+/* Judges each revision of a message by itself. Only etcd's watches may get several (K14). */
+static void judge_run(struct world *world,
+                      struct sim_etcd_call *watch,
+                      const struct response *response)
+{
+    struct response part = *response;
+    struct response_item item;
+    struct cs_view rest = response->result.value;
+    if (!watch->request.is_etcd) {
+        judge_changes(world, watch, response);
+        return;
+    }
+    part.result.value.bytes = 0;
+    while (response_item_take(&rest, &item)) {
+        uint64_t revision =
+            item.reason == REASON_WRITTEN ? item.modified_revision : response->revision;
+        if (part.result.value.bytes > 0 && revision != part.revision) {
+            judge_changes(world, watch, &part);
+            watch->known = part.revision;
+            part.result.value.data += part.result.value.bytes;
+        }
+        part.revision = revision;
+        part.result.value.bytes = (size_t)(rest.data - part.result.value.data);
+    }
+    judge_changes(world, watch, &part);
+    if (part.revision != response->revision) {
+        etcd_fail(world, watch, "K14", "a message does not name its last revision");
+    }
+}
+
 bool etcd_take_event(struct world *world,
                      struct node *node,
                      uint64_t client,
@@ -137,7 +167,7 @@ bool etcd_take_event(struct world *world,
             watch->has_start = true;
             watch->known = response->revision - 1;
         }
-        judge_changes(world, watch, response);
+        judge_run(world, watch, response);
         world->stats->etcd[ETCD_SAW_EVENT]++;
         world->stats->etcd[ETCD_SAW_RECOVERED] +=
             watch->known < forms_oldest_revision(replica_state(node->replica), false);

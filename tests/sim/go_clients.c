@@ -325,14 +325,17 @@ static void take_event(struct go_clients *clients,
             FAIL(clients, "watch", "watcher %u gets the final error %s", index,
                  status_word(status));
         }
-    } else if (response->revision != watcher->revision + 1 ||
-               !response_item_take(&items, &item) ||
-               item.value.bytes < sizeof(uint64_t)) {
-        FAIL(clients, "K11", "watcher %u does not get revision %llu next", index,
-             (unsigned long long)watcher->revision + 1);
-    } else {
-        note_applied(clients, load_u64(item.value.data), ++watcher->revision);
+        return;
     }
+    do { // a message may have several revisions (K14)
+        if (!response_item_take(&items, &item) || item.value.bytes < sizeof(uint64_t) ||
+            item.modified_revision != watcher->revision + 1) {
+            FAIL(clients, "K11", "watcher %u does not get revision %llu next", index,
+                 (unsigned long long)watcher->revision + 1);
+            return;
+        }
+        note_applied(clients, load_u64(item.value.data), ++watcher->revision);
+    } while (items.bytes > 0 || watcher->revision != response->revision);
 }
 
 /* ---- all of them ---- */

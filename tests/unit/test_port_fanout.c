@@ -1,7 +1,6 @@
 /* Watch events reach their lanes in one message for each mux, and equal ones share bytes. */
 #include "front/zmq/fanout.h"
 #include "limits/memory.h"
-#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -65,7 +64,6 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* `item` is one digit, which is also a number in msgpack. */
 static void add(int mux_stream, uint64_t revision, const char *item)
 {
     const struct response event = {.id = 100 + (uint64_t)mux_stream,
@@ -85,7 +83,8 @@ static const void *expect(int mux_stream, uint64_t revision, const char *item)
     struct response event;
     mux_socket_receive(&rig.muxes[mux_stream % 2]);
     struct cs_view bytes = mux_stream_take(&rig.lanes[mux_stream], &id);
-    assert_true(response_unpack(bytes, &event));
+    assert_int_equal(bytes.bytes, sizeof event + strlen(item));
+    memcpy(&event, bytes.data, sizeof event);
     assert_int_equal(id, 100 + mux_stream);
     assert_int_equal(event.revision, revision);
     assert_true(view_is_text(event.result.value, item));

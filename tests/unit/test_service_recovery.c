@@ -41,8 +41,9 @@ static bool take_event(void *context, uint32_t seat, const struct response *resp
     struct cs_view rest = response->result.value;
     change_count += is_slow ? 0 : response->list_count;
     while (!is_slow && response->list_count < 10 && response_item_take(&rest, &item)) {
-        append(heard, response->revision, item.reason == REASON_WRITTEN ? '+' : '-',
-               item.key);
+        const bool is_put = item.reason == REASON_WRITTEN;
+        append(heard, is_put ? item.modified_revision : response->revision,
+               is_put ? '+' : '-', item.key);
         if (response_item_take(&item.previous, &old)) {
             append(heard, old.modified_revision, '=', old.value);
         }

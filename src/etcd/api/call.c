@@ -244,6 +244,11 @@ bool call_watch_signal(struct etcd_call *call, int signal)
     return call->link->mux != NULL && mux_stream_watch_signal(call->link->mux, signal);
 }
 
+struct memo *call_memo(const struct etcd_call *call)
+{
+    return call->has_ended ? NULL : call->link->mux->mux->memo;
+}
+
 void call_count(struct etcd_call *call, uint64_t bytes)
 {
     memory_count(MEMORY_TRANSFERS, &call->held_bytes, bytes);

@@ -118,6 +118,9 @@ void call_pause(struct etcd_call *call,
  */
 bool call_watch_signal(struct etcd_call *call, int signal);
 
+/* Of a lasting call: its thread's cache of encoded events, or NULL. */
+struct memo *call_memo(const struct etcd_call *call);
+
 /* Declares that the call holds this much memory in total. */
 void call_count(struct etcd_call *call, uint64_t bytes);
 /* Likewise, if the budget (limits/memory.h) has room for it. */

@@ -160,6 +160,8 @@ struct etcd_sink {
     bool may_have_written;
     // Set before the response of a read, which the transport may drop for lack of memory.
     bool is_read;
+    // Set by a Watch stream during send(): an encoded message, whose fields the sink appends.
+    struct cs_view tail;
     // Set by a Watch stream with a bad credential. It refuses each watch with this reason, and asks
     // the engine nothing, so it may take a stranger's requests on any link.
     const char *refusal;

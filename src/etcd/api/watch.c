@@ -129,7 +129,7 @@ static void send_batch(struct etcd_call *call)
     }
     stream->batching = NULL;
     stream->held_bytes -= watch->events.items.bytes;
-    uint64_t revision = watch_events_send(&watch->events, call, watch->id);
+    uint64_t revision = watch_events_send(&watch->events, call, watch->id, false);
     if (revision != 0 && watch->notifies) {
         watch->has_sent_events = true;
         watch->sent_revision = revision;
@@ -256,8 +256,7 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
         watch->events.items.bytes + response->result.value.bytes > BATCH_BYTES) {
         send_batch(call);
     }
-    watch_events_add(&watch->events, response);
-    stream->held_bytes += response->result.value.bytes;
+    stream->held_bytes += watch_events_add(&watch->events, response);
     if (!response->has_more) {
         stream->batching = watch;
         if (stream->fragmenting == watch) {
@@ -275,7 +274,7 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
         bytes > WHOLE_BYTES_MAX || bytes > memory_room(MEMORY_TRANSFERS) / WHOLE_SHARE) {
         stream->fragmenting = watch;
         stream->held_bytes -= bytes;
-        watch_events_send_part(&watch->events, call, watch->id, response);
+        (void)watch_events_send(&watch->events, call, watch->id, true);
     }
     hold(call);
 }

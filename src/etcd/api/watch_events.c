@@ -7,12 +7,16 @@
 
 #include "base/check.h"
 #include "etcd/api/keys.h"
+#include "etcd/proto/json.h"
+#include "limits/memo.h"
 #include "wire/client_response.h"
 
-struct revision_end {
-    uint64_t revision;
-    size_t item_count; // of this revision and the earlier ones
-};
+// Items up to this size need no fragments: as events they are less than three times as large.
+// Larger ones take a turn of the engine for each watcher, so they would rarely meet in the cache.
+enum { SHARED_BYTES_MAX = LIMIT_ETCD_REQUEST_BYTES / 6 };
+
+// No item begins with this byte. The revision of the next deletions follows it.
+enum { REVISION_MARK = 0xc1, MARK_BYTES = 1 + sizeof(uint64_t) };
 
 struct event {
     Pb__Event message;
@@ -23,25 +27,20 @@ struct event {
 void watch_events_fini(struct watch_events *events)
 {
     buffer_fini(&events->items);
-    buffer_fini(&events->revisions);
     events->item_count = 0;
 }
 
-/* Records where a revision's items end, because the event of a deletion needs its revision. */
-static void end_revision(struct watch_events *events, uint64_t revision)
+size_t watch_events_add(struct watch_events *events, const struct response *response)
 {
-    const struct revision_end end = {revision, events->item_count};
-    buffer_append(&events->revisions, &end, sizeof end);
-}
-
-void watch_events_add(struct watch_events *events, const struct response *response)
-{
-    buffer_append(&events->items, response->result.value.data,
-                  response->result.value.bytes);
+    const size_t bytes = MARK_BYTES + response->result.value.bytes;
+    uint8_t *to = buffer_extend(&events->items, bytes);
+    // A part names the last complete revision.
+    events->revision = response->revision + (response->has_more ? 1 : 0);
     events->item_count += response->list_count;
-    if (!response->has_more) {
-        end_revision(events, response->revision);
-    }
+    *to = REVISION_MARK;
+    store_u64(to + 1, events->revision);
+    store_view(to + MARK_BYTES, response->result.value);
+    return bytes;
 }
 
 static void
@@ -77,31 +76,25 @@ struct reader {
     const struct watch_events *events;
     struct cs_view rest;
     size_t taken_count;
-    size_t end_at; // in `revisions`, of that of the next item or an earlier one
+    uint64_t revision; // of the last mark
 };
-
-static struct revision_end end_at(const struct watch_events *events, size_t at)
-{
-    struct revision_end end;
-    CHECK(at < events->revisions.bytes);
-    memcpy(&end, events->revisions.data + at, sizeof end);
-    return end;
-}
 
 /* Converts the next item that the filters leave. NULL: there is none. */
 static Pb__Event *read_event(struct reader *reader, struct arena *arena)
 {
     const struct watch_events *events = reader->events;
     while (reader->taken_count < events->item_count) {
-        while (end_at(events, reader->end_at).item_count <= reader->taken_count) {
-            reader->end_at += sizeof(struct revision_end);
+        while (reader->rest.data[0] == REVISION_MARK) {
+            reader->revision = load_u64(reader->rest.data + 1);
+            reader->rest =
+                view_of(reader->rest.data + MARK_BYTES, reader->rest.bytes - MARK_BYTES);
         }
         const struct response_item item = take_item(&reader->rest);
         reader->taken_count++;
         if (item.reason == REASON_WRITTEN ? !events->omits_puts
                                           : !events->omits_deletes) {
             struct event *event = arena_alloc(arena, sizeof *event);
-            convert(&item, end_at(events, reader->end_at).revision, event);
+            convert(&item, reader->revision, event);
             return &event->message;
         }
     }
@@ -134,27 +127,62 @@ static bool read_events(struct reader *reader,
     return false;
 }
 
-/*
- * Sends and frees all events, in fragments if allowed. `has_more`: the last revision goes on.
- * Returns the last revision, or 0 if it has sent nothing.
- */
-static uint64_t send_events(struct watch_events *events,
-                            struct etcd_call *call,
-                            int64_t id,
-                            bool has_more)
+/* Encodes a response that has only the events, or nothing if the filters leave none. */
+static void
+encode(struct reader *reader, enum chunked_pack_format format, struct cs_buffer *out)
+{
+    Pb__WatchResponse reply = watch_response_empty();
+    struct arena arena = {0};
+    (void)read_events(reader, false, &arena, &reply);
+    if (reply.n_events > 0 && format == CHUNKED_PACK_JSON) {
+        json_put_message(&(struct json){.out = out}, NULL, &reply.base);
+    } else if (reply.n_events > 0) {
+        message_pack(out, &reply.base);
+    }
+    arena_fini(&arena);
+}
+
+/* Sends the watch's own header and id with events that equal watches share (K15). False: none. */
+static bool
+send_shared(struct reader *reader, struct etcd_call *call, const Pb__WatchResponse *reply)
+{
+    const struct watch_events *events = reader->events;
+    const uint64_t form[] = {events->revision, events->items.bytes, call->sink->format,
+                             events->omits_puts, events->omits_deletes};
+    const struct memo_key key = {view_of(form, sizeof form), reader->rest};
+    struct cs_view encoded = memo_find(call_memo(call), &key);
+    struct cs_buffer own = {0};
+    if (encoded.data == NULL) {
+        encode(reader, call->sink->format, &own);
+        encoded = view_of_buffer(&own);
+        memo_add(call_memo(call), &key, encoded);
+    }
+    if (encoded.bytes > 0) {
+        call->sink->tail = encoded;
+        call_send(call, &reply->base);
+        call->sink->tail = view_of(NULL, 0);
+    }
+    buffer_fini(&own);
+    return encoded.bytes > 0;
+}
+
+uint64_t watch_events_send(struct watch_events *events,
+                           struct etcd_call *call,
+                           int64_t id,
+                           bool has_more)
 {
     struct reader reader = {.events = events, .rest = view_of_buffer(&events->items)};
     Pb__Header header = call->header;
     // Not the node's revision: some clients resume after that of the header.
-    header.revision =
-        (int64_t)end_at(events, events->revisions.bytes - sizeof(struct revision_end))
-            .revision;
+    header.revision = (int64_t)events->revision;
     Pb__WatchResponse reply = watch_response_empty();
     reply.header = &header;
     reply.watch_id = id;
     const bool splits = events->may_fragment || events->is_fragmented || has_more;
-    bool sends = false;
-    for (bool is_due = true; is_due;) {
+    const bool is_shared =
+        !has_more && !events->is_fragmented && events->items.bytes <= SHARED_BYTES_MAX;
+    bool sends = is_shared && send_shared(&reader, call, &reply);
+    for (bool is_due = !is_shared; is_due;) {
         struct arena arena = {0};
         is_due = read_events(&reader, splits, &arena, &reply);
         reply.fragment = is_due || has_more;
@@ -168,20 +196,4 @@ static uint64_t send_events(struct watch_events *events,
     watch_events_fini(events);
     events->is_fragmented = has_more && (sends || events->is_fragmented);
     return sends ? (uint64_t)header.revision : 0;
-}
-
-/* Sends a fragment. The response names the last complete revision, so this is the next one. */
-void watch_events_send_part(struct watch_events *events,
-                            struct etcd_call *call,
-                            int64_t id,
-                            const struct response *response)
-{
-    end_revision(events, response->revision + 1);
-    (void)send_events(events, call, id, true);
-}
-
-uint64_t
-watch_events_send(struct watch_events *events, struct etcd_call *call, int64_t id)
-{
-    return send_events(events, call, id, false);
 }

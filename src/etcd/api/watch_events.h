@@ -17,8 +17,7 @@ struct watch_events { // starts zeroed, apart from the options
     bool may_fragment;
     bool is_fragmented;     // a part of the current revision has been sent
     struct cs_buffer items; // packed, of one or more revisions
-    struct cs_buffer
-        revisions; // for each complete one, its number and its end in `items`
+    uint64_t revision;      // the last of those
     size_t item_count;
 };
 
@@ -29,19 +28,16 @@ static inline Pb__WatchResponse watch_response_empty(void)
     return response;
 }
 
-/* Adds a `changes` event. Its revision is complete unless the response has `more`. */
-void watch_events_add(struct watch_events *events, const struct response *response);
-/* Sends and frees the events of one incomplete revision, which follows the response's. */
-void watch_events_send_part(struct watch_events *events,
-                            struct etcd_call *call,
-                            int64_t id,
-                            const struct response *response);
+/* Adds a `changes` event. Returns the bytes by which `items` has grown. */
+size_t watch_events_add(struct watch_events *events, const struct response *response);
 /*
- * Sends and frees the events, whose last revision must be complete. Returns that revision, or 0 if
- * the filters have left nothing to send.
+ * Sends and frees the events, in fragments if allowed. `has_more`: the last revision goes on.
+ * Returns that revision, or 0 if the filters have left nothing to send.
  */
-uint64_t
-watch_events_send(struct watch_events *events, struct etcd_call *call, int64_t id);
+uint64_t watch_events_send(struct watch_events *events,
+                           struct etcd_call *call,
+                           int64_t id,
+                           bool has_more);
 void watch_events_fini(struct watch_events *events);
 
 #endif

@@ -123,6 +123,10 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
     if (adapter->method->gives_stream) {
         json_open_object(&json, NULL);
         json_put_message(&json, "result", message);
+        if (sink->tail.bytes > 0) { // {a} and {b} become {a,b}
+            adapter->output.data[adapter->output.bytes - 1] = ',';
+            buffer_append(&adapter->output, sink->tail.data + 1, sink->tail.bytes - 1);
+        }
         json_close_line(&json);
         count_cancellation(adapter, message);
     } else {

@@ -120,6 +120,7 @@ static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message
     size_t start = output->bytes;
     (void)buffer_extend(output, PREFIX_BYTES);
     message_pack(output, message);
+    buffer_append(output, sink->tail.data, sink->tail.bytes);
     store_prefix(output->data + start, output->bytes - start - PREFIX_BYTES);
     response_count(stream);
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/stream.h"
+#include "limits/memo.h"
 
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -97,6 +98,8 @@ static uint64_t find_lasting_bytes_max(const struct thread_state *thread)
 
 void thread_state_advance(struct thread_state *thread)
 {
+    struct memo memo = {0};
+    thread->mux.memo = &memo;
     thread->lasting_bytes_max = find_lasting_bytes_max(thread);
     if (thread->may_have_responses) {
         (void)read_link(thread);
@@ -122,6 +125,8 @@ void thread_state_advance(struct thread_state *thread)
         stream_advance(stream);
         is_over = stream == last || clock_now_ms() >= thread->slice_end_ms;
     }
+    thread->mux.memo = NULL;
+    memo_clear(&memo);
 }
 
 // True if the next turn must not sleep. Any use of a call may have consumed the link's edge, so the

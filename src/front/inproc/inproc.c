@@ -267,14 +267,18 @@ bool inproc_take(struct inproc *inproc,
         if (bytes.bytes == 0) {
             return false;
         }
-        inproc->bundled = bundle_open(bytes);
+        inproc->bundled = id == 0 ? bundle_open(bytes) : view_of(NULL, 0);
     }
     if (inproc->bundled.bytes > 0) {
         bytes = bundle_take(&inproc->bundled);
     }
-    bool is_unpacked = response_unpack(bytes, out_response);
-    CHECK(is_unpacked);
-    out_response->id = id != 0 ? id : out_response->id;
+    if (id != 0) { // an event is not packed (front/zmq/fanout.c)
+        memcpy(out_response, bytes.data, sizeof *out_response);
+        out_response->id = id;
+    } else {
+        bool is_unpacked = response_unpack(bytes, out_response);
+        CHECK(is_unpacked);
+    }
     uint32_t ticket = (uint32_t)out_response->id;
     CHECK(ticket >= 1); // 0: the engine could not parse the request
     CHECK(ticket < inproc->entry_count);

@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
+#include "limits/memo.h"
 #include "wire/response_json.h"
 
 #include <stdlib.h>
@@ -125,20 +126,26 @@ static const struct http_reply *begin(struct http_stream *stream, uint64_t waite
                : put_error(watch, CS_TIMED_OUT, view_of_text(SERVE_TIMED_OUT));
 }
 
-// Omits event types of later releases.
+// Equal watchers share the JSON (K15).
 static void put_event(const struct watch *watch, struct cs_buffer *out)
 {
-    size_t start = out->bytes;
+    const struct response *event = &watch->response;
+    struct memo *memo = watch->stream.mux_stream.mux->memo;
+    const uint64_t form[] = {event->revision, event->event, event->has_more,
+                             event->list_count};
+    const struct memo_key key = {view_of(form, sizeof form), event->result.value};
     if (watch->format.is_events) {
         text_append(out, "id: ");
-        text_append_u64(out, watch->response.revision);
+        text_append_u64(out, event->revision);
         text_append(out, "\ndata: ");
     }
-    if (response_json_put_event(out, &watch->response)) {
-        text_append(out, watch->format.is_events ? "\n\n" : "\n");
-    } else {
-        out->bytes = start;
+    const size_t start = out->bytes;
+    const struct cs_view known = memo_find(memo, &key);
+    buffer_append(out, known.data, known.bytes);
+    if (known.data == NULL && response_json_put_event(out, event)) {
+        memo_add(memo, &key, view_of(out->data + start, out->bytes - start));
     }
+    text_append(out, watch->format.is_events ? "\n\n" : "\n");
 }
 
 // An error becomes the last line, unless the node is merely stopping. A browser reconnects

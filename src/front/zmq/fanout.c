@@ -1,15 +1,17 @@
 /*
  * fanout.c - with many watchers, packing and sending each event separately would occupy the engine.
- * So equal events are packed once, and each front thread's mux socket gets one message a
- * turn.
+ * So equal events share one struct response, which no front has to decode, and each front thread's
+ * mux socket gets one message a turn.
  */
 #include "front/zmq/fanout.h"
 
-#include "wire/client_response.h"
+#include "base/alloc.h"
+
+#include <stdlib.h>
 
 /*
- * True if two events can share their bytes. The leader and the node's ids do not change within a
- * turn, but not every client gets them.
+ * True if two events can share their bytes. The node's ids do not change within a turn, but not
+ * every client gets them.
  */
 static bool is_same(const struct response *one, const struct response *other)
 {
@@ -17,31 +19,25 @@ static bool is_same(const struct response *one, const struct response *other)
            one->has_more == other->has_more && one->term == other->term &&
            one->current_revision == other->current_revision &&
            one->cluster_id == other->cluster_id &&
-           one->leader.bytes == other->leader.bytes &&
            view_compare(one->result.value, other->result.value) == 0;
 }
 
-/* Returns the packed event from a small cache by revision, or packs it. */
-static struct shared *find_packed(struct fanout *fanout, const struct response *event)
+/* Returns a copy of the event, followed by its items, from a small cache by revision. */
+static struct shared *find_copy(struct fanout *fanout, const struct response *event)
 {
-    enum { INFO_BYTES = 256 }; // usually enough
-    struct fanout_event *kept = &fanout->events[event->revision % FANOUT_EVENTS];
-    if (kept->packed != NULL && is_same(&kept->response, event)) {
-        return kept->packed;
+    struct shared **kept = &fanout->events[event->revision % FANOUT_EVENTS];
+    if (*kept == NULL || !is_same((const void *)shared_view(*kept).data, event)) {
+        const size_t bytes = sizeof *event + event->result.value.bytes;
+        struct response *copy = alloc_bytes(bytes);
+        *copy = *event;
+        copy->leader = copy->durability =
+            view_of(NULL, 0); // borrowed, and no front needs them
+        copy->result.value.data = (uint8_t *)(copy + 1);
+        store_view((uint8_t *)(copy + 1), event->result.value);
+        shared_release(kept);
+        *kept = shared_adopt(view_of(copy, bytes), free, copy);
     }
-    const struct cs_view value = event->result.value;
-    struct cs_buffer buffer = {0};
-    (void)buffer_reserve(&buffer, RESPONSE_HEAD_BYTES + value.bytes + INFO_BYTES);
-    store_view(buffer_extend(&buffer, RESPONSE_HEAD_BYTES + value.bytes) +
-                   RESPONSE_HEAD_BYTES,
-               value);
-    size_t start = response_pack_around(&buffer, event);
-    shared_release(&kept->packed);
-    kept->packed = shared_take_tail(&buffer, start);
-    kept->response = *event;
-    kept->response.result.value.data =
-        shared_view(kept->packed).data + (RESPONSE_HEAD_BYTES - start);
-    return kept->packed;
+    return *kept;
 }
 
 /* Finds or adds the queue for a thread's socket. A full table is sent first. */
@@ -70,7 +66,7 @@ void fanout_add(struct fanout *fanout,
         view_of(client->name, client->name_bytes - MUX_STREAM_TAG_BYTES);
     struct fanout_mux *mux = find_mux(fanout, socket, id);
     struct mux_stream_event queued = {.id = event->id,
-                                      .bytes = shared_retain(find_packed(fanout, event))};
+                                      .bytes = shared_retain(find_copy(fanout, event))};
     memcpy(queued.tag, id.data + id.bytes, MUX_STREAM_TAG_BYTES);
     client_count_event(client, &queued);
     buffer_append(&mux->events, &queued, sizeof queued);
@@ -83,7 +79,7 @@ void fanout_flush(struct fanout *fanout, struct polled_socket *socket)
         return;
     }
     for (uint32_t i = 0; i < FANOUT_EVENTS; i++) {
-        shared_release(&fanout->events[i].packed);
+        shared_release(&fanout->events[i]);
     }
     for (; fanout->mux_count > 0; fanout->mux_count--) {
         struct fanout_mux *mux = &fanout->muxes[fanout->mux_count - 1];

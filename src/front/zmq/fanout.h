@@ -24,15 +24,10 @@ struct fanout_mux {
     struct cs_buffer events; // struct mux_stream_event
 };
 
-struct fanout_event {
-    struct shared *packed;    // NULL: none
-    struct response response; // its value lies in `packed`
-};
-
 struct fanout {
     uint32_t mux_count;
     struct fanout_mux muxes[FANOUT_MUXES];
-    struct fanout_event events[FANOUT_EVENTS]; // by revision
+    struct shared *events[FANOUT_EVENTS]; // by revision; NULL: none
 };
 
 /* Queues the event for a client that is a mux stream. */

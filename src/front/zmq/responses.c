@@ -462,7 +462,7 @@ bool router_send_event(struct router *router,
     struct response sent = *response;
     sent.result.has_value = response->is_list;
     if (call->client->is_lane) {
-        address(router, &call->one, &sent);
+        sent.id = call->one.id;
         fanout_add(&router->fanout, &router->socket, call->client, &sent);
         return true;
     }

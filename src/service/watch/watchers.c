@@ -361,7 +361,7 @@ void watches_clear_message(struct watches *watches)
     watches->work -= (int64_t)(watches->message.bytes / WORK_BYTES);
     watches->message.bytes = 0;
     watches->message_items = 0;
-    watches->is_message_full = false;
+    watches->is_message_full = watches->has_deletion = false;
 }
 
 /* Charges an event to the watcher's caller, so that `consens top` shows the load of watches too. */

@@ -36,11 +36,6 @@ enum {
 
 /* ---- changes ---- */
 
-static const struct history *history_of(const struct watches *watches)
-{
-    return kv_history(replica_state(watches->replica));
-}
-
 /* Each list begins with the watchers that have no unsent changes, so the others cost nothing. */
 static void wake(struct watches *watches,
                  struct subscription_list *list,
@@ -81,80 +76,6 @@ void watches_note_change(struct watches *watches, const struct kv_change *change
 
 /* ---- messages ---- */
 
-/* False if the key is outside the watch, or if the resync has yet to reach it. */
-static bool is_for(const struct watcher *watcher, struct cs_view key)
-{
-    return watcher_has_key(watcher, key) &&
-           (!watcher->is_resyncing ||
-            view_compare(key, view_of_buffer(&watcher->cursor)) < 0);
-}
-
-/* Adds the watcher's next change to the message, unless that is full. False: it is incomplete. */
-static bool add_change(struct watches *watches, const struct watcher *watcher)
-{
-    const struct history_record record =
-        history_read(history_of(watches), watcher->position);
-    struct response_item item = watch_item_of(&record.item);
-    item.reason = record.reason;
-    if (record.old.modified_revision != 0 &&
-        watcher_needs_previous(watcher, record.revision)) {
-        if (record.is_old_value_lost) {
-            return false;
-        }
-        struct response_item old = watch_item_of(&record.old);
-        watches->item.bytes = 0;
-        watcher_pack_item(watcher, &old, &watches->item);
-        item.previous = view_of_buffer(&watches->item);
-    }
-    size_t bytes = watches->message.bytes;
-    watches_add_item(watches, watcher, &item);
-    if (watches->message.bytes > WATCH_MESSAGE_BYTES) {
-        watches->message.bytes = bytes;
-        watches->message_items--;
-        watches->is_message_full = true;
-    }
-    return true;
-}
-
-static void advance(const struct watches *watches, struct watcher *watcher)
-{
-    if (watcher->link == 0) {
-        watcher->position =
-            watcher->position + 1 < history_of(watches)->end ? watcher->position + 1 : 0;
-        return;
-    }
-    watcher->link = chains_get(&watches->chains, watcher->link).next;
-    watcher->position =
-        watcher->link == 0 ? 0 : chains_get(&watches->chains, watcher->link).position;
-}
-
-/* Moves the unsent changes of one revision into the message. Returns false if some are missing. */
-static bool take_revision(struct watches *watches, struct watcher *watcher)
-{
-    const struct history *history = history_of(watches);
-    if (watcher->position < history->first) {
-        return false;
-    }
-    uint64_t known = watcher->sent_revision;
-    uint64_t revision = history_revision(history, watcher->position);
-    do {
-        watches->work--;
-        if (revision > known &&
-            is_for(watcher, history_key(history, watcher->position)) &&
-            !add_change(watches, watcher)) {
-            return false;
-        }
-        if (watches->is_message_full) {
-            watcher->sent_revision = revision - 1;
-            return watcher->watching.is_every; // the others are promised whole revisions
-        }
-        advance(watches, watcher);
-    } while (watcher->position != 0 &&
-             history_revision(history, watcher->position) == revision);
-    watcher->sent_revision = revision > known ? revision : known;
-    return true;
-}
-
 /* For searches of the history's index: -1 before the watched range, 0 within it, 1 after it. */
 static int place_key(const void *watcher, struct cs_view key)
 {
@@ -169,7 +90,7 @@ static int place_key(const void *watcher, struct cs_view key)
  */
 static bool maybe_skip(struct watches *watches, struct watcher *watcher)
 {
-    const struct history *history = history_of(watches);
+    const struct history *history = watches_history(watches);
     const struct revision_view_range range = {place_key, watcher};
     uint64_t work = 1;
     if (watcher->link != 0 || watcher->position < history->first ||
@@ -188,7 +109,7 @@ static bool maybe_skip(struct watches *watches, struct watcher *watcher)
 static void fall_behind(struct watches *watches, struct watcher *watcher)
 {
     if (watcher->is_etcd && !watcher->is_split &&
-        watcher->sent_revision < history_of(watches)->floor) {
+        watcher->sent_revision < watches_history(watches)->floor) {
         subscriptions_remove(&watches->subscriptions, &watcher->subscription);
         watcher->position = 0;
         recovery_begin(watches, watcher);
@@ -229,7 +150,7 @@ static bool has_met_large_revision(const struct watches *watches,
 /* False: the client reads too slowly. */
 static bool send_events(struct watches *watches, struct watcher *watcher)
 {
-    const struct history *history = history_of(watches);
+    const struct history *history = watches_history(watches);
     if (watcher->position != 0 && watcher->position < history->first &&
         watcher->sent_revision >= history->floor) { // it starts after the lost changes
         watches_read_from(watches, watcher,
@@ -251,7 +172,7 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
         uint64_t position = watcher->position;
         uint64_t link = watcher->link;
         uint64_t sent_revision = watcher->sent_revision;
-        if (!take_revision(watches, watcher)) {
+        if (!changes_take(watches, watcher)) {
             watches_clear_message(watches);
             fall_behind(watches, watcher);
             return true;
@@ -368,7 +289,7 @@ static void begin_etcd(const struct watches *watches, struct watcher *watcher)
 
 static void begin(struct watches *watches, struct watcher *watcher)
 {
-    const struct history *history = history_of(watches);
+    const struct history *history = watches_history(watches);
     uint64_t revision = kv_revision(replica_state(watches->replica));
     watcher->has_begun = true;
     watcher->synced_ms = replica_now_ms(watches->replica);
@@ -562,6 +483,7 @@ void watches_flush(struct watches *watches)
     watches->work = count_resync_work(watches);
     serve_all(watches, &watches->resyncing);
     watches->resync_work = watches->work;
+    memo_clear(&watches->memo);
     watches->work = TURN_WORK;
     watch_progress_flush(watches);
 }

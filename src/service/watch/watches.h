@@ -15,6 +15,7 @@
 
 #include "api/range.h"
 #include "kv/history/history.h"
+#include "limits/memo.h"
 #include "service/pending/postponed.h"
 #include "service/pending/responder.h"
 #include "service/watch/chains.h"
@@ -114,6 +115,8 @@ struct watches {
     struct cs_buffer message; // scratch: items
     uint32_t message_items;
     bool is_message_full; // its revision continues in the next message
+    bool has_deletion;    // the message has a deleted item
+    struct memo memo;     // the messages of this turn
 };
 
 /* ---- watches.c: serves the watchers ---- */
@@ -126,6 +129,11 @@ bool watches_can_serve(const struct watches *watches);
 void watches_flush(struct watches *watches);
 /* The time of the next scheduled work; UINT64_MAX: none. */
 uint64_t watches_next_ms(const struct watches *watches);
+
+/* ---- changes.c ---- */
+
+/* Moves the watcher's next changes into the empty message. False: some are missing. */
+bool changes_take(struct watches *watches, struct watcher *watcher);
 
 /* ---- large_revisions.c ---- */
 
@@ -208,6 +216,11 @@ enum {
     // libconsens accepts no larger message.
     WATCH_MESSAGE_BYTES = LIMIT_CLIENT_ANSWER_BYTES - 4096,
 };
+
+static inline const struct history *watches_history(const struct watches *watches)
+{
+    return kv_history(replica_state(watches->replica));
+}
 
 static inline struct watcher *watcher_queue_first(const struct watcher_queue *queue)
 {

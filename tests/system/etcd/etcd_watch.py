@@ -3,13 +3,16 @@
 The script stops the process PID, which serves the second address. Prints ok or FAIL per check.
 """
 
+import base64
 import contextlib
+import json
 import os
 import queue
 import signal
 import subprocess
 import sys
 import time
+import urllib.request
 
 import grpc
 
@@ -128,6 +131,40 @@ def test_events(node):
     stream.responses.cancel()
 
 
+def test_equal_watchers(node):
+    """K15: both transports join a watch's own header and id with the shared events."""
+    span = {"key": base64.b64encode(b"same/").decode(), "range_end": base64.b64encode(b"same0").decode()}
+    bodies = {n: json.dumps({"create_request": span | {"watch_id": n}}).encode() for n in (1, 2, 3)}
+    url = f"http://{node.address}/v3/watch"
+    lines = {n: urllib.request.urlopen(url, body, PATIENCE_S) for n, body in bodies.items()}
+    streams = {n: Stream(node) for n in lines}
+    for n, stream in streams.items():
+        stream.ask({1: {1: b"same/", 2: b"same0", 7: n}})
+        lines[n].readline()
+    puts = [node.start("KV/Put", {1: b"same/%d" % i}) for i in range(64)]
+    revisions = sorted(put.result().revision for put in puts)
+
+    def read_grpc(n):
+        response = next(streams[n].responses)
+        return response[2], response.revision, [e.part(2)[3] for e in response.all(11)]
+
+    def read_json(n):
+        result = json.loads(lines[n].readline())["result"]
+        found = [int(e["kv"]["mod_revision"]) for e in result["events"]]
+        return int(result["watch_id"]), int(result["header"]["revision"]), found
+
+    for n, stream in streams.items():
+        for read in (read_grpc, read_json):
+            seen, heads = [], set()
+            while len(seen) < len(revisions):
+                watch_id, revision, found = read(n)
+                heads.add((watch_id, revision - found[-1]))
+                seen += found
+            check(f"equal watchers, {read.__name__} {n}", (revisions, {(n, 0)}), (seen, heads))
+        stream.responses.cancel()
+        lines[n].close()
+
+
 def test_large_revision(node):
     for i in range(5):
         node.put(b"large%d" % i, b"v" * 1000000)
@@ -235,6 +272,7 @@ def main():
     start = notified.ask({1: {1: b"quiet", 4: 1}})[0].revision
     test_requests(node)
     test_events(node)
+    test_equal_watchers(node)
     test_large_revision(node)
     test_huge_revision(node)
     test_lock(node, other)

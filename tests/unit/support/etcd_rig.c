@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "etcd/proto/json.h"
 #include "front/zmq/router.h"
+#include "limits/memo.h"
 #include "service/state.h"
 #include "unit/support/fake_bcrypt.h"
 #include "wire/client_request.h"
@@ -24,6 +25,7 @@ static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
 struct etcd_rig etcd_rig;
 static void *zmq_context;
 static struct etcd_rig_call calls[OPEN_CALLS_MAX];
+static struct memo memo;
 static struct mux_socket mux = {.poll = -1};
 static struct service_callbacks own_callbacks; // of nodes.h, for its requests
 
@@ -105,6 +107,7 @@ void etcd_rig_run(uint64_t ms)
                    etcd_link_receive(call->link)) {
             }
         }
+        memo_clear(&memo);
     }
 }
 
@@ -165,6 +168,7 @@ int etcd_rig_setup(void **state)
         callbacks->send_event = send_event;
     }
     zmq_context = zmq_ctx_new();
+    mux.memo = &memo;
     const struct router_settings inner = {.number = 1,
                                           .is_inner = true,
                                           .endpoint = CLIENT_INNER_ENDPOINT,
@@ -187,6 +191,7 @@ int etcd_rig_teardown(void **state)
     }
     nodes_free(&etcd_rig.nodes);
     mux_socket_fini(&mux);
+    memo_clear(&memo);
     router_close(&etcd_rig.router);
     etcd_destroy(&etcd_rig.etcd);
     return zmq_ctx_term(zmq_context);
@@ -328,7 +333,18 @@ static struct cs_buffer *begin_line(struct etcd_sink *sink)
 
 static void note_message(struct etcd_sink *sink, const ProtobufCMessage *message)
 {
-    put_fields(begin_line(sink), message);
+    struct cs_buffer *out = begin_line(sink);
+    put_fields(out, message);
+    if (sink->format == CHUNKED_PACK_JSON) {
+        buffer_append(out, sink->tail.data, sink->tail.bytes);
+    } else if (sink->tail.bytes > 0) {
+        ProtobufCMessage *tail = protobuf_c_message_unpack(
+            message->descriptor, NULL, sink->tail.bytes, sink->tail.data);
+        assert_non_null(tail);
+        put(out, " ");
+        put_fields(out, tail);
+        protobuf_c_message_free_unpacked(tail, NULL);
+    }
 }
 
 static void announce(struct etcd_sink *sink, uint64_t bytes)
