@@ -206,6 +206,19 @@ void etcd_call_receive(struct etcd_call *call,
     arena_fini(arena);
 }
 
+bool etcd_is_cut_off(const struct etcd *etcd)
+{
+    (void)etcd;
+    return false;
+}
+
+bool etcd_may_name_others(const struct etcd *etcd, struct cs_view authority)
+{
+    (void)etcd;
+    (void)authority;
+    return false;
+}
+
 bool etcd_call_is_busy(const struct etcd_call *call)
 {
     return call->request_count >= RIG_BUSY_REQUESTS;
