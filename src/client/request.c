@@ -456,6 +456,7 @@ void request_init_copy(struct consens_request *copy,
     copy->has_reads = request->has_reads;
     copy->has_special_option = request->has_special_option;
     copy->fails_if_full = request->fails_if_full;
+    copy->prepares_session = request->prepares_session;
     copy->limit = request->limit;
     copy->actual = request->actual;
     if (request->refusal != CONSENS_OK) {
@@ -466,8 +467,7 @@ void request_init_copy(struct consens_request *copy,
         request_refuse(copy, unwanted.refusal,
                        "a key is too long: it has 1 to 1024 bytes, or up to 8192 with "
                        "consens_request_set_long_keys()");
-        copy->fails_if_full = request->fails_if_full;
-    copy->limit = unwanted.limit;
+        copy->limit = unwanted.limit;
         copy->actual = unwanted.bytes;
     }
     move_arguments(&copy->base.command.op, storage);

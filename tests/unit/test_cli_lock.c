@@ -45,7 +45,9 @@ struct locking {
     struct cs_buffer holder;
     uint32_t withdrawals;
     uint32_t deletes;
-    uint64_t touched_ms; // when the last touch was answered, or the lock was given
+    uint32_t sessions;
+    uint32_t sessions_at_watch; // which begins with the command
+    uint64_t touched_ms;        // when the last touch was answered, or the lock was given
 };
 
 static void *run(void *context)
@@ -88,11 +90,13 @@ static void serve(struct locking *locking, const struct fake_call *call)
     switch (call->request.command.op.number) {
     case OP_SESSION:
         reply.session = 5;
+        locking->sessions++;
         break;
     case OP_READY:
     case OP_CANCEL:
         return;
     case OP_WATCH:
+        locking->sessions_at_watch = locking->sessions;
         tell(locking, call);
         return;
     case OP_TXN:
@@ -199,6 +203,8 @@ static void the_command_has_the_lock_as_its_fence(void **state)
     assert_int_equal(locking.run.code, 7);
     assert_int_equal(locking.deletes, 1);
     assert_in_range(locking.touches, 1, 6);
+    assert_int_equal(locking.sessions_at_watch, 1); // so the release is one write
+    assert_int_equal(locking.sessions, 1);
 }
 
 static void renewals_that_take_a_third_of_the_ttl_keep_the_lock(void **state)

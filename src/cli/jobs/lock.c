@@ -17,6 +17,7 @@
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
 #include "client/client.h"
+#include "client/request.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -129,6 +130,7 @@ static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms
     consens_request_set_ttl(request, lock->ttl_ms);
     consens_request_set_wait(
         request, wait_ms < CONSENS_WAIT_MAX_MS ? (uint32_t)wait_ms : CONSENS_WAIT_MAX_MS);
+    request->prepares_session = true; // or the release would first have to open it
     return request;
 }
 
