@@ -323,6 +323,120 @@ static void beside_release_0_5_0_a_holder_has_written_its_key_twice(void **state
     expect_keys("*m/1=v@2/3/2+1 count:1");
 }
 
+/* ---- a node whose state is stale (K13, K15) ---- */
+
+/* The follower hears nothing more. Further calls go to the leader. */
+static void begin_lag(void)
+{
+    stalls_begin(etcd_rig.nodes, etcd_rig.seat, STALL_INPUT);
+    etcd_rig_use_node(leader_seat());
+}
+
+static struct etcd_rig_call *start_and_end_lag(const char *path, const char *request)
+{
+    etcd_rig_use_node(etcd_rig.seat);
+    struct etcd_rig_call *call = start(path, request);
+    assert_false(call->has_ended);
+    stalls_end(etcd_rig.nodes);
+    etcd_rig_run(200);
+    return call;
+}
+
+static void a_lagging_node_does_not_grant_a_lock_that_has_passed_on(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    begin_lag();
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_ask("/lock/lock", LOCK_2, "*m/2*");
+    struct etcd_rig_call *waiter = start_and_end_lag("/lock/lock", LOCK_1);
+    assert_false(waiter->has_ended);
+    etcd_rig_ask("/lock/unlock", "{'key':<m/2>}", "*");
+    etcd_rig_expect(waiter, "*m/1 | ok");
+}
+
+static void a_lagging_node_finds_the_holder_after_its_write(void **state)
+{
+    (void)state;
+    grant_leases();
+    begin_lag();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    assert_false(start_and_end_lag("/lock/lock", LOCK_2)->has_ended);
+    expect_keys("*count:2");
+}
+
+static void a_cancelled_repetition_on_a_lagging_node_keeps_the_lock(void **state)
+{
+    (void)state;
+    grant_leases();
+    begin_lag();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    etcd_rig_close(start_stalled("/lock/lock", LOCK_1));
+    end_stalls();
+    expect_keys("*m/1=@2/2/1+1 count:1");
+}
+
+static void an_old_release_grants_nothing_to_a_lease_that_has_ended(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start("/lock/lock", LOCK_2);
+    waiter->is_stalled = true;
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    begin_lag();
+    etcd_rig_ask("/lease/revoke", "{'ID':2}", "*");
+    waiter->is_stalled = false;
+    etcd_rig_run(100);
+    end_stalls();
+    etcd_rig_expect(waiter, "error 2: mutex: session is expired");
+}
+
+static void a_lagging_node_releases_a_lock_that_it_has_not_seen(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    begin_lag();
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    etcd_rig_expect(start_and_end_lag("/lock/unlock", "{'key':<m/1>}"), "r5 | ok");
+    expect_keys("r5");
+}
+
+static void a_release_passes_the_brake_of_a_lagging_node(void **state)
+{
+    (void)state;
+    struct brakes *brakes = &etcd_rig.nodes->node[etcd_rig.seat].service->brakes;
+    grant_leases();
+    begin_lag();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    etcd_rig_ask("/kv/put", "{'key':<plain>}", "r3");
+    brakes->items[brakes->count++] =
+        (struct brake){.order.caller = "::1", .until_ms = etcd_rig.nodes->now_ms + 60000};
+    etcd_rig.caller.address = "::1";
+    struct etcd_rig_call *release = start("/lock/unlock", "{'key':<m/1>}");
+    end_stalls();
+    etcd_rig_expect(release, "r4 | ok");
+    etcd_rig_ask("/lock/unlock", "{'key':<plain>}", "error 8: *");
+}
+
+static void a_slow_unlock_leaves_a_key_that_was_created_anew(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *slow = start_stalled("/lock/unlock", "{'key':<m/1>}");
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "r3");
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    end_stalls();
+    etcd_rig_expect(slow, "r4 | ok");
+    expect_keys("*m/1=@4/4/1+1 count:1");
+}
+
+/* ---- watches ---- */
+
 static void a_watch_without_memory_for_a_large_revision_can_be_resumed(void **state)
 {
     (void)state;
@@ -382,6 +496,13 @@ int main(void)
         ETCD_TEST(an_overloaded_node_removes_a_waiter_once_it_has_room),
         ETCD_TEST(a_refused_call_revokes_the_lease_that_it_has_granted),
         ETCD_TEST(beside_release_0_5_0_a_holder_has_written_its_key_twice),
+        ETCD_TEST(a_lagging_node_does_not_grant_a_lock_that_has_passed_on),
+        ETCD_TEST(a_lagging_node_finds_the_holder_after_its_write),
+        ETCD_TEST(a_cancelled_repetition_on_a_lagging_node_keeps_the_lock),
+        ETCD_TEST(an_old_release_grants_nothing_to_a_lease_that_has_ended),
+        ETCD_TEST(a_lagging_node_releases_a_lock_that_it_has_not_seen),
+        ETCD_TEST(a_release_passes_the_brake_of_a_lagging_node),
+        ETCD_TEST(a_slow_unlock_leaves_a_key_that_was_created_anew),
         ETCD_TEST(a_watch_without_memory_for_a_large_revision_can_be_resumed),
         ETCD_TEST(a_watch_batches_revisions_and_ends_without_a_quorum),
     };

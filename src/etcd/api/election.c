@@ -14,14 +14,14 @@
 /*
  * A write that arrives after its client has given up must not touch a lock that the client has
  * acquired again, with the same lease and thus the same key. Each Lock or Campaign that succeeds
- * writes the key. So these calls read the key, make sure that their client still waits, and write
- * only if the key is unchanged (K13).
+ * writes the key. So these calls take a revision that the node has applied, make sure that their
+ * client still waits, and write only if the key has not changed since (K13).
  */
 struct change {
     struct operation operation;
     bool has_created;
     uint64_t created; // of the key that the client means
-    bool has_tried;
+    bool is_retry;
 };
 
 static bool check_key(struct etcd_call *call, ProtobufCBinaryData key)
@@ -36,13 +36,31 @@ static bool check_key(struct etcd_call *call, ProtobufCBinaryData key)
     return !call->has_ended;
 }
 
-static void read_key(struct etcd_call *call);
+/* A brake recognizes a release only by its write, so no read counts as the call's first request. */
+static void read_key(struct etcd_call *call,
+                     enum request_consistency consistency,
+                     call_callback *finish)
+{
+    struct change *change = call->state;
+    struct request request = {
+        .command.op = {.number = OP_HEAD, .key = change->operation.key},
+        .consistency = consistency,
+        .caller.is_sequel = true};
+    (void)call_ask(call, &request, finish, change);
+}
+
+static call_callback retry;
 
 static void
 finish_write(struct etcd_call *call, void *context, const struct response *response)
 {
+    const struct change *change = context;
     if (response->result.status == CS_PRECONDITION) {
-        read_key(call);
+        read_key(call, REQUEST_LOCAL, retry); // the node has just applied the write
+    } else if (response->result.status == CS_OVERLOADED && !change->is_retry &&
+               change->operation.number == OP_DELETE) {
+        call->has_begun = false; // a lagging node's brake may not know the lock (U14)
+        read_key(call, REQUEST_LINEARIZABLE, retry);
     } else if (response->result.status == CS_NO_LEASE) {
         lineup_fail(call, FAILURE_NO_LEASE.text);
     } else {
@@ -52,66 +70,68 @@ finish_write(struct etcd_call *call, void *context, const struct response *respo
 
 static void write_key(struct etcd_call *call, struct change *change, uint64_t revision)
 {
+    if (call->sink->has_left != NULL && call->sink->has_left(call->sink)) {
+        call_end(call, FAILURE_TIMED_OUT);
+        return;
+    }
     const struct condition is_same = {.what = CONDITION_CREATED,
                                       .relation = RELATION_EQUAL,
                                       .key = change->operation.key,
                                       .number = change->created};
     const struct condition is_unchanged = {.what = CONDITION_REVISION,
-                                           .relation = RELATION_EQUAL,
+                                           .relation = RELATION_LESS,
                                            .key = change->operation.key,
-                                           .number = revision};
+                                           .number = revision + 1};
     struct cs_buffer tests = {0};
     struct cs_buffer steps = {0};
     struct cs_buffer packed = {0};
-    txn_condition_pack(&tests, &is_same);
+    if (change->has_created) {
+        txn_condition_pack(&tests, &is_same);
+    }
     txn_condition_pack(&tests, &is_unchanged);
     txn_operation_pack(&steps, &change->operation);
-    txn_pack(&packed, &(struct txn_form){.conditions = {2, view_of_buffer(&tests)},
-                                         .operations = {1, view_of_buffer(&steps)}});
+    txn_pack(&packed, &(struct txn_form){
+                          .conditions = {1 + change->has_created, view_of_buffer(&tests)},
+                          .operations = {1, view_of_buffer(&steps)}});
     struct request request = {
         .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)}};
-    change->has_tried = true;
     (void)call_ask(call, &request, finish_write, change);
     buffer_fini(&tests);
     buffer_fini(&steps);
     buffer_fini(&packed);
 }
 
-/* The first write is sent even if the key is gone, so that the caller's rights are checked. */
+/* An error does not end the call, whose write is in flight. */
 static void
-finish_read(struct etcd_call *call, void *context, const struct response *response)
+note_created(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)call;
+    struct change *change = context;
+    if (!change->has_created && !response_is_error(response->result.status)) {
+        change->has_created = true;
+        change->created = response->result.created_revision;
+    }
+}
+
+/* After a brake's refusal the write is sent even if the key is gone: it must meet the brake. */
+static void retry(struct etcd_call *call, void *context, const struct response *response)
 {
     struct change *change = context;
     if (!call_check(call, response)) {
         return;
     }
-    if (!change->has_created) {
-        change->has_created = true;
-        change->created = response->result.created_revision;
-    }
-    bool is_gone =
-        change->has_tried && response->result.created_revision != change->created;
-    if (is_gone && change->operation.number == OP_PUT) {
-        lineup_fail(call, "election: not leader");
-    } else if (is_gone) { // a release succeeds nevertheless
-        call_reply_header(call, change, response);
-    } else if (call->sink->has_left != NULL && call->sink->has_left(call->sink)) {
-        call_end(call, FAILURE_TIMED_OUT);
-    } else {
+    note_created(call, change, response);
+    change->is_retry = true;
+    if (response->result.created_revision == change->created || !call->has_begun) {
         write_key(call, change, response->result.item_revision);
+    } else if (change->operation.number == OP_PUT) {
+        lineup_fail(call, "election: not leader");
+    } else { // a release succeeds nevertheless
+        call_reply_header(call, change, response);
     }
 }
 
-/* A brake recognizes a release only by its write, so that counts as the call's first request. */
-static void read_key(struct etcd_call *call)
-{
-    struct change *change = call->state;
-    struct request request = {
-        .command.op = {.number = OP_HEAD, .key = change->operation.key},
-        .caller.is_sequel = change->operation.number == OP_DELETE};
-    (void)call_ask(call, &request, finish_read, change);
-}
-
+/* Unlock names no creation revision. A read beside the write finds it, in case of a retry. */
 static void receive_unlock(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__UnlockRequest *unlock = (const Pb__UnlockRequest *)message;
@@ -119,7 +139,8 @@ static void receive_unlock(struct etcd_call *call, const ProtobufCMessage *messa
     if (check_key(call, unlock->key)) {
         change->operation =
             (struct operation){.number = OP_DELETE, .key = message_view(unlock->key)};
-        read_key(call);
+        read_key(call, REQUEST_LINEARIZABLE, note_created);
+        write_key(call, change, atomic_load(&call->etcd->progress->revision));
     }
 }
 
@@ -136,7 +157,7 @@ write_as(struct etcd_call *call, const Pb__LeaderKey *leader, struct operation o
                                   .has_created = true,
                                   .created = leader->rev < 0 ? INT64_MAX
                                                              : (uint64_t)leader->rev};
-        read_key(call);
+        write_key(call, change, atomic_load(&call->etcd->progress->revision));
     }
 }
 

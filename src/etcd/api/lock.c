@@ -5,6 +5,8 @@
  *                                                                      ^         |
  *                                                       watch the key before it -+
  *
+ * For a free lock, only the put needs other nodes (K15).
+ *
  * Each contender watches only its predecessor and its own key, so a release wakes one, and the end
  * of its lease fails it at once.
  *
@@ -181,7 +183,7 @@ finish_marked_put(struct etcd_call *call, void *context, const struct response *
 {
     struct contender *contender = context;
     if (take_put(call, response)) {
-        lineup_read(&contender->lineup, call, decide);
+        lineup_read_after_write(&contender->lineup, call, decide);
     }
 }
 
@@ -219,7 +221,10 @@ static struct command rewrite_of(const struct contender *contender)
 
 /* ---- waiting ---- */
 
-/* A deletion may have freed the lock, or removed the own key, so the queue is read again. */
+/*
+ * A deletion may have freed the lock, or removed the own key, so the queue is read again. That
+ * needs a quorum: the event may be old, and the lease may have ended since (K15).
+ */
 static void
 take_change(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -322,11 +327,13 @@ finish_get(struct etcd_call *call, void *context, const struct response *respons
     }
 }
 
+/* The result only chooses the next step, which checks it, so it may be stale (K15). */
 static void read_own_key(struct etcd_call *call)
 {
     struct contender *contender = call->state;
     struct request request = {
-        .command.op = {.number = OP_HEAD, .key = contender->lineup.own_key}};
+        .command.op = {.number = OP_HEAD, .key = contender->lineup.own_key},
+        .consistency = REQUEST_LOCAL};
     (void)call_ask(call, &request, finish_get, contender);
 }
 

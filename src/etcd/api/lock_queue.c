@@ -103,6 +103,7 @@ static void ask_page(struct lineup *lineup, struct etcd_call *call, struct cs_vi
                        .listing = {.after = after,
                                    .limit = LIMIT_LIST_KEYS,
                                    .keys_only = !is_observer(lineup)}},
+        .consistency = lineup->consistency,
         .past.revision = lineup->revision};
     (void)call_ask(call, &request, take_page, lineup);
 }
@@ -133,9 +134,9 @@ take_page(struct etcd_call *call, void *context, const struct response *response
     }
 }
 
-void lineup_read(struct lineup *lineup,
-                 struct etcd_call *call,
-                 void (*done)(struct etcd_call *call))
+static void begin_read(struct lineup *lineup,
+                       struct etcd_call *call,
+                       void (*done)(struct etcd_call *call))
 {
     end_watch(lineup, call);
     lineup->done = done;
@@ -143,6 +144,22 @@ void lineup_read(struct lineup *lineup,
     lineup->own_modified = 0;
     lineup->has_found = false;
     ask_page(lineup, call, view_of(NULL, 0));
+}
+
+void lineup_read(struct lineup *lineup,
+                 struct etcd_call *call,
+                 void (*done)(struct etcd_call *call))
+{
+    lineup->consistency = REQUEST_LINEARIZABLE;
+    begin_read(lineup, call, done);
+}
+
+void lineup_read_after_write(struct lineup *lineup,
+                             struct etcd_call *call,
+                             void (*done)(struct etcd_call *call))
+{
+    lineup->consistency = REQUEST_LOCAL;
+    begin_read(lineup, call, done);
 }
 
 /* ---- watching ---- */

@@ -26,6 +26,7 @@ struct lineup { // starts zeroed
         found; // the key just before the caller's own; for an observer, the first
 
     // For lock_queue.c:
+    enum request_consistency consistency;
     struct cs_buffer packed; // holds `found`
     void (*done)(struct etcd_call *call);
     call_callback *changed;
@@ -41,6 +42,10 @@ void lineup_fini(struct lineup *lineup);
 void lineup_read(struct lineup *lineup,
                  struct etcd_call *call,
                  void (*done)(struct etcd_call *call));
+/* The same from this node's state, for a caller whose write the node has just applied (K15). */
+void lineup_read_after_write(struct lineup *lineup,
+                             struct etcd_call *call,
+                             void (*done)(struct etcd_call *call));
 /*
  * Replaces the watch by one of this key, or of the whole prefix if that is empty, and of the
  * caller's own key. `changed` gets the changes after `since`. If some are lost, the last

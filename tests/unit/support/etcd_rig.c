@@ -36,6 +36,25 @@ static bool is_routed(uint64_t client)
     return router_number_of(client) == 1;
 }
 
+static uint32_t seat_of(struct cs_view address)
+{
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        if (view_is_text(address, URLS[seat])) {
+            return seat;
+        }
+    }
+    return etcd_rig.seat;
+}
+
+/* The nodes share one front, which sees the revision of the node that the next call uses. */
+static void publish_revision(void)
+{
+    const struct replica *replica =
+        etcd_rig.nodes->node[seat_of(view_of_text(etcd_rig.caller.address))].replica;
+    atomic_store(&etcd_rig.progress.revision,
+                 replica != NULL ? kv_revision(replica_state(replica)) : 0);
+}
+
 static void take(void *context, uint64_t client, struct request *request)
 {
     (void)context;
@@ -43,10 +62,7 @@ static void take(void *context, uint64_t client, struct request *request)
     if (etcd_rig.on_request != NULL) {
         etcd_rig.on_request(request);
     }
-    uint32_t chosen = etcd_rig.seat;
-    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
-        chosen = view_is_text(request->caller.address, URLS[seat]) ? seat : chosen;
-    }
+    uint32_t chosen = seat_of(request->caller.address);
     bool is_cancel = request->command.op.number == OP_CANCEL &&
                      request->caller.undo_step == UNDO_NONE; // it has no address
     for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
@@ -458,6 +474,7 @@ void etcd_rig_send(struct etcd_rig_call *call, const char *request)
     if (message == NULL) {
         fail_msg("%s: %s", request, error.text);
     }
+    publish_revision();
     etcd_call_receive(call->call, message, protobuf_c_message_get_packed_size(message),
                       &arena);
     assert_null(arena.blocks);
