@@ -1,6 +1,6 @@
 /*
  * The loop of the log thread. It takes all queued messages, writes their records as one block and
- * reports it. After each block it serves one read. It writes the seal 20 ms after the last block
+ * reports it. After each block it serves one read. It seals the last block within 20 ms
  * and, with durability interval, syncs periodically. log_space.c directs the helper.
  */
 #include "wal/log_thread.h"
@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 enum { DRAIN_MAX = 4096 };
+enum { COLLISIONS_MIN = 2 }; // for an early seal; a single one may be chance
 
 /* ---- completions for the engine ---------------------------------------------------- */
 
@@ -84,10 +85,24 @@ static uint64_t end_sync(struct log_writer *log)
     return log->longest_sync_us;
 }
 
-static void plan_after_commit(struct log_writer *log)
+void log_pace_note_record(struct log_pace *pace, uint64_t sent_ms)
+{
+    bool collides = sent_ms >= pace->due_ms && sent_ms < pace->due_ms + pace->sync_ms;
+    pace->collision_count = collides ? pace->collision_count + 1 : 0;
+}
+
+/* A writer whose pauses keep ending during the seal gets it at the start of the pause instead. */
+uint64_t log_pace_plan_seal(struct log_pace *pace, uint64_t now_ms, uint64_t sync_ms)
+{
+    pace->due_ms = now_ms + WAL_SEAL_AFTER_MS;
+    pace->sync_ms = sync_ms;
+    return pace->collision_count >= COLLISIONS_MIN ? now_ms : pace->due_ms;
+}
+
+static void plan_after_commit(struct log_writer *log, uint64_t sync_us)
 {
     uint64_t now_ms = clock_now_ms();
-    log->seal_at_ms = now_ms + WAL_SEAL_AFTER_MS;
+    log->seal_at_ms = log_pace_plan_seal(&log->pace, now_ms, sync_us / 1000);
     if (log->settings.durability == WAL_INTERVAL && log->sync_at_ms == 0) {
         log->sync_at_ms = now_ms + log->interval_ms;
     }
@@ -116,7 +131,7 @@ static void commit(struct log_writer *log)
     report_durable(log, sync_us);
     log->durable.bytes = 0; // counted once
     record_queue_drop(&log->pending, records.bytes);
-    plan_after_commit(log);
+    plan_after_commit(log, sync_us);
     log_space_report(log);
 }
 
@@ -226,6 +241,9 @@ static void take_request(struct log_writer *log, struct log_request *request)
 {
     switch (request->kind) {
     case LOG_APPEND:
+        if (log->pending.bytes == 0) {
+            log_pace_note_record(&log->pace, request->sent_ms);
+        }
         record_queue_push(&log->pending, &request->record);
         break;
     case LOG_READ:

@@ -22,6 +22,13 @@ struct log_removal { // of obsolete files (W8)
     uint64_t resume_at_ms; // the end of the pause after a step
 };
 
+struct log_pace {
+    uint64_t due_ms;  // the usual time of the last block's seal
+    uint64_t sync_ms; // of that block; its seal takes about as long
+    uint32_t
+        collision_count; // blocks in a row whose first record came during such a seal
+};
+
 struct log_writer {
     struct wal *wal;
     struct mailbox *requests; // from the engine
@@ -36,6 +43,7 @@ struct log_writer {
 
     struct wal_limit limit;
     struct log_removal removal;
+    struct log_pace pace;
     char shortage[160]; // why the disk is too small for the limit, or ""
 
     struct record_queue pending;                 // records to commit
@@ -66,6 +74,11 @@ struct log_writer {
     bool has_failed;
     bool is_stopping;
 };
+
+/* Notes the arrival of a block's first record. */
+void log_pace_note_record(struct log_pace *pace, uint64_t sent_ms);
+/* Notes the end of a commit, and returns the time of its seal (W1). */
+uint64_t log_pace_plan_seal(struct log_pace *pace, uint64_t now_ms, uint64_t sync_ms);
 
 /* `context` is a struct log_writer. After LOG_STOP it closes the wal. */
 void *log_thread_run(void *context);

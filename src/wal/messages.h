@@ -23,6 +23,7 @@ struct log_read {
 
 struct log_request {
     enum { LOG_APPEND, LOG_READ, LOG_SET_BASE, LOG_SET_LIMIT, LOG_STOP } kind;
+    uint64_t sent_ms; // of LOG_APPEND
     union {
         struct queued_record *record;
         struct log_read read;

@@ -165,8 +165,9 @@ int wal_thread_descriptor(const struct wal_thread *thread)
 
 void wal_thread_append(struct wal_thread *thread, struct queued_record **record)
 {
-    mailbox_send(thread->log.requests,
-                 &(struct log_request){.kind = LOG_APPEND, .record = *record});
+    mailbox_send(thread->log.requests, &(struct log_request){.kind = LOG_APPEND,
+                                                             .sent_ms = clock_now_ms(),
+                                                             .record = *record});
     *record = NULL;
 }
 

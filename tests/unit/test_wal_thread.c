@@ -4,6 +4,7 @@
  * engine is told meanwhile.
  */
 #include "unit/support/wal_rig.h"
+#include "wal/log_thread.h"
 #include "wal/segment.h"
 
 #include <setjmp.h>
@@ -149,6 +150,36 @@ static void an_idle_log_seals_its_last_block(void **state)
     log_fixture_open(rig->log);
     // The seal and the block of this start hold nothing.
     assert_int_equal(rig->log->recovery.core.block, block);
+}
+
+/* The time that the last of `count` writes waits for a seal. Their pauses alternate. */
+static uint64_t seal_wait_ms(uint64_t sync_ms, const uint64_t pauses_ms[2], int count)
+{
+    struct log_pace pace = {0};
+    uint64_t now_ms = 1000;
+    uint64_t wait_ms = 0;
+    for (int i = 0; i < count; i++) {
+        uint64_t seal_ms = log_pace_plan_seal(&pace, now_ms, sync_ms);
+        assert_in_range(seal_ms, now_ms, now_ms + WAL_SEAL_AFTER_MS);
+        now_ms += pauses_ms[i % 2];
+        log_pace_note_record(&pace, now_ms);
+        wait_ms = now_ms >= seal_ms && now_ms < seal_ms + sync_ms
+                      ? seal_ms + sync_ms - now_ms
+                      : 0;
+        now_ms += wait_ms + sync_ms;
+    }
+    return wait_ms;
+}
+
+static void only_a_writer_that_keeps_meeting_the_seal_gets_it_early(void **state)
+{
+    (void)state;
+    assert_int_equal(seal_wait_ms(20, (uint64_t[]){25, 25}, 2), 15);
+    assert_int_equal(seal_wait_ms(20, (uint64_t[]){25, 25}, 3), 0);
+    assert_int_equal(seal_wait_ms(20, (uint64_t[]){25, 25}, 10), 0);
+    assert_int_equal(seal_wait_ms(50, (uint64_t[]){1, 1}, 10), 0);
+    assert_int_equal(seal_wait_ms(20, (uint64_t[]){25, 1}, 10), 0);
+    assert_int_equal(seal_wait_ms(20, (uint64_t[]){500, 1}, 10), 0);
 }
 
 static void a_file_that_somebody_removes_is_told_and_its_return(void **state)
@@ -434,6 +465,7 @@ int main(void)
         TEST(what_a_commit_adds_to_the_log_is_told_once),
         TEST(a_slow_sync_is_told_while_it_is_in_flight),
         TEST(an_idle_log_seals_its_last_block),
+        cmocka_unit_test(only_a_writer_that_keeps_meeting_the_seal_gets_it_early),
         TEST(a_file_that_somebody_removes_is_told_and_its_return),
         TEST(the_end_of_a_slow_seal_is_told),
         TEST(the_end_of_a_slow_sync_of_an_interval_is_told),
