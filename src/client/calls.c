@@ -21,6 +21,7 @@
 #include "client/calls.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "client/completion.h"
 #include "client/holds.h"
 #include "client/succession.h"
@@ -93,18 +94,14 @@ void calls_publish(struct calls *calls)
 
 static void scan_by(struct calls *calls, uint64_t time_ms)
 {
-    if (time_ms < calls->scan_at_ms) {
-        calls->scan_at_ms = time_ms;
-    }
+    calls->scan_at_ms = smaller(calls->scan_at_ms, time_ms);
 }
 
 static uint64_t failover_ms_of(const struct calls *calls,
                                const struct consens_future *future)
 {
-    if (future == calls->opener && calls->opener_failover_ms != 0) {
-        return calls->opener_failover_ms;
-    }
-    return request_failover_ms(future->request);
+    bool is_awaited = future == calls->opener && calls->opener_failover_ms != 0;
+    return is_awaited ? calls->opener_failover_ms : request_failover_ms(future->request);
 }
 
 static void schedule_retry(struct calls *calls, struct client_call *call, uint64_t now_ms)

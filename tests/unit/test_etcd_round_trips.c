@@ -130,7 +130,8 @@ static void check_locks(uint64_t write, uint64_t read)
 }
 
 #define OLDEST                                                                           \
-    "{'request_range':{'key':<g/>,'range_end':<g0>,'limit':1,'sort_order':'ASCEND','sort_target':'CREATE'}}"
+    "{'request_range':{'key':<g/>,'range_end':<g0>,'limit':1,"                           \
+    "'sort_order':'ASCEND','sort_target':'CREATE'}}"
 #define GO_MUTEX                                                                         \
     "{'compare':[{'key':<g/1>,'target':'CREATE','create_revision':0}],"                  \
     "'success':[{'request_put':{'key':<g/1>,'lease':1}}," OLDEST "],"                    \

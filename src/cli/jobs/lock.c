@@ -17,7 +17,6 @@
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
 #include "client/client.h"
-#include "client/request.h"
 
 #include <poll.h>
 #include <stdatomic.h>
