@@ -90,6 +90,7 @@ static const struct field ACCEPTED[] = {
 
 static const struct field ROUND_ACK[] = {U64(round_ack.read_round)};
 
+// In a request, a slot other than 0 says that the sender confirms the ballot (R7).
 static const struct field READ[] = {U64(read.boot), U64(read.counter), SLOT(read.slot)};
 
 static const struct field FETCH[] = {SLOT(fetch.first), SLOT(fetch.last),

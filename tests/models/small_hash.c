@@ -73,6 +73,16 @@ static void clear_staging(struct paxos_core *core, struct paxos_entry *staged)
     }
 }
 
+static void clear_ended_rounds(struct reads *reads)
+{
+    for (uint64_t i = reads->round + 1; i <= reads->confirmed + READ_ROUNDS_MAX; i++) {
+        memset(&reads->flying[i % READ_ROUNDS_MAX], 0, sizeof reads->flying[0]);
+    }
+    if (reads->open.asking_seats == 0) {
+        memset(&reads->open, 0, sizeof reads->open);
+    }
+}
+
 struct paxos_digest hash_node(const struct small_node *node, uint32_t message_entries)
 {
     static struct small_node copy;
@@ -82,6 +92,7 @@ struct paxos_digest hash_node(const struct small_node *node, uint32_t message_en
     size_t ring_at = (size_t)((const uint8_t *)real->log.ring - node->memory);
     size_t staged_at = (size_t)((const uint8_t *)real->staging.entries - node->memory);
     clear_unsynced(core);
+    clear_ended_rounds(&core->reads);
     clear_ring(core, (void *)(copy.memory + ring_at));
     clear_staging(core, (void *)(copy.memory + staged_at));
     // Disk times are the same for all here; only their number differs.
