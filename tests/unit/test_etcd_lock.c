@@ -323,7 +323,7 @@ static void beside_release_0_5_0_a_holder_has_written_its_key_twice(void **state
     expect_keys("*m/1=v@2/3/2+1 count:1");
 }
 
-/* ---- a node whose state is stale (K13, K15) ---- */
+/* ---- a node whose state is stale (K13, K16) ---- */
 
 /* The follower hears nothing more. Further calls go to the leader. */
 static void begin_lag(void)

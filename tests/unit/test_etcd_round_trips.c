@@ -149,7 +149,7 @@ static void check_calls(uint32_t seat, uint64_t write)
     etcd_rig_ask("/auth/user/grant", "{'user':'root','role':'root'}", "*");
     etcd_rig.nodes->filter = delay;
     uint64_t read = count("/kv/range", "{'key':<k>}");
-    assert_in_range(read, 1, write);
+    assert_int_equal(read, 1);
     check_locks(write, read);
     check_native_lock(seat, write);
     assert_int_equal(count("/kv/txn", GO_MUTEX), write);

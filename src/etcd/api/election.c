@@ -216,7 +216,7 @@ take_proclamation(struct etcd_call *call, void *context, const struct response *
     for (struct cs_view rest = response->result.value;
          response_item_take(&rest, &item);) {
         if (item.reason != REASON_WRITTEN) {
-            lineup_read(context, call, follow);
+            lineup_read(context, call, REQUEST_LINEARIZABLE, follow);
             return;
         }
         send_leader(call, &item, item.modified_revision);
@@ -255,14 +255,14 @@ static void follow(struct etcd_call *call)
 static void receive_leader(struct etcd_call *call, const ProtobufCMessage *message)
 {
     if (lineup_init(call->state, call, ((const Pb__LeaderRequest *)message)->name)) {
-        lineup_read(call->state, call, report);
+        lineup_read(call->state, call, REQUEST_LINEARIZABLE, report);
     }
 }
 
 static void receive_observe(struct etcd_call *call, const ProtobufCMessage *message)
 {
     if (lineup_init(call->state, call, ((const Pb__LeaderRequest *)message)->name)) {
-        lineup_read(call->state, call, follow);
+        lineup_read(call->state, call, REQUEST_LINEARIZABLE, follow);
     }
 }
 

@@ -5,7 +5,7 @@
  *                                                                      ^         |
  *                                                       watch the key before it -+
  *
- * For a free lock, only the put needs other nodes (K15).
+ * For a free lock, only the put needs other nodes (K16).
  *
  * Each contender watches only its predecessor and its own key, so a release wakes one, and the end
  * of its lease fails it at once.
@@ -165,7 +165,7 @@ static bool take_put(struct etcd_call *call, const struct response *response)
     if (status == CS_PRECONDITION && lineup->own_created == 0) {
         read_own_key(call);
     } else if (status == CS_PRECONDITION) {
-        lineup_read(lineup, call, decide);
+        lineup_read(lineup, call, REQUEST_LINEARIZABLE, decide);
     } else if (status == CS_NO_LEASE && contender->has_joined) {
         give_up_as_expired(call);
     } else if (lineup_check(lineup, call, response)) {
@@ -183,7 +183,7 @@ finish_marked_put(struct etcd_call *call, void *context, const struct response *
 {
     struct contender *contender = context;
     if (take_put(call, response)) {
-        lineup_read_after_write(&contender->lineup, call, decide);
+        lineup_read(&contender->lineup, call, REQUEST_LOCAL, decide);
     }
 }
 
@@ -223,7 +223,7 @@ static struct command rewrite_of(const struct contender *contender)
 
 /*
  * A deletion may have freed the lock, or removed the own key, so the queue is read again. That
- * needs a quorum: the event may be old, and the lease may have ended since (K15).
+ * needs a quorum: the event may be old, and the lease may have ended since (K16).
  */
 static void
 take_change(struct etcd_call *call, void *context, const struct response *response)
@@ -233,7 +233,7 @@ take_change(struct etcd_call *call, void *context, const struct response *respon
     for (struct cs_view rest = response->result.value;
          response_item_take(&rest, &item);) {
         if (item.reason != REASON_WRITTEN) {
-            lineup_read(context, call, decide);
+            lineup_read(context, call, REQUEST_LINEARIZABLE, decide);
             return;
         }
         contender->is_overwritten |=
@@ -320,14 +320,14 @@ finish_get(struct etcd_call *call, void *context, const struct response *respons
     contender->written_revision = 0;
     lineup->own_created = exists ? response->result.created_revision : 0;
     if (exists) {
-        lineup_read(lineup, call, decide);
+        lineup_read(lineup, call, REQUEST_LINEARIZABLE, decide);
     } else {
         const struct command put = put_of(contender);
         ask_write(call, &put, UNDO_NOTE, finish_marked_put);
     }
 }
 
-/* The result only chooses the next step, which checks it, so it may be stale (K15). */
+/* The result only chooses the next step, which checks it, so it may be stale (K16). */
 static void read_own_key(struct etcd_call *call)
 {
     struct contender *contender = call->state;

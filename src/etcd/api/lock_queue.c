@@ -113,7 +113,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
 {
     struct lineup *lineup = context;
     if (response->result.status == CS_CHANGES_LOST) {
-        lineup_read(lineup, call, lineup->done);
+        lineup_read(lineup, call, REQUEST_LINEARIZABLE, lineup->done);
         return;
     }
     if (!lineup_check(lineup, call, response)) {
@@ -134,32 +134,18 @@ take_page(struct etcd_call *call, void *context, const struct response *response
     }
 }
 
-static void begin_read(struct lineup *lineup,
-                       struct etcd_call *call,
-                       void (*done)(struct etcd_call *call))
+void lineup_read(struct lineup *lineup,
+                 struct etcd_call *call,
+                 enum request_consistency consistency,
+                 void (*done)(struct etcd_call *call))
 {
     end_watch(lineup, call);
+    lineup->consistency = consistency;
     lineup->done = done;
     lineup->revision = 0;
     lineup->own_modified = 0;
     lineup->has_found = false;
     ask_page(lineup, call, view_of(NULL, 0));
-}
-
-void lineup_read(struct lineup *lineup,
-                 struct etcd_call *call,
-                 void (*done)(struct etcd_call *call))
-{
-    lineup->consistency = REQUEST_LINEARIZABLE;
-    begin_read(lineup, call, done);
-}
-
-void lineup_read_after_write(struct lineup *lineup,
-                             struct etcd_call *call,
-                             void (*done)(struct etcd_call *call))
-{
-    lineup->consistency = REQUEST_LOCAL;
-    begin_read(lineup, call, done);
 }
 
 /* ---- watching ---- */
@@ -179,7 +165,7 @@ take_event(struct etcd_call *call, void *context, const struct response *respons
         *ticket = 0;
         if (response->result.status == CS_CHANGES_LOST ||
             lineup_check(lineup, call, response)) {
-            lineup_read(lineup, call, lineup->done);
+            lineup_read(lineup, call, REQUEST_LINEARIZABLE, lineup->done);
         }
     }
 }

@@ -38,14 +38,14 @@ struct lineup { // starts zeroed
 bool lineup_init(struct lineup *lineup, struct etcd_call *call, ProtobufCBinaryData name);
 void lineup_fini(struct lineup *lineup);
 
-/* Ends the watch, and reads all keys at one revision, linearizably. An error goes to `fail`. */
+/*
+ * Ends the watch, and reads all keys at one revision. An error goes to `fail`. A local read is
+ * only for a caller whose write the node has just applied (K16).
+ */
 void lineup_read(struct lineup *lineup,
                  struct etcd_call *call,
+                 enum request_consistency consistency,
                  void (*done)(struct etcd_call *call));
-/* The same from this node's state, for a caller whose write the node has just applied (K15). */
-void lineup_read_after_write(struct lineup *lineup,
-                             struct etcd_call *call,
-                             void (*done)(struct etcd_call *call));
 /*
  * Replaces the watch by one of this key, or of the whole prefix if that is empty, and of the
  * caller's own key. `changed` gets the changes after `since`. If some are lost, the last
