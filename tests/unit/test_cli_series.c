@@ -69,7 +69,7 @@ static int enter_directory(void **state)
 static int remove_directory(void **state)
 {
     glob_t files = {0};
-    (void)glob("*", 0, NULL, &files);
+    (void)glob("*", 0, NULL, &files); // NOLINT(concurrency-mt-unsafe)
     for (size_t i = 0; i < files.gl_pathc; i++) {
         (void)unlink(files.gl_pathv[i]);
     }
@@ -175,7 +175,7 @@ static bool exists(int time_s)
 static size_t count_files(void)
 {
     glob_t files = {0};
-    (void)glob("*", 0, NULL, &files);
+    (void)glob("*", 0, NULL, &files); // NOLINT(concurrency-mt-unsafe)
     size_t count = files.gl_pathc;
     globfree(&files);
     return count;
