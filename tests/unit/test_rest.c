@@ -1,6 +1,7 @@
 // The REST API as a function from a request to a reply: no server, no sockets, a scripted engine.
 #include "front/rest/rest.h"
 
+#include "limits/memo.h"
 #include "net/refusal.h"
 #include "unit/support/scripted_inproc.h"
 
@@ -91,7 +92,11 @@ static void expect_watch(const char *type, enum http_flow flow, const char *body
     expect(view_of_text(stream->heartbeat), strcmp(type, EVENTS) == 0 ? ":\n\n" : "");
     out.bytes = 0;
     buffer_append(&out, head->body.data, head->body.bytes);
+    struct memo memo = {0};
+    stream->mux_stream.mux = &(struct mux_socket){.memo = &memo};
     assert_int_equal(stream->read(stream, &out), flow);
+    stream->mux_stream.mux = NULL; // it was never opened
+    memo_clear(&memo);
     expect(view_of_buffer(&out), body);
     stream->destroy(stream);
 }

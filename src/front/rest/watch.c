@@ -126,14 +126,19 @@ static const struct http_reply *begin(struct http_stream *stream, uint64_t waite
                : put_error(watch, CS_TIMED_OUT, view_of_text(SERVE_TIMED_OUT));
 }
 
-// Equal watchers share the JSON (K15).
+// Omits event types of later releases. Equal watchers share the JSON of a small event (K15); with
+// large ones, other clients waited longer.
 static void put_event(const struct watch *watch, struct cs_buffer *out)
 {
     const struct response *event = &watch->response;
-    struct memo *memo = watch->stream.mux_stream.mux->memo;
+    enum { SHARED_BYTES_MAX = 256 * 1024 };
+    struct memo *memo = event->result.value.bytes <= SHARED_BYTES_MAX
+                            ? watch->stream.mux_stream.mux->memo
+                            : NULL;
     const uint64_t form[] = {event->revision, event->event, event->has_more,
                              event->list_count};
     const struct memo_key key = {view_of(form, sizeof form), event->result.value};
+    const size_t before = out->bytes;
     if (watch->format.is_events) {
         text_append(out, "id: ");
         text_append_u64(out, event->revision);
@@ -145,7 +150,11 @@ static void put_event(const struct watch *watch, struct cs_buffer *out)
     if (known.data == NULL && response_json_put_event(out, event)) {
         memo_add(memo, &key, view_of(out->data + start, out->bytes - start));
     }
-    text_append(out, watch->format.is_events ? "\n\n" : "\n");
+    if (out->bytes > start) {
+        text_append(out, watch->format.is_events ? "\n\n" : "\n");
+    } else {
+        out->bytes = before;
+    }
 }
 
 // An error becomes the last line, unless the node is merely stopping. A browser reconnects
