@@ -200,9 +200,8 @@ struct peer {
     uint64_t progress_ms; // last advancing ack, or first entry sent after it
 };
 
-enum {
-    READ_ROUNDS_MAX = 16
-}; // in flight; a read then waits an eighth of one at most (R8)
+// In flight. A read then waits an eighth of a round at most (R8).
+enum { READ_ROUNDS_MAX = 16 };
 
 struct read_group { // reads that share one round (R1), or one request to the leader (R3)
     cs_slot slot;   // leader: served once this slot is applied

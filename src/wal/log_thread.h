@@ -25,8 +25,8 @@ struct log_removal { // of obsolete files (W8)
 struct log_pace {
     uint64_t due_ms;  // the usual time of the last block's seal
     uint64_t sync_ms; // of that block; its seal takes about as long
-    uint32_t
-        collision_count; // blocks in a row whose first record came during such a seal
+    // Blocks in a row whose first record came during such a seal.
+    uint32_t collision_count;
 };
 
 struct log_writer {

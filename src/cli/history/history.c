@@ -36,8 +36,8 @@ static void print_change(struct history_walk *walk,
         is_put && read->time_s != 0
             ? read->time_s
             : walk_find_time(walk, is_put ? read->revision : change.revision);
-    const struct write write = {change.revision, time_s,
-                                .event = walk_name_event(change.reason)};
+    const struct prefix_write write = {change.revision, time_s,
+                                       .event = walk_name_event(change.reason)};
     const struct cs_view value = view_of(read->value, read->value_bytes);
     struct cs_buffer line = {0};
     struct json json = walk_begin_line(walk, &write, &line);

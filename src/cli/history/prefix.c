@@ -63,7 +63,7 @@ static int collect_last_writes(struct history_walk *walk)
     return key_scan_run(&remote, walk->canvass.client, &scan);
 }
 
-static void print_write(const struct history_walk *walk, const struct write *write)
+static void print_write(const struct history_walk *walk, const struct prefix_write *write)
 {
     const size_t shown = smaller(write->key_count, KEYS_SHOWN);
     struct cs_buffer line = {0};
@@ -91,9 +91,9 @@ static void print_write(const struct history_walk *walk, const struct write *wri
 /* The borders of a gap in the times count as a pause, unless the writes around it are close. */
 static bool begins_group(const struct history_walk *walk, size_t index)
 {
-    const struct write *newer = &walk->writes[index];
-    const struct write *older = newer + 1;
-    const struct write *last = &walk->writes[walk->write_count - 1];
+    const struct prefix_write *newer = &walk->writes[index];
+    const struct prefix_write *older = newer + 1;
+    const struct prefix_write *last = &walk->writes[walk->write_count - 1];
     if (newer == last || (newer->time_s == 0 && older->time_s == 0)) {
         return newer == last;
     }
@@ -118,7 +118,7 @@ static void explain_groups(const struct history_walk *walk)
         hints_print(walk->remote, (struct hint){.undone = walk->writes[0].revision});
     }
     for (size_t i = 0, shown = 0; i < count && shown < GROUPS_SHOWN; i++) {
-        const struct write *write = &walk->writes[i];
+        const struct prefix_write *write = &walk->writes[i];
         const bool is_exact = write->revision > walk->oldest;
         if (begins_group(walk, i) && write->revision > 1) {
             shown++;
@@ -146,7 +146,7 @@ static int print_writes(struct history_walk *walk)
 {
     bool is_whole = walk->oldest <= larger(walk->start, 1);
     for (size_t i = 0; i < walk->write_count; i++) {
-        struct write *write = &walk->writes[i];
+        struct prefix_write *write = &walk->writes[i];
         const bool is_exact = write->revision > walk->oldest || walk->oldest == 1;
         walk->key = view_of_buffer(&write->keys[0]);
         write->time_s = walk_find_time(walk, is_exact ? write->revision : walk->cursor);

@@ -124,11 +124,11 @@ void walk_add_key(struct history_walk *walk,
     if (at > walk->limit || revision > walk->cursor) {
         return;
     }
-    struct write *write = &walk->writes[at];
+    struct prefix_write *write = &walk->writes[at];
     if (at == walk->write_count || write->revision != revision) {
         walk_drop_writes(walk, walk->limit);
         memmove(write + 1, write, (walk->write_count++ - at) * sizeof *write);
-        *write = (struct write){.revision = revision, .event = event};
+        *write = (struct prefix_write){.revision = revision, .event = event};
     }
     write->event = strcmp(write->event, event) == 0 ? event : "mixed";
     if (write->key_count++ < KEYS_SHOWN) {
@@ -205,7 +205,7 @@ int walk_collect(struct history_walk *walk)
 /* ---- output ---- */
 
 struct json walk_begin_line(const struct history_walk *walk,
-                            const struct write *write,
+                            const struct prefix_write *write,
                             struct cs_buffer *line)
 {
     const struct timestamp time = local_time_format(write->time_s);

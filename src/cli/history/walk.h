@@ -21,7 +21,7 @@ struct key_change {
     enum change_reason reason;
 };
 
-struct write { // the changes of one revision within the prefix
+struct prefix_write { // the changes of one revision within the prefix
     uint64_t revision;
     uint64_t time_s; // 0: unknown
     uint64_t key_count;
@@ -43,7 +43,7 @@ struct history_walk {
     uint64_t since_s; // --since; for a key, the earliest time that was printed
     uint64_t start;   // the revision at --since; 0: no node has it
     // Newest first; NULL without --prefix. One write beyond the limit shows that there are more.
-    struct write *writes;
+    struct prefix_write *writes;
     size_t write_count;
 };
 
@@ -75,7 +75,7 @@ void walk_add_key(struct history_walk *walk,
 int walk_collect(struct history_walk *walk);
 /* Writes the columns that both forms of the command have. */
 struct json walk_begin_line(const struct history_walk *walk,
-                            const struct write *write,
+                            const struct prefix_write *write,
                             struct cs_buffer *line);
 /* Without a known time, the command names the backup of a day ago. */
 void walk_explain_backups(const struct history_walk *walk);
