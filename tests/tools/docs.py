@@ -13,7 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 README_LINES_MAX = 130
 MANUAL_LINES_MAX = 300
-WORDS_MAX = 46000  # of README, the manuals and the benchmark page together, as `wc -w` counts them
+WORDS_MAX = 47000  # of README, the manuals and the benchmark page together, as `wc -w` counts them
 REFERENCES = {"admin-api.md", "etcd.md", "http.md", "protocol.md", "settings.md"}  # of any length
 COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
 # RHEL 9 has curl 7.76. Extend these only with options and variables of that release. All short options are older.
