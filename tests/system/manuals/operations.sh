@@ -419,5 +419,6 @@ is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|r
     grep -vxE 'consens (snapshot convert|member keep NAME\.\.\.|config check \[FILE\]|ready|top|init --secret FILE --ca FILE)' |
     grep -vxE 'systemctl start consens-backup|consens (ca|help top|brake CALLER off|token (ls|root --config consens.cfg))' |
     grep -vx 'consens init localhost:3000 localhost:4000 localhost:5000' | # secure_init of lib_secure.sh runs it
+    grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
     grep -vx 'consens clear' | # rollback/rules.sh runs it
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these
