@@ -153,7 +153,7 @@ bool cluster_restart(struct cluster *cluster, uint32_t node)
 /* Sends GET /-/ready on a connected socket, and reads the start of the response. */
 static bool ask_ready(const struct cluster *cluster, int socket, char *out, size_t bytes)
 {
-    static const char request[] = "GET /-/ready HTTP/1.1\r\nHost: loadtest\r\n"
+    static const char request[] = "GET /-/ready HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                                   "Connection: close\r\n\r\n";
     if (cluster->tls == NULL) {
         return send(socket, request, sizeof request - 1, MSG_NOSIGNAL) > 0 &&
@@ -308,6 +308,8 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
         (void)snprintf(endpoint->host, sizeof endpoint->host, "127.0.0.1");
         endpoint->port = plan->protocol == PLAN_HTTP ? cluster->nodes[i].http
                                                      : cluster->nodes[i].client;
+        (void)snprintf(endpoint->authority, sizeof endpoint->authority, "127.0.0.1:%u",
+                       (unsigned)endpoint->port);
     }
     plan->endpoint_count = cluster->count;
     return wait_until_ready(cluster);

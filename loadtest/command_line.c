@@ -98,6 +98,10 @@ static bool read_endpoint(struct reading *reading, const char *text)
     memcpy(endpoint->host, host, (size_t)(colon - host));
     endpoint->host[colon - host] = '\0';
     endpoint->port = (uint16_t)port;
+    bool is_implied = port == (is_https ? 443 : 80); // HAProxy compares the whole field
+    (void)snprintf(endpoint->authority, sizeof endpoint->authority,
+                   is_implied ? "%.*s" : "%.*s:%u", (int)(colon - host), host,
+                   (unsigned)endpoint->port);
     reading->endpoints_speak = protocol;
     return true;
 }

@@ -35,7 +35,8 @@ static void put_value(struct cs_buffer *out, const struct driver_operation *oper
 
 static void put_request(struct cs_buffer *out,
                         const struct driver_operation *operation,
-                        const char *prefix)
+                        const char *prefix,
+                        const char *authority)
 {
     static const char *const calls[] = {"put", "range", "range", "deleterange", "put"};
     char key[MESSAGE_KEY_BYTES_MAX];
@@ -50,7 +51,9 @@ static void put_request(struct cs_buffer *out,
     body_bytes += is_local ? strlen(",\"serializable\":true") : 0;
     http_put_text(out, "POST /v3/kv/");
     http_put_text(out, calls[operation->kind]);
-    http_put_text(out, " HTTP/1.1\r\nHost: loadtest\r\nContent-Length: ");
+    http_put_text(out, " HTTP/1.1\r\nHost: ");
+    http_put_text(out, authority);
+    http_put_text(out, "\r\nContent-Length: ");
     http_put_number(out, body_bytes);
     http_put_text(out, "\r\n\r\n{\"key\":\"");
     put_base64(out, (const uint8_t *)key, key_bytes);

@@ -374,10 +374,11 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
                                     &grpc->value, &stream->request);
     const uint32_t length = htonl((uint32_t)(stream->request.bytes - PREFIX_BYTES));
     memcpy(stream->request.data + 1, &length, sizeof length);
+    const char *authority = plan->endpoints[lane->endpoint].authority;
     const nghttp2_nv headers[] = {header_of(":method", "POST"),
                                   header_of(":scheme", plan->is_https ? "https" : "http"),
                                   header_of(":path", path),
-                                  header_of(":authority", "loadtest"),
+                                  header_of(":authority", authority),
                                   header_of("content-type", "application/grpc"),
                                   header_of("te", "trailers"),
                                   header_of("token", plan->token)};

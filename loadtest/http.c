@@ -176,7 +176,8 @@ static void http_start(void *state, uint32_t client)
     connection->out_at = 0;
     connection->in.bytes = 0;
     http->tongue->put(&connection->out, http->setup.clients[client].operations,
-                      http->setup.plan->prefix);
+                      http->setup.plan->prefix,
+                      http->setup.plan->endpoints[connection->endpoint].authority);
     if (http->authorization[0] != '\0') {
         insert_header(&connection->out, view_of_text(http->authorization));
     }

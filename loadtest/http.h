@@ -30,7 +30,8 @@ struct http_tongue {
     /* Appends the request. */
     void (*put)(struct cs_buffer *out,
                 const struct driver_operation *operation,
-                const char *prefix);
+                const char *prefix,
+                const char *authority);
     /* Sets what the answer tells. */
     void (*take)(const struct http_answer *answer, struct driver_operation *operation);
 };

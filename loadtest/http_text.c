@@ -198,7 +198,8 @@ uint32_t http_result_of(int status)
 
 static void put_request(struct cs_buffer *out,
                         const struct driver_operation *operation,
-                        const char *prefix)
+                        const char *prefix,
+                        const char *authority)
 {
     static const char *const methods[] = {"PUT /", "GET /", "GET /", "DELETE /", "PUT /"};
     char key[MESSAGE_KEY_BYTES_MAX];
@@ -206,7 +207,9 @@ static void put_request(struct cs_buffer *out,
     http_put_text(out, methods[operation->kind]);
     buffer_append(out, key, key_bytes);
     http_put_text(out, operation->kind == OPERATION_LOCAL ? "?consistency=local" : "");
-    http_put_text(out, " HTTP/1.1\r\nHost: loadtest\r\n");
+    http_put_text(out, " HTTP/1.1\r\nHost: ");
+    http_put_text(out, authority);
+    http_put_text(out, "\r\n");
     if (operation->kind == OPERATION_CAS && operation->condition_revision == 0) {
         http_put_text(out, "If-None-Match: *\r\n");
     } else if (operation->kind == OPERATION_CAS) {

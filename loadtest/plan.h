@@ -49,6 +49,7 @@ enum plan_fault { PLAN_KILL = 1, PLAN_PAUSE = 2, PLAN_PARTITION = 4 };
 struct plan_endpoint {
     char host[PLAN_ADDRESS_BYTES]; // a name or an address, IPv6 in brackets
     uint16_t port;
+    char authority[PLAN_ADDRESS_BYTES + sizeof ":65535"]; // for Host and :authority
 };
 
 struct plan {

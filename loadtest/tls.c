@@ -38,11 +38,16 @@ SSL *tls_client_new(SSL_CTX *context, int socket, const char *host)
 {
     char bare[HOST_BYTES];
     const char *start = host + (host[0] == '[');
-    (void)snprintf(bare, sizeof bare, "%.*s", (int)strcspn(start, "]"), start);
+    size_t bytes = strcspn(start, "]");
+    bytes -= bytes > 0 && start[bytes - 1] == '.' ? 1 : 0; // SNI forbids a final dot
+    (void)snprintf(bare, sizeof bare, "%.*s", (int)bytes, start);
     SSL *connection = SSL_new(context);
     CHECK(connection != NULL);
     CHECK(SSL_set_fd(connection, socket) == 1);
     CHECK(SSL_set1_host(connection, bare) == 1); // recognizes an IP address
+    if (host[0] != '[' && strspn(host, "0123456789.") < bytes) {
+        CHECK(SSL_set_tlsext_host_name(connection, bare) == 1);
+    }
     SSL_set_connect_state(connection);
     return connection;
 }

@@ -51,10 +51,19 @@ static BIO *dial(const struct address *address, uint32_t patience_ms)
     return stream;
 }
 
-/* A proxy chooses its certificate and its backend by this name, in SNI and in the Host field. */
-static bool has_tls_name(const struct fetch_request *request)
+/*
+ * Copies the URL's host name, by which a proxy chooses its certificate and its backend. A final dot
+ * is dropped, because SNI forbids it. False: the URL has an IP address.
+ */
+static bool find_name(const struct fetch_request *request, char out[ADDRESS_NAME_BYTES])
 {
-    return request->is_https && request->host != NULL && request->host[0] != '\0';
+    const char *url = request->url != NULL ? request->url : "";
+    const char *slashes = strstr(url, "//");
+    const char *host = slashes != NULL ? slashes + 2 : url;
+    size_t bytes = strcspn(host, "[*:/");
+    bytes -= bytes > 0 && host[bytes - 1] == '.' ? 1 : 0;
+    (void)snprintf(out, ADDRESS_NAME_BYTES, "%.*s", (int)bytes, host);
+    return strspn(host, "0123456789.") < bytes;
 }
 
 /* Trusts only the secret's CA. That signs nothing but members, so the host name is not checked. */
@@ -95,12 +104,13 @@ static bool require_host(SSL_CTX *context,
                          struct error *out_error)
 {
     X509_VERIFY_PARAM *expected = SSL_CTX_get0_param(context);
+    char name[ADDRESS_NAME_BYTES];
     char address[ADDRESS_TEXT_BYTES];
     address_format("", &request->address, address, sizeof address);
     bool is_ipv6 = address[0] == '[';
     address[strcspn(address, is_ipv6 ? "%]" : ":")] = '\0';
-    CHECK((request->host[0] != '\0'
-               ? X509_VERIFY_PARAM_set1_host(expected, request->host, 0)
+    CHECK((find_name(request, name)
+               ? X509_VERIFY_PARAM_set1_host(expected, name, 0)
                : X509_VERIFY_PARAM_set1_ip_asc(expected, address + is_ipv6)) == 1);
     (void)X509_VERIFY_PARAM_set_flags(expected, X509_V_FLAG_PARTIAL_CHAIN);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
@@ -136,9 +146,9 @@ static enum fetch_outcome shake_hands(BIO **stream,
     BIO *tls = BIO_new_ssl(context, 1);
     CHECK(tls != NULL && BIO_get_ssl(tls, &ssl) == 1);
     SSL_CTX_free(context);
-    if (has_tls_name(request)) {
-        // OpenSSL copies the name, but its macro drops the const.
-        CHECK(SSL_set_tlsext_host_name(ssl, (uintptr_t)request->host) == 1);
+    char name[ADDRESS_NAME_BYTES];
+    if (find_name(request, name)) {
+        CHECK(SSL_set_tlsext_host_name(ssl, name) == 1);
     }
     *stream = BIO_push(tls, *stream);
     ERR_clear_error();
@@ -190,9 +200,13 @@ static void send_request(BIO *stream, const struct fetch_request *request)
                               (int)strnlen(request->login, FETCH_LOGIN_BYTES));
         field = "Authorization: Basic ";
     }
+    char name[ADDRESS_NAME_BYTES];
     address_format("", &request->address, host, sizeof host);
-    if (has_tls_name(request)) {
-        (void)snprintf(host, sizeof host, "%s:%u", request->host, request->address.port);
+    if (find_name(request, name)) {
+        // As curl does, this omits the scheme's own port: HAProxy compares the whole field.
+        bool is_implied = request->address.port == (request->is_https ? 443 : 80);
+        (void)snprintf(host, sizeof host, is_implied ? "%s" : "%s:%u", name,
+                       request->address.port);
     }
     char length[48] = "";
     if (request->body != NULL) {

@@ -30,6 +30,7 @@ struct fetch_sink {
 
 struct fetch_request {
     struct address address; // numeric
+    const char *url; // as written, for its host name; NULL: there is only the address
     const char *path;
     uint32_t patience_ms; // for each step: connecting, the handshake, the response
     bool is_https;
@@ -42,9 +43,8 @@ struct fetch_request {
     const char *body;        // makes it a POST; or NULL
     const char *token;       // instead of the secret's; or NULL or ""
     bool is_token_secret;    // it is sent only over HTTPS
-    bool verifies;           // the server's certificate, by the next two
+    bool verifies;           // the server's certificate, for the URL's host
     const char *authority;   // a PEM file; NULL: the CAs of the system
-    const char *host;        // its name; "": its address
     const struct fetch_sink *sink; // or NULL
 };
 

@@ -88,7 +88,7 @@ static void check_request(const struct http_tongue *tongue,
                           const char *expected)
 {
     struct cs_buffer bytes = {0};
-    tongue->put(&bytes, operation, "k-");
+    tongue->put(&bytes, operation, "k-", "loadtest");
     assert_int_equal(bytes.bytes, strlen(expected));
     assert_memory_equal(bytes.data, expected, bytes.bytes);
     buffer_fini(&bytes);

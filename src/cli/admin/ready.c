@@ -84,10 +84,13 @@ static void ask_etcd_port(struct fetch_request *request,
 }
 
 // The server may have got its secret from a flag, so the other scheme is tried, too.
-static void
-ask(const struct address *address, bool is_https, char out_reason[HOST_ERROR_BYTES])
+static void ask(const struct endpoint *endpoint,
+                const struct address *address,
+                char out_reason[HOST_ERROR_BYTES])
 {
+    bool is_https = url_is_https(endpoint);
     struct fetch_request request = {.address = *address,
+                                    .url = endpoint->name,
                                     .path = "/-/ready",
                                     .patience_ms = FETCH_PATIENCE_MS,
                                     .is_https = is_https,
@@ -122,7 +125,7 @@ static void ask_addresses(const struct endpoint *endpoint, struct host *host)
         struct address address;
         struct error unused;
         if (address_read("tcp://", host->addresses[i], &address, &unused)) {
-            ask(&address, url_is_https(endpoint), host->error);
+            ask(endpoint, &address, host->error);
         }
     }
 }

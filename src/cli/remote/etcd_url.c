@@ -90,10 +90,7 @@ fetch(const struct etcd_url *url, struct fetch_response *out, struct error *out_
     struct address_list found = {0};
     struct error reason = {0};
     enum fetch_outcome outcome = FETCH_DOWN;
-    // address_read() turns this one name into a number.
-    bool is_local =
-        endpoint->address.name[0] == '\0' && strstr(endpoint->name, "localhost") != NULL;
-    request.host = is_local ? "localhost" : endpoint->address.name;
+    request.url = endpoint->name;
     request.is_https = is_https(url, endpoint);
     *out = (struct fetch_response){0};
     (void)address_look_up_all(&endpoint->address, &found, &reason);

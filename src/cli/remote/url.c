@@ -272,6 +272,7 @@ static void
 ask(const struct endpoint *endpoint, const struct address *address, struct host *out_host)
 {
     const struct fetch_request request = {.address = *address,
+                                          .url = endpoint->name,
                                           .path = "/-/live",
                                           .patience_ms = FETCH_PATIENCE_MS,
                                           .is_https = url_is_https(endpoint)};

@@ -141,6 +141,7 @@ void join_round_init(struct join_round *round, const struct settings *settings)
                                      strncmp(url, "https://", strlen("https://")) == 0};
     CHECK(address_read(round->is_https ? "https://" : "http://", url, &round->url,
                        &unused));
+    (void)snprintf(round->url_text, sizeof round->url_text, "%s", url);
     memcpy(round->realm, settings->realm, sizeof round->realm);
     read_login(round->login);
     if (settings->keyring != NULL) {
@@ -181,6 +182,7 @@ enum fetch_outcome join_round_ask(struct join_round *round,
     struct fetch_response response = {0};
     struct fetch_request request = {
         .address = {.ip = round->asked, .port = round->url.port},
+        .url = round->url_text,
         .path = "/-/members",
         .patience_ms = FETCH_PATIENCE_MS,
         .is_https = round->is_https,

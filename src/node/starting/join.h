@@ -29,6 +29,7 @@ enum fetch_outcome join_read_listing(const struct fetch_response *response,
                                      struct error *out_error);
 
 struct join_round { // through all addresses of the URL; it points to nothing
+    char url_text[ADDRESS_NAMED_TEXT_BYTES];
     struct address url;
     bool is_https;
     char realm[SETTINGS_TEXT_BYTES]; // of this node
