@@ -267,9 +267,9 @@ run: deps all ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
 demo: deps all ## put on one node, get from all three, stop: exits 0 if it works
 	@config/scripts/demo.sh
 
-deb: ## build the Debian packages consens, libconsens0 and libconsens-dev into build/deb
+deb: ## build the Debian packages consens, consens-client, libconsens0 and libconsens-dev into build/deb
 	@config/deps.sh run deb
-	@config/debian/build.sh $(RELEASE)
+	@LTO=$(LTO) config/debian/build.sh $(RELEASE)
 
 dist: ## build archives with a static program for any Linux into build/dist; ARCHES='amd64 arm64'
 	@config/scripts/dist.sh $(RELEASE) $(or $(ARCHES),amd64 arm64)
@@ -299,9 +299,9 @@ UNITS  = $(TO)/lib/systemd/system
 LDCONFIG = $(if $(DESTDIR),,-@PATH="$$PATH:/sbin:/usr/sbin" ldconfig 2>/dev/null || :)
 # The program writes its own completions. After a cross build an emulator or a native one can.
 COMPLETER ?= $(PROGRAM)
-# The manuals are installed in one directory, and config/README.md as operations.md.
-MANUALS    = $(wildcard config/docs/*.md)
-FLAT_LINKS = s,\]\((\.\.|docs)/,](,g; s,README\.md,operations.md,g; s,(tests/interop|prometheus|grafana)/,,
+MANUALS    = $(patsubst config/%,%,$(wildcard config/docs/*.md config/docs/*.png))
+EXAMPLES   = $(patsubst config/%,%,$(shell find config -path 'config/examples/*' -type f))
+UNIT_FILES = $(notdir $(wildcard config/systemd/*.service config/systemd/*.timer))
 
 install: install-program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
 	install -d "$(TO_LIB)/pkgconfig" "$(TO)/include/consens"
@@ -317,14 +317,13 @@ install: install-program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/loc
 install-program: program
 	install -d "$(TO)/bin" "$(DOC)" "$(MAN)" "$(BASH)" "$(ZSH)" "$(FISH)" "$(UNITS)"
 	install -m 755 $(PROGRAM) "$(TO)/bin/consens"
-	install -m 644 $(MANUALS) tests/interop/vectors.json config/prometheus/alerts.yml \
+	install -m 644 tests/interop/vectors.json config/prometheus/alerts.yml \
 	    config/grafana/consens.json "$(DOC)"
-	install -m 644 config/README.md "$(DOC)/operations.md"
-	cd "$(DOC)" && sed -Ei '$(FLAT_LINKS)' $(notdir $(MANUALS)) operations.md
+	@config/scripts/install-manuals.sh "$(DOC)" README.md $(MANUALS) $(EXAMPLES)
+	install -D -m 644 config/consens.cfg "$(DOC)/examples/consens.cfg"
 	install -m 644 config/consens.1 "$(MAN)"
-	install -m 644 config/systemd/consens.service config/systemd/consens-backup* "$(UNITS)"
-	sed -i 's|/usr/bin/consens|"$(PREFIX)/bin/consens"|' "$(UNITS)/consens.service" \
-	    "$(UNITS)/consens-backup.service"
+	install -m 644 $(addprefix config/systemd/,$(UNIT_FILES)) "$(UNITS)"
+	cd "$(UNITS)" && sed -i 's|/usr/bin/consens|"$(PREFIX)/bin/consens"|' $(UNIT_FILES)
 	@if $(COMPLETER) version >/dev/null 2>&1; then \
 	    $(COMPLETER) completion bash >"$(BASH)/consens" && \
 	    $(COMPLETER) completion zsh >"$(ZSH)/_consens" && \
@@ -338,9 +337,9 @@ uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR
 	    "$(TO_LIB)/libconsens.a" "$(TO_LIB)/pkgconfig/consens.pc" \
 	    "$(TO)/include/consens/client.h" $(patsubst %,"$(DOC)/%",$(notdir $(MANUALS))) \
 	    "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \
-	    "$(MAN)/consens.1" "$(UNITS)/consens-backup.service" "$(UNITS)/consens-backup.timer" \
-	    "$(UNITS)/consens-backup-hourly.timer" \
-	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish" "$(UNITS)/consens.service"
+	    "$(MAN)/consens.1" $(UNIT_FILES:%="$(UNITS)/%") $(EXAMPLES:%="$(DOC)/%") \
+	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish" "$(DOC)/examples/consens.cfg"
+	-@find "$(DOC)/examples" -type d -empty -delete 2>/dev/null || :
 	-@rmdir "$(TO)/include/consens" "$(DOC)" 2>/dev/null || :
 	$(LDCONFIG)
 

@@ -16,6 +16,7 @@ cp config/systemd/consens.service "$tree/debian"
 for unit in consens-backup.service consens-backup.timer consens-backup-hourly.timer; do
     cp "config/systemd/$unit" "$tree/debian/consens.$unit"
 done
+cp config/systemd/consens-sync@.service "$tree/debian/consens-client.consens-sync@.service"
 {
     printf 'Copyright 2026 The consens contributors\n\n'
     fold -s -w 80 LICENSE
@@ -23,12 +24,12 @@ done
 cat >"$tree/debian/changelog" <<EOF
 consens ($version) unstable; urgency=medium
 
-  * Release $version. /usr/share/doc/consens/upgrading.md lists its changes.
+  * Release $version. /usr/share/doc/consens/upgrading.md has the steps.
 
  -- $(sed -n 's/^Maintainer: //p' config/debian/control)  $(date -uRd "@${SOURCE_DATE_EPOCH:-$(date +%s)}")
 EOF
 
-# Without packages of debug symbols, build/deb/*.deb is what a user installs.
+# Without packages of debug symbols, build/deb/*.deb is what a server installs.
 export DEB_BUILD_OPTIONS="noautodbgsym ${DEB_BUILD_OPTIONS:-}"
 (cd "$tree" && dpkg-buildpackage --build=binary --no-sign --no-pre-clean)
 ls build/deb/*.deb

@@ -1,17 +1,20 @@
 #!/usr/bin/env bash
-# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade, TLS and a purge.
+# The Debian packages under systemd: README's examples, the sandbox, restarts, the journal, an upgrade and the way back,
+# TLS, a purge, and a client's machine.
 # shellcheck disable=SC2016 # the guest's shell expands these
 # shellcheck source=tests/deploy/lib.sh
 . tests/deploy/lib.sh
 prepare_packages
-dpkg-deb -R build/deb/consens_*.deb "$work/earlier"
-strip -o "$work/earlier/usr/bin/consens" "$(tests/released/build.sh a808278)"
-sed -i 's/^Version:.*/Version: 0.8.0/' "$work/earlier/DEBIAN/control"
-dpkg-deb -Znone -b "$work/earlier" >/dev/null
+mkdir "$work/earlier"
+git archive a808278 LICENSE config | tar -xC "$work/earlier"
+tests/deploy/packages/wrap.sh "$work/earlier" 0.8.0 "$(tests/released/build.sh a808278)" &>"$work/node-wrap.log" || abort "0.8.0's package"
+cp "$work"/earlier/build/deb/consens_*.deb "$work/earlier.deb"
 sed -n '/^ \*     #include <consens/,/^ \*     }$/s/^ \*\(     \)\{0,1\}//p' include/consens/client.h >"$work/example.c"
 boot "$work"/{build,earlier.deb,example.c}
 
-INSTALL='dpkg -i build/deb/consens_*.deb'
+INSTALL='dpkg -i build/deb/consens[_-]*.deb'
+APT='cd build/deb; apt() { command apt -y "$@"; }'
+manual=config/docs/install.md
 PID='$(systemctl show -P MainPID consens)'
 serves() { is "$1" mydata "$(inside 'consens ready --wait 1m >/dev/null; consens get mykey')"; }
 settings() { inside 'cat /etc/consens/consens.cfg /etc/default/consens'; }
@@ -19,6 +22,10 @@ data() { inside 'find /var/{lib,backups}/consens -type f -exec cksum {} + | sort
 journal() { inside "journalctl --sync; journalctl -o cat -t consens -p $1"; }
 
 # ---- install
+
+before=$APT follow $manual 'apt install ./consens-client'
+is 'the client starts nothing' '' "$(inside 'ss -Hltn; systemctl list-units --no-legend "consens*"; find /etc/systemd -name "consens*"')"
+must 'so a command without endpoints fails' '! consens put mykey mydata --timeout 1s'
 
 must 'the packages install as README says' "$(grep -oP 'make deb && sudo \K[^\x60]+' README.md || echo false) -y"
 must 'the node listens when apt returns' 'curl -f localhost:3000/-/live; consens ready --wait 1m'
@@ -55,16 +62,30 @@ like 'and the warning' CONSENS_NOTHING "$(journal warning..warning)"
 
 # ---- upgrade, remove, purge
 
-must "0.8.0's program is installed" 'echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
-    rm -r /var/lib/consens/single; dpkg -i earlier.deb; consens ready --wait 1m; consens put mykey mydata'
+must "0.8.0's package is installed" 'dpkg -P consens consens-client; rm -r /var/lib/consens/single; dpkg -i earlier.deb
+    echo CONSENS_NODE=single >/etc/default/consens; echo "# edited" >>/etc/consens/consens.cfg
+    consens ready --wait 1m; consens put mykey mydata'
 edited=$(settings)
-must 'an upgrade restarts the node on the new one' "$INSTALL; test /proc/$PID/exe -ef /usr/bin/consens"
-serves 'the data stays'
+backup() { inside 'cksum /var/backups/consens/keys.snapshot'; }
+saved=$(backup)
+changes() { # WHAT, RELEASE, COMMANDS
+    must "$1 restarts the node" "$3; test /proc/$PID/exe -ef /usr/bin/consens; consens version"
+    like "as $2" "$2" "${output##*$'\n'}"
+    serves 'the data stays'
+    is 'and so do the settings and the backup' "$edited $saved" "$(settings) $(backup)"
+    is 'the service and its timer are on' 'active enabled active enabled' \
+        "$(inside 'systemctl show -P ActiveState,UnitFileState consens consens-backup.timer' | xargs)"
+}
+release=$(dpkg-deb -f build/deb/consens_*.deb Version)
+changes 'an upgrade' "$release" "$APT; $(block $manual 'apt install ./consens_')"
+changes 'a new client package alone' "$release" 'dpkg -i build/deb/consens-client_*.deb'
+changes 'the way back' 0.8.0 'systemctl disable --now consens-backup-hourly.timer; apt install -y --allow-downgrades ./earlier.deb'
+changes 'an upgrade by dpkg' "$release" "$INSTALL"
 must 'removing the package stops the node' 'dpkg -r consens; ! pgrep -x consens'
 is 'the settings stay' "$edited" "$(settings)"
 kept=$(data)
 like 'there are files to keep' keys.snapshot "$kept"
-must 'the packages are purged' 'dpkg -P consens libconsens0 libconsens-dev'
+must 'the packages are purged' 'dpkg -P consens consens-client libconsens0 libconsens-dev'
 like 'which says where the data is' 'data in /var/lib/consens is kept' "$output"
 is 'data and backups are untouched' "$kept" "$(data)"
 is 'nothing else is left' '' "$(inside 'find /etc /usr -name "*consens*"')"
@@ -82,4 +103,25 @@ must "security.md's commands work in the sandbox" 'echo 127.0.1.1 kv1.example.or
     $(block config/docs/security.md 'token add web')"
 like 'and write over TLS' created "$output"
 follow config/README.md 'consens ready --wait 5m'
+
+# ---- a client's machine. A copy of the program stands in for the cluster, on the same data.
+
+must 'only the client is left' 'consens token add site --read web/ --config consens.cfg >web.token; cp /usr/bin/consens .
+    dpkg -P consens; rm /etc/consens/secret; mkdir /etc/nginx
+    systemd-run -d -u cluster ./consens server --config consens.cfg --node n1; consens ready --wait 1m --config consens.cfg --node n1
+    systemd-run -u nginx -p "ExecReload=cp /etc/nginx/consens/greeting /root/loaded" sleep 1d'
+delivers() { must "$1" "$2; consens put web/greeting '$1' --config consens.cfg; soon grep -qsx '$1' loaded"; }
+follow $manual CONSENS_TOKEN=
+follow $manual 'set -a'
+like 'a script can load the file' greeting "$output"
+delivers 'the unit delivers a key, and reloads' "$(block $manual SYNC_ARGUMENTS=)"
+SYNC='$(systemctl show -P MainPID consens-sync@web)'
+delivers 'it returns after SIGKILL' "kill -9 $SYNC"
+delivers 'it restarts in an upgrade' "dpkg -i build/deb/consens-client_*.deb; test /proc/$SYNC/exe -ef /usr/bin/consens"
+must 'without endpoints, it fails and keeps the files' 'sed -i.whole /ENDPOINTS/d /etc/consens/client.env; systemctl restart consens-sync@web || :
+    soon systemctl is-failed consens-sync@web; test -s /etc/nginx/consens/greeting; mv /etc/consens/client.env{.whole,}'
+delivers 'an argument may have spaces' "sed -i \"s| -- | --check 'touch /root/checked'&|\" /etc/consens/sync-web.env
+    systemctl restart consens-sync@web"
+must 'the client is purged' 'test -e checked; dpkg -P consens-client; test -s /etc/nginx/consens/greeting'
+is 'with its unit' inactive "$(inside 'find /etc/systemd -name "consens*"; systemctl is-active consens-sync@web')"
 is_unharmed

@@ -16,7 +16,7 @@ sed -i '/LISTEN_CLIENT/s|$|,https://127.0.0.1:2479|' "$work/m1.env"
 echo 'DAEMON_ARGS="--key-file /etc/etcd/key --cert-file /var/lib/etcd/cert"' >>"$work/m1.env"
 boot "$work"/{build,override.conf,m?.env,pki}
 
-INSTALL='dpkg -i build/deb/consens_*.deb'
+INSTALL='dpkg -i build/deb/consens[_-]*.deb'
 others() { echo 'for m in m2 m3; do '"${2:-}"' systemd-run -u $m -p EnvironmentFile=/root/$m.env '"$1"' --name $m --data-dir /srv/$m; done'; } # PROGRAM, BEFORE EACH
 written=0
 serves() {

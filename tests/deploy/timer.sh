@@ -6,8 +6,10 @@
 manual=config/docs/backup.md
 prepare_packages
 dpkg-deb -R build/deb/consens_*.deb "$work/earlier"
+dpkg-deb -x build/deb/consens-client_*.deb "$work/earlier"
+rm "$work/earlier/DEBIAN/triggers"
 find "$work/earlier" -name 'consens-backup*' -delete
-sed -i 's/^Version:.*/Version: 0.7.0/' "$work/earlier/DEBIAN/control"
+sed -i 's/^Version:.*/Version: 0.7.0/; /^Depends:/d' "$work/earlier/DEBIAN/control"
 sed -Ei '/consens-backup/s/deb-systemd-(helper|invoke)/false/' "$work/earlier/DEBIAN"/p*
 dpkg-deb -Znone -b "$work/earlier" >/dev/null
 block config/docs/move-from-etcd.md '[Service]' >"$work/override.conf"
@@ -15,7 +17,7 @@ block $manual 'rclone rcat' >"$work/copy-backup"
 printf '%s\n' '[offsite]' 'type = alias' 'remote = /var/backups/consens/remote' >"$work/rclone.conf"
 boot "$work"/{build,earlier.deb,override.conf,copy-backup,rclone.conf} /usr/bin/{age,age-keygen,rclone}
 
-INSTALL='dpkg -i build/deb/consens_*.deb'
+INSTALL='dpkg -i build/deb/consens[_-]*.deb'
 RUN='systemctl reset-failed; systemctl start consens-backup'
 timer() { inside "systemctl show -P ActiveState,UnitFileState consens-backup${1:-}.timer" | xargs; }
 saves() { # WHAT, KEYS, COMMANDS
@@ -30,13 +32,17 @@ is 'the timer runs' 'active enabled' "$(timer)"
 must 'the package is upgraded' "$INSTALL; consens ready --wait 1m; consens put a 1"
 is 'it still runs' 'active enabled' "$(timer)"
 is 'and so does the hourly one' 'active enabled' "$(timer -hourly)"
+saves 'the next hour has a backup' 1 'rm -f /var/backups/consens/*; last() { systemctl show -P LastTriggerUSec consens-backup-hourly.timer; }
+    earlier=$(last); has_fired() { [ "$(last)" != "$earlier" ]; }
+    date -s "$(systemctl show -P NextElapseUSecRealtime consens-backup-hourly.timer) 5 seconds ago"; SECONDS=0
+    soon has_fired; soon journalctl -u consens-backup -g Finished'
 inside 'systemctl stop consens-backup.timer'
 is 'which stops with it' 'inactive enabled' "$(timer -hourly)"
 inside 'systemctl disable consens-backup-hourly.timer; systemctl start consens-backup.timer'
 # systemd draws the random delay anew whenever the clock is set.
 saves 'the next day has a backup of the single node' 1 'printf "[Timer]\nRandomizedDelaySec=0\n" |
     install -D -m 644 /dev/stdin /run/systemd/system/consens-backup.timer.d/now.conf; systemctl daemon-reload
-    date -s "tomorrow 04:14:55"; SECONDS=0; soon journalctl -u consens-backup -g Finished'
+    rm /var/backups/consens/*; date -s "tomorrow 04:14:55"; SECONDS=0; soon journalctl -S 04:14 -u consens-backup -g Finished'
 must 'with the node stopped, a run fails' "systemctl stop consens; ! { $RUN; }"
 is 'and starts no node' inactive "$(inside 'systemctl is-active consens')"
 

@@ -81,7 +81,7 @@ is 'the header names no other library' '' \
     "$(grep -niE '\bzmq_|msgpack_|include <(zmq|msgpack)' "$to/include/consens/client.h")"
 
 # ---- the links of the manuals
-is 'the links between the installed manuals resolve' '' "$(tests/tools/docs.py "$to"/share/doc/consens/*.md 2>&1)"
+is 'the links between the installed manuals resolve' '' "$(find "$to/share/doc" -name '*.md' -exec tests/tools/docs.py {} + 2>&1)"
 
 # ---- man page and completions
 share=$to/share

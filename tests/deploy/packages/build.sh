@@ -12,7 +12,7 @@ sed -i 's/\(define RELEASE_VERSION\) .*/\1 "7.8.9"/' src/base/level.h
 DEB_BUILD_OPTIONS=noopt DEB_CFLAGS_APPEND=-g0 make deb >"$work/node-0.log" 2>&1
 is "make deb" 0 $?
 cd build/deb || exit 1
-is "there are three packages of that version" "consens_7.8.9 libconsens-dev_7.8.9 libconsens0_7.8.9" \
+is "there are four packages of that version" "consens-client_7.8.9 consens_7.8.9 libconsens-dev_7.8.9 libconsens0_7.8.9" \
     "$(printf '%s\n' *.deb | cut -d_ -f1,2 | LC_ALL=C sort | paste -sd ' ')"
 lintian --allow-root --fail-on error,warning ./*.changes
 is "lintian finds no error and no warning" 0 $?
@@ -29,3 +29,6 @@ is "no file is called etcd, and no package names it as a relation" "" \
     done)"
 root/usr/bin/consens config check root/usr/share/consens/consens.cfg
 is "the settings are valid" 0 $?
+is "the files that they name are installed" "" \
+    "$(grep -ohE 'usr/share/doc/\S*\w' root/usr/share/consens/* | env -C root xargs ls 2>&1 >/dev/null)"
+is "the links between the manuals resolve" "" "$(find "$PWD/root" -name '*.md' -exec "$here/../tools/docs.py" {} + 2>&1)"

@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# wrap.sh DIRECTORY VERSION PROGRAM: builds packages around a finished program, with the packaging in DIRECTORY/config.
+# They are left in DIRECTORY/build/deb.
+set -eu
+install -D "$3" "$1/src/consens"
+cd "$1"
+mkdir -p include tests/interop
+touch tests/{tests.mk,interop/vectors.json}
+rm config/debian/lib*.install
+cat >Makefile <<'END'
+all:
+install:
+	install -D src/consens $(DESTDIR)/usr/bin/consens
+	install -D -m 644 config/README.md $(DESTDIR)/usr/share/doc/consens/operations.md
+END
+config/debian/build.sh "$2"
