@@ -208,6 +208,15 @@ static int64_t size_of(void *context, int handle)
     return fstat(handle, &status) == 0 ? (int64_t)status.st_size : -errno;
 }
 
+/* Holes count only on file systems that are known to store written zeros. */
+static bool
+lacks_space(const struct file_system *system, int handle, const struct statx *status)
+{
+    bool stores_zeros = system->can_allocate || system->is_memory || system->is_no_copy;
+    return (stores_zeros && status->stx_blocks * S_BLKSIZE < status->stx_size) ||
+           (system->is_no_copy && !file_system_is_no_copy(handle));
+}
+
 /*
  * The creation time survives a move within the file system, and each copy has its own. Inodes are
  * only the fallback: some file systems renumber them when mounted.
@@ -216,7 +225,8 @@ static int identify(void *context, int handle, struct files_identity *out_identi
 {
     struct statx status;
     int descriptor = handle == FILES_DIRECTORY ? disk_of(context)->directory : handle;
-    unsigned int wanted = STATX_BTIME | STATX_INO | STATX_NLINK;
+    unsigned int wanted =
+        STATX_BTIME | STATX_INO | STATX_NLINK | STATX_SIZE | STATX_BLOCKS;
     if (statx(descriptor, "", AT_EMPTY_PATH, wanted, &status) != 0) {
         return -errno;
     }
@@ -225,9 +235,9 @@ static int identify(void *context, int handle, struct files_identity *out_identi
                                        status.stx_btime.tv_nsec
                                  : status.stx_ino;
     out_identity->link_count = status.stx_nlink;
-    out_identity->is_copied_on_write = handle != FILES_DIRECTORY &&
-                                       disk_of(context)->file_system.is_no_copy &&
-                                       !file_system_is_no_copy(handle);
+    out_identity->lacks_space =
+        handle != FILES_DIRECTORY &&
+        lacks_space(&disk_of(context)->file_system, handle, &status);
     return 0;
 }
 

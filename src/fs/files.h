@@ -35,8 +35,8 @@ struct files_identity { // of a file or the directory
     // Differs in a copy: the creation time in ns, or the inode if that is unknown; 0 if both are.
     uint64_t id;
     uint32_t link_count; // number of hard links, in this directory and elsewhere
-    // The file has no reserved space, but a new file would (btrfs).
-    bool is_copied_on_write;
+    // The file has no reserved space, but a new file would: it is sparse, or btrfs copies it.
+    bool lacks_space;
 };
 
 struct files_message {

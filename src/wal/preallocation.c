@@ -15,6 +15,15 @@ enum wal_fill wal_choose_fill(const struct wal *wal)
                                                       : WAL_FILL_IN_STEPS;
 }
 
+/* Zeros only make syncs cheaper, so a log that does not sync starts without them. */
+static enum wal_fill startup_fill(const struct wal *wal)
+{
+    if (wal->settings.is_sparse) {
+        return WAL_FILL_SPARSE;
+    }
+    return wal->settings.durability == WAL_NONE ? WAL_FILL_ALLOCATE : WAL_FILL_AT_ONCE;
+}
+
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
 {
     *out_number = wal->segment.number + wal->ready_count + 1;
@@ -90,7 +99,7 @@ enum wal_status preallocation_ensure(struct wal *wal)
     char error[WAL_ERROR_BYTES] = "";
     enum wal_status status =
         segment_prepare(&wal->files, wal->settings.segment_bytes, number,
-                        WAL_FILL_AT_ONCE, error, sizeof error);
+                        startup_fill(wal), error, sizeof error);
     if (status == WAL_OK) {
         wal_adopt_segment(wal, number);
     } else if (status == WAL_FULL) {
@@ -126,7 +135,7 @@ static int is_usable(struct wal *wal, const char *name)
         return bytes < 0 ? (int)bytes : closed;
     }
     return (uint64_t)bytes == wal->settings.segment_bytes && identity.link_count <= 1 &&
-           !identity.is_copied_on_write;
+           !identity.lacks_space;
 }
 
 /* Keeps the ready segments that follow the log without a gap. Returns 0 or an errno. */
@@ -185,7 +194,7 @@ enum wal_status preallocation_prepare(struct wal *wal)
         char error[WAL_ERROR_BYTES] = "";
         enum wal_status status =
             segment_prepare(&wal->files, wal->settings.segment_bytes, number,
-                            WAL_FILL_AT_ONCE, error, sizeof error);
+                            startup_fill(wal), error, sizeof error);
         if (status == WAL_FULL || status == WAL_UNUSABLE) {
             wal_set_space_error(wal, error);
             wal_set_full(wal, status == WAL_FULL);

@@ -81,8 +81,8 @@ static int copy_file(struct wal *wal, int from, const char *name)
 /*
  * Replaces the last segment with a copy in two cases:
  * - It has other hard links. They belong to a backup, which the log must not modify.
- * - It has no reserved space (copy-on-write). If the copy fails, perhaps for lack of space, the
- *   log continues with the existing file.
+ * - It has no reserved space (copy-on-write, or sparse). If the copy fails, perhaps for lack of
+ *   space, the log continues with the existing file.
  */
 static int replace_by_copy(struct wal *wal, const char *name)
 {
@@ -91,7 +91,8 @@ static int replace_by_copy(struct wal *wal, const char *name)
     char copy[FILES_NAME_BYTES];
     int error = -files->identify(files->context, wal->segment.handle, &identity);
     bool has_links = identity.link_count > 1;
-    if (error != 0 || (!has_links && !identity.is_copied_on_write)) {
+    bool needs_space = identity.lacks_space && !wal->settings.is_sparse;
+    if (error != 0 || (!has_links && !needs_space)) {
         return error;
     }
     segment_name(copy, SEGMENT_PREPARE, wal->segment.number);

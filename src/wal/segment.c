@@ -174,14 +174,16 @@ uint8_t *segment_alloc_bulk(size_t bytes)
 }
 
 static int
-fill_with_zeros(const struct files *files, int handle, uint64_t bytes, size_t step_bytes)
+fill_with_zeros(const struct files *files, int handle, uint64_t bytes, enum wal_fill fill)
 {
+    size_t step_bytes = fill == WAL_FILL_AT_ONCE ? SEGMENT_CHUNK_BYTES : FILES_STEP_BYTES;
+    uint64_t from = fill == WAL_FILL_SPARSE ? bytes - FILES_ALIGN_BYTES : 0;
     size_t chunk = bytes < step_bytes ? (size_t)bytes : step_bytes;
     uint8_t *zeros =
         segment_alloc_bulk(bytes < SEGMENT_CHUNK_BYTES ? chunk : SEGMENT_CHUNK_BYTES);
     memset(zeros, 0, chunk);
     int error = 0;
-    for (uint64_t at = 0; at < bytes && error == 0;) {
+    for (uint64_t at = from; at < bytes && error == 0;) {
         size_t part = bytes - at < chunk ? (size_t)(bytes - at) : chunk;
         int64_t written = files->write_at(files->context, handle, zeros, part, at);
         error = files_write_error(written, part);
@@ -233,9 +235,7 @@ fill_and_close(const struct files *files, int handle, uint64_t bytes, enum wal_f
                     ? -files->allocate(files->context, handle, bytes)
                     : EOPNOTSUPP;
     if (error == EOPNOTSUPP) {
-        size_t step_bytes =
-            fill == WAL_FILL_AT_ONCE ? SEGMENT_CHUNK_BYTES : FILES_STEP_BYTES;
-        error = fill_with_zeros(files, handle, bytes, step_bytes);
+        error = fill_with_zeros(files, handle, bytes, fill);
     }
     if (error == 0) {
         error = -files->sync_file(files->context, handle);

@@ -37,6 +37,7 @@ struct wal_settings {
     uint64_t segment_bytes;  // a multiple of 4 KiB, at least 64 KiB; the server: 64 MiB
     uint32_t ready_segments; // number to preallocate, 1 to 8; the server: 2
     uint32_t durability;     // enum wal_durability
+    bool is_sparse;          // startup reserves no space, so a full disk is fatal (W6)
 
     // Bounds on the newest slots that recovery passes to the core (paxos_recovered.tail).
     uint32_t ring_entries;   // slots
@@ -280,6 +281,7 @@ enum wal_fill {
     WAL_FILL_AT_ONCE,  // writes zeros with large calls: no commit waits for the disk
     WAL_FILL_IN_STEPS, // writes zeros with small calls
     WAL_FILL_ALLOCATE, // writes nothing if the file system can do without; else IN_STEPS
+    WAL_FILL_SPARSE,   // writes only the last page, and reserves no space
 };
 
 /* The cheapest way for a running log, judged by the size of its recent blocks. */

@@ -134,13 +134,31 @@ static void files_without_the_flag_of_their_directory_are_known(void **state)
     struct files_identity identity = {0};
     machine.flags[handle] = 0;
     assert_int_equal(files->identify(files->context, handle, &identity), 0);
-    assert_true(identity.is_copied_on_write);
+    assert_true(identity.lacks_space);
     machine.flags[handle] = FS_NOCOW_FL;
     assert_int_equal(files->identify(files->context, handle, &identity), 0);
-    assert_false(identity.is_copied_on_write);
+    assert_false(identity.lacks_space);
     assert_int_equal(files->identify(files->context, FILES_DIRECTORY, &identity), 0);
-    assert_false(identity.is_copied_on_write);
+    assert_false(identity.lacks_space);
     assert_int_equal(files->close_file(files->context, handle), 0);
+}
+
+static void a_sparse_file_lacks_space_unless_zeros_may_be_compressed(void **state)
+{
+    struct files_fixture *fixture = *state;
+    const struct files *files = &fixture->files;
+    const uint32_t types[] = {EXT4, TMPFS, ZFS};
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        (void)warning_of(fixture, types[i]);
+        int handle = files->open_file(files->context, "one", i == 0);
+        struct files_identity identity = {0};
+        assert_int_equal(files->write_at(files->context, handle, fixture->page,
+                                         FILES_ALIGN_BYTES, 64 << 20),
+                         FILES_ALIGN_BYTES);
+        assert_int_equal(files->identify(files->context, handle, &identity), 0);
+        assert_int_equal(identity.lacks_space, types[i] != ZFS);
+        assert_int_equal(files->close_file(files->context, handle), 0);
+    }
 }
 
 int main(void)
@@ -152,6 +170,7 @@ int main(void)
         TEST(btrfs_gets_the_no_copy_flag),
         TEST(a_flag_that_cannot_be_set_is_told),
         TEST(files_without_the_flag_of_their_directory_are_known),
+        TEST(a_sparse_file_lacks_space_unless_zeros_may_be_compressed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -354,7 +354,7 @@ static int
 identify_on_btrfs(void *context, int handle, struct files_identity *out_identity)
 {
     int error = btrfs.identify(context, handle, out_identity);
-    out_identity->is_copied_on_write =
+    out_identity->lacks_space =
         handle != FILES_DIRECTORY && out_identity->id <= btrfs.last_old;
     return error;
 }

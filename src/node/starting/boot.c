@@ -123,6 +123,9 @@ static void fill_wal_settings(struct engine *engine)
         .segment_bytes = engine->settings->log_segment_bytes,
         .ready_segments = READY_SEGMENTS,
         .durability = engine->settings->log_durability,
+        // Only the nodes of `consens dev` have fault switches.
+        .is_sparse =
+            settings->log_durability == SETTINGS_NONE && settings->faults != NULL,
         .ring_entries = LIMIT_RING_ENTRIES,
         .ring_bytes = LIMIT_RING_BYTES,
         .window_entries = LIMIT_WINDOW_ENTRIES,

@@ -25,6 +25,7 @@ int statx(int directory, const char *path, int flags, unsigned mask, struct stat
         return -1;
     }
     out->stx_mask &= ~STATX_BTIME;
+    out->stx_blocks = out->stx_size / S_BLKSIZE + 1; // hides the holes
     (void)snprintf(link, sizeof link, "%s/%llu", getenv("ORIGINALS"), out->stx_ino);
     if (readlink(link, number, sizeof number - 1) > 0) {
         out->stx_ino = strtoull(number, NULL, 10);
