@@ -59,7 +59,7 @@ full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppch
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
     git systemd strace etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
     postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf python3-hpack haproxy
-    python3-yaml python3-cryptography acl dnsmasq-base age rclone'
+    python3-pytest python3-yaml python3-cryptography acl dnsmasq-base age rclone'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.

@@ -92,7 +92,9 @@ static const struct cli_command COMMANDS[] = {
       "\n",
      .notes =
       "The nodes use DIR/consens.cfg. Pass that file to \"consens server\" to restart\n"
-      "a node that you have killed.\n",
+      "a node that you have killed.\n\n"
+      "For tests: consens dev 1 --port 0 --durability none. With --port 0 and no\n"
+      "--data, the data is temporary, and the nodes stop with the parent process.\n",
      .options = cli_dev_options,
      .run = cli_run_dev},
     CLI_OPS(X)

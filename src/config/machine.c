@@ -57,6 +57,25 @@ bool machine_has_address(struct address address)
     return is_own;
 }
 
+uint32_t machine_reserve_port(void)
+{
+    const int on = 1;
+    const int off = 0;
+    struct sockaddr_storage any = {.ss_family = AF_INET6};
+    socklen_t bytes = sizeof any;
+    int handle = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (handle < 0) {
+        any.ss_family = AF_INET;
+        handle = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    }
+    (void)setsockopt(handle, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+    bool is_bound = bind(handle, (void *)&any, bytes) == 0 &&
+                    setsockopt(handle, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
+                    getsockname(handle, (void *)&any, &bytes) == 0;
+    // cppcheck-suppress resourceLeak
+    return is_bound ? address_of_socket((void *)&any).port : 0;
+}
+
 enum clue { CLUE_PEER_HOST, CLUE_NODE_NAME, CLUE_ADDRESS, CLUES }; // the strongest first
 
 static bool fits(enum clue clue,

@@ -22,6 +22,13 @@ bool machine_is_same_host(const char *left, const char *right);
 bool machine_has_address(struct address address);
 
 /*
+ * Reserves a free port until the process exits, with a socket that never listens. The kernel then
+ * chooses that port for no other socket, while listeners can bind it with SO_REUSEADDR.
+ * Returns 0 with errno set if no port is free.
+ */
+uint32_t machine_reserve_port(void);
+
+/*
  * Sets node_index to the node whose peer host, or else whose name, is the machine's name, or else
  * whose peer host is one of the machine's addresses, or else whose host does not resolve and whose
  * data directory exists. False if none fits, or several. If a host that does not resolve might have

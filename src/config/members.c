@@ -546,6 +546,7 @@ bool members_from_environment(const struct settings_source *source,
             source->node);
     }
     if (!own_node(source, settings, out_error)) {
+        error_add(out_error, ". For tests, \"consens dev 1 --port 0\" finds free ports");
         return false;
     }
     if (source->cluster != NULL && !add_members(source->cluster, settings, out_error)) {

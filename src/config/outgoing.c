@@ -66,7 +66,8 @@ bool outgoing_warn(const char *directory,
     unsigned long first = 0;
     unsigned long last = 0;
     out_warning->text[0] = '\0';
-    if (!read_range(directory, &first, &last)) {
+    // `consens dev` holds the ports that it chooses, and checks others before it starts.
+    if (settings->faults != NULL || !read_range(directory, &first, &last)) {
         return false;
     }
     char *reserved = read_line(directory, "ip_local_reserved_ports");

@@ -121,15 +121,20 @@ static void a_port_without_room_for_the_others_is_refused(void **state)
     assert_environment_refused(
         NULL, "45536",
         "PORT: HTTP port 45536 would put the port for clients at 65536 (45536 + "
-        "20000), above 65535; choose an HTTP port up to 45535");
+        "20000), above 65535; choose an HTTP port up to 45535"
+        ". For tests, \"consens dev 1 --port 0\" finds free ports");
     assert_environment_refused(
         "http://localhost:60000", NULL,
         "CLUSTER: HTTP port 60000 would put the port for peers at 70000 (60000 + "
         "10000), above 65535; choose an HTTP port up to 45535");
     assert_environment_refused(
-        NULL, "0", "PORT=0 is invalid: its port 0 is not between 1 and 65535");
-    assert_environment_refused(NULL, "http",
-                               "PORT=http is invalid: its port is not a number");
+        NULL, "0",
+        "PORT=0 is invalid: its port 0 is not between 1 and 65535"
+        ". For tests, \"consens dev 1 --port 0\" finds free ports");
+    assert_environment_refused(
+        NULL, "http",
+        "PORT=http is invalid: its port is not a number"
+        ". For tests, \"consens dev 1 --port 0\" finds free ports");
 }
 
 #define HIGH                                                                             \

@@ -6,28 +6,25 @@
 #include "base/log.h"
 #include "base/plural.h"
 #include "cli/commands.h"
+#include "cli/deliver/disk_tree.h"
 #include "cli/options.h"
 #include "config/address.h"
+#include "config/environment.h"
 #include "config/members.h"
 #include "config/value.h"
+#include "fs/files.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 enum {
     DEFAULT_NODES = 3,
     DEFAULT_PORT = 3000,
     EVERY_MIN_MS = 1000,
     EVERY_MAX_MS = 3600000,
-};
-
-struct dev_options { // NULL: not given
-    const char *data;
-    const char *port;
-    const char *log_level;
-    bool has_etcd;
-    bool adopts;
-    const char *every;
-    const char *faults[DEV_FAULTS];
 };
 
 /* ---- options ------------------------------------------------------------------------ */
@@ -67,28 +64,28 @@ static uint32_t find_last(const struct dev *dev)
     return number;
 }
 
-static bool read_port(const struct dev_options *options, struct dev *dev)
+static bool read_port(const char *text, struct dev *dev)
 {
-    const char *text = options->port;
     uint32_t max =
         ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - DEV_PORT_STEP * (find_last(dev) - 1);
     uint32_t port = text == NULL ? DEFAULT_PORT : read_number(text, max);
     if (port == 0) {
         log_message("consens dev: --port \"%s\" is invalid: expected 1 to %u, "
-                    "because a cluster of %s needs ports up to BASE + %u",
+                    "because a cluster of %s needs ports up to BASE + %u; "
+                    "--port 0 chooses free ports",
                     text, max, plural_of(find_last(dev), "node").text,
                     ADDRESS_PORT_MAX - max);
     }
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
         struct dev_node *node = &dev->nodes[i];
-        node->number = i + 1;
         node->port = port + i * DEV_PORT_STEP;
-        if (options->has_etcd) {
+        node->peer_port = node->port + MEMBERS_PEER_STEP;
+        node->client_port = node->port + MEMBERS_CLIENT_STEP;
+        if (dev->given.has_etcd) {
             node->etcd_port = port == DEFAULT_PORT
                                   ? MEMBERS_ETCD_PORT + i * MEMBERS_ETCD_STEP
                                   : node->port + 1;
         }
-        (void)snprintf(node->name, sizeof node->name, "n%u", node->number);
     }
     return port != 0;
 }
@@ -118,10 +115,10 @@ static bool read_fault(enum dev_fault fault, const char *text, struct dev *dev)
     return true;
 }
 
-static bool read_faults(const struct dev_options *options, struct dev *dev)
+static bool read_faults(struct dev *dev)
 {
     const struct value_rule rule = {VALUE_DURATION, EVERY_MIN_MS, EVERY_MAX_MS, 0};
-    const char *every = options->every != NULL ? options->every : "10s";
+    const char *every = dev->given.every != NULL ? dev->given.every : "10s";
     struct value period;
     struct error error = {0};
     if (!value_parse(&rule, every, &period, &error)) {
@@ -129,14 +126,14 @@ static bool read_faults(const struct dev_options *options, struct dev *dev)
         return false;
     }
     for (int i = 0; i < DEV_FAULTS; i++) {
-        if (!read_fault((enum dev_fault)i, options->faults[i], dev)) {
+        if (!read_fault((enum dev_fault)i, dev->given.faults[i], dev)) {
             return false;
         }
         if (dev->victims[i] != NULL) {
             dev->phase_ms = period.number / 2;
         }
     }
-    if (options->every != NULL && dev->phase_ms == 0) {
+    if (dev->given.every != NULL && dev->phase_ms == 0) {
         log_message("consens dev: --every needs one of --kill, --pause, --partition "
                     "or --slow-disk");
         return false;
@@ -146,9 +143,7 @@ static bool read_faults(const struct dev_options *options, struct dev *dev)
 
 /* ---- the command -------------------------------------------------------------------- */
 
-static int prepare(const struct dev_options *options,
-                   const struct cli_arguments *arguments,
-                   struct dev *dev)
+static int prepare(const struct cli_arguments *arguments, struct dev *dev)
 {
     uint32_t count = 0;
     if (!read_count(arguments, &count)) {
@@ -169,15 +164,33 @@ static int prepare(const struct dev_options *options,
             dev->data, existing, count, existing);
         return CLI_USAGE;
     }
-    if (!read_port(options, dev) || !read_faults(options, dev)) {
+    if ((!dev->chooses_ports && !read_port(dev->given.port, dev)) || !read_faults(dev)) {
         return CLI_USAGE;
     }
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
-        if (dev->nodes[i].origin != DEV_ABSENT && !dev_check_ports(&dev->nodes[i])) {
+        struct dev_node *node = &dev->nodes[i];
+        node->number = i + 1;
+        (void)snprintf(node->name, sizeof node->name, "n%u", node->number);
+        if (node->origin != DEV_ABSENT && !dev_claim_ports(dev, node)) {
             return CLI_UNAVAILABLE;
         }
     }
     return dev_write_members(dev);
+}
+
+static bool make_temporary(struct dev *dev)
+{
+    static char path[DEV_PATH_BYTES];
+    char variable[ENVIRONMENT_TEXT_BYTES];
+    const char *parent = environment_read("TMPDIR", variable);
+    (void)snprintf(path, sizeof path, "%.4000s/consens-dev-XXXXXX",
+                   parent != NULL ? parent : "/tmp");
+    dev->data = mkdtemp(path);
+    if (dev->data == NULL) {
+        log_message("consens dev: %s cannot be created: %s; set TMPDIR or --data", path,
+                    files_strerror(errno).text);
+    }
+    return dev->data != NULL;
 }
 
 #define FIELD(name) CLI_FIELD(struct dev_options, name)
@@ -185,10 +198,12 @@ const struct cli_option cli_dev_options[] = {
     {"data", "DIR", FIELD(data), "data directory. Default: ./consens-dev"},
     {"port", "BASE", FIELD(port),
      "HTTP port of n1; each further node adds 1000. A node's\n"
-     "peer port is 10000 higher, its client port 20000"},
+     "peer port is 10000 higher, its client port 20000.\n"
+     "0 chooses free ports, and prints them as a line of JSON"},
     {"etcd", NULL, FIELD(has_etcd),
      "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
      "so on. With another BASE, on each node's HTTP port + 1"},
+    {"durability", "MODE", FIELD(durability), "sync (default), interval:TIME or none"},
     {"log-level", "LEVEL", FIELD(log_level), "error, warn, info (default) or debug"},
     {"adopt", NULL, FIELD(adopts), "accept data that was copied from elsewhere"},
     {.help =
@@ -208,15 +223,23 @@ const struct cli_option cli_dev_options[] = {
 int cli_run_dev(int argc, char **argv)
 {
     static struct dev dev; // the settings of seven nodes are too large for the stack
-    struct dev_options given = {.data = "./consens-dev"};
+    struct dev_options given = {0};
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, cli_dev_options, &given, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    dev = (struct dev){.data = given.data,
-                       .log_level = given.log_level,
-                       .adopts = given.adopts};
-    code = prepare(&given, &arguments, &dev);
-    return code == CLI_OK ? dev_run(&dev) : code;
+    dev = (struct dev){.given = given};
+    dev.data = given.data != NULL ? given.data : "./consens-dev";
+    dev.chooses_ports = given.port != NULL && strcmp(given.port, "0") == 0;
+    dev.is_temporary = dev.chooses_ports && given.data == NULL;
+    if (dev.is_temporary && !make_temporary(&dev)) {
+        return CLI_UNUSABLE;
+    }
+    code = prepare(&arguments, &dev);
+    code = code == CLI_OK ? dev_run(&dev) : code;
+    if (dev.is_temporary) {
+        disk_tree_discard(AT_FDCWD, dev.data);
+    }
+    return code;
 }

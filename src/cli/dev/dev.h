@@ -16,10 +16,22 @@ enum {
 
 enum dev_fault { DEV_KILL, DEV_PAUSE, DEV_PARTITION, DEV_SLOW_DISK, DEV_FAULTS };
 
-struct dev {
+struct dev_options { // NULL: not given
     const char *data;
-    const char *log_level;                     // NULL: the default
-    bool adopts;                               // --adopt, for the first start
+    const char *port;
+    const char *log_level;
+    const char *durability;
+    bool has_etcd;
+    bool adopts; // cleared after the first start
+    const char *every;
+    const char *faults[DEV_FAULTS];
+};
+
+struct dev {
+    struct dev_options given;
+    const char *data;
+    bool chooses_ports; // --port 0; stdout is then meant for a program
+    bool is_temporary;  // the cluster ends with the parent process, and `data` is deleted
     char config[DEV_PATH_BYTES];               // DATA/consens.cfg
     struct dev_node nodes[SETTINGS_NODES_MAX]; // n1 to n7, members or not
     struct dev_node *victims[DEV_FAULTS];      // NULL: this fault is not injected
@@ -32,8 +44,8 @@ struct dev {
 uint32_t dev_count_members(const struct dev *dev);
 /* Takes the members from the file of an earlier run, if there is one. Returns an exit code. */
 int dev_read_members(struct dev *dev);
-/* True if the node's ports are free. */
-bool dev_check_ports(const struct dev_node *node);
+/* Checks that the node's ports are free, or with --port 0 reserves free ones. */
+bool dev_claim_ports(const struct dev *dev, struct dev_node *node);
 /* Writes the members to the file, and loads their settings from it. Returns an exit code. */
 int dev_write_members(struct dev *dev);
 /* Drops a node that has exited from the members, and moves its data aside to free its name. */

@@ -10,8 +10,9 @@
 #include "cli/commands.h"
 #include "cli/dev/dev.h"
 #include "config/address.h"
-#include "config/members.h"
+#include "config/machine.h"
 #include "fs/files.h"
+#include "node/starting/nearby_data.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -39,24 +40,36 @@ uint32_t dev_count_members(const struct dev *dev)
     return count;
 }
 
-bool dev_check_ports(const struct dev_node *node)
+bool dev_claim_ports(const struct dev *dev, struct dev_node *node)
 {
     static const char *const USES[] = {"HTTP", "between nodes", "msgpack over ZeroMQ",
                                        "etcd's API"};
-    const uint32_t ports[] = {node->port, node->port + MEMBERS_PEER_STEP,
-                              node->port + MEMBERS_CLIENT_STEP, node->etcd_port};
-    for (size_t i = 0; i < sizeof ports / sizeof ports[0] && ports[i] != 0; i++) {
-        int error = ports[i] > ADDRESS_PORT_MAX ? ERANGE : dev_try_port(ports[i]);
+    uint32_t *ports[] = {&node->port, &node->peer_port, &node->client_port,
+                         &node->etcd_port};
+    size_t count = sizeof ports / sizeof ports[0] - (dev->given.has_etcd ? 0 : 1);
+    for (size_t i = 0; i < count; i++) {
+        int error = *ports[i] > ADDRESS_PORT_MAX ? ERANGE : dev_try_port(*ports[i]);
+        if (*ports[i] == 0) {
+            *ports[i] = machine_reserve_port();
+            error = *ports[i] == 0 ? errno : 0;
+        }
         if (error != 0) {
             log_message("consens dev: port %u of %s (%s) cannot be used: %s. "
                         "Stop the process that listens there, or choose other "
                         "ports: consens dev --port BASE (n1 uses BASE, the next node "
                         "BASE + %d)",
-                        ports[i], node->name, USES[i],
+                        *ports[i], node->name, USES[i],
                         error == EADDRINUSE ? "it is in use" : files_strerror(error).text,
                         DEV_PORT_STEP);
             return false;
         }
+    }
+    // With new ports, a second start would overwrite the file of a running cluster.
+    char path[DEV_PATH_BYTES];
+    (void)snprintf(path, sizeof path, "%s/%s", dev->data, node->name);
+    if (dev->chooses_ports && nearby_data_is_locked(path)) {
+        log_message("consens dev: %s is in use; stop its node, or omit --data", path);
+        return false;
     }
     return true;
 }
@@ -139,7 +152,11 @@ static bool write_config(const struct dev *dev, const char *directory)
             continue;
         }
         format_line(i, (int)node->origin, line);
-        (void)fprintf(file, "%s            http = \"127.0.0.1:%u\"\n", line, node->port);
+        (void)fprintf(file,
+                      "%s            http = \"127.0.0.1:%u\"\n"
+                      "            peer = \"tcp://127.0.0.1:%u\"\n"
+                      "            client = \"tcp://127.0.0.1:%u\"\n",
+                      line, node->port, node->peer_port, node->client_port);
         if (node->etcd_port != 0) {
             (void)fprintf(file, "            etcd = \"127.0.0.1:%u\"\n", node->etcd_port);
         }
@@ -174,8 +191,9 @@ static bool load_settings(const struct dev *dev, struct dev_node *node)
     struct error error = {0};
     struct settings_source source = {.file = dev->config,
                                      .node = node->name,
-                                     .log_level = dev->log_level,
-                                     .is_adopt = dev->adopts};
+                                     .log_level = dev->given.log_level,
+                                     .durability = dev->given.durability,
+                                     .is_adopt = dev->given.adopts};
     const struct dev_node *contact = choose_contact(dev, node);
     if (node->origin != DEV_FOUNDER && contact != NULL) {
         (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", contact->port);
@@ -210,7 +228,7 @@ int dev_write_members(struct dev *dev)
             code = CLI_USAGE;
         }
     }
-    dev->adopts = false;
+    dev->given.adopts = false;
     return code;
 }
 

@@ -54,12 +54,12 @@ void dev_node_fini(struct dev_node *node)
     buffer_fini(&node->line);
 }
 
-static _Noreturn void run_child(struct dev_node *node, int output, const sigset_t *mask)
+static _Noreturn void
+run_child(struct dev_node *node, pid_t parent, int output, const sigset_t *mask)
 {
-    pid_t parent = getppid();
     int null_input = open("/dev/null", O_RDONLY | O_CLOEXEC);
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
-    if (getppid() != parent || parent == 1) {
+    if (getppid() != parent) {
         _exit(EXIT_FAILURE); // the parent exited before the prctl()
     }
     (void)setpgid(0, 0);
@@ -80,10 +80,11 @@ bool dev_node_start(struct dev_node *node, const sigset_t *mask)
         return false;
     }
     (void)fflush(NULL); // the child would print buffered output again
+    pid_t parent = getpid();
     pid_t pid = fork();
     if (pid == 0) {
         (void)close(ends[0]);
-        run_child(node, ends[1], mask);
+        run_child(node, parent, ends[1], mask);
     }
     int error = errno;
     (void)close(ends[1]);
@@ -183,18 +184,11 @@ void dev_node_print(struct dev_node *node, bool is_coloured)
     }
 }
 
-static struct sockaddr_in loopback(uint32_t port)
-{
-    return (struct sockaddr_in){
-        .sin_family = AF_INET,
-        .sin_port = htons((uint16_t)port),
-        .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)},
-    };
-}
-
 int dev_try_port(uint32_t port)
 {
-    struct sockaddr_in address = loopback(port);
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_port = htons((uint16_t)port),
+                                  .sin_addr = {htonl(INADDR_LOOPBACK)}};
     int yes = 1;
     int handle = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (handle < 0) {
@@ -210,9 +204,8 @@ int dev_try_port(uint32_t port)
 
 bool dev_node_is_ready(const struct dev_node *node)
 {
-    const struct sockaddr_in address = loopback(node->port);
     const struct fetch_request request = {
-        .address = address_of_socket((const struct sockaddr *)&address),
+        .address = address_of_ipv4(INADDR_LOOPBACK, node->port),
         .path = "/-/ready",
         .patience_ms = PROBE_MS};
     struct fetch_response response;

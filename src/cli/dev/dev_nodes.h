@@ -31,12 +31,14 @@ struct dev_node {
     char name[DEV_NODE_NAME_BYTES]; // n1
     uint32_t number;                // 1
     uint32_t port;                  // of HTTP
-    uint32_t etcd_port;             // 0: off
-    struct settings settings;       // settings.faults equals `faults`
-    struct fault_switch *faults;    // shared with the child
-    pid_t pid;                      // 0: not running
-    int output;                     // pipe from its stdout and stderr; -1: closed
-    struct cs_buffer line;          // output after the last newline
+    uint32_t peer_port;
+    uint32_t client_port;
+    uint32_t etcd_port;          // 0: off
+    struct settings settings;    // settings.faults equals `faults`
+    struct fault_switch *faults; // shared with the child
+    pid_t pid;                   // 0: not running
+    int output;                  // pipe from its stdout and stderr; -1: closed
+    struct cs_buffer line;       // output after the last newline
 };
 
 /* Returns 0 if the loopback port is free, or the errno of binding it. */

@@ -13,7 +13,6 @@
 #include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/dev/dev.h"
-#include "config/members.h"
 #include "fs/files.h"
 
 #include <errno.h>
@@ -30,7 +29,9 @@
 enum {
     START_TIMEOUT_MS = 30 * 1000,
     STOP_TIMEOUT_MS = 5 * 1000, // until SIGKILL; a node's own limit is under 3 s
-    PROBE_EVERY_MS = 100,
+    REPEAT_MS =
+        1000, // make and timeout forward a signal that their whole group has received
+    PROBE_EVERY_MS = 10,
     SLOW_SYNC_MS = 200,
     COMMAND_BYTES = 128,
     X11_PORT = 6000, // n4's by default; the Fetch standard forbids it
@@ -49,6 +50,8 @@ struct run {
     int exit_code;
     int signals;       // signalfd
     sigset_t old_mask; // restored in the children
+    pid_t parent;
+    FILE *out; // for reports
     bool colours_out;
     bool colours_err;
     bool is_input_closed;
@@ -71,10 +74,10 @@ report(const struct run *run, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)fputs(run->colours_out ? "\033[1mdev |\033[0m " : "dev | ", stdout);
-    (void)vprintf(format, arguments);
-    (void)putchar('\n');
-    (void)fflush(stdout);
+    (void)fputs(run->colours_out ? "\033[1mdev |\033[0m " : "dev | ", run->out);
+    (void)vfprintf(run->out, format, arguments);
+    (void)fputc('\n', run->out);
+    (void)fflush(run->out);
     va_end(arguments);
 }
 
@@ -105,17 +108,33 @@ static void print_etcd(const struct dev *dev)
                  member_at(dev, 0)->etcd_port);
 }
 
-static void print_ready(const struct run *run)
+/* No value needs escaping. */
+static void print_json(const struct dev *dev)
 {
-    const struct dev *dev = run->dev;
+    for (uint32_t i = 0; i < dev_count_members(dev); i++) {
+        const struct dev_node *node = member_at(dev, i);
+        (void)printf("%s{\"name\":\"%s\",\"pid\":%ld,\"http\":\"http://127.0.0.1:%u\","
+                     "\"client\":\"tcp://127.0.0.1:%u\"",
+                     i == 0 ? "{\"nodes\":[" : "},", node->name, (long)node->pid,
+                     node->port, node->client_port);
+        if (dev->given.has_etcd) {
+            (void)printf(",\"etcd\":\"http://127.0.0.1:%u\"", node->etcd_port);
+        }
+    }
+    (void)puts("}]}");
+    (void)fflush(stdout);
+}
+
+static void print_ready(const struct dev *dev)
+{
     uint32_t count = dev_count_members(dev);
     const struct dev_node *first = member_at(dev, 0);
     (void)printf("\n%u %s ready.\n\n", count, count == 1 ? "node is" : "nodes are");
     for (uint32_t i = 0; i < count; i++) {
         const struct dev_node *node = member_at(dev, i);
         (void)printf("  %s  http://localhost:%u  tcp://localhost:%u  pid %ld%s\n",
-                     node->name, node->port, node->port + MEMBERS_CLIENT_STEP,
-                     (long)node->pid, remark_on_port(node));
+                     node->name, node->port, node->client_port, (long)node->pid,
+                     remark_on_port(node));
     }
     (void)printf("\nIn a browser:\n\n  http://localhost:%u/-/ui/\n", first->port);
     (void)printf("\nIn another terminal:\n\n"
@@ -268,7 +287,7 @@ static void add_node(struct run *run, enum dev_origin origin)
     while (node->origin != DEV_ABSENT) {
         node++;
     }
-    if (!dev_check_ports(node)) {
+    if (!dev_claim_ports(dev, node)) {
         return;
     }
     node->origin = origin;
@@ -349,8 +368,7 @@ static void probe_joining(struct run *run)
         if (node->is_joining && dev_node_is_ready(node)) {
             node->is_joining = false;
             report(run, "%s has joined: http://localhost:%u  tcp://localhost:%u%s",
-                   node->name, node->port, node->port + MEMBERS_CLIENT_STEP,
-                   remark_on_port(node));
+                   node->name, node->port, node->client_port, remark_on_port(node));
         }
     }
 }
@@ -426,7 +444,13 @@ static bool begin(struct run *run)
         log_message("consens dev: not enough memory or descriptors to start nodes");
         return false;
     }
-    run->colours_out = wants_colours(STDOUT_FILENO);
+    if (dev->chooses_ports) {
+        (void)signal(SIGPIPE,
+                     SIG_IGN); // a program may close the pipe once it has the ports
+    }
+    run->parent = getppid();
+    run->out = dev->chooses_ports ? stderr : stdout;
+    run->colours_out = wants_colours(fileno(run->out));
     run->colours_err = wants_colours(STDERR_FILENO);
     run->deadline_ms = clock_now_ms() + START_TIMEOUT_MS;
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX && run->state == STARTING; i++) {
@@ -457,17 +481,20 @@ static void wait_for_event(struct run *run)
 
 static void handle_signals(struct run *run)
 {
-    struct signalfd_siginfo signal;
-    while (read(run->signals, &signal, sizeof signal) == (ssize_t)sizeof signal) {
-        if (signal.ssi_signo == SIGCHLD) {
+    struct signalfd_siginfo info;
+    while (read(run->signals, &info, sizeof info) == (ssize_t)sizeof info) {
+        if (info.ssi_signo == SIGCHLD) {
             continue; // reap_all() polls every child
         }
         if (run->state == STOPPING) {
-            run->deadline_ms = 0; // a second signal kills the nodes at once
+            if (clock_now_ms() + STOP_TIMEOUT_MS >= run->deadline_ms + REPEAT_MS) {
+                run->deadline_ms = 0; // a later signal kills the nodes at once
+            }
             continue;
         }
+        (void)signal(SIGPIPE, SIG_IGN); // Ctrl-C has also ended the reader of a pipe
         if (run->colours_out) {
-            (void)putchar('\n'); // after the terminal's ^C
+            (void)fputc('\n', run->out); // after the terminal's ^C
         }
         report(run, "stopping %s", plural_of(dev_count_members(run->dev), "node").text);
         stop(run);
@@ -485,7 +512,7 @@ static void probe_nodes(struct run *run, uint64_t now_ms)
     if (are_ready) {
         run->state = SERVING;
         run->due_ms = dev->phase_ms > 0 ? now_ms + dev->phase_ms : UINT64_MAX;
-        print_ready(run);
+        (dev->chooses_ports ? print_json : print_ready)(dev);
     } else if (now_ms >= run->deadline_ms) {
         report(run, "the cluster is not ready after %d s; see the log above",
                START_TIMEOUT_MS / 1000);
@@ -504,6 +531,11 @@ static void handle_timers(struct run *run)
         for (uint32_t i = 0; now_ms >= run->deadline_ms && i < SETTINGS_NODES_MAX; i++) {
             dev_node_signal(&dev->nodes[i], SIGKILL);
         }
+    } else if (dev->is_temporary && (getppid() != run->parent || ferror(stdout) != 0)) {
+        // PR_SET_PDEATHSIG would also fire when only the parent's thread exits. A parent that
+        // exited before begin() is noticed when the ports cannot be printed.
+        report(run, "stopping: the parent process has exited, or stdout is closed");
+        stop(run);
     } else if (run->state == STARTING && now_ms >= run->due_ms) {
         probe_nodes(run, now_ms);
     } else if (now_ms >= run->due_ms) {
@@ -533,7 +565,7 @@ int dev_run(struct dev *dev)
         probe_joining(&run);
         handle_input(&run);
     }
-    if (run.state == STOPPING) {
+    if (run.state == STOPPING && !dev->is_temporary) {
         report(&run, "stopped; the data remains in %s", dev->data);
     }
     (void)close(run.signals);

@@ -5,9 +5,9 @@
 
 #include "base/text.h"
 #include "config/etcd/urls.h"
+#include "config/machine.h"
 
 #include <stdio.h>
-#include <sys/socket.h>
 
 enum { CLIENT_PORT = 2379, PEER_PORT = 2380 };
 
@@ -15,27 +15,6 @@ struct listening { // the ports of one setting, in its order
     uint32_t count;
     uint32_t ports[AS_ETCD_LISTENERS_MAX]; // without any, the first is the default
 };
-
-// The socket never listens, and stays open: the kernel then gives its port to no other program,
-// while the node's listeners can bind it with SO_REUSEADDR. Returns 0 if there is no port.
-static uint32_t reserve_port(void)
-{
-    const int on = 1;
-    const int off = 0;
-    struct sockaddr_storage any = {.ss_family = AF_INET6};
-    socklen_t bytes = sizeof any;
-    int handle = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (handle < 0) {
-        any.ss_family = AF_INET;
-        handle = socket(any.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    }
-    (void)setsockopt(handle, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-    bool is_bound = bind(handle, (void *)&any, bytes) == 0 &&
-                    setsockopt(handle, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
-                    getsockname(handle, (void *)&any, &bytes) == 0;
-    // cppcheck-suppress resourceLeak
-    return is_bound ? address_of_socket((void *)&any).port : 0;
-}
 
 /*
  * Replaces port 0 in the URLs of one setting. A listener gets a free port, which is noted in `own`.
@@ -59,7 +38,7 @@ static bool replace(struct as_etcd_raw_settings *given,
         bool is_valid = as_etcd_parse_url(item, &url, &unused); // like unix://name:0
         uint32_t port = is_valid ? url.address.port : 0;
         if (!is_valid && bytes > 2 && memcmp(item.data + bytes - 2, ":0", 2) == 0) {
-            port = listens ? reserve_port() : own->ports[i < own->count ? i : 0];
+            port = listens ? machine_reserve_port() : own->ports[i < own->count ? i : 0];
             (void)snprintf(end, sizeof end, "%u,", port);
             item.bytes = bytes - 1;
             has_changed = true;
