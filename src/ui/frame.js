@@ -48,6 +48,8 @@ function outage({ node, failure }) {
         h('a', { class: 'button small', href: `${ROOT}/-/ui/`, target: '_blank' }, 'Log in again')));
   }
   const isSilent = code === 'unreachable' || code === 'proxy';
+  // A script cannot tell a refused certificate from a dead node. A new tab, unlike a reload, keeps edits and the login.
+  const mayBeCertificate = code === 'unreachable' && location.protocol === 'https:';
   const links = monitor.members.flatMap((member) => {
     const page = member.name === node ? null : pageOf(member);
     return page ? h('a', { class: 'button small', href: page }, `Open ${visible(member.name)}`) : [];
@@ -57,8 +59,13 @@ function outage({ node, failure }) {
       h('p', { class: 'outage-text' },
         h('strong', {}, isSilent ? `${name} is not answering. ` : `${name} cannot serve this page now. `),
         code !== 'unreachable' && `${explain(failure)} `,
-        'The page continues by itself when the node is back.'),
-      h('div', { class: 'row' }, ...links)));
+        'The page continues by itself when the node is back.',
+        mayBeCertificate && ' However, a restart or a renewal changes a certificate that you accepted in the browser.'
+          + ' Accept the new one in another tab, or reload.'),
+      h('div', { class: 'row' },
+        mayBeCertificate
+          && h('a', { class: 'button small', href: `${ROOT}/-/ui/`, target: '_blank' }, 'Check the certificate'),
+        ...links)));
 }
 
 /** @param {() => void} logOut */

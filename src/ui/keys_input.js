@@ -99,6 +99,9 @@ export class ValueInput {
     };
     this.#crlf.addEventListener('change', onInput);
     this.area.addEventListener('input', onInput);
+    this.area.addEventListener('input', (event) => {
+      if (event instanceof InputEvent && event.inputType === 'insertLineBreak') this.#keepIndentation();
+    });
     this.#file.addEventListener('change', () => void this.#readFile().then(onInput));
     if (start instanceof Uint8Array) {
       this.#bytes = this.#initial = start;
@@ -193,6 +196,13 @@ export class ValueInput {
     }
     this.area.setSelectionRange(0, 0);
     this.area.scrollTop = 0;
+  }
+
+  /** Gives a new line the spaces and tabs that begin the one above. Only execCommand() keeps the history of Ctrl+Z. */
+  #keepIndentation() {
+    const above = this.area.value.slice(0, this.area.selectionStart - 1);
+    const indentation = /^[ \t]+/.exec(above.slice(above.lastIndexOf('\n') + 1))?.[0];
+    if (indentation) document.execCommand('insertText', false, indentation);
   }
 
   #download() {

@@ -84,6 +84,35 @@ test('the cluster view follows the death and the return of nodes, also of its ow
     assert.ok(memory.match(/M/g).length >= 2, `no gap in ${memory}`);
 });
 
+test('after a restart, the page leads to the new certificate, and continues', async (rig) => {
+    rig.allow(/net::ERR_/, /status of 401/, /^foreign request: data:/); // the last is of Chromium's warning
+    const cluster = await rig.cluster({ nodes: 1, secure: true });
+    const [node] = cluster.nodes;
+    const accept = async (tab) => {
+        await tab.locator('#details-button').click();
+        await tab.locator('#proceed-link').click();
+    };
+    const page = await rig.page({ ignoreHTTPSErrors: false });
+    await assert.rejects(page.goto(`${node.url}/-/ui/`), /ERR_CERT_AUTHORITY_INVALID/);
+    await accept(page);
+    await page.locator('input[type=password]').fill(cluster.adminToken);
+    await page.keyboard.press('Enter');
+    await card(page, node).waitFor();
+
+    await node.kill();
+    const refusal = page.waitForEvent('requestfailed', (request) => /ERR_CERT/.test(request.failure().errorText));
+    node.start();
+    await refusal;
+    await page.getByRole('alert').getByText('Accept the new one in another tab').waitFor();
+    await screenshot(page, 'cluster-new-certificate');
+    const tab = page.context().waitForEvent('page');
+    await page.getByRole('link', { name: 'Check the certificate' }).click();
+    await accept(await tab);
+    await page.bringToFront();
+    await page.getByText('not answering').waitFor({ state: 'detached' });
+    await button(page, 'Log out').waitFor();
+});
+
 test('the keyboard hands over leadership, and polling keeps the focus and the selection', async (rig) => {
     const cluster = await rig.sharedCluster({ nodes: 3 });
     const [n1] = cluster.nodes;

@@ -42,6 +42,34 @@ test('editor: JSON is indented token by token, and broken only on confirmation',
     await confirm(page, 'Save');
 });
 
+test('editor: Enter keeps the indentation, and can be undone', async (rig) => {
+    const node = await sharedNode(rig);
+    const yaml = 'pool:\n \tsize: 1';
+    await node.must('PUT', '/indent/k', { body: yaml });
+    const page = await rig.open(node, '#/keys?prefix=indent/&key=indent/k');
+    await button(page, 'Edit').click();
+    for (const [keys, expected] of [
+        [['Control+End', 'Enter'], `${yaml}\n \t`],
+        [['Control+z'], yaml],
+        [['Home', 'Enter'], 'pool:\n\n \tsize: 1'],
+        [['Control+z', 'End', 'Enter', 'x'], `${yaml}\n \tx`],
+        [['Enter', 'Enter'], `${yaml}\n \tx\n \t\n \t`],
+    ]) {
+        for (const key of keys) await area(page).press(key);
+        await hasValue(page, expected);
+    }
+    await page.keyboard.press('Control+Enter');
+    await until(async () => assert.equal(await text(node, 'indent/k'), `${yaml}\n \tx\n \t\n \t`));
+
+    // The view follows the caret.
+    await dialog(page).waitFor({ state: 'detached' });
+    await button(page, 'Edit').click();
+    await area(page).fill('\n  x'.repeat(50));
+    await area(page).evaluate((field) => { field.scrollTop = 0; });
+    await page.keyboard.press('Enter');
+    await until(() => area(page).evaluate((field) => field.scrollTop > 0));
+});
+
 test('editor: the JSON check agrees with JSON.parse, and a diff is a shortest one', async (rig) => {
     const page = await rig.open(await sharedNode(rig), '#/keys?prefix=none/');
     const failures = await page.evaluate(async () => {
