@@ -44,6 +44,7 @@ struct lines {
 
 static atomic_int level_now = LOG_LEVEL_INFO;
 static _Atomic uint64_t write_began_ms; // 0: the writer is not in a write
+static size_t (*_Atomic rewriter)(char text[LOG_LINE_BYTES]);
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // protects everything below
 static char name_now[NAME_BYTES];
 static const char *glossary_key;
@@ -73,6 +74,11 @@ void log_set_glossary(const char *key, const struct log_term *terms)
     glossary_key = key;
     glossary = terms;
     (void)pthread_mutex_unlock(&lock);
+}
+
+void log_set_rewriter(size_t (*rewrite)(char text[LOG_LINE_BYTES]))
+{
+    rewriter = rewrite;
 }
 
 void log_set_name(const char *name)
@@ -416,6 +422,7 @@ void log_text(enum log_level level, const char *format, ...)
     (void)pthread_mutex_lock(&lock);
     line_level = level;
     append_list(format, arguments);
+    line_bytes = rewriter != NULL ? rewriter(line) : line_bytes;
     append_glossary("\n");
     for (size_t at = 0, bytes = 0; at < line_bytes; at += bytes + 1) {
         bytes = strcspn(line + at, "\n\t");

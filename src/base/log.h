@@ -17,6 +17,7 @@
 #define CONSENS_BASE_LOG_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
@@ -49,6 +50,9 @@ struct log_term {
 
 /* A warning, an error or a message that has such terms gets `key="for TERM, use MEANING"`. */
 void log_set_glossary(const char *key, const struct log_term *terms);
+
+/* `rewrite` may change each plain message before it is masked, and returns its length. It must not log. */
+void log_set_rewriter(size_t (*rewrite)(char text[LOG_LINE_BYTES]));
 
 /*
  * If stderr is systemd's journal, each line begins with its syslog priority from now on. Call it

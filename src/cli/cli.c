@@ -12,6 +12,7 @@
 #include "cli/options.h"
 #include "cli/out_of_memory.h"
 #include "cli/pid_one.h"
+#include "cli/remote/hints.h"
 #include "client/request.h"
 #include "config/names.h"
 #include "config/shell_command.h"
@@ -80,9 +81,7 @@ static int reject_option(const char *name)
         log_message("consens: unknown option \"%s\"; did you mean \"--%s\"?", name,
                     nearest);
     } else {
-        log_message("consens: unknown option \"%s\"; options follow the command, as "
-                    "in \"consens get --json KEY\"",
-                    name);
+        log_message("consens: no command follows \"%s\"; see \"consens help\"", name);
     }
     return CLI_USAGE;
 }
@@ -99,21 +98,37 @@ static int reject_command(const char *prefix, const char *name)
     return CLI_USAGE;
 }
 
+// Each group of the overview begins at this row of the table of commands.
+static const char *const GROUPS[][2] = {
+    {"server", "Run nodes"},
+    {"get", "Read and write keys"},
+    {"watch", "Connect programs to keys"},
+    {"history", "Copy keys, or go back in time"},
+    {"status", "Operate a cluster"},
+    {"version", "About this program"},
+    {"", NULL},
+};
+
 static void print_overview(FILE *stream)
 {
     (void)fprintf(stream, "consens %s: a replicated key-value store\n\n",
                   RELEASE_VERSION);
-    (void)fprintf(stream, "usage: consens COMMAND [OPTIONS]\n\n");
-    for (size_t i = 0; i < cli_command_count(); i++) {
+    (void)fprintf(stream, "usage: consens COMMAND [OPTIONS]\n");
+    for (size_t i = 0, group = 0; i < cli_command_count(); i++) {
         const struct cli_command *command = cli_command_at(i);
+        if (strcmp(command->name, GROUPS[group][0]) == 0) {
+            (void)fprintf(stream, "\n%s:\n", GROUPS[group++][1]);
+        }
         (void)fprintf(stream, "  %-10s %s\n", command->name, command->about);
     }
-    (void)fprintf(stream, "\nQuick start, in two terminals:\n"
-                          "  consens server\n"
-                          "  curl -XPUT localhost:3000/mykey -d mydata\n"
-                          "  curl -XGET localhost:3000/mykey\n"
-                          "\nRun \"consens help COMMAND\" for details, and\n"
-                          "\"consens help connection\" for endpoints and tokens.\n");
+    (void)fprintf(stream,
+                  "\nQuick start, in two terminals:\n"
+                  "  consens server\n"
+                  "  curl -XPUT localhost:3000/mykey -d mydata\n"
+                  "  curl -XGET localhost:3000/mykey\n"
+                  "\nRun \"consens help COMMAND\" for details, and\n"
+                  "\"consens help connection\" for endpoints and tokens.\n"
+                  "Manuals: /usr/share/doc/consens/README.md, or in /usr/local\n");
 }
 
 int cli_run_help(int argc, char **argv)
@@ -194,6 +209,42 @@ static int run_command(const struct cli_command *command, int argc, char **argv)
     return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
 }
 
+/* True if all words before argv[index] are long options and their values, as this command reads them. */
+static bool follows_options(const struct cli_command *command, char **argv, int index)
+{
+    struct cs_buffer words = {0};
+    cli_append_words(&words, command);
+    buffer_append(&words, "", 1);
+    int at = 1;
+    while (at < index && strncmp(argv[at], "--", 2) == 0 && argv[at][2] != '\0') {
+        char with_value[NAMES_BYTES_MAX];
+        (void)snprintf(with_value, sizeof with_value, "%s= ", argv[at]);
+        at += strstr((const char *)words.data, with_value) != NULL ? 2 : 1;
+    }
+    buffer_fini(&words);
+    return at == index;
+}
+
+/*
+ * Moves the command and its subcommand before the options that precede them. False: there is no
+ * command. `etcd` does not count, because it has its own parser, and is a common value of its flags.
+ */
+static bool move_command_first(int argc, char **argv)
+{
+    for (int i = 2; i < argc; i++) {
+        const struct cli_command *command = cli_find_command(argv[i]);
+        if (command != NULL && command->run != cli_run_etcd &&
+            follows_options(command, argv, i)) {
+            char *const names[] = {argv[i], argv[i + 1]};
+            size_t count = command->run == cli_run_snapshot && i + 1 < argc ? 2 : 1;
+            memmove(argv + 1 + count, argv + 1, (size_t)(i - 1) * sizeof *argv);
+            memcpy(argv + 1, names, count * sizeof *argv);
+            return true;
+        }
+    }
+    return false;
+}
+
 int cli_main(int argc, char **argv)
 {
     static char help[] = "help";
@@ -202,6 +253,7 @@ int cli_main(int argc, char **argv)
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
+    hints_note_program(argc > 0 ? argv[0] : "consens");
     if (argc > 0 && shell_command_is_etcd(argv[0])) {
         if (argc < 2 || strcmp(argv[1], "consens") != 0) {
             return run_command(cli_find_command("etcd"), argc, argv);
@@ -217,7 +269,7 @@ int cli_main(int argc, char **argv)
         argv[1] = help;
     } else if (strcmp(argv[1], "--version") == 0) {
         argv[1] = version;
-    } else if (argv[1][0] == '-') {
+    } else if (argv[1][0] == '-' && !move_command_first(argc, argv)) {
         return reject_option(argv[1]);
     }
     const struct cli_command *command = cli_find_command(argv[1]);

@@ -327,8 +327,8 @@ struct zpl *zpl_load(const char *file, struct error *out_error)
         (void)strerror_r(reason, cause, sizeof cause);
         (void)error_set(out_error,
                         "%s: the configuration file cannot be read (%s); check the path "
-                        "and its permissions",
-                        file, cause);
+                        "and its permissions%s",
+                        file, cause, reason == EACCES ? ", or try sudo" : "");
     } else if (text.bytes > ZPL_FILE_BYTES_MAX) {
         (void)error_set(out_error,
                         "%s: the configuration file is larger than %d bytes; is it the "

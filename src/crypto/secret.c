@@ -88,7 +88,7 @@ static bool explain_unreadable(const char *file, int number, struct error *out_e
     return error_set(
         out_error, "cannot read the secret file %s: %s; %s", file, reason,
         number == EACCES
-            ? "it must belong to the user that runs consens (chown)"
+            ? "it must belong to the node's user, so run commands with sudo"
             : "copy it there from another node, or correct cluster/secret or "
               "CONSENS_SECRET");
 }

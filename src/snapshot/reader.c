@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/level.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -184,8 +185,9 @@ static enum wal_status open_file(struct snapshot_reader *reader, cs_slot slot)
     const struct files *files = reader->files;
     reader->handle = files->open_file(files->context, reader->name, false);
     if (reader->handle < 0) {
-        return refuse(reader, WAL_UNUSABLE, "cannot be opened: %s",
-                      files_strerror(-reader->handle).text);
+        return refuse(reader, WAL_UNUSABLE, "cannot be opened: %s%s",
+                      files_strerror(-reader->handle).text,
+                      reader->handle == -EACCES ? "; try sudo" : "");
     }
     enum wal_status status = read_head_and_index(reader, slot);
     if (status == WAL_OK) {

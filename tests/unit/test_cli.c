@@ -1,4 +1,5 @@
 #include "cli/cli.h"
+#include "cli/remote/hints.h"
 
 #include "cli/commands.h"
 
@@ -63,17 +64,64 @@ static void words_of_other_stores_get_our_command(void **state)
     }
 }
 
-static void options_stand_behind_the_command(void **state)
+static void options_may_precede_the_command(void **state)
 {
     (void)state;
-    scratch_run(
-        cli_main,
-        (const char *const[]){"consens", "--endpoints", "tcp://a:1", "get", "k", NULL},
-        &run);
-    assert_int_equal(run.code, 2);
-    assert_string_equal(run.err,
-                        "consens: unknown option \"--endpoints\"; options follow "
-                        "the command, as in \"consens get --json KEY\"\n");
+    static const struct {
+        const char *words[7];
+        const char *start; // of the error
+    } ROWS[] = {
+        {{"consens", "--json", "--timeout=1s", "get"}, "consens get: the key is missing"},
+        {{"consens", "--config", "del", "get"}, "consens get: the key is missing"},
+        {{"consens", "--keep", "put", "del"}, "consens put: the value is missing"},
+        {{"consens", "--keep", "3", "snapshot", "save"},
+         "consens snapshot save: the file"},
+        {{"consens", "--json", "snapshot"}, "consens snapshot: the subcommand"},
+        {{"consens", "--write-out=json", "get", "k"}, "consens get: unknown option"},
+        {{"consens", "--json", "gte", "del"}, "consens: no command follows"},
+        {{"consens", "--json", "--", "del"}, "consens: no command follows"},
+        {{"consens", "--data", "server"}, "consens: no command follows"},
+        {{"consens", "--name", "etcd"}, "consens: no command follows"},
+    };
+    for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {
+        scratch_run(cli_main, ROWS[i].words, &run);
+        assert_int_equal(run.code, 2);
+        run.err[strlen(ROWS[i].start)] = '\0';
+        assert_string_equal(run.err, ROWS[i].start);
+    }
+}
+
+static void a_password_needs_a_scheme_to_go_unencrypted(void **state)
+{
+    (void)state;
+    scratch_run(cli_main,
+                (const char *const[]){"consens", "get", "k", "--user=a:hidden",
+                                      "--timeout=1ms",
+                                      "--endpoints=http://127.0.0.1:1,127.0.0.1:1", NULL},
+                &run);
+    assert_int_equal(run.code, 6);
+    assert_non_null(strstr(run.err, "would send the password unencrypted"));
+}
+
+static void only_advised_commands_get_the_connection_options(void **state)
+{
+    (void)state;
+    static const struct remote REMOTE = {
+        .target = {.config = "`consens top`",
+                   .secret = "no-file",
+                   .user = "a:hidden",
+                   .account = {.name = "a", .password = "hidden"}}};
+    char text[LOG_LINE_BYTES] =
+        "\"consens top\" `consens token new` `consens topic` `consens ls --sizes` `consens top";
+    hints_note_program("./etcd");
+    hints_note(&REMOTE);
+    log_set_rewriter(NULL);
+    (void)hints_complete(text);
+    assert_string_equal(
+        text,
+        "\"./etcd consens top --config '`consens top`' --user a\" `consens token new` `consens topic` `./etcd consens ls --sizes --config '`consens top`' --user a` `consens top");
+    (void)snprintf(text, sizeof text, "%*s", LOG_LINE_BYTES - 9, "`consens top`");
+    assert_int_equal(hints_complete(text), LOG_LINE_BYTES - 9);
 }
 
 static void commands_of_later_releases_are_unknown(void **state)
@@ -112,7 +160,9 @@ int main(void)
         cmocka_unit_test(without_a_command_the_usage_goes_to_stderr),
         cmocka_unit_test(an_unknown_command_gets_the_nearest_name),
         cmocka_unit_test(words_of_other_stores_get_our_command),
-        cmocka_unit_test(options_stand_behind_the_command),
+        cmocka_unit_test(options_may_precede_the_command),
+        cmocka_unit_test(a_password_needs_a_scheme_to_go_unencrypted),
+        cmocka_unit_test(only_advised_commands_get_the_connection_options),
         cmocka_unit_test(commands_of_later_releases_are_unknown),
         cmocka_unit_test(every_command_answers_help),
     };

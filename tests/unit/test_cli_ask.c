@@ -267,8 +267,8 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
         {{"put", "k", "@."},
          "the file \".\" cannot be read: Is a directory; to store the text "
          "\"@.\" literally, use --text"},
-        {{"get", "k", "--endpoints", "localhost:3000"},
-         "invalid endpoint \"localhost:3000\": it must begin with http:// or https:// "
+        {{"get", "k", "--endpoints", "localhost"},
+         "invalid endpoint \"localhost\": it must begin with http:// or https:// "
          "for an HTTP port, or with tcp:// for a client port"},
     };
     static struct scratch_run run;

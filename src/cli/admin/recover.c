@@ -12,6 +12,7 @@
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "cli/output.h"
+#include "cli/remote/hints.h"
 #include "config/settings.h"
 #include "config/shell_command.h"
 #include "kv/records/record.h"
@@ -163,16 +164,11 @@ static void add_option(struct error *out, const char *name, const char *value)
     }
 }
 
-static struct error restore_command(const struct recovery *recovery, uint32_t seat)
+/* The options that select the data of the node in `seat`. */
+static struct error node_options(const struct recovery *recovery, uint32_t seat)
 {
     const struct settings *settings = &recovery->settings;
     struct error command = {0};
-    if (recovery->data_dir != NULL) {
-        shell_command_add_command(&command);
-    }
-    error_add(&command, "%s snapshot restore",
-              recovery->data_dir != NULL ? "" : "consens");
-    add_argument(&command, recovery->output.stream >= 0 ? "FILE" : recovery->output.path);
     if (recovery->data_dir != NULL) {
         add_option(&command, "--data-dir", recovery->data_dir);
         return command;
@@ -187,6 +183,20 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
     add_option(&command, "--data",
                recovery->source.data != NULL ? recovery->source.data
                                              : environment_read("CONSENS_DATA", data));
+    return command;
+}
+
+static struct error restore_command(const struct recovery *recovery, uint32_t seat)
+{
+    struct error command = {0};
+    if (recovery->data_dir != NULL && isatty(STDOUT_FILENO) == 0) {
+        shell_command_add_command(&command);
+    } else {
+        error_add(&command, "%s", hints_program(stdout));
+    }
+    error_add(&command, " snapshot restore");
+    add_argument(&command, recovery->output.stream >= 0 ? "FILE" : recovery->output.path);
+    error_add(&command, "%s", node_options(recovery, seat).text);
     return command;
 }
 
@@ -281,19 +291,18 @@ static bool print_text(const struct recovery *recovery)
     FILE *stream = output_messages(&recovery->output);
     struct error ballot = {0};
     format_ballot(survivor->accepted, &ballot);
-    (void)fprintf(
-        stream,
-        "%s: revision %llu, %llu keys, written to %s\n"
-        "accepted ballot: %s\nlength: %llu\ndecided: %llu\ncluster_id: %s\n\n"
-        "%s\n\n%s\n"
-        "consens recover --newest FILE... chooses among reports or backups.\n\n",
-        settings->nodes[settings->node_index].name,
-        (unsigned long long)survivor->head.revision,
-        (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
-        ballot.text, (unsigned long long)survivor->head.slot,
-        (unsigned long long)survivor->decided,
-        field_format_id(survivor->head.cluster_id).text, describe_loss(recovery).text,
-        CHOICE);
+    (void)fprintf(stream,
+                  "%s: revision %llu, %llu keys, written to %s\n"
+                  "accepted ballot: %s\nlength: %llu\ndecided: %llu\ncluster_id: %s\n\n"
+                  "%s\n\n%s\n"
+                  "%s recover --newest FILE... chooses among reports or backups.\n\n",
+                  settings->nodes[settings->node_index].name,
+                  (unsigned long long)survivor->head.revision,
+                  (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
+                  ballot.text, (unsigned long long)survivor->head.slot,
+                  (unsigned long long)survivor->decided,
+                  field_format_id(survivor->head.cluster_id).text,
+                  describe_loss(recovery).text, CHOICE, hints_program(stdout));
     (void)fputs("Next, stop all nodes and move their data directories aside; do not "
                 "delete them. ",
                 stream);
@@ -320,6 +329,10 @@ static bool print_text(const struct recovery *recovery)
     (void)fprintf(stream,
                   "\nOr run consens recover --force on the chosen node: it goes on as a "
                   "cluster of one, which the others join.\n");
+    if (isatty(STDOUT_FILENO) != 0) {
+        (void)printf("For this node:\n  %s recover --force%s\n", hints_program(stdout),
+                     node_options(recovery, settings->node_index).text);
+    }
     return fflush(stream) == 0 && ferror(stream) == 0;
 }
 

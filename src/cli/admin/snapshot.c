@@ -56,7 +56,7 @@ static bool check_file(const char *command, const struct cli_arguments *argument
     }
     if (access(path, R_OK) != 0 && errno == EACCES) {
         log_message("consens %s: this user may not read %s. A backup is readable "
-                    "only by its owner: change the owner with chown",
+                    "only by its owner: run this command with sudo",
                     command, path);
         return false;
     }

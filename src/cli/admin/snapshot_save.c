@@ -18,6 +18,7 @@
 #include "cli/jobs/job.h"
 #include "cli/output.h"
 #include "cli/remote/etcd_url.h"
+#include "cli/remote/hints.h"
 #include "client/request.h"
 #include "snapshot/file.h"
 
@@ -575,6 +576,7 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
     }
     struct etcd_url url;
     int code = target_read_credential(remote->command, &remote->target);
+    hints_note(remote);
     code = code == CLI_OK ? etcd_url_find(remote, (uint32_t)save.timeout_ms, &url) : code;
     if (code == CLI_OK) {
         save.url = &url;

@@ -429,8 +429,8 @@ bool series_find(const char *directory,
     struct dirent **entries = NULL;
     int count = scandir(directory, &entries, is_backup, newest_first);
     if (count < 0) {
-        return error_set(out_error, "%.600s cannot be read: %s", directory,
-                         files_strerror(errno).text);
+        return error_set(out_error, "%.600s cannot be read: %s%s", directory,
+                         files_strerror(errno).text, errno == EACCES ? "; try sudo" : "");
     }
     bool is_found = false;
     struct error foreign = {0};

@@ -11,6 +11,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/etcd_url.h"
+#include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
 #include "client/request.h"
 #include "wire/in_json.h"
@@ -199,12 +200,11 @@ static size_t rows_used(const struct screen *screen)
 
 static void put_text(const char *label, const json_t *value, struct cs_buffer *out)
 {
-    struct cs_view text = in_json_view(value);
-    text_append(out, label);
-    if (text.bytes > 0) {
-        buffer_append(out, text.data, text.bytes);
-        escape_mask(out->data + out->bytes - text.bytes, text.bytes);
-    }
+    char text[LOG_LINE_BYTES];
+    (void)snprintf(text, sizeof text, "%s%s", label,
+                   json_is_string(value) ? json_string_value(value) : "");
+    escape_mask(text, hints_complete(text));
+    text_append(out, text);
 }
 
 /* False: the node is too old for the request, or has stopped responding. */

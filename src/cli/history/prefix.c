@@ -6,9 +6,9 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/console.h"
+#include "cli/remote/hints.h"
 #include "cli/remote/key_scan.h"
 #include "cli/remote/local_time.h"
-#include "cli/rollback/hints.h"
 
 #include <inttypes.h>
 #include <stdio.h>

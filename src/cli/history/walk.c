@@ -4,8 +4,8 @@
 #include "base/clock.h"
 #include "base/extremes.h"
 #include "base/log.h"
+#include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
-#include "cli/rollback/hints.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,8 +4,7 @@
 #include <stdbool.h>
 #include <unistd.h>
 
-#define DEV_FILE     "./consens-dev/consens.cfg"
-#define PACKAGE_FILE "/etc/consens/consens.cfg"
+#define DEV_FILE "./consens-dev/consens.cfg"
 #define OTHER_NODES                                                                      \
     "That is the default endpoint; name others with --endpoints or CONSENS_ENDPOINTS, "  \
     "or a cluster's file with --config or CONSENS_CONFIG"

@@ -7,6 +7,8 @@
 #ifndef CONSENS_CLI_REMOTE_ADVICE_H
 #define CONSENS_CLI_REMOTE_ADVICE_H
 
+#define PACKAGE_FILE "/etc/consens/consens.cfg"
+
 #define ADVICE_NO_CREDENTIAL                                                             \
     "Pass a token with --token-file or CONSENS_TOKEN, a user with --user or "            \
     "CONSENS_USER, or the secret with --config, --secret or CONSENS_SECRET"

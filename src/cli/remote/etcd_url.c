@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/task.h"
 #include "cli/console.h"
+#include "cli/remote/sources.h"
 #include "cli/remote/url.h"
 #include "wire/in_json.h"
 
@@ -66,7 +67,7 @@ static const char *choose(const char *option, const char *variable, char *storag
 /* As in etcdctl, an endpoint may lack its scheme. */
 static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
 {
-    return strstr(endpoint->name, "://") != NULL
+    return !url_lacks_scheme(endpoint)
                ? url_read_endpoint(endpoint, out_reason)
                : address_read("", endpoint->name, &endpoint->address, out_reason);
 }
@@ -397,26 +398,20 @@ static int probe(struct etcd_url *url, bool is_meant)
 
 /* ---- any node ---- */
 
-/* The endpoints given for consens, as opposed to etcdctl's. --config overrides the variable. */
-static const char *own_endpoints(const struct target_options *target, char *storage)
-{
-    return target->config != NULL
-               ? target->endpoints
-               : choose(target->endpoints, "CONSENS_ENDPOINTS", storage);
-}
-
 /* Probes and logs in. ETCDCTL_ENDPOINTS counts only without own endpoints or a config file. */
 int etcd_url_open(const struct remote *remote, struct etcd_url *out)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
-    const char *own = own_endpoints(&remote->target, text);
-    const char *list =
-        target_has_file(&remote->target) ? own : choose(own, "ETCDCTL_ENDPOINTS", text);
+    struct sources own = {0};
+    sources_read(&remote->target, &own);
+    const char *list = own.config != NULL
+                           ? own.endpoints
+                           : choose(own.endpoints, "ETCDCTL_ENDPOINTS", text);
     if (!prepare(remote, list, out)) {
         return CLI_CONTINUE;
     }
-    int code = probe(out, own == NULL || out->request.certificate != NULL);
-    if (code == CLI_OK || (code == CLI_CONTINUE && own == NULL)) {
+    int code = probe(out, own.endpoints == NULL || out->request.certificate != NULL);
+    if (code == CLI_OK || (code == CLI_CONTINUE && own.endpoints == NULL)) {
         code = find_credential(out);
     }
     return code == CLI_OK ? log_in(out) : code;
@@ -454,8 +449,9 @@ int etcd_url_call(struct etcd_url *url,
 /* Probes without logging in, because the command may then select another node. */
 int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd_url *out)
 {
-    char text[ENVIRONMENT_TEXT_BYTES];
-    if (!prepare(remote, own_endpoints(&remote->target, text), out)) {
+    struct sources own = {0};
+    sources_read(&remote->target, &own);
+    if (!prepare(remote, own.endpoints, out)) {
         return CLI_CONTINUE;
     }
     bool has_tls = out->request.certificate != NULL || remote->tls.trusts_any ||
@@ -463,7 +459,8 @@ int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd
     out->only_reads = true;
     out->request.patience_ms =
         patience_ms < FETCH_PATIENCE_MS ? patience_ms : FETCH_PATIENCE_MS;
-    int code = probe(out, has_tls && !target_is_usable(&remote->target));
+    int code = probe(out, has_tls && (url_lacks_scheme(&out->endpoints.items[0]) ||
+                                      !target_is_usable(&remote->target)));
     return code == CLI_OK ? find_credential(out) : code;
 }
 

@@ -6,8 +6,9 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
+#include "cli/remote/hints.h"
 #include "cli/remote/items.h"
-#include "cli/rollback/hints.h"
+#include "cli/remote/sources.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -91,12 +92,14 @@ static void print_error(const struct remote *remote, const struct consens_answer
     if (answer->code == CONSENS_NOT_FOUND && remote->arguments.count > 0) {
         explain_slash(remote->arguments.values[0], hint, sizeof hint);
     }
-    if (remote_exit_code(answer) == CLI_DENIED &&
-        target_overrides_root(&remote->target)) {
-        (void)snprintf(
-            hint, sizeof hint, "; %s takes precedence over the secret%s",
-            remote->target.token_file != NULL ? "--token-file" : "CONSENS_TOKEN",
-            target_has_file(&remote->target) ? " of the configuration file" : "");
+    struct sources given = {0};
+    sources_read(&remote->target, &given);
+    if (remote_exit_code(answer) == CLI_DENIED && given.token != NULL &&
+        (given.config != NULL || given.secret != NULL)) {
+        (void)snprintf(hint, sizeof hint, "; %s takes precedence over the secret%s",
+                       remote->target.token_file != NULL ? "--token-file"
+                                                         : "CONSENS_TOKEN",
+                       given.config != NULL ? " of the configuration file" : "");
     }
     (void)snprintf(shown, sizeof shown, "%s: %s%s", answer->word, answer->detail, hint);
     console_sanitize(shown);

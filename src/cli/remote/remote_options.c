@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "cli/remote/fencing.h"
+#include "cli/remote/hints.h"
 #include "cli/remote/remote.h"
 #include "client/request.h"
 
@@ -28,7 +29,7 @@ struct row {
 static const struct row ROWS[] = {
     {"endpoints", "LIST", TAKES_NOTHING,
      "nodes, the preferred one first: their URLs,\n"
-     "http[s]://HOST:PORT,..., or their client ports,\n"
+     "[http[s]://]HOST:PORT,..., or their client ports,\n"
      "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)",
      OWN(target.endpoints)},
     {"config", "FILE", TAKES_NOTHING,
@@ -272,6 +273,7 @@ int cli_run_client(const struct cli_command *command, int argc, char **argv)
     if (code != CLI_OK) {
         return code;
     }
+    hints_note(remote);
     bool is_valid =
         remote->operation == 0 ||
         (check_arguments(remote, remote->operation) && check_combination(remote));

@@ -16,6 +16,7 @@
 #include "config/settings.h"
 #include "fs/files.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,8 +50,8 @@ static bool parse_token_file(const char *path, struct token *out, struct error *
                          "itself in CONSENS_TOKEN");
     }
     if (error != 0) {
-        return error_set(out_error, "cannot read the token file %s: %s", path,
-                         files_strerror(error).text);
+        return error_set(out_error, "cannot read the token file %s: %s%s", path,
+                         files_strerror(error).text, error == EACCES ? "; try sudo" : "");
     }
     return is_token || error_set(out_error, "%s: %s", path, reason.text);
 }
@@ -86,13 +87,6 @@ void target_export(const struct target_options *options)
     }
 }
 
-bool target_has_file(const struct target_options *options)
-{
-    struct sources sources = {0};
-    sources_read(options, &sources);
-    return sources.config != NULL;
-}
-
 static bool differs_from_variable(const char *option, const char *name)
 {
     char text[ENVIRONMENT_TEXT_BYTES];
@@ -105,13 +99,6 @@ bool target_overrides_cluster(const struct target_options *options)
 {
     return differs_from_variable(options->endpoints, "CONSENS_ENDPOINTS") ||
            differs_from_variable(options->config, "CONSENS_CONFIG");
-}
-
-bool target_overrides_root(const struct target_options *options)
-{
-    struct sources sources = {0};
-    sources_read(options, &sources);
-    return sources.token != NULL && (sources.config != NULL || sources.secret != NULL);
 }
 
 /* ---- the settings ------------------------------------------------------------------ */
@@ -289,7 +276,7 @@ static bool may_act_as_root(const struct settings *settings, const struct endpoi
            (security == SETTINGS_MIXED && offers_secure_port(settings, given));
 }
 
-/* The secret encrypts the password. Whoever writes https:// or names a CA expects that. */
+/* The secret encrypts the password. Only http:// or tcp://, without a CA, lets it go in clear (U12). */
 static bool use_account(const struct sources *sources,
                         const struct settings *settings,
                         struct target *target,
@@ -298,13 +285,13 @@ static bool use_account(const struct sources *sources,
     bool has_secret = settings_security(settings) == SETTINGS_SECURE;
     bool expects_encryption = sources->ca != NULL;
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
-        expects_encryption =
-            expects_encryption || url_is_https(&target->endpoints.items[i]);
+        const struct endpoint *endpoint = &target->endpoints.items[i];
+        expects_encryption |= url_is_https(endpoint) || url_lacks_scheme(endpoint);
     }
     if (expects_encryption && !has_secret) {
         return error_set(out_error,
                          "commands would send the password unencrypted. Add --secret or "
-                         "CONSENS_SECRET, or use a token "
+                         "CONSENS_SECRET, or write http:// to allow that, or use a token "
                          "instead of a user, or the HTTPS port with curl -u, or etcdctl");
     }
     return (!has_secret || act_as_root(settings, &target->credential, out_error)) &&

@@ -45,9 +45,6 @@ int target_read_credential(const char *command, struct target_options *options);
 /* Exports the options to the environment, so that child processes use the same cluster with the
  * same rights. Call it before any thread is started. */
 void target_export(const struct target_options *options);
-bool target_has_file(const struct target_options *options);
-/* True if a secret or a configuration file is given, but a token is used instead. */
-bool target_overrides_root(const struct target_options *options);
 /* True if the options may select another cluster than the variables. */
 bool target_overrides_cluster(const struct target_options *options);
 

@@ -23,9 +23,15 @@ static bool has_scheme(const struct endpoint *endpoint, const char *scheme)
     return strncasecmp(endpoint->name, scheme, strlen(scheme)) == 0;
 }
 
+bool url_lacks_scheme(const struct endpoint *endpoint)
+{
+    return strstr(endpoint->name, "://") == NULL;
+}
+
 bool url_is_https(const struct endpoint *endpoint)
 {
-    return has_scheme(endpoint, HTTPS);
+    return url_lacks_scheme(endpoint) ? endpoint->has_credential
+                                      : has_scheme(endpoint, HTTPS);
 }
 
 /* `authority` is HOST or HOST:PORT, where the host may be an IPv6 address in brackets. */
@@ -37,7 +43,7 @@ static bool has_port(const char *authority)
 
 bool url_lacks_port(const struct endpoint *endpoint)
 {
-    const char *slashes = strchr(endpoint->name, '/');
+    const char *slashes = strstr(endpoint->name, "//");
     return slashes != NULL && !has_port(slashes);
 }
 
@@ -363,6 +369,9 @@ bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason)
     }
     if (url_is_https(endpoint) || has_scheme(endpoint, HTTP)) {
         return read_url(endpoint, url_is_https(endpoint) ? HTTPS : HTTP, out_reason);
+    }
+    if (url_lacks_scheme(endpoint) && has_port(endpoint->name)) {
+        return read_url(endpoint, "", out_reason);
     }
     return error_set(out_reason, "it must begin with http:// or https:// for an HTTP "
                                  "port, or with tcp:// for a client port");

@@ -13,6 +13,8 @@
  * The request has no credential, and the certificate is not verified: https:// needs a token, and
  * the CURVE handshake on the client port authenticates the node before anything else is sent.
  *
+ * HOST:PORT is such a URL too: https:// if the client has a token or the secret, or else http://.
+ *
  * Thread: main only, except url_take_response().
  */
 #ifndef CONSENS_CLI_REMOTE_URL_H
@@ -21,8 +23,9 @@
 #include "client/endpoints.h"
 #include "node/fetch.h"
 
-/* An endpoint_reader for tcp://, http:// and https://. Call it before any other use of OpenSSL. */
+/* An endpoint_reader for tcp:// and these URLs. Call it before any other use of OpenSSL. */
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
+bool url_lacks_scheme(const struct endpoint *endpoint);
 bool url_is_https(const struct endpoint *endpoint);
 /* True for a URL whose port is only that of its scheme. */
 bool url_lacks_port(const struct endpoint *endpoint);

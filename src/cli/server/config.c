@@ -6,18 +6,27 @@
 #include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/options.h"
+#include "cli/remote/advice.h"
+#include "cli/remote/hints.h"
 #include "config/settings.h"
 #include "node/server.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-static int load(struct settings_source *source, struct settings *out_settings)
+/* `words` are those of the subcommand that precede a file. */
+static int load(const char *words, struct settings_source *source, struct settings *out)
 {
     struct error error = {0};
+    if (source->file == NULL && access(PACKAGE_FILE, F_OK) == 0) {
+        log_message("consens config: " PACKAGE_FILE
+                    " was not read. For that file, run \"%s config %s " PACKAGE_FILE "\"",
+                    hints_program(stderr), words);
+    }
     source->is_any_node = true;
     settings_warn_of_unknown(source);
-    int code = settings_load(source, out_settings, error.text, sizeof error.text);
+    int code = settings_load(source, out, error.text, sizeof error.text);
     if (code != CLI_OK) {
         log_message("%s", error.text);
     }
@@ -28,7 +37,7 @@ static int check(struct settings_source *source)
 {
     const char *origin = source->file != NULL ? source->file : "environment";
     struct settings settings = {0};
-    int code = load(source, &settings);
+    int code = load("check", source, &settings);
     code = code == CLI_OK ? server_check_files(&settings) : code;
     if (code != CLI_OK) {
         return code;
@@ -49,7 +58,7 @@ static int check(struct settings_source *source)
 static int show(struct settings_source *source)
 {
     struct settings settings = {0};
-    int code = load(source, &settings);
+    int code = load("show --config", source, &settings);
     if (code == CLI_OK) {
         settings_print(&settings, stdout);
     }

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/options.h"
+#include "cli/remote/hints.h"
 #include "config/address.h"
 #include "config/members.h"
 #include "config/schema.h"
@@ -232,8 +233,9 @@ static void print_start(const struct plan *plan, size_t index)
     address_format("", &plan->addresses[index], host, sizeof host);
     bool is_local = address_is_loopback(&plan->addresses[index]);
     *strrchr(host, ':') = '\0';
-    (void)printf("    consens server --config " CONFIG_FILE " --node n%zu %s%s\n",
-                 index + 1, is_local ? "&" : "   # on ", is_local ? "" : host);
+    (void)printf("    %s server --config " CONFIG_FILE " --node n%zu %s%s\n",
+                 hints_program(stdout), index + 1, is_local ? "&" : "   # on ",
+                 is_local ? "" : host);
 }
 
 static void print_next_steps(const struct plan *plan)
@@ -250,11 +252,10 @@ static void print_next_steps(const struct plan *plan)
     char url[ADDRESS_NAMED_TEXT_BYTES];
     address_format("https://", &plan->addresses[0], url, sizeof url);
     (void)printf("Then create a token, and use it:\n"
-                 "    TOKEN=$(consens token add web --write web/ --config " CONFIG_FILE
-                 ")\n"
+                 "    TOKEN=$(%s token add web --write web/ --config " CONFIG_FILE ")\n"
                  "    curl --cacert ca.pem --oauth2-bearer $TOKEN -XPUT %s/web/k -d v\n"
                  "security.md has the commands for the Debian package and systemd.\n",
-                 url);
+                 hints_program(stdout), url);
 }
 
 static int write_cluster(const struct plan *plan)

@@ -36,6 +36,7 @@ begin "$(example server)"
 runs ready
 runs put created
 runs get blue
+gives 0 blue 'consens --endpoints localhost:3000 get app/color'
 runs ls app/color
 runs connection app/color
 runs env blue

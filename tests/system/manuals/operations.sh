@@ -365,7 +365,7 @@ on 1 'umask 077; consens snapshot save /var/backups/consens/keys.snapshot --conf
 is "a backup that root replaces keeps its owner" consens "$(stat -c %U $backups/keys.snapshot)"
 on 1 'consens snapshot save /var/backups/consens/roots.snapshot --config /etc/consens/consens.cfg' >out
 on 1 'runuser -u consens -- consens snapshot restore /var/backups/consens/roots.snapshot' 2>out
-is "a backup of root is not taken for damage" "2 chown" "$? $(grep -o chown out)"
+is "a backup of root is not taken for damage" "2 sudo" "$? $(grep -o sudo out)"
 on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/backup'
 on 1 'consens snapshot save small/backup --config /etc/consens/consens.cfg' 2>out
 is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1 'cd small; cat $(ls -A)')"

@@ -1,50 +1,57 @@
 /*
- * hints.c - prints the `rollback` or `undo` that previews, confirms, resumes or reverts a change.
- * Pasted into a shell, that command must reach exactly the same cluster and keys.
+ * hints.c - pasted into the same shell, a printed command must reach exactly the same cluster and
+ * keys. So it repeats how the user has called this program.
  */
-#define _GNU_SOURCE // program_invocation_name
+#define _GNU_SOURCE // basename(), FNM_EXTMATCH
 
-#include "cli/rollback/hints.h"
+#include "cli/remote/hints.h"
 
+#include "base/check.h"
 #include "base/escape.h"
-#include "base/log.h"
 #include "base/text.h"
 #include "cli/remote/local_time.h"
 #include "cli/remote/sources.h"
 #include "config/shell_command.h"
 
-#include <errno.h>
-#include <stdio.h>
+#include <fnmatch.h>
 #include <unistd.h>
+
+// The commands that messages advise for the same cluster, also those of nodes of earlier releases.
+#define ADVISED "consens @(ls|member|status|token rm|token root|top|whoami)[ \"`]*"
+
+enum { WORDS_BYTES = 128 * 1024 }; // holds all options with the longest paths, escaped
+
+// Shell words, each after a space.
+static char program[WORDS_BYTES], connection[WORDS_BYTES];
 
 /*
  * Prints one shell word, quoted if necessary, and as $'...' if it has unprintable bytes. It
  * bypasses the log, which would truncate or mask a key.
  */
-static void print_word(const char *word)
+static void print_word(FILE *out, const char *word)
 {
     const size_t bytes = strlen(word);
     if (bytes > 0 && strspn(word, TEXT_ALPHANUMERIC "_-+./:@,") == bytes) {
-        (void)fprintf(stderr, " %s", word);
+        (void)fprintf(out, " %s", word);
         return;
     }
     const bool is_safe = escape_safe_bytes(view_of(word, bytes)) == bytes;
-    (void)fputs(is_safe ? " '" : " $'", stderr);
+    (void)fputs(is_safe ? " '" : " $'", out);
     for (size_t i = 0; i < bytes; i++) {
         if (!is_safe && !text_is_graphic(view_of(word + i, 1), "'\\!")) {
-            (void)fprintf(stderr, "\\%03o", (unsigned)(uint8_t)word[i]);
+            (void)fprintf(out, "\\%03o", (unsigned)(uint8_t)word[i]);
         } else {
-            (void)fprintf(stderr, "%s%c", word[i] == '\'' ? "'\\'" : "", word[i]);
+            (void)fprintf(out, "%s%c", word[i] == '\'' ? "'\\'" : "", word[i]);
         }
     }
-    (void)fputc('\'', stderr);
+    (void)fputc('\'', out);
 }
 
-static void print_option(const char *name, const char *value)
+static void print_option(FILE *out, const char *name, const char *value)
 {
     if (value != NULL) {
-        (void)fprintf(stderr, " %s", name);
-        print_word(value);
+        (void)fprintf(out, " %s", name);
+        print_word(out, value);
     }
 }
 
@@ -59,53 +66,93 @@ static void print_number(const char *name, uint64_t number)
  * Repeats sudo if it has started this program, because the user's shell cannot read the secret. A
  * shell that sudo has started needs none, and would lose its variables.
  */
-static void print_program(void)
+void hints_note_program(const char *path)
 {
+    FILE *out = fmemopen(program, sizeof program, "w+");
+    CHECK(out != NULL);
     char command[ENVIRONMENT_TEXT_BYTES] = "";
     char user[ENVIRONMENT_TEXT_BYTES];
     (void)environment_read("SUDO_COMMAND", command);
     command[strcspn(command, " ")] = '\0';
-    (void)fputc(' ', stderr);
-    const char *slash = strrchr(command, '/');
-    if (slash != NULL && strcmp(slash + 1, program_invocation_short_name) == 0) {
-        print_word("sudo");
-        print_option("-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
+    if (strcmp(basename(command), basename(path)) == 0) {
+        print_word(out, "sudo");
+        print_option(out, "-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
     }
-    print_word(program_invocation_name);
-    (void)fputs(shell_command_is_etcd(program_invocation_name) ? " consens" : "", stderr);
+    print_word(out, path);
+    (void)fputs(shell_command_is_etcd(path) ? " consens" : "", out);
+    (void)fclose(out);
+}
+
+const char *hints_program(FILE *stream)
+{
+    return stream == stderr || isatty(fileno(stream)) != 0 ? program + 1 : "consens";
 }
 
 /* Variables become options, because they may have been set for one command only. */
+void hints_note(const struct remote *remote)
+{
+    struct sources sources = {0};
+    sources_read(&remote->target, &sources);
+    FILE *out = fmemopen(connection, sizeof connection, "w+");
+    CHECK(out != NULL);
+    print_option(out, "--endpoints", sources.endpoints);
+    print_option(out, "--config", sources.config);
+    if (sources.secret != NULL && access(sources.secret, F_OK) == 0) {
+        print_option(out, "--secret", sources.secret); // a path, not a misplaced secret
+    }
+    print_option(out, "--ca", sources.ca);
+    print_option(out, "--token-file", remote->target.token_file);
+    print_option(out, "--user", sources.account != NULL ? sources.account->name : NULL);
+    print_option(out, "--cacert", remote->tls.authority);
+    print_option(out, "--cert", remote->tls.certificate);
+    print_option(out, "--key", remote->tls.key);
+    (void)fputs(remote->tls.trusts_any ? " --insecure-skip-tls-verify" : "", out);
+    (void)fclose(out);
+    log_set_rewriter(hints_complete);
+}
+
+size_t hints_complete(char text[LOG_LINE_BYTES])
+{
+    for (char *at = text; (at = strpbrk(at, "\"`")) != NULL; at++) {
+        const char *rest = strchr(at + 1, *at);
+        if (rest == NULL || fnmatch(ADVISED, at + 1, FNM_EXTMATCH) != 0) {
+            continue;
+        }
+        char whole[LOG_LINE_BYTES];
+        const char *words = strchr(at, ' ');
+        int bytes =
+            snprintf(whole, sizeof whole, "%.*s%s%.*s%s%s", (int)(at + 1 - text), text,
+                     program + 1, (int)(rest - words), words, connection, rest);
+        if (bytes < LOG_LINE_BYTES - 1) { // the log adds a newline
+            at = text + bytes - strlen(rest);
+            memcpy(text, whole, (size_t)bytes + 1);
+        }
+    }
+    return strlen(text);
+}
+
 void hints_print(const struct remote *remote, struct hint hint)
 {
     const char *prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
-    struct sources sources = {0};
-    sources_read(&remote->target, &sources);
-    print_program();
+    (void)fprintf(stderr, "  %s", hints_program(stderr));
     print_number("undo", hint.undone);
-    print_option("undo", hint.saved);
+    print_option(stderr, "undo", hint.saved);
     (void)fputs(hint.undone == 0 && hint.saved == NULL ? " rollback" : "", stderr);
-    print_option("--resume", hint.resume);
+    print_option(stderr, "--resume", hint.resume);
     if (prefix[0] != '-') {
-        print_word(prefix);
+        print_word(stderr, prefix);
     }
-    print_option("--from", hint.backup);
-    print_option("--at", hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
+    print_option(stderr, "--from", hint.backup);
+    print_option(stderr, "--at",
+                 hint.time_s > 0 ? local_time_format(hint.time_s).text : NULL);
     print_number("--revision", hint.revision);
-    print_option("--end", remote->values[OPTION_END]);
-    print_option("--timeout", remote->values[OPTION_TIMEOUT]);
-    print_option("--fence", hint.fence);
-    print_option("--endpoints", sources.endpoints);
-    print_option("--config", sources.config);
-    if (sources.secret != NULL && access(sources.secret, F_OK) == 0) {
-        print_option("--secret", sources.secret); // a path, not a misplaced secret
-    }
-    print_option("--ca", sources.ca);
-    print_option("--token-file", remote->target.token_file);
-    print_option("--user", sources.account != NULL ? sources.account->name : NULL);
+    print_option(stderr, "--end", remote->values[OPTION_END]);
+    print_option(stderr, "--timeout", remote->values[OPTION_TIMEOUT]);
+    print_option(stderr, "--fence", hint.fence);
+    (void)fputs(connection, stderr);
     (void)fputs(hint.is_forced ? " --force" : "", stderr);
     (void)fputs(hint.is_confirmed ? " --yes" : "", stderr);
-    print_option("--", prefix[0] == '-' ? prefix : NULL);
+    print_option(stderr, "--", prefix[0] == '-' ? prefix : NULL);
     (void)fputc('\n', stderr);
 }
 

@@ -1,14 +1,36 @@
 /*
- * hints.h - prints the commands that undo or resume a change, ready to be pasted into a shell.
+ * hints.h - makes printed commands ready to be pasted into a shell: those that messages advise, and
+ * those that undo or resume a change. None has a token, a password or a secret.
  *
- * Thread: main only.
+ * Thread: main only, except hints_complete().
  */
-#ifndef CONSENS_CLI_ROLLBACK_HINTS_H
-#define CONSENS_CLI_ROLLBACK_HINTS_H
+#ifndef CONSENS_CLI_REMOTE_HINTS_H
+#define CONSENS_CLI_REMOTE_HINTS_H
 
+#include "base/log.h"
 #include "cli/remote/remote.h"
 
+#include <stdio.h>
+
 #define HINTS_BACKUP_DIRECTORY "/var/backups/consens" // of consens-backup.service
+
+/* Call it first, with argv[0]. */
+void hints_note_program(const char *path);
+/*
+ * The words before a command's name, such as `sudo ./consens`. Scripts parse results, so a stdout
+ * that is no terminal gets `consens`.
+ */
+const char *hints_program(FILE *stream);
+/*
+ * Notes the connection options for the functions below, and applies hints_complete() to all later
+ * messages. Call it once, after target_read_credential().
+ */
+void hints_note(const struct remote *remote);
+/*
+ * Gives each advised command between " or ` the program and those options, unless they do not fit.
+ * Returns the new length.
+ */
+size_t hints_complete(char text[LOG_LINE_BYTES]);
 
 struct hint {           // 0 and NULL: the command has no such part
     uint64_t undone;    // `undo N`
@@ -24,7 +46,7 @@ struct hint {           // 0 and NULL: the command has no such part
 
 /*
  * Prints one indented command to stderr. Its prefix is the first argument of `remote`, which also
- * gives --end and the connection options, but never a token or a password.
+ * gives --end.
  */
 void hints_print(const struct remote *remote, struct hint hint);
 /* For a time that the history has lost: a sentence, and `rollback --from DIRECTORY --at TIME`. */
