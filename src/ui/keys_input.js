@@ -99,9 +99,7 @@ export class ValueInput {
     };
     this.#crlf.addEventListener('change', onInput);
     this.area.addEventListener('input', onInput);
-    this.area.addEventListener('input', (event) => {
-      if (event instanceof InputEvent && event.inputType === 'insertLineBreak') this.#keepIndentation();
-    });
+    this.area.addEventListener('beforeinput', (event) => this.#keepIndentation(event));
     this.#file.addEventListener('change', () => void this.#readFile().then(onInput));
     if (start instanceof Uint8Array) {
       this.#bytes = this.#initial = start;
@@ -198,11 +196,19 @@ export class ValueInput {
     this.area.scrollTop = 0;
   }
 
-  /** Gives a new line the spaces and tabs that begin the one above. Only execCommand() keeps the history of Ctrl+Z. */
-  #keepIndentation() {
-    const above = this.area.value.slice(0, this.area.selectionStart - 1);
-    const indentation = /^[ \t]+/.exec(above.slice(above.lastIndexOf('\n') + 1))?.[0];
-    if (indentation) document.execCommand('insertText', false, indentation);
+  /**
+   * Enter repeats the spaces and tabs that begin the line. With execCommand(), one Ctrl+Z undoes it.
+   * @param {InputEvent} event
+   */
+  #keepIndentation(event) {
+    if (event.inputType !== 'insertLineBreak') return;
+    const before = this.area.value.slice(0, this.area.selectionStart);
+    const indentation = /^[ \t]+/.exec(before.slice(before.lastIndexOf('\n') + 1))?.[0];
+    if (!indentation || !document.execCommand('insertText', false, `\n${indentation}`)) return;
+    event.preventDefault();
+    // This scrolls to the caret.
+    this.area.blur();
+    this.area.focus();
   }
 
   #download() {
