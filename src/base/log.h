@@ -51,7 +51,7 @@ struct log_term {
 /* A warning, an error or a message that has such terms gets `key="for TERM, use MEANING"`. */
 void log_set_glossary(const char *key, const struct log_term *terms);
 
-/* `rewrite` may change each plain message before it is masked, and returns its length. It must not log. */
+/* `rewrite` edits each plain message before masking, and returns its length. It must not log. */
 void log_set_rewriter(size_t (*rewrite)(char text[LOG_LINE_BYTES]));
 
 /*

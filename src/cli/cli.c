@@ -102,10 +102,10 @@ static int reject_command(const char *prefix, const char *name)
 static const char *const GROUPS[][2] = {
     {"server", "Run nodes"},
     {"get", "Read and write keys"},
-    {"watch", "Connect programs to keys"},
+    {"watch", "Follow and coordinate changes"},
     {"history", "Copy keys, or go back in time"},
     {"status", "Operate a cluster"},
-    {"version", "About this program"},
+    {"config", "Settings and help"},
     {"", NULL},
 };
 
@@ -209,7 +209,7 @@ static int run_command(const struct cli_command *command, int argc, char **argv)
     return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
 }
 
-/* True if all words before argv[index] are long options and their values, as this command reads them. */
+/* True if, for this command, only long options and their values precede argv[index]. */
 static bool follows_options(const struct cli_command *command, char **argv, int index)
 {
     struct cs_buffer words = {0};
@@ -227,7 +227,7 @@ static bool follows_options(const struct cli_command *command, char **argv, int 
 
 /*
  * Moves the command and its subcommand before the options that precede them. False: there is no
- * command. `etcd` does not count, because it has its own parser, and is a common value of its flags.
+ * command. `etcd` does not count: it has its own parser, and is a common value of its flags.
  */
 static bool move_command_first(int argc, char **argv)
 {

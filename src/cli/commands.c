@@ -66,19 +66,6 @@ static const struct cli_command COMMANDS[] = {
       "\n",
      .options = cli_init_options,
      .run = cli_run_init},
-    {.name = "config",
-     .about = "check a configuration file, or show the effective settings",
-     .example = "check consens.cfg",
-     .usage =
-      "usage: consens config check [FILE]\n"
-      "       consens config show [--config FILE] [--node NAME]\n"
-      "\n"
-      "check validates the file for every node that it lists, and the secret and\n"
-      "certificates that it names. Both commands include the variables.\n"
-      "show prints every setting with its value, in the format of the file.\n",
-     .subcommands = "check show ",
-     .options = cli_config_options,
-     .run = cli_run_config},
     {.name = "ca",
      .about = "print the CA file that clients need",
      .example = "--config consens.cfg >ca.pem",
@@ -129,30 +116,6 @@ static const struct cli_command COMMANDS[] = {
      .options = cli_list_options,
      .key_argument = 1,
      .run_client = cli_run_list},
-    {.name = "txn",
-     .about = "run a transaction",
-     .example = "<<<'{\"then\": [[\"put\", \"a\", \"1\"], [\"delete\", \"b\"]]}'",
-     .usage = "usage: consens txn [FILE] [OPTIONS]\n",
-     .notes =
-      "Reads a transaction from FILE or stdin, in the format of POST /-/txn:\n"
-      "  {\"if\": [[\"absent\", \"a\"], [\"revision\", \"b\", \"=\", 41]],\n"
-      "   \"then\": [[\"put\", \"a\", \"1\", {\"ttl_ms\": 5000}], [\"delete\", \"b\"]],\n"
-      "   \"else\": [[\"get\", \"b\"], [\"list\", \"jobs/\", {\"limit\": 1}]]}\n"
-      "Applies it atomically and prints one line per operation. If \"else\" ran, that\n"
-      "is reported on stderr, or as \"branch\" with --json. Exit codes: see put.\n",
-     .operation = OP_TXN,
-     .run_client = cli_run_txn},
-    {.name = "edit",
-     .about = "edit the value of a key in an editor",
-     .example = "app/color",
-     .usage = "usage: consens edit KEY [OPTIONS]\n",
-     .notes =
-      "Opens the value in VISUAL, EDITOR or vi, and writes it back with a\n"
-      "compare-and-swap. If the key has changed in the meantime, the exit code is 3\n"
-      "and the error names the file that holds your text.\n",
-     .takes = TAKES_GUARD,
-     .key_argument = 1,
-     .run_client = cli_run_edit},
     {.name = "watch",
      .about = "print changes to keys, or run a command for each",
      .example = "app/",
@@ -208,6 +171,30 @@ static const struct cli_command COMMANDS[] = {
      .has_no_output = true,
      .key_argument = 1,
      .run_client = cli_run_env},
+    {.name = "txn",
+     .about = "run a transaction",
+     .example = "<<<'{\"then\": [[\"put\", \"a\", \"1\"], [\"delete\", \"b\"]]}'",
+     .usage = "usage: consens txn [FILE] [OPTIONS]\n",
+     .notes =
+      "Reads a transaction from FILE or stdin, in the format of POST /-/txn:\n"
+      "  {\"if\": [[\"absent\", \"a\"], [\"revision\", \"b\", \"=\", 41]],\n"
+      "   \"then\": [[\"put\", \"a\", \"1\", {\"ttl_ms\": 5000}], [\"delete\", \"b\"]],\n"
+      "   \"else\": [[\"get\", \"b\"], [\"list\", \"jobs/\", {\"limit\": 1}]]}\n"
+      "Applies it atomically and prints one line per operation. If \"else\" ran, that\n"
+      "is reported on stderr, or as \"branch\" with --json. Exit codes: see put.\n",
+     .operation = OP_TXN,
+     .run_client = cli_run_txn},
+    {.name = "edit",
+     .about = "edit the value of a key in an editor",
+     .example = "app/color",
+     .usage = "usage: consens edit KEY [OPTIONS]\n",
+     .notes =
+      "Opens the value in VISUAL, EDITOR or vi, and writes it back with a\n"
+      "compare-and-swap. If the key has changed in the meantime, the exit code is 3\n"
+      "and the error names the file that holds your text.\n",
+     .takes = TAKES_GUARD,
+     .key_argument = 1,
+     .run_client = cli_run_edit},
     {.name = "lock",
      .about = "run a command while holding a distributed lock",
      .example = "locks/deploy -- ./deploy.sh",
@@ -510,6 +497,19 @@ static const struct cli_command COMMANDS[] = {
       "With --newest: 3 the files do not decide, 65 a backup is damaged.\n",
      .options = cli_recover_options,
      .run = cli_run_recover},
+    {.name = "config",
+     .about = "check a configuration file, or show the effective settings",
+     .example = "check consens.cfg",
+     .usage =
+      "usage: consens config check [FILE]\n"
+      "       consens config show [--config FILE] [--node NAME]\n"
+      "\n"
+      "check validates the file for every node that it lists, and the secret and\n"
+      "certificates that it names. Both commands include the variables.\n"
+      "show prints every setting with its value, in the format of the file.\n",
+     .subcommands = "check show ",
+     .options = cli_config_options,
+     .run = cli_run_config},
     {.name = "version",
      .about = "print the version",
      .example = "--json",

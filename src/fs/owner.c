@@ -108,8 +108,8 @@ bool owner_find_foreign(const char *path, char out_advice[OWNER_ADVICE_BYTES])
     (void)snprintf(
         out_advice, OWNER_ADVICE_BYTES,
         "cannot be written by user %s: %s to user %s. Nothing was changed. Run "
-        "this as that user, with sudo; or, if the directory is for this node alone and %s is "
-        "its user, run as root: chown -R %s %.1024s",
+        "this as that user, with sudo; or, if the directory is for this node alone "
+        "and %s is its user, run as root: chown -R %s %.1024s",
         ours, is_whole ? "it belongs" : "files in it belong", theirs, ours, ours, path);
     return true;
 }

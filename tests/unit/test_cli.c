@@ -111,15 +111,17 @@ static void only_advised_commands_get_the_connection_options(void **state)
                    .secret = "no-file",
                    .user = "a:hidden",
                    .account = {.name = "a", .password = "hidden"}}};
-    char text[LOG_LINE_BYTES] =
-        "\"consens top\" `consens token new` `consens topic` `consens ls --sizes` `consens top";
+    char text[LOG_LINE_BYTES] = "\"consens top\" `consens token new` `consens topic` "
+                                "`consens ls --sizes` `consens top";
     hints_note_program("./etcd");
     hints_note(&REMOTE);
     log_set_rewriter(NULL);
     (void)hints_complete(text);
     assert_string_equal(
         text,
-        "\"./etcd consens top --config '`consens top`' --user a\" `consens token new` `consens topic` `./etcd consens ls --sizes --config '`consens top`' --user a` `consens top");
+        "\"./etcd consens top --config '`consens top`' --user a\" "
+        "`consens token new` `consens topic` "
+        "`./etcd consens ls --sizes --config '`consens top`' --user a` `consens top");
     (void)snprintf(text, sizeof text, "%*s", LOG_LINE_BYTES - 9, "`consens top`");
     assert_int_equal(hints_complete(text), LOG_LINE_BYTES - 9);
 }

@@ -276,7 +276,7 @@ static bool may_act_as_root(const struct settings *settings, const struct endpoi
            (security == SETTINGS_MIXED && offers_secure_port(settings, given));
 }
 
-/* The secret encrypts the password. Only http:// or tcp://, without a CA, lets it go in clear (U12). */
+/* The secret encrypts the password. Only http:// or tcp:// without a CA waives that (U12). */
 static bool use_account(const struct sources *sources,
                         const struct settings *settings,
                         struct target *target,

@@ -72,4 +72,4 @@ like 'a pipe gets the words of the node' '.consens member rm. removes' "$(sudo c
 gives 0 'sudo consens snapshot restore' on_terminal sudo consens recover rescued --config consens.cfg --node n3
 follows 'cluster of one' 'recover --force'
 
-gives 0 'Run nodes: +server .*keys: +get .*About this program: +version .*doc/consens/README.md' consens help
+gives 0 'Run nodes: +server .*keys: +get .*Settings and help: +config .*doc/consens/README.md' consens help
