@@ -421,7 +421,7 @@ def threads(bench: Bench) -> None:
 def count_cores(bench: Bench, row: str) -> None:
     """With so many cores, and perfect scaling, etcd would serve as much as the busiest thread of consens allows."""
     for etcd_us, busiest_us in zip(bench.samples[f"{row}.leader_us"]["etcd"], bench.samples[f"{row}.busiest_us"][OURS]):
-        bench.add(row, OURS, cores=etcd_us / busiest_us, ceiling=1e6 / busiest_us)
+        bench.add(row, OURS, cores=etcd_us / busiest_us)
 
 
 def scale(bench: Bench) -> None:

@@ -191,9 +191,8 @@ def publish(records: dict[str, Record], samples: tables.Samples) -> None:
     path = ROOT / "loadtest/results.md"
     complete = [table for table in tables.TABLES if table.is_published and set(table.groups.split()) <= set(records)]
     texts = {table.title: tables.format_table(samples, tables.for_users(table)) for table in complete}
-    conditions = {(*key, table.title + (f" ({tally.kept}/{tally.stolen}/{tally.dropped})" if tally.kept else ""))
-                  for table in complete
-                  for key, tally in tally_by_conditions([records[name] for name in table.groups.split()]).items()}
+    conditions = {(*key, table.title) for table in complete
+                  for key in tally_by_conditions([records[name] for name in table.groups.split()])}
     path.write_text(page.update(path.read_text(), texts, samples, conditions))
     print(f"bench: published {'; '.join(texts) or 'nothing: no table has all its groups'}", file=sys.stderr)
     readme = ROOT / "README.md"

@@ -27,7 +27,6 @@ FINDINGS = {
         "and one unreplicated Redis that syncs each write serves {put_3.rate Redis}.",
     "Other workloads": "Writes resume {failover.ms} ms after the leader is killed.",
 }
-CEILINGS = "That gives {threads_put.ceiling} puts or {threads_get.ceiling} gets a second over gRPC."
 
 # By label: the tables that have the row's figures, and its cells.
 README_ROWS = {
@@ -64,10 +63,10 @@ def replace_part(found: re.Match[str], part: str) -> str:
 
 def update_conditions(text: str, conditions: Conditions) -> str:
     found = find_part(text, "Conditions", r"(?: *- .*\n)+")
-    measured = {title.split(" (")[0] for _, _, title in conditions}
+    measured = {title for _, _, title in conditions}
     kept = {(machine, method, title) for machine, lines in re.findall(r"^- (.*)\n((?: .*\n)+)", found[1], re.M)
             for method, titles in re.findall(r"- (.*?): (.*)", lines)
-            for title in titles.split("; ") if title.split(" (")[0] not in measured}
+            for title in titles.split("; ") if title not in measured}
     part = ""
     for machine, on_machine in itertools.groupby(sorted(conditions | kept), lambda each: each[0]):
         part += f"- {machine}\n"
@@ -82,8 +81,6 @@ def update(text: str, tables: dict[str, str], samples: Samples, conditions: Cond
     for number, (title, finding) in enumerate(FINDINGS.items(), 1):
         if title in tables:
             text = replace_part(find_part(text, "Summary", rf"{number}\. .*"), f"{number}. {fill(finding, samples)}")
-    if "The leader's CPU time" in tables:
-        text = replace_part(find_part(text, "Larger machines", "That gives .*"), fill(CEILINGS, samples))
     return update_conditions(text, conditions)
 
 

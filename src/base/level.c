@@ -1,5 +1,5 @@
 /*
- * level.c - the first release of each cluster level. config/docs/upgrading.md has the same table.
+ * level.c - the first release of each cluster level. compatibility.md has the same table.
  */
 #include "base/level.h"
 

@@ -10,11 +10,20 @@ import re
 import sys
 from pathlib import Path
 
+sys.dont_write_bytecode = True
+from advice import TOKEN
+
 ROOT = Path(__file__).resolve().parents[2]
 README_LINES_MAX = 130
-MANUAL_LINES_MAX = 300
-WORDS_MAX = 47000  # of README, the manuals and the benchmark page together, as `wc -w` counts them
-REFERENCES = {"admin-api.md", "etcd.md", "http.md", "protocol.md", "settings.md"}  # of any length
+GUIDE_WORDS_MAX = 1500
+# These are for look-up, and may have any length.
+REFERENCES = {"admin-api.md", "compatibility.md", "etcd-flags.md", "etcd.md", "http.md", "protocol.md", "rare-cases.md",
+              "settings.md"}
+DOCS = Path("config/docs")
+# The messages, alerts and man pages of releases name these, so they must stay.
+RELEASED_LINKS = """admin-api.md as-etcd.md configuration.md containers.md going-back.md http.md protocol.md recipes.md
+    recipes-c.md security.md settings.md upgrading.md secret.md#secure-a-running-cluster recovery.md#undo-a-deletion
+    recovery.md#two-clusters move-from-etcd.md#finish-a-debian-machine move-from-etcd.md#undo-a-finished-swap""".split()
 COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
 # RHEL 9 has curl 7.76. Extend these only with options and variables of that release. All short options are older.
 CURL_OPTIONS = {"cacert", "cert", "data-binary", "data-raw", "data-urlencode", "fail-with-body", "key", "max-time",
@@ -63,14 +72,13 @@ def check_links(page):
                 yield f"{page}:{number}: {link}: no such heading"
 
 
-def check_manual(page, lines_max):
-    lines = page.read_bytes().count(b"\n")
-    if lines > lines_max and page.name not in REFERENCES:
-        yield f"{page}: {lines} lines, at most {lines_max}: shorten it, or give a topic its own page"
-    if page.name != "upgrading.md":
-        for number, line in read_prose(page):
-            for commit in COMMIT.findall(line):
-                yield f"{page}:{number}: only upgrading.md names commits, such as {commit}"
+def check_manual(page):
+    words = sum(bool(re.search(r"\w", word)) for word in page.read_text(encoding="utf-8").split())
+    if words > GUIDE_WORDS_MAX and page.name not in REFERENCES:
+        yield f"{page}: {words} words, at most {GUIDE_WORDS_MAX}: move rare cases to a reference, or give a topic its own page"
+    for number, line in read_prose(page):
+        for commit in COMMIT.findall(line):
+            yield f"{page}:{number}: a manual names releases, not commits such as {commit}"
 
 
 def check_curl(file):
@@ -88,18 +96,36 @@ def check_curl(file):
         yield f"{file}:{number}: {word} is not known to work with curl 7.76; if it does, add it to docs.py"
 
 
-def check_words():
-    pages = [Path("README.md"), Path("loadtest/results.md"), *Path("config").rglob("*.md")]
-    words = sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
-    if words > WORDS_MAX:
-        yield f"README, the manuals and the benchmark page have {words} words, and the limit is {WORDS_MAX}"
+def check_index():
+    index = DOCS / "README.md"
+    for page in sorted(set(DOCS.glob("*.md")) - {index}):
+        if f"({page.name})" not in index.read_text(encoding="utf-8"):
+            yield f"{index}: lacks {page.name}"
+    for link in RELEASED_LINKS:
+        name, _, anchor = link.partition("#")
+        if not (DOCS / name).exists() or (anchor and anchor not in find_anchors(DOCS / name)):
+            yield f"{DOCS / link} is gone, but a release refers to it"
+
+
+def check_messages():
+    """Readers search troubleshooting.md for a message, so its first column must quote the source."""
+    strings = "\n".join(re.sub(r'"[\s\\]*"', "", token[1]) for path in Path("src").rglob("*.[ch]")
+                        for token in TOKEN.finditer(path.read_text(encoding="utf-8")) if token[1])
+    page = DOCS / "troubleshooting.md"
+    for number, line in read_prose(page):
+        for words in re.findall(r"`([^`]+)`", line.split("|")[1]) if line.startswith("|") else []:
+            if words not in strings:
+                yield f"{page}:{number}: no message says: {words}"
 
 
 def check_tree():
     os.chdir(ROOT)
-    yield from check_words()
+    yield from check_index()
+    yield from check_messages()
     yield from check_links(Path("README.md"))
-    yield from check_manual(Path("README.md"), README_LINES_MAX)
+    yield from check_manual(Path("README.md"))
+    if Path("README.md").read_bytes().count(b"\n") > README_LINES_MAX:
+        yield f"README.md has more than {README_LINES_MAX} lines"
     yield from check_curl(Path("README.md"))
     for top in ("config", "loadtest", "src", "tests"):
         for directory, folders, files in os.walk(top):
@@ -109,7 +135,7 @@ def check_tree():
             for page in (Path(directory, name) for name in sorted(files) if name.endswith(".md")):
                 yield from check_links(page)
                 if top == "config":
-                    yield from check_manual(page, MANUAL_LINES_MAX)
+                    yield from check_manual(page)
 
 
 def main():

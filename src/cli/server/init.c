@@ -254,7 +254,7 @@ static void print_next_steps(const struct plan *plan)
     (void)printf("Then create a token, and use it:\n"
                  "    TOKEN=$(%s token add web --write web/ --config " CONFIG_FILE ")\n"
                  "    curl --cacert ca.pem --oauth2-bearer $TOKEN -XPUT %s/web/k -d v\n"
-                 "security.md has the commands for the Debian package and systemd.\n",
+                 "deploy.md has the commands for the Debian package and systemd.\n",
                  hints_program(stdout), url);
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the operations manuals as they are written: the file and every command, with the unit, on three machines that are namespaces.
-# It follows "Set up a cluster" of config/docs/security.md, and runs the other pages on that cluster.
+# It follows "Set up a cluster" of config/docs/deploy.md, and runs the other pages on that cluster.
 # systemctl.py stands in for systemd. A block or command of the pages that is neither run nor excused is a failure.
 # needs: root
 # shellcheck disable=SC2016 # the machines' shells expand these
@@ -13,13 +13,13 @@ docs=$here/../../config/docs
 cd "$work" || exit 1
 
 # ---- the pages
-sed '/^## Clients/q' "$docs/security.md" >setup.md # clients.sh runs the rest
 sed '/^## Rights/q' "$docs/tokens.md" >tokens.md
 sed -n '/^## Rotate the secret/,$p' "$docs/secret.md" >rotate.md # access/secure_and_rotate.sh runs the rest
-pages=("$work"/{setup,tokens,rotate}.md "$docs"/{../README,network,capacity,monitoring,backup,members,on-call,going-back,recovery,settings}.md)
+pages=("$work"/{tokens,rotate}.md "$docs"/{../README,deploy,network,capacity,monitoring,backup,members,on-call,going-back}.md
+    "$docs"/{recovery,troubleshooting,rare-cases,move-from-consul,settings}.md)
 mkdir blocks used
 awk '/^ *```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
-awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/upgrading.md"
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/upgrading" count) }' "$docs/compatibility.md"
 block() { # PATTERN [upgrading]: prints the one block that matches
     local found name
     mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
@@ -189,6 +189,8 @@ for i in 1 2 3; do
     is "its timer runs, and there is a first backup" "04:15 0" \
         "$(cat "m$i/run/unit/timer") $(revision_in "$(compgen -G "m$i/var/backups/consens/consens-*.snapshot" | head -n 1)")"
 done
+like "a terminal gets the manual's sentence" "$(grep -oP 'All 3 nodes[^\x60]+' "$docs/deploy.md" || echo missing)" \
+    "$(on 1 "script -qc 'consens status --config /etc/consens/consens.cfg' /dev/null" </dev/null)"
 is "no node has warned of the single node's data" '' "$(grep -l founded_beside_data node-[123].log)"
 put_until 1 order paid >out
 serves "all nodes serve" paid
@@ -277,6 +279,11 @@ on 1 "$exported; consens undo $deletion app/ --yes" &>out
 repair "export and import bring them back" '\Aconsens export' '.*2 keys'
 like "the largest prefixes are listed" ' app/$' "$(on 1 "$exported; $(block '--sizes')" | tr '\t' ' ')"
 
+# ---- Migrate from Consul. The export has a folder, and a key with flags.
+echo '[{"key":"old/","flags":0,"value":""},{"key":"old/k","flags":42,"value":"dg=="}]' >m1/root/exported
+is "Consul's export is imported" '2 keys v' \
+    "$(on 1 "consul() { cat exported; }; $(block 'consul kv')" 2>>node-1.log) $(get_until 2 old/k)"
+
 # ---- Back up without a quorum
 put_until 1 order shipped >out
 on 2 'systemctl stop consens'
@@ -346,7 +353,7 @@ put_until 1 order recovered >out
 for i in 2 3; do on $i 'systemctl stop consens'; done
 cp /etc/hosts hosts
 echo '127.0.0.1 localhost' >/etc/hosts
-follow 1 'consens recover'
+follow 1 'consens recover /'
 is "the last directory is recovered, also without a name server" 0 $?
 cat hosts >/etc/hosts
 spread recovered.snapshot
@@ -372,8 +379,7 @@ is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1
 
 # ---- Serve again from one node; Replace a member
 for i in 2 3; do follow $i "$MOVE_ASIDE"; done
-on 1 "$(block 'consens recover' | sed 's,recover /[^ ]*,recover --force,'); systemctl start consens" &>>node-1.log &&
-    until_true 60 is_ready 1
+follow 1 'consens recover /' && follow 1 'recover --force' && until_true 60 is_ready 1
 is "one node serves again" "0 recovered" "$? $(get_until 1 order)"
 for i in 2 3; do follow $i "$START_NODE"; done
 serves "and empty nodes join it" recovered
@@ -420,5 +426,6 @@ is "and every command in their text" "" "$(grep -ohP '(?<=`)(consens|systemctl|r
     grep -vxE 'systemctl start consens-backup|consens (ca|help top|brake CALLER off|token (ls|root --config consens.cfg))' |
     grep -vx 'consens init localhost:3000 localhost:4000 localhost:5000' | # secure_init of lib_secure.sh runs it
     grep -vxE 'consens lock( --wait 0s)?' | # commands/jobs.sh runs these
+    grep -vxE 'consens (sync|env|etcd|watch)' | # the folders deliver, start and watches run these
     grep -vx 'consens clear' | # rollback/rules.sh runs it
     grep -vxE 'consens (recover FILE|export --from FILE|import)')" # advice/two_clusters.sh runs these

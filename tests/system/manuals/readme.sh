@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # README's blocks work when each is pasted whole, on the ports that they name, and print what their comments say.
-# So does the example of concepts.md. hosting/compose.sh runs the block for containers.
+# So do those of concepts.md and trust.md. hosting/compose.sh runs the block for containers.
 # needs: root
 [ -n "${IS_ISOLATED:-}" ] || IS_ISOLATED=1 exec unshare --net bash "$0"
 ip link set lo up
@@ -16,9 +16,10 @@ block() { awk -v word="$1" '/^```/ { if (index(text, word)) { printf "%s", text;
 paste_block() { # a word in it
     local text
     text=$(block "$1")
-    # A comment has no final newline to compare. `wait` shows that a node in the background exits.
-    is "the block with $1" "$(sed -n 's/.* # //p' <<<"$text" | tr -d '\n' | grep . || echo 'a block with results')" \
-        "$(TMPDIR=$work timeout 60 bash -c "set -e; $text"$'\nwait' 2>>node-pasted.log | tr -d '\n')"
+    # `wait` shows that a node in the background exits.
+    is "the block with $1" "$(sed -n 's/.* # //p' <<<"$text" | grep . || echo 'a block with results')" \
+        "$(TMPDIR=$work timeout 60 bash -c "set -e; $text"$'\nwait' 2>node-pasted.log)"
+    is 'it prints no log line' '' "$(grep event= node-pasted.log)"
 }
 
 run_dev() { # command
@@ -36,6 +37,11 @@ count_pages() { # of the section's addresses that lead to the web page
         curl -sL -H 'Sec-Fetch-Mode: navigate' "$page" | grep -im1 '<!doctype html'
     done | wc -l
 }
+
+ln -s "$here/../../build/loadtest" build/loadtest
+TMPDIR=$work bash -c "exec $(grep -o 'build/loadtest --local.*' "$here/../../config/docs/trust.md")" >trust.out 2>node-trust.log &
+trust=$!
+helpers+=("$trust")
 
 # Each round but the first also shows that the restart has brought the last victim back.
 for victim in 1 2 3; do
@@ -56,6 +62,10 @@ done
 run_dev "$(grep -o 'build/consens dev 3 --etcd' "$readme")"
 paste_block etcdctl
 kill "$dev" && wait "$dev"
+
+wait "$trust"
+is "the command of trust.md checks a history under all its faults" '0 1 kill partition pause' \
+    "$? $(grep -c '^linearizable: yes' trust.out) $(awk '$1 == "fault:" { print $2 }' trust.out | sort -u | xargs)"
 
 concepts=$here/../../config/docs/concepts.md
 TMPDIR=$work run_dev "build/$(grep -oP 'consens dev [^\x60]+' "$concepts")"
