@@ -32,17 +32,16 @@ is 'the timer runs' 'active enabled' "$(timer)"
 must 'the package is upgraded' "$INSTALL; consens ready --wait 1m; consens put a 1"
 is 'it still runs' 'active enabled' "$(timer)"
 is 'and so does the hourly one' 'active enabled' "$(timer -hourly)"
-saves 'the next hour has a backup' 1 'rm -f /var/backups/consens/*; last() { systemctl show -P LastTriggerUSec consens-backup-hourly.timer; }
-    earlier=$(last); has_fired() { [ "$(last)" != "$earlier" ]; }
-    date -s "$(systemctl show -P NextElapseUSecRealtime consens-backup-hourly.timer) 5 seconds ago"; SECONDS=0
-    soon has_fired; soon journalctl -u consens-backup -g Finished'
+# systemd begins the random delay anew whenever the clock is set.
+inside 'printf "[Timer]\nRandomizedDelaySec=0\n" | install -D -m 644 /dev/stdin /run/systemd/system/consens-.timer.d/now.conf
+    systemctl daemon-reload'
+saves 'the next hour has a backup' 1 'rm -f /var/backups/consens/*
+    date -s "$(date +%H):59:55"; SECONDS=0; since=@$EPOCHSECONDS; soon journalctl -S $since -u consens-backup -g Finished'
 inside 'systemctl stop consens-backup.timer'
 is 'which stops with it' 'inactive enabled' "$(timer -hourly)"
 inside 'systemctl disable consens-backup-hourly.timer; systemctl start consens-backup.timer'
-# systemd draws the random delay anew whenever the clock is set.
-saves 'the next day has a backup of the single node' 1 'printf "[Timer]\nRandomizedDelaySec=0\n" |
-    install -D -m 644 /dev/stdin /run/systemd/system/consens-backup.timer.d/now.conf; systemctl daemon-reload
-    rm /var/backups/consens/*; date -s "tomorrow 04:14:55"; SECONDS=0; soon journalctl -S 04:14 -u consens-backup -g Finished'
+saves 'the next day has a backup of the single node' 1 'rm /var/backups/consens/*
+    date -s "tomorrow 04:14:55"; SECONDS=0; soon journalctl -S 04:14 -u consens-backup -g Finished'
 must 'with the node stopped, a run fails' "systemctl stop consens; ! { $RUN; }"
 is 'and starts no node' inactive "$(inside 'systemctl is-active consens')"
 
