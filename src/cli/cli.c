@@ -81,7 +81,9 @@ static int reject_option(const char *name)
         log_message("consens: unknown option \"%s\"; did you mean \"--%s\"?", name,
                     nearest);
     } else {
-        log_message("consens: no command follows \"%s\"; see \"consens help\"", name);
+        log_message("consens: no command follows that takes \"%s\" and the other options "
+                    "before it; see \"consens help COMMAND\"",
+                    name);
     }
     return CLI_USAGE;
 }

@@ -323,7 +323,9 @@ static bool find_credential(const struct sources *sources,
             return error_set(out_error,
                              "%s needs a token, but none was given; set CONSENS_TOKEN, "
                              "or use --token-file or --config. If it is a client URL of "
-                             "etcd's API, pass the node's native port instead",
+                             "etcd's API, pass the node's native port instead. "
+                             "Commands cannot use a proxy's TLS, so a cluster "
+                             "without a secret needs http:// or tcp://",
                              target->endpoints.items[i].name);
         }
     }

@@ -265,6 +265,8 @@ void url_take_response(const struct endpoint *endpoint,
         refuse(out_host, "the node accepts only HTTPS; write https://");
     } else if (json_is_true(json_object_get(response->body, "retryable"))) {
         report_down(out_host, reached, "the node is overloaded or stopping");
+    } else if (response->status / 100 == 5 || response->status == 429) {
+        report_down(out_host, reached, "a proxy responds, but does not reach the node");
     } else {
         refuse(out_host, "it does not respond like a consens node; pass the node's HTTP "
                          "port, by default 3000");
@@ -295,7 +297,8 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
     } else if (response.has_alert) {
         refuse(out_host,
                "%s; if it demands a client certificate, pass its client port, "
-               "tcp://HOST:PORT, and --secret or CONSENS_SECRET",
+               "tcp://HOST:PORT, and --secret or CONSENS_SECRET. "
+               "If it is a proxy, check the host name",
                reason.text);
     } else if (url_lacks_port(endpoint)) {
         refuse(

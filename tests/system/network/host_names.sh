@@ -27,6 +27,8 @@ listen etcd
     bind 127.0.0.1:444 ssl crt kv.pem strict-sni alpn h2,http/1.1
     http-request deny unless { hdr(host) kv.test:82 kv.test:444 }
     server plain 127.0.0.1:2379 proto h2
+listen without_node
+    bind 127.0.0.1:83
 listen passthrough
     mode tcp
     bind 127.0.0.1:445
@@ -53,6 +55,11 @@ works "$consens" ready --endpoints http://kv.test:82
 works "$consens" top --endpoints http://kv.test:82
 works "$consens" snapshot save etcd.snapshot --endpoints https://kv.test:444 --cacert kv.pem
 like 'the proxy refuses another name' 'status 403' "$("$consens" ready --endpoints http://other.test 2>&1)"
+for command in 'get key' status top 'snapshot save none'; do
+    # shellcheck disable=SC2086 # a command with its arguments
+    "$consens" $command --timeout 1s --endpoints http://kv.test:83 &>>node-commands.log
+    is "$command takes a proxy's 503 for an outage, not for a wrong endpoint" 4 $?
+done
 
 # The nodes' settings and certificates lack this name.
 works "$consens" get key --endpoints http://other.test:3000
