@@ -74,6 +74,7 @@ void hints_note_program(const char *path)
     char user[ENVIRONMENT_TEXT_BYTES];
     (void)environment_read("SUDO_COMMAND", command);
     command[strcspn(command, " ")] = '\0';
+    // GNU's basename() has no state. NOLINTNEXTLINE(concurrency-mt-unsafe)
     if (strcmp(basename(command), basename(path)) == 0) {
         print_word(out, "sudo");
         print_option(out, "-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
