@@ -372,7 +372,7 @@ cov: ## line and branch coverage; fails under 98 / 95 % in src/paxos, src/wire o
 
 # ---- checks that run nothing ---------------------------------------------------------------
 
-C_FILES := $(sort $(foreach d,src src/* src/*/* include/* tests/* tests/*/* loadtest loadtest/raw, \
+C_FILES := $(sort $(foreach d,src src/* src/*/* include/* tests/* tests/*/* loadtest loadtest/raw config/examples/c, \
     $(wildcard $(d)/*.c $(d)/*.h)))
 
 # Version 14 defines the format. Where it is missing, another one may disagree in a few places.
@@ -400,7 +400,7 @@ tidy: ## sizes, banned calls, tabs, threads named, known rules, mutants that app
 	@tests/tools/tidy.sh $(C_FILES); code=$$?; \
 	    awk -f tests/tools/plant.awk $(wildcard tests/mutants/*.txt) && exit $$code
 
-LINT_FILES := $(filter src/%.c loadtest/%.c,$(C_FILES))
+LINT_FILES := $(filter src/%.c loadtest/%.c config/%.c,$(C_FILES))
 LINT_FLAGS := -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I.
 lint: shellcheck pyflakes ui-lint clang-tidy cppcheck ## all linters; tests/tools/lint.sh takes single files
 

@@ -5,6 +5,6 @@
 . "$(dirname "$0")/lib_dist.sh"
 cd "$project" || exit 1
 except=$(grep -rl --include='*.sh' LD_PRELOAD= tests/system | xargs grep -L can_preload | sed 's,tests/system/,,; s/\.sh$//' | xargs)
-except+=" start/interrupted 92_install" # the first preloads from Python; the second tests `make install`
+except+=" start/interrupted 92_install examples/*" # the first preloads from Python; the others need `make install`
 echo "Left out: $except"
 passes "make $1" env CONSENS="$consens" make --no-print-directory "$1" EXCEPT="$except"

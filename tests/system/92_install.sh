@@ -45,9 +45,7 @@ is 'and so does C++' 0 $?
 like 'the shared one wants libconsens.so.0' 'NEEDED +libconsens.so.0' "$(objdump -p "$work/shared")"
 is 'the static one does not' '' "$(objdump -p "$work/static" | grep libconsens)"
 
-free_ports 2
-dead=tcp://127.0.0.1:$((ports[1] + 20000))
-unset 'ports[1]'
+free_ports 1
 start_all
 until_true 20 all_ready
 endpoint=tcp://127.0.0.1:$((ports[0] + 20000))
@@ -55,14 +53,22 @@ is 'it runs' $'created: created\nmydata, revision 1' "$("$work/example" "$endpoi
 is 'it runs, static' $'updated: updated\nmydata, revision 2' "$("$work/static" "$endpoint")"
 like 'a wrong endpoint is refused with a message' 'invalid endpoint' "$("$work/shared" localhost 2>&1)"
 
-# ---- the recipes in C
-sed -n '/^```c$/,/^```$/{/^```/!p}' "$to/share/doc/consens/recipes-c.md" >"$work/recipes.h"
-sed -n '/^ \*     txn = /,/^ \*\//s/^ \*     //p' "$to/include/consens/client.h" >"$work/txn_example.h"
-${CC:-gcc} -std=c11 -Wall -Wextra -Werror "${flags[@]}" -I "$work" "$here/recipes.c" -o "$work/recipes" \
-    "${shared[@]}"
-is 'the recipes compile' 0 $?
-is 'and do what they say' 'all work' "$("$work/recipes" "$endpoint" "$dead" 2>"$work/reasons")"
-like 'they say why a request has failed' 'unreachable: no node' "$(cat "$work/reasons")"
+# ---- the transaction of client.h
+cat >"$work/txn.c" <<C
+#include <consens/client.h>
+#include <stdio.h>
+int main(void)
+{
+    char error[256];
+    consens_client_t *client = consens_client_new("$endpoint", error, sizeof error);
+    consens_request_t *txn, *put_a = consens_request_put("a", 1, "new", 3), *delete_b = consens_request_delete("b", 1);
+    $(sed -n '/^ \*     txn = /,/^ \*\//s/^ \*     //p' "$to/include/consens/client.h")
+    puts(consens_future_get(consens_send(client, txn))->word);
+}
+C
+${CC:-gcc} "${strict[@]}" "${flags[@]}" "$work/txn.c" -o "$work/txn" "${shared[@]}"
+is "the header's transaction writes two keys, once" 'created, ok, new, not found, precondition_failed' \
+    "$(put 0 b old), $("$work/txn"), $(get 0 a), $(get 0 b), $("$work/txn")"
 
 # ---- what the libraries show
 for library in so.0 a; do

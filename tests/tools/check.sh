@@ -150,6 +150,10 @@ tier_check_release() {
     step interrupted counts env FAULTS=all bash tests/system/start/interrupted.sh
     step mistakes-a-to-h counts "${make[@]}" TRIES=10 ONLY='[a-h]*' mistakes
     step mistakes-i-to-z counts "${make[@]}" TRIES=10 ONLY='[i-z]*' mistakes
+    for piece in c python javascript go; do
+        step "examples-$piece" counts env FORM=long LANGUAGES=$piece bash tests/system/examples/run.sh
+        step "examples-broken-$piece" counts env FORM=broken LANGUAGES=$piece bash tests/system/examples/run.sh
+    done
     step proxies counts tests/ui/run.sh proxies
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     step shares counts env SHARES= "${make[@]}" ONLY=neighbors/shares system-full

@@ -1,4 +1,4 @@
-// The rules for src/ui and tests/ui. Paths are relative to the root of the repository.
+// The rules for src/ui, tests/ui and config/examples. Paths are relative to the root of the repository.
 import { load } from './modules.mjs';
 
 const globals = load('globals');
@@ -33,5 +33,5 @@ export default [
         },
     },
     // Tests run in Node, and pass functions to the browser.
-    { files: ['tests/ui/*.mjs'], languageOptions: { globals: globals.node } },
+    { files: ['tests/ui/*.mjs', 'config/examples/*/*.mjs'], languageOptions: { globals: globals.node } },
 ];

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Clients that do not get what they ask for: each recipe of recipes.md with the curl lines that stand there, where
-# it cannot succeed (recipes.c does that in C); and clients that have gone (in_vain.py).
+# it cannot succeed; and clients that have gone (in_vain.py).
 . "$(dirname "$0")/../lib.sh"
 recipes=$here/../../config/docs/recipes.md
 
