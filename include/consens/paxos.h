@@ -1,6 +1,9 @@
 /*
  * consens/paxos.h - Multi-Paxos on whole logs, as a pure function.
  *
+ * This header is internal: it is not installed, and may change in any release. To replicate your
+ * own state machine, use libconsens as config/examples/c/state_machine.c does.
+ *
  * A core is one replica of one group. paxos_step() takes an event and returns the effects that the
  * caller must carry out. The core uses no clock, disk, socket or random source, allocates nothing
  * and calls only mem* and the CHECK handler, so the same code runs in the server, the simulator and
@@ -10,8 +13,9 @@
  * src/paxos/rules.md explains rule ids such as A7. A `seat` is a member index.
  *
  * After every paxos_step() the caller must, in this order:
- *   1. BODIES   keep the payloads of the event's entries taken_first ..
- *               taken_first + taken_count - 1: the core now refers to them.
+ *   1. BODIES   keep the payloads that the core now refers to: after PROPOSE, the proposed one if
+ *               proposed_slot is not 0; after MESSAGE, those of the message's entries
+ *               taken_first .. taken_first + taken_count - 1.
  *               Payloads of slots <= paxos_view_of().base may be dropped.
  *   2. PERSIST  if persist.kind is not NONE: append the record to the log, in token order.
  *               Once it and all earlier records are durable, step PAXOS_EVENT_PERSISTED with
