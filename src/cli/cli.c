@@ -81,9 +81,8 @@ static int reject_option(const char *name)
         log_message("consens: unknown option \"%s\"; did you mean \"--%s\"?", name,
                     nearest);
     } else {
-        log_message("consens: no command follows that takes \"%s\" and the other options "
-                    "before it; see \"consens help COMMAND\"",
-                    name);
+        log_message("consens: no command follows that takes these options; put the "
+                    "command first, to see which word is wrong");
     }
     return CLI_USAGE;
 }

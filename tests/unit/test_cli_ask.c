@@ -269,7 +269,7 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
          "\"@.\" literally, use --text"},
         {{"get", "k", "--endpoints", "localhost"},
          "invalid endpoint \"localhost\": it must begin with http:// or https:// "
-         "for an HTTP port, or with tcp:// for a client port"},
+         "for an HTTP port, or with tcp:// for a client port, or be HOST:PORT"},
     };
     static struct scratch_run run;
     for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {

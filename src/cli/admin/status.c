@@ -152,11 +152,19 @@ static void lay_out_status(const struct consens_answer *answer, struct cs_buffer
     end_line(&layout);
 }
 
+/* People read pipes too. Without its endpoints, advice would act on another cluster. */
 static void print_status(const struct consens_answer *answer)
 {
     struct cs_buffer lines = {0};
     lay_out_status(answer, &lines);
-    console_write(lines.data, lines.bytes);
+    buffer_append(&lines, "", 1);
+    const char *line = (const char *)lines.data;
+    while (*line != '\0') {
+        char text[LOG_LINE_BYTES];
+        (void)snprintf(text, sizeof text, "%.*s", (int)strcspn(line, "\n") + 1, line);
+        line += strlen(text);
+        console_write(text, hints_complete(text));
+    }
     buffer_fini(&lines);
 }
 

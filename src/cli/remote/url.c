@@ -376,6 +376,7 @@ bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason)
     if (url_lacks_scheme(endpoint) && has_port(endpoint->name)) {
         return read_url(endpoint, "", out_reason);
     }
-    return error_set(out_reason, "it must begin with http:// or https:// for an HTTP "
-                                 "port, or with tcp:// for a client port");
+    return error_set(out_reason,
+                     "it must begin with http:// or https:// for an HTTP "
+                     "port, or with tcp:// for a client port, or be HOST:PORT");
 }

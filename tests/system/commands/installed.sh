@@ -68,7 +68,8 @@ kill_nine 2
 relays() { on_terminal sudo consens status --all --config $file >out && grep -q 'sudo consens status --node n2' out; }
 until_true 30 relays
 follows 'node: n2' status
-like 'a pipe gets the words of the node' '.consens member rm. removes' "$(sudo consens status --config $file)"
+like 'advice in a pipe names the cluster too' "sudo consens member rm --config $file. removes" "$(sudo consens status --config $file)"
+like 'JSON has the words of the node' '.consens member rm. removes' "$(sudo consens status --json --config $file)"
 gives 0 'sudo consens snapshot restore' on_terminal sudo consens recover rescued --config consens.cfg --node n3
 follows 'cluster of one' 'recover --force'
 
