@@ -160,7 +160,7 @@ static int prepare(const struct cli_arguments *arguments, struct dev *dev)
     if (existing != 0 && existing != count && arguments->count > 0) {
         log_message(
             "consens dev: %s holds a cluster of %u, not %u; run \"consens dev %u\" "
-            "and type add or rm there, or choose another directory with --data",
+            "with the same options, and type add or rm there; or choose another --data",
             dev->data, existing, count, existing);
         return CLI_USAGE;
     }
