@@ -9,7 +9,7 @@ tar -c --exclude=corpus --exclude=released Makefile LICENSE config include src t
 cd "$work/tree" || exit 1
 sed -i 's/\(define RELEASE_VERSION\) .*/\1 "7.8.9"/' src/base/level.h
 
-DEB_BUILD_OPTIONS=noopt DEB_CFLAGS_APPEND=-g0 make deb >"$work/node-0.log" 2>&1
+DEB_BUILD_OPTIONS=noopt DEB_CFLAGS_APPEND=-g0 make deb LTO=0 >"$work/node-0.log" 2>&1
 is "make deb" 0 $?
 cd build/deb || exit 1
 is "there are four packages of that version" "consens-client_7.8.9 consens_7.8.9 libconsens-dev_7.8.9 libconsens0_7.8.9" \
