@@ -99,7 +99,7 @@ must "deploy.md's commands work in the sandbox" 'echo 127.0.1.1 kv1.example.org 
     scp() { cp "$1" "$2" "${3#*:}"; }
     '"$(block config/docs/deploy.md 'consens init kv1' | sed 's/ kv[23].example.org//g; s/{1,2,3}/1/')
     $(block config/docs/deploy.md CONSENS_NODE=n1)
-    $(block config/docs/deploy.md 'join = only')
+    $(block config/docs/deploy.md 'systemctl start consens-backup')
     $(block config/docs/deploy.md 'token add web')"
 like 'and write over TLS' created "$output"
 follow config/README.md 'consens ready --wait 5m'
