@@ -24,11 +24,8 @@ function say(line, text) {
 }
 function end_of_file() {
     limit = file ~ /^tests\/unit\// ? 650 : 600
-    if (file == "include/consens/client.h") {
-        limit = 740    # one header is the whole interface of libconsens, and its manual
-    }
     if (lines > limit) {
-        printf "%s: %d lines, at most %d\n", file, lines, limit
+        printf "%s: %d lines without comments, at most %d\n", file, lines, limit
         bad = 1
     }
     if (file ~ /\.h$/ && file ~ /^(src|include)\// && !has_thread) {
@@ -41,10 +38,10 @@ FNR == 1 {
         end_of_file()
     }
     file = FILENAME
-    has_thread = 0
+    has_thread = lines = 0
 }
 {
-    lines = FNR
+    lines += !/^ *(\/\/|\/\*|\*( |\/|$))/    # a reason must never cost a file its room
     columns = length($0) - gsub(/[\200-\277]/, "&")    # bytes past the first of a character
     limit = /^ *(\/?\*|\/\/)/ ? 100 : 90    # comments hold tables and drawings
     if (columns > limit) {
