@@ -225,7 +225,7 @@ static void start_http(struct run *run, struct rest *rest)
 
 static int serve_once(void *context, struct starting *starting, const char *version)
 {
-    const struct settings *settings = starting->found.hearing.settings;
+    const struct settings *settings = starting->found.peer_facts.settings;
     struct error error = {0};
     int code = 0;
     struct run run = {.zmq_context = context,

@@ -98,7 +98,7 @@ static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
     const struct slot_log *log = &core->log;
-    return member_health_of(core, seat) == FITNESS_WHOLE && peer->is_streaming &&
+    return member_health_of(core, seat) == MEMBER_HEALTH_WHOLE && peer->is_streaming &&
            peer->has_acked && peer->acked >= log->base &&
            log->length - peer->acked <= core->settings.window_entries &&
            log_bytes_between(log, peer->acked, log->length) <=
@@ -250,9 +250,10 @@ static bool is_done(const struct paxos_config *config, uint32_t kind, uint32_t s
  * How fit the quorum must be that remains without this voter: as fit as the voter, so that the
  * worst leaves first. A leader also needs a successor that may lead (E6).
  */
-static enum fitness find_needed(const struct paxos_core *core, uint32_t seat)
+static enum member_health find_needed(const struct paxos_core *core, uint32_t seat)
 {
-    enum fitness least = seat == core->settings.seat ? FITNESS_LASTING : FITNESS_FOR_NOW;
+    enum member_health least =
+        seat == core->settings.seat ? MEMBER_HEALTH_LASTING : MEMBER_HEALTH_FOR_NOW;
     return member_health_of(core, seat) > least ? member_health_of(core, seat) : least;
 }
 
@@ -273,7 +274,7 @@ static void refuse(const struct paxos_core *core,
 static bool
 may_promote(struct paxos_core *core, uint32_t seat, struct paxos_change *change)
 {
-    if (member_health_of(core, seat) == FITNESS_WHOLE &&
+    if (member_health_of(core, seat) == MEMBER_HEALTH_WHOLE &&
         !mask_has(member_health_probe(core), seat)) {
         return false;
     }

@@ -186,15 +186,15 @@ struct paxos_digest
 staging_chain_at(const struct staging *staging, const struct slot_log *log, cs_slot slot);
 
 /* ---- member_health.c ---- */
-enum fitness {       // in rising order
-    FITNESS_NONE,    // it does not store writes
-    FITNESS_FOR_NOW, // it does, but its disk is full or damaged
-    FITNESS_LASTING, // it can go on, although the state exceeds its limit (S9)
-    FITNESS_WHOLE,
+enum member_health {       // in rising order
+    MEMBER_HEALTH_NONE,    // it does not store writes
+    MEMBER_HEALTH_FOR_NOW, // it does, but its disk is full or damaged
+    MEMBER_HEALTH_LASTING, // it can go on, although the state exceeds its limit (S9)
+    MEMBER_HEALTH_WHOLE,
 };
-enum fitness member_health_of(const struct paxos_core *core, uint32_t seat);
+enum member_health member_health_of(const struct paxos_core *core, uint32_t seat);
 /* Mask of the members that are at least this fit. */
-uint32_t member_health_find(const struct paxos_core *core, enum fitness least);
+uint32_t member_health_find(const struct paxos_core *core, enum member_health least);
 /* True if it replies to heartbeats; and if it would promise, too. */
 bool member_health_is_running(const struct paxos_core *core, uint32_t seat);
 bool member_health_is_voting(const struct paxos_core *core, uint32_t seat);

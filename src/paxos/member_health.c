@@ -164,27 +164,27 @@ uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat)
                                     : reported;
 }
 
-enum fitness member_health_of(const struct paxos_core *core, uint32_t seat)
+enum member_health member_health_of(const struct paxos_core *core, uint32_t seat)
 {
     uint32_t reported = find_reported(core, seat);
     if (!member_health_is_voting(core, seat) || is_stuck(core, seat) ||
         is_lagging(core, seat) || reported == PAXOS_TROUBLE_STOPPING ||
         reported == PAXOS_TROUBLE_SNAPSHOT || reported == PAXOS_TROUBLE_STUCK) {
-        return FITNESS_NONE;
+        return MEMBER_HEALTH_NONE;
     }
-    return reported == PAXOS_TROUBLE_NONE    ? FITNESS_WHOLE
-           : reported == PAXOS_TROUBLE_SMALL ? FITNESS_LASTING
-                                             : FITNESS_FOR_NOW;
+    return reported == PAXOS_TROUBLE_NONE    ? MEMBER_HEALTH_WHOLE
+           : reported == PAXOS_TROUBLE_SMALL ? MEMBER_HEALTH_LASTING
+                                             : MEMBER_HEALTH_FOR_NOW;
 }
 
 bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot)
 {
     const struct peer *peer = &core->peers[seat];
     return peer->is_streaming && !peer->is_syncing && peer->sent >= slot &&
-           member_health_of(core, seat) >= FITNESS_LASTING;
+           member_health_of(core, seat) >= MEMBER_HEALTH_LASTING;
 }
 
-uint32_t member_health_find(const struct paxos_core *core, enum fitness least)
+uint32_t member_health_find(const struct paxos_core *core, enum member_health least)
 {
     uint32_t mask = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
@@ -195,7 +195,7 @@ uint32_t member_health_find(const struct paxos_core *core, enum fitness least)
 
 uint32_t paxos_fit_members(const struct paxos_core *core)
 {
-    return member_health_find(core, FITNESS_LASTING);
+    return member_health_find(core, MEMBER_HEALTH_LASTING);
 }
 
 uint32_t paxos_stuck_voters(const struct paxos_core *core)

@@ -33,7 +33,7 @@ struct peer {
     void *urgent;          // a second dealer, for frames that must not queue
     void *monitor;         // a PAIR socket with events of the dealer's connections
     struct lookup *lookup; // NULL: the address is numeric
-    struct address_choice search;
+    struct address_choice choice;
     uint32_t port;
     struct address listener;
     struct address address;        // that is dialled; port 0: none yet
@@ -160,9 +160,9 @@ struct peer *peer_open(void *zmq_context,
         address.prefers_ipv6 = settings->is_ipv6_only;
         peer->lookup = lookup_new(&address, peer->name);
     } else {
-        address_choice_set(&peer->search, ADDRESS_CHOICE_NAME,
+        address_choice_set(&peer->choice, ADDRESS_CHOICE_NAME,
                            &(struct address_list){1, {address.ip}});
-        CHECK(address_choice_step(&peer->search, ADDRESS_CHOICE_SILENT, 0, &address.ip));
+        CHECK(address_choice_step(&peer->choice, ADDRESS_CHOICE_SILENT, 0, &address.ip));
         dial_at(peer, address.ip);
     }
     return peer;
@@ -207,7 +207,7 @@ const struct address *peer_address(const struct peer *peer)
 /* Behind NAT a hint may lead to anybody, who gets nothing but the name query. */
 static bool may_send(const struct peer *peer)
 {
-    return peer->is_up || !address_choice_is_guess(&peer->search);
+    return peer->is_up || !address_choice_is_guess(&peer->choice);
 }
 
 static bool peer_send(struct peer *peer, struct cs_view frame)
@@ -282,7 +282,7 @@ static void note_stranger(struct peer *peer, const char *meaning)
 {
     peer->is_stranger = true;
     peer->fits_until_ms = 0;
-    if (address_choice_note_stranger(&peer->search, meaning)) {
+    if (address_choice_note_stranger(&peer->choice, meaning)) {
         log_line(LOG_LEVEL_WARN, "event=peer_mistaken peer=%s address=%s meaning=\"%s\"",
                  peer->name, peer->text, meaning);
     }
@@ -313,12 +313,12 @@ void peer_note_missed(struct peer *peer, bool is_missed)
 
 bool peer_is_roaming(const struct peer *peer)
 {
-    return peer->search.is_roaming;
+    return peer->choice.is_roaming;
 }
 
 void peer_hint(struct peer *peer, struct in6_addr ip)
 {
-    address_choice_hint(&peer->search, ip, peer->now_ms);
+    address_choice_hint(&peer->choice, ip, peer->now_ms);
 }
 
 static void take_name(struct peer *peer, const char *response, int bytes)
@@ -337,7 +337,7 @@ static void take_name(struct peer *peer, const char *response, int bytes)
         peer->is_secure = suffix_bytes > 0;
         peer->is_stranger = false;
         dialing_succeed(&peer->dialing);
-        if (!address_choice_had_stranger(&peer->search)) {
+        if (!address_choice_had_stranger(&peer->choice)) {
             log_up(peer);
         }
     } else if (!is_expected) {
@@ -504,15 +504,15 @@ static enum address_choice_sign find_sign(const struct peer *peer)
 }
 
 /* Returns true if the peer is heard. Otherwise it may dial another address. */
-static bool follow_search(struct peer *peer)
+static bool follow_choice(struct peer *peer)
 {
     struct in6_addr ip;
     enum address_choice_sign sign = find_sign(peer);
     peer->has_connected = false;
     if (peer->lookup != NULL) {
-        (void)lookup_take(peer->lookup, &peer->search);
+        (void)lookup_take(peer->lookup, &peer->choice);
     }
-    if (address_choice_step(&peer->search, sign, peer->now_ms, &ip)) {
+    if (address_choice_step(&peer->choice, sign, peer->now_ms, &ip)) {
         mark_lost(peer);
         peer->reply.bytes = 0;
         dial_at(peer, ip);
@@ -571,7 +571,7 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     if (peer->dial_at_ms != 0 && now_ms >= peer->dial_at_ms) {
         dial(peer);
     }
-    bool is_heard = follow_search(peer);
+    bool is_heard = follow_choice(peer);
     if (peer->is_up && !peer->is_looped) {
         maybe_redial_urgent(peer);
     }

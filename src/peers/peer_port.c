@@ -33,8 +33,8 @@ _Static_assert((int)BINDINGS_MAX <= (int)LISTEN_ADDRESSES_MAX, "one inbox serves
 
 struct binding {
     char endpoint[SETTINGS_TEXT_BYTES];
-    char bound[TEXT_BYTES];      // the endpoint as libzmq names it
-    struct preauth_limit *guard; // only with CURVE
+    char bound[TEXT_BYTES];        // the endpoint as libzmq names it
+    struct preauth_limit *preauth; // only with CURVE
 };
 
 struct peer_port {
@@ -82,7 +82,7 @@ static bool is_curve(const struct peer_port *port)
 static void close_guards(struct peer_port *port)
 {
     for (uint32_t i = 0; i < port->binding_count; i++) {
-        preauth_limit_close(&port->bindings[i].guard);
+        preauth_limit_close(&port->bindings[i].preauth);
     }
 }
 
@@ -102,8 +102,8 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
     zap_require(polled_use(&port->router), CURVE_PORT_PEER, own->secret_key);
     for (uint32_t i = 0; i < port->binding_count; i++) {
         struct binding *binding = &port->bindings[i];
-        if (binding->guard == NULL) {
-            binding->guard = preauth_limit_open(CURVE_PORT_PEER, binding->endpoint);
+        if (binding->preauth == NULL) {
+            binding->preauth = preauth_limit_open(CURVE_PORT_PEER, binding->endpoint);
         }
     }
 }
@@ -482,8 +482,8 @@ static void follow_keys(struct peer_port *port, bool has_secure_peer)
     }
     drain_unused(port);
     for (uint32_t i = 0; i < port->binding_count; i++) {
-        if (port->bindings[i].guard != NULL) {
-            preauth_limit_review(port->bindings[i].guard, port->now_ms);
+        if (port->bindings[i].preauth != NULL) {
+            preauth_limit_review(port->bindings[i].preauth, port->now_ms);
         }
     }
 }

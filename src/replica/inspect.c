@@ -199,7 +199,7 @@ uint32_t replica_needed_level(const struct replica *replica)
  */
 void replica_stay_until(struct replica *replica, uint64_t until_ms)
 {
-    replica->settings.returning.stays_until_ms = until_ms;
+    replica->settings.rejoin.stays_until_ms = until_ms;
 }
 
 /*
@@ -207,5 +207,5 @@ void replica_stay_until(struct replica *replica, uint64_t until_ms)
  */
 const struct rejoin *replica_rejoin(const struct replica *replica)
 {
-    return &replica->settings.returning;
+    return &replica->settings.rejoin;
 }

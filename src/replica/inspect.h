@@ -58,7 +58,7 @@ struct replica_settings {
     uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
     const struct wire_rank *rank; // during a takeover (C14); it outlives the replica
     const char *swap_advice;      // why that waits, or ""; the node keeps it current
-    struct rejoin returning;      // the replica updates its copy
+    struct rejoin rejoin;         // the replica updates its copy
     bool expects_returning; // server/rejoin: former members may start on old volumes
     bool is_unlisted;       // the list of founders omits this node; for messages only
     bool needs_entry;       // it was started as etcd (Z15)

@@ -541,10 +541,9 @@ struct replica {
     uint64_t other_release_ms;
     uint32_t halt; // enum paxos_halt; nothing is sent once it is set
     uint32_t halt_peer;
-    uint64_t
-        // old_cluster_calls.c: this node's voter serves another cluster
-        stranded_until_ms;
-    uint64_t stranded_calls_until_ms; // such a node has called this one
+    // old_cluster_calls.c: this node's voter serves another cluster
+    uint64_t old_cluster_until_ms;
+    uint64_t old_cluster_calls_until_ms; // such a node has called this one
 
     void *core_memory;
     struct paxos_core *core;
@@ -568,7 +567,7 @@ struct replica {
     struct saving saving;
     struct sender sender;
     struct receiver receiver;
-    struct takeover_order ranks;
+    struct takeover_order takeover;
     struct space space;
     struct growth growth;
     struct reports reports;
@@ -577,7 +576,7 @@ struct replica {
     struct freshness freshness;
     struct replica_output output;
     struct members members;
-    struct learner_admission tickets;
+    struct learner_admission learner_admission;
     struct mtu_path paths[PAXOS_MEMBERS_MAX];
 
     struct wire_frame frame; // the one being received; too large for the stack

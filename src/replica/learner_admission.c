@@ -75,8 +75,8 @@ judge(struct replica *replica, const struct card *card, struct paxos_roster *ros
         is_member(replica, entry->name)) {
         return PAXOS_TICKET_NO_ENTRY;
     }
-    replica->tickets.claim.id = entry->id;
-    memcpy(replica->tickets.claim.name, card->name, CARD_NAME_BYTES);
+    replica->learner_admission.claim.id = entry->id;
+    memcpy(replica->learner_admission.claim.name, card->name, CARD_NAME_BYTES);
     return PAXOS_TICKET_NONE;
 }
 
@@ -87,7 +87,7 @@ static void hear_applicant(struct replica *replica, struct paxos_message *messag
     struct card card;
     card_take(&reader, &card);
     if (!reader.has_failed && card_name_digest(card.name) == roster->name) {
-        replica->tickets.verdicts[message->from] = (struct ticket_verdict){
+        replica->learner_admission.verdicts[message->from] = (struct ticket_verdict){
             message->from_incarnation, judge(replica, &card, roster),
             replica->now_ms + BREAK_MS};
     }
@@ -97,7 +97,8 @@ static void hear_applicant(struct replica *replica, struct paxos_message *messag
 static uint32_t recall_verdict(const struct replica *replica,
                                const struct paxos_message *message)
 {
-    const struct ticket_verdict *verdict = &replica->tickets.verdicts[message->from];
+    const struct ticket_verdict *verdict =
+        &replica->learner_admission.verdicts[message->from];
     return replica->now_ms < verdict->until_ms &&
                    field_same_id(verdict->incarnation, message->from_incarnation)
                ? verdict->ticket
@@ -106,8 +107,8 @@ static uint32_t recall_verdict(const struct replica *replica,
 
 struct ticket_claim learner_admission_take_claim(struct replica *replica)
 {
-    const struct ticket_claim claim = replica->tickets.claim;
-    replica->tickets.claim.id = 0;
+    const struct ticket_claim claim = replica->learner_admission.claim;
+    replica->learner_admission.claim.id = 0;
     return claim;
 }
 
@@ -115,7 +116,7 @@ struct ticket_claim learner_admission_take_claim(struct replica *replica)
 
 static void hear_refusal(struct replica *replica, const struct paxos_roster *roster)
 {
-    struct learner_admission *admission = &replica->tickets;
+    struct learner_admission *admission = &replica->learner_admission;
     struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
     if (!field_same_id(own, roster->config.cluster_id)) {
         return;
@@ -130,7 +131,7 @@ static void hear_refusal(struct replica *replica, const struct paxos_roster *ros
 
 uint32_t learner_admission_refusal(const struct replica *replica)
 {
-    const struct learner_admission *admission = &replica->tickets;
+    const struct learner_admission *admission = &replica->learner_admission;
     return admission->last_refused_ms >=
                    admission->first_refused_ms + LEARNER_ADMISSION_PATIENCE_MS
                ? admission->refusal
@@ -189,7 +190,7 @@ bool learner_admission_admit(struct replica *replica, struct paxos_message *mess
     } else if (ticket > PAXOS_TICKET_WANTED && message->roster.is_reply != 0) {
         hear_refusal(replica, &message->roster);
     }
-    replica->tickets.reply = recall_verdict(replica, message);
+    replica->learner_admission.reply = recall_verdict(replica, message);
     // Any other message could make it a founder (C8).
     return !replica->settings.never_founds || is_roster ||
            message->type == PAXOS_MEMBERS ||
@@ -200,7 +201,7 @@ uint32_t learner_admission_choose(const struct replica *replica,
                                   const struct paxos_message *message)
 {
     if (message->roster.is_reply != 0) {
-        return replica->tickets.reply;
+        return replica->learner_admission.reply;
     }
     return replica->settings.needs_entry && message->roster.config.is_guest != 0
                ? PAXOS_TICKET_WANTED

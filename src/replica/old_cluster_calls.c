@@ -6,8 +6,8 @@
 
 enum { HEARD_MS = 3000 }; // such a node calls at least once a second
 
-static bool is_stranded_call(const struct replica *replica,
-                             const struct paxos_message *message)
+static bool is_old_cluster_call(const struct replica *replica,
+                                const struct paxos_message *message)
 {
     const struct paxos_settings *settings = &replica->settings.core;
     const struct paxos_config *own = paxos_config_of(replica->core);
@@ -37,28 +37,28 @@ static bool is_reply_of_successor(const struct replica *replica,
 bool old_cluster_calls_admit(struct replica *replica, const struct paxos_message *message)
 {
     if (is_reply_of_successor(replica, message)) {
-        replica->stranded_until_ms = replica->now_ms + 2 * (uint64_t)HEARD_MS;
+        replica->old_cluster_until_ms = replica->now_ms + 2 * (uint64_t)HEARD_MS;
     }
     if (!replica->settings.expects_returning) {
         return true;
     }
-    if (!is_stranded_call(replica, message)) {
+    if (!is_old_cluster_call(replica, message)) {
         return true;
     }
     if (kv_revision(replica_state(replica)) == 0) {
         // The rest of the log may hold a write, as after a start. A later call decides then.
         return replica_applied(replica) >= replica->view.length;
     }
-    replica->stranded_calls_until_ms = replica->now_ms + HEARD_MS;
+    replica->old_cluster_calls_until_ms = replica->now_ms + HEARD_MS;
     return false;
 }
 
 bool old_cluster_calls_are_calling(const struct replica *replica)
 {
-    return replica->now_ms < replica->stranded_calls_until_ms;
+    return replica->now_ms < replica->old_cluster_calls_until_ms;
 }
 
 bool old_cluster_calls_is_own_state(const struct replica *replica)
 {
-    return replica->now_ms < replica->stranded_until_ms && !replica->view.happy;
+    return replica->now_ms < replica->old_cluster_until_ms && !replica->view.happy;
 }

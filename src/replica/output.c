@@ -120,7 +120,7 @@ void output_send(struct replica *replica, const struct paxos_message *message)
         wire_pack_roster(frame, &roster, members_pack_cards(replica, message->to));
     } else if (rejoin_carries_mark(message)) {
         struct paxos_message marked = *message;
-        rejoin_mark(&replica->settings.returning, &marked, replica->now_ms);
+        rejoin_mark(&replica->settings.rejoin, &marked, replica->now_ms);
         pack(replica, &marked, frame);
     } else {
         pack(replica, message, frame);

@@ -224,7 +224,7 @@ static void receive_core(struct replica *replica, struct shared *attachment)
         !old_cluster_calls_admit(replica, message) ||
         !learner_admission_admit(replica, message) ||
         !takeover_order_admit(replica, message) ||
-        !rejoin_admits(&replica->settings.returning, replica->core, message,
+        !rejoin_admits(&replica->settings.rejoin, replica->core, message,
                        replica->now_ms)) {
         return;
     }

@@ -29,8 +29,8 @@ enum {
 static cs_slot find_least(const struct replica *replica)
 {
     cs_slot needed = replica->effects.pull.slot;
-    if (replica->ranks.has_fetched) {
-        return id_is_none(replica->ranks.wanted) ? 0 : replica->saving.base.slot;
+    if (replica->takeover.has_fetched) {
+        return id_is_none(replica->takeover.wanted) ? 0 : replica->saving.base.slot;
     }
     if (needed == 0 && replica_has_state(replica)) {
         return 0;
@@ -71,9 +71,10 @@ static uint32_t choose_seat(const struct replica *replica)
 {
     const struct receiver *receiver = &replica->receiver;
     uint32_t chosen = NO_SEAT;
-    if (replica->ranks.has_fetched) {
-        return mask_has(receiver->asked_seats, replica->ranks.best) ? NO_SEAT
-                                                                    : replica->ranks.best;
+    if (replica->takeover.has_fetched) {
+        return mask_has(receiver->asked_seats, replica->takeover.best)
+                   ? NO_SEAT
+                   : replica->takeover.best;
     }
     for (uint32_t i = 1; i <= PAXOS_MEMBERS_MAX; i++) {
         uint32_t seat = (receiver->seat + i) % PAXOS_MEMBERS_MAX;
@@ -171,8 +172,8 @@ static void request_next(struct replica *replica)
 static void finish(struct replica *replica, const struct snapshot_head *head)
 {
     struct receiver *receiver = &replica->receiver;
-    struct paxos_id own = replica->ranks.has_fetched
-                              ? replica->ranks.wanted
+    struct paxos_id own = replica->takeover.has_fetched
+                              ? replica->takeover.wanted
                               : paxos_config_of(replica->core)->cluster_id;
     bool is_ours = field_same_id(head->cluster_id, own);
     receiver->slot = 0;
@@ -183,7 +184,7 @@ static void finish(struct replica *replica, const struct snapshot_head *head)
     }
     receiver->stage = RECEIVE_DONE;
     receiver->done = snapshot_base_of(head);
-    receiver->done.origin = replica->ranks.wanted;
+    receiver->done.origin = replica->takeover.wanted;
 }
 
 void receiver_take_notice(struct replica *replica, const struct snapshot_notice *notice)

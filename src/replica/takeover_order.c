@@ -12,24 +12,24 @@
 enum { HEARD_MS = 3000 };
 
 /* The replica only collects the ranks; src/start reads them here and chooses the best. */
-const struct takeover_order *replica_ranks(const struct replica *replica)
+const struct takeover_order *replica_takeover_order(const struct replica *replica)
 {
-    return &replica->ranks;
+    return &replica->takeover;
 }
 
 /* Chooses the founder whose snapshot is fetched from the next tick on; NULL: none. */
 void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank)
 {
-    replica->ranks.best = rank != NULL ? rank->from : replica->ranks.best;
-    replica->ranks.chosen = rank != NULL ? rank->origin : (struct paxos_id){0};
+    replica->takeover.best = rank != NULL ? rank->from : replica->takeover.best;
+    replica->takeover.chosen = rank != NULL ? rank->origin : (struct paxos_id){0};
 }
 
 /* A rank expires, so that a founder that has stopped no longer counts as heard. */
 void takeover_order_receive(struct replica *replica, const struct wire_rank *rank)
 {
     if (rank->to == replica->settings.core.seat) {
-        replica->ranks.heard[rank->from] = *rank;
-        replica->ranks.until_ms[rank->from] = replica->now_ms + HEARD_MS;
+        replica->takeover.heard[rank->from] = *rank;
+        replica->takeover.until_ms[rank->from] = replica->now_ms + HEARD_MS;
     }
 }
 
@@ -54,7 +54,7 @@ static void send_own(struct replica *replica)
 void takeover_order_tick(struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica->core);
-    struct takeover_order *order = &replica->ranks;
+    struct takeover_order *order = &replica->takeover;
     if (replica->settings.rank == NULL || config->started != 0 ||
         replica->receiver.stage == RECEIVE_DONE) {
         return;
@@ -76,6 +76,6 @@ void takeover_order_tick(struct replica *replica)
 bool takeover_order_admit(const struct replica *replica,
                           const struct paxos_message *message)
 {
-    return !replica->ranks.has_fetched ||
+    return !replica->takeover.has_fetched ||
            (message->type != PAXOS_HELLO_REPLY && message->type != PAXOS_FORM);
 }

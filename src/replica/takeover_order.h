@@ -21,7 +21,7 @@ struct takeover_order {
     bool has_fetched;       // in this run, so its own snapshot may be overwritten
 };
 
-const struct takeover_order *replica_ranks(const struct replica *replica);
+const struct takeover_order *replica_takeover_order(const struct replica *replica);
 /* From its next tick on, the replica fetches the snapshot of this founder. NULL: of none. */
 void replica_fetch_rank(struct replica *replica, const struct wire_rank *rank);
 

@@ -40,9 +40,9 @@ read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
 {
     struct snapshot_file *file = context;
     size_t done = 0;
-    if (file->meter != NULL && file->meter->is_on) {
+    if (file->progress != NULL && file->progress->is_on) {
         int64_t total = size_of(context, handle);
-        progress_bar_show(file->meter, file->step, file->read_bytes,
+        progress_bar_show(file->progress, file->step, file->read_bytes,
                           total > 0 ? (uint64_t)total : 0);
         file->read_bytes += bytes;
     }
@@ -73,10 +73,10 @@ void snapshot_file_init(struct snapshot_file *file, const char *path)
 }
 
 void snapshot_file_show(struct snapshot_file *file,
-                        struct progress_bar *meter,
+                        struct progress_bar *progress,
                         const char *step)
 {
-    file->meter = meter;
+    file->progress = progress;
     file->step = step;
 }
 

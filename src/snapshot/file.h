@@ -11,8 +11,8 @@
 
 struct snapshot_file {
     const char *path;
-    struct files files;         // opens this file for any name
-    struct progress_bar *meter; // NULL: none
+    struct files files;            // opens this file for any name
+    struct progress_bar *progress; // NULL: none
     const char *step;
     uint64_t read_bytes;
 };
@@ -21,7 +21,7 @@ struct snapshot_file {
 void snapshot_file_init(struct snapshot_file *file, const char *path);
 /* Reports the progress of the following reads as this step. */
 void snapshot_file_show(struct snapshot_file *file,
-                        struct progress_bar *meter,
+                        struct progress_bar *progress,
                         const char *step);
 
 /*

@@ -341,7 +341,8 @@ struct start_plan peer_facts_step(struct peer_facts *known,
     swap_hear(&known->swap, replica, now_ms, facts);
     known->newer = facts[RANKS_NEWER] ? 1u << known->swap.best : known->newer;
     const struct start_plan plan = start_step(&known->start, START_RUNNING, now_ms);
-    const struct wire_rank *best = &replica_ranks(replica)->heard[known->swap.best];
+    const struct wire_rank *best =
+        &replica_takeover_order(replica)->heard[known->swap.best];
     replica_fetch_rank(replica, plan.action == DO_FETCH ? best : NULL);
     bool stays = facts[WAS_SERVING] || (facts[PEERS_REPLACED] && facts[DISK_STAYED]);
     replica_stay_until(replica, stays ? now_ms + START_LISTEN_MS : 0);

@@ -85,16 +85,16 @@ static void
 hear_ranks(struct swap *swap, const struct replica *replica, uint64_t now_ms, bool *facts)
 {
     const struct paxos_settings *core = &replica_settings_of(replica)->core;
-    const struct takeover_order *ranks = replica_ranks(replica);
+    const struct takeover_order *order = replica_takeover_order(replica);
     uint32_t heard = 0;
     for (uint32_t seat = 0; seat < core->member_count; seat++) {
-        heard |= (uint32_t)(now_ms < ranks->until_ms[seat]) << seat;
+        heard |= (uint32_t)(now_ms < order->until_ms[seat]) << seat;
     }
     swap->unranked = replica_view(replica)->members & ~(heard | 1u << core->seat);
-    facts[FILES_FETCHED] = ranks->has_fetched;
+    facts[FILES_FETCHED] = order->has_fetched;
     if (mask_has(heard, core->seat)) {
         swap->best =
-            swap_compare(ranks->heard, core->member_count, heard, core->seat, facts);
+            swap_compare(order->heard, core->member_count, heard, core->seat, facts);
     }
 }
 
@@ -106,7 +106,7 @@ static void describe_import(const struct replica *replica,
                             struct paxos_id origin,
                             struct error *out)
 {
-    const struct wire_rank *ranks = replica_ranks(replica)->heard;
+    const struct wire_rank *ranks = replica_takeover_order(replica)->heard;
     uint64_t revision = kv_revision(replica_state(replica));
     uint64_t other = origin_revision_near(origin, revision);
     // A node that has served has no rank of its own to compare with.
@@ -137,7 +137,7 @@ hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool 
         return; // the Config is in transit
     } else if (origin_is_takeover(id)) {
         facts[SWAP_WAITING] = true;
-        facts[SWAP_SPLIT] |= replica_ranks(replica)->heard[seat].term > 0;
+        facts[SWAP_SPLIT] |= replica_takeover_order(replica)->heard[seat].term > 0;
         if (config->started != 0 ||
             !field_same_id(id, replica_settings_of(replica)->core.origin)) {
             describe_import(replica, seat, id, &swap->data);

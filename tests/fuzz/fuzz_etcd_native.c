@@ -128,7 +128,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     struct cs_digest digest = make_rows();
     struct builder builder = {0};
-    struct progress_bar meter = {0};
+    struct progress_bar progress = {0};
     struct snapshot_head head;
     struct bolt bolt;
     int descriptor = memfd_create("etcd.db", MFD_CLOEXEC);
@@ -142,7 +142,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     build(&builder);
     CHECK(bolt_open(&bolt, descriptor, builder.page_count * BUILDER_PAGE_BYTES));
     CHECK(native_bucket_is_valid(&bolt));
-    struct kv *kv = native_bucket_load(&bolt, &meter, &head);
+    struct kv *kv = native_bucket_load(&bolt, &progress, &head);
     CHECK(kv != NULL ? kv_digest(kv).low == digest.low
                      : bytes > 0 && bolt.why.text[0] != '\0');
     kv_destroy(&kv);

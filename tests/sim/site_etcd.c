@@ -133,10 +133,10 @@ bool site_etcd_choose(struct site *site, struct site_server *server)
 {
     const struct site_member *member = site_member_of(site, server);
     struct site_process *process = &server->process;
-    bool *facts = process->found.hearing.start.facts;
+    bool *facts = process->found.peer_facts.start.facts;
     uint32_t own = 1u << (server - site->servers);
     struct datadir_name kept;
-    peer_facts_take_settings(&process->found.hearing, &process->settings);
+    peer_facts_take_settings(&process->found.peer_facts, &process->settings);
     CHECK(datadir_settle(&server->machine->files, &kept) == 0);
     CHECK(disk_facts_take_disk(&process->found, &server->machine->files) == 0);
     facts[FILES_SNAP] = facts[FILES_ETCD] = member->has_files;
@@ -237,8 +237,9 @@ bool site_etcd_import(struct site *site, struct site_server *server)
     struct error why;
     read_log(member, (uint32_t)(server - site->servers), server->listed);
     takeover_rank_describe(takeover, import.kv, !member->is_partial);
-    takeover_rank_take_facts(takeover, files, server->process.found.hearing.start.facts);
-    server->process.found.hearing.start.facts[SEAT_ALONE] =
+    takeover_rank_take_facts(takeover, files,
+                             server->process.found.peer_facts.start.facts);
+    server->process.found.peer_facts.start.facts[SEAT_ALONE] =
         mask_count(server->listed) == 1;
     SITE_TRACE(site, server, "reads term %llu, index %llu, partial=%d",
                (unsigned long long)member->log.term,

@@ -488,7 +488,8 @@ static void judge_stop(struct site *site, const struct site_server *server)
 {
     const struct site_cluster *drill = site->servers[SITE_DRILL].cluster;
     const struct site_cluster *own = server->has_stage ? NULL : server->cluster;
-    const struct paxos_id named = server->process.found.hearing.other; // in its message
+    const struct paxos_id named =
+        server->process.found.peer_facts.other; // in its message
     if (site_is_serving(site, server) &&
         server->served_us > server->served_since_us + SERVING_US) {
         SITE_FAIL(site, "stopped", "%s has been serving, and leaves its cluster",

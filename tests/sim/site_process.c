@@ -25,18 +25,18 @@ enum {
 
 static bool *facts_of(struct site_server *server)
 {
-    return server->process.found.hearing.start.facts;
+    return server->process.found.peer_facts.start.facts;
 }
 
 enum start_action
 site_step(struct site *site, struct site_server *server, enum start_phase phase)
 {
-    struct peer_facts *hearing = &server->process.found.hearing;
+    struct peer_facts *peer_facts = &server->process.found.peer_facts;
     const struct start_plan plan =
         phase != START_RUNNING
-            ? start_step(&hearing->start, phase, 0)
-            : peer_facts_step(hearing, server->machine->replica, &server->process.seating,
-                              site->world->now_us / MS);
+            ? start_step(&peer_facts->start, phase, 0)
+            : peer_facts_step(peer_facts, server->machine->replica,
+                              &server->process.seating, site->world->now_us / MS);
     site_note_plan(site, server, &plan);
     server->process.plan = plan;
     server->has_exited = plan.action == DO_REFUSE || plan.action == DO_YIELD;
@@ -226,7 +226,7 @@ static bool look(struct site *site, struct site_server *server)
     if (process->next == DO_COMMIT && !commit_stage(server)) {
         return false;
     }
-    peer_facts_take_settings(&found->hearing, &process->settings);
+    peer_facts_take_settings(&found->peer_facts, &process->settings);
     // A process that runs on a stage holds the directory's lock, so nothing settles it.
     if ((!server->has_stage && datadir_settle(&files, &kept) != 0) ||
         disk_facts_take_disk(found, &files) != 0) {
@@ -236,7 +236,7 @@ static bool look(struct site *site, struct site_server *server)
         return false;
     }
     if (server->has_stage) {
-        peer_facts_take_settings(&found->hearing, &process->staged);
+        peer_facts_take_settings(&found->peer_facts, &process->staged);
     }
     return !server->has_exited;
 }
@@ -246,7 +246,8 @@ static bool prepare(struct site *site, struct site_server *server)
     struct site_process *process = &server->process;
     struct disk_facts *found = &process->found;
     const struct files *files = &server->machine->files;
-    process->sources = (struct member_index_sources){.settings = found->hearing.settings};
+    process->sources =
+        (struct member_index_sources){.settings = found->peer_facts.settings};
     if (disk_facts_take_disk(found, files) != 0) {
         return false;
     }
@@ -271,15 +272,15 @@ static bool take_seat(struct site *site,
                       const struct wal_recovery *recovery)
 {
     struct site_process *process = &server->process;
-    struct peer_facts *hearing = &process->found.hearing;
+    struct peer_facts *peer_facts = &process->found.peer_facts;
     process->sources.config = recovery->core.config;
     process->sources.incarnation = recovery->incarnation;
-    peer_facts_take_config(hearing, &recovery->core.config, recovery->base.origin);
+    peer_facts_take_config(peer_facts, &recovery->core.config, recovery->base.origin);
     if (site_step(site, server, START_OPENED) == DO_REFUSE) {
         return false;
     }
     if (member_index_choose(&process->sources, &process->seating)) {
-        peer_facts_take_seating(hearing, &process->seating);
+        peer_facts_take_seating(peer_facts, &process->seating);
     } else {
         facts_of(server)[DISK_MISPLACED] = true;
     }
@@ -317,10 +318,10 @@ run(struct site *site, struct site_server *server, const struct wal_recovery *re
         origin_is_restored_cluster(recovery->core.config.cluster_id) &&
         recovery->base.slot > 0;
     memcpy(settings.core.names, seating->names, sizeof seating->names);
-    settings.returning.is_replaced = facts[DISK_REPLACED];
+    settings.rejoin.is_replaced = facts[DISK_REPLACED];
     if (facts[WAS_STAGED]) {
-        settings.returning.is_applying = true;
-        settings.returning.former = process->former;
+        settings.rejoin.is_applying = true;
+        settings.rejoin.former = process->former;
     }
     site_judge_run(server, &recovery->core.config);
     machine->frame_count = 0; // the connections of the last run are closed

@@ -274,7 +274,7 @@ static void drop_waiting(struct site *site, uint32_t at)
 static void force_newer(struct site *site, uint32_t at)
 {
     const struct site_server *server = &site->servers[at];
-    uint32_t seat = (uint32_t)__builtin_ctz(server->process.found.hearing.newer);
+    uint32_t seat = (uint32_t)__builtin_ctz(server->process.found.peer_facts.newer);
     uint32_t newer = (uint32_t)(replica_name(server->machine->replica, seat)[1] - '0');
     stop(site, at);
     force(site, newer);
@@ -286,7 +286,7 @@ static void force_alone(struct site *site, uint32_t at)
     const struct site_server *server = &site->servers[at];
     bool has_started = false;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (!mask_has(server->process.found.hearing.swap.unranked, seat)) {
+        if (!mask_has(server->process.found.peer_facts.swap.unranked, seat)) {
             continue;
         }
         uint32_t other =

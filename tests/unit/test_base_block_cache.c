@@ -10,21 +10,21 @@
 
 enum { LARGE_BYTES = 2000, BLOCK_BYTES = 1000 };
 
-static struct block_cache recycler;
+static struct block_cache cache;
 
 static int set_up(void **state)
 {
     (void)state;
-    block_cache_use(&recycler);
+    block_cache_use(&cache);
     return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    block_cache_empty(&recycler);
+    block_cache_empty(&cache);
     block_cache_use(NULL);
-    return recycler.bytes != 0;
+    return cache.bytes != 0;
 }
 
 static void a_reused_block_is_never_too_small(void **state)
@@ -50,11 +50,11 @@ static void it_keeps_no_more_than_its_limit(void **state)
     for (size_t i = 0; i < COUNT; i++) {
         block_cache_free(blocks[i]);
     }
-    size_t kept_bytes = recycler.bytes;
+    size_t kept_bytes = cache.bytes;
     assert_in_range(kept_bytes, BLOCK_CACHE_BYTES_MAX - LARGE_BYTES,
                     BLOCK_CACHE_BYTES_MAX);
     void *block = block_cache_alloc(BLOCK_BYTES);
-    assert_int_equal(recycler.bytes, kept_bytes - BLOCK_BYTES);
+    assert_int_equal(cache.bytes, kept_bytes - BLOCK_BYTES);
     block_cache_free(block);
 }
 

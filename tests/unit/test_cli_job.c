@@ -172,7 +172,7 @@ static void nothing_stays_when_the_guard_is_killed(void **state)
     (void)state;
     assert_true(start(STUBBORN "wait"));
     pid_t worker = await_worker();
-    assert_int_equal(kill(job.guard, SIGKILL), 0);
+    assert_int_equal(kill(job.subreaper, SIGKILL), 0);
     await_end();
     assert_int_equal(job.code, 128 + SIGKILL);
     assert_int_equal(kill(worker, 0), -1);

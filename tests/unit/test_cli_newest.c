@@ -103,10 +103,10 @@ static void a_damaged_log_does_not_win_by_its_ballot_alone(void **state)
 static void a_label_never_overwrites_the_index(void **state)
 {
     (void)state;
-    struct log_position figures = {.head = {.chunk_count = 166, .file_bytes = 1 << 20}};
-    assert_int_equal(recover_write_label(-1, &figures), EBADF);
-    figures.head.chunk_count++; // leaves 16 bytes of padding
-    assert_int_equal(recover_write_label(-1, &figures), 0);
+    struct log_position position = {.head = {.chunk_count = 166, .file_bytes = 1 << 20}};
+    assert_int_equal(recover_write_label(-1, &position), EBADF);
+    position.head.chunk_count++; // leaves 16 bytes of padding
+    assert_int_equal(recover_write_label(-1, &position), 0);
 }
 
 int main(void)

@@ -119,12 +119,12 @@ static bool collect(struct etcd_output *to, struct cs_view bytes, struct error *
 
 static void open_file(void)
 {
-    struct progress_bar meter = {0};
+    struct progress_bar progress = {0};
     bool has_hash = false;
     scratch_write_bytes("db", file.data, file.bytes);
     (void)close(bolt.descriptor);
     int descriptor = open("db", O_RDONLY | O_CLOEXEC);
-    assert_true(etcd_snapshot_open(&bolt, descriptor, file.bytes, &meter, &has_hash));
+    assert_true(etcd_snapshot_open(&bolt, descriptor, file.bytes, &progress, &has_hash));
 }
 
 static bool convert(uint64_t index_bytes)
@@ -175,10 +175,10 @@ static struct cs_digest digest_records(struct kv *state)
 /* The records also cover what the state's digest does not: tombstones and the level. */
 static void expect_same_state(void)
 {
-    struct progress_bar meter = {0};
+    struct progress_bar progress = {0};
     struct snapshot_head head;
     assert_true(native_bucket_is_valid(&bolt));
-    struct kv *loaded = native_bucket_load(&bolt, &meter, &head);
+    struct kv *loaded = native_bucket_load(&bolt, &progress, &head);
     assert_string_equal(bolt.why.text, "");
     const struct cs_digest digests[] = {digest_records(kv), digest_records(loaded)};
     assert_memory_equal(&digests[0], &digests[1], sizeof digests[0]);

@@ -41,7 +41,7 @@ static struct paxos_id restored_id(uint64_t jump)
 
 static void apply_from(uint32_t seat, struct paxos_id former)
 {
-    nodes->node[seat].replica->settings.returning =
+    nodes->node[seat].replica->settings.rejoin =
         (struct rejoin){.is_applying = true, .former = former};
 }
 
@@ -91,12 +91,12 @@ static void it_founds_no_cluster_at_any_seat(void **state)
 static void a_restored_cluster_may_admit_it(void **state)
 {
     (void)state;
-    struct rejoin returning = {.is_applying = true, .former = OTHER};
+    struct rejoin rejoin = {.is_applying = true, .former = OTHER};
     struct paxos_message message = {.type = PAXOS_ROSTER};
     const uint64_t jumps[] = {0, ORIGIN_JUMP_BY_CLOCK};
     for (size_t i = 0; i < sizeof jumps / sizeof *jumps; i++) {
         message.cluster_id = restored_id(jumps[i]);
-        assert_true(rejoin_admits(&returning, nodes->node[0].replica->core, &message, 1));
+        assert_true(rejoin_admits(&rejoin, nodes->node[0].replica->core, &message, 1));
     }
 }
 
@@ -105,7 +105,7 @@ static bool
 is_superseded_by(struct paxos_id id, uint32_t name_count, bool is_reply, uint64_t ms)
 {
     const struct paxos_core *core = nodes->node[0].replica->core;
-    struct rejoin returning = {0};
+    struct rejoin rejoin = {0};
     struct paxos_message message = {
         .type = PAXOS_ROSTER,
         .roster = {
@@ -116,9 +116,9 @@ is_superseded_by(struct paxos_id id, uint32_t name_count, bool is_reply, uint64_
         message.roster.config.name[seat] = paxos_route_of(core, seat + 1).name;
     }
     for (uint64_t now_ms = 0; now_ms <= ms; now_ms += 1000) {
-        assert_true(rejoin_admits(&returning, core, &message, now_ms));
+        assert_true(rejoin_admits(&rejoin, core, &message, now_ms));
     }
-    return rejoin_is_superseded(&returning, ms);
+    return rejoin_is_superseded(&rejoin, ms);
 }
 
 static void a_member_leaves_only_a_cluster_that_a_restored_one_has_replaced(void **state)

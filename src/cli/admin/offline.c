@@ -32,12 +32,12 @@ static bool has_files_of_etcd(const char *data_dir)
     return files.has_snap || files.has_wal;
 }
 
-static bool give(struct as_etcd_raw_settings *given,
+static bool give(struct as_etcd_raw_settings *raw,
                  const char *name,
                  const char *text,
                  struct error *out_error)
 {
-    return as_etcd_give(given, as_etcd_find_row(name), AS_ETCD_FLAG, text, out_error);
+    return as_etcd_give(raw, as_etcd_find_row(name), AS_ETCD_FLAG, text, out_error);
 }
 
 int offline_load(const struct settings_source *source,
@@ -45,7 +45,7 @@ int offline_load(const struct settings_source *source,
                  struct settings *out_settings,
                  struct error *out_error)
 {
-    static struct as_etcd_raw_settings given;
+    static struct as_etcd_raw_settings raw;
     struct settings_source changed = *source;
     if (data_dir != NULL) {
         if (source->data != NULL || source->http != NULL || data_dir[0] == '\0') {
@@ -66,13 +66,12 @@ int offline_load(const struct settings_source *source,
         }
         char name[SETTINGS_NAME_BYTES] = "";
         read_name(data_dir, name);
-        memset(&given, 0, sizeof given);
-        if (!give(&given, "data-dir", data_dir, out_error) ||
-            !give(&given, "name", source->node != NULL ? source->node : name,
-                  out_error)) {
+        memset(&raw, 0, sizeof raw);
+        if (!give(&raw, "data-dir", data_dir, out_error) ||
+            !give(&raw, "name", source->node != NULL ? source->node : name, out_error)) {
             return CLI_USAGE;
         }
-        changed.as_etcd = &given;
+        changed.as_etcd = &raw;
         changed.node = NULL;
         changed.join = NULL;
     }

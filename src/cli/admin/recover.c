@@ -37,7 +37,7 @@ struct recovery {
     bool is_json;
     struct output output;
     int write_error; // errno of the staging file
-    struct offline_replay survivor;
+    struct offline_replay replay;
 };
 
 /* ---- a `struct files` that writes to the staging file ------------------------------ */
@@ -119,12 +119,11 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
     struct error cause = {0};
     struct snapshot_file file;
     struct snapshot_report report;
-    if (!output_begin(output, kv_bytes(recovery->survivor.kv), out_error) ||
+    if (!output_begin(output, kv_bytes(recovery->replay.kv), out_error) ||
         !check_staging(output, out_error)) {
         return false;
     }
-    if (!state_file_write(&files, recovery->survivor.kv, &recovery->survivor.head,
-                          &cause)) {
+    if (!state_file_write(&files, recovery->replay.kv, &recovery->replay.head, &cause)) {
         int error = recovery->write_error;
         return error_set(out_error, "%s cannot be written: %s", output->path,
                          error != 0 ? files_strerror(error).text : cause.text);
@@ -134,12 +133,12 @@ static bool write_backup(struct recovery *recovery, struct error *out_error)
         return error_set(out_error, "%s failed verification after it was written: %s",
                          output->path, report.error);
     }
-    const struct offline_replay *survivor = &recovery->survivor;
-    const struct log_position figures = {.head = report.head,
-                                         .accepted = survivor->accepted,
-                                         .decided = survivor->decided,
-                                         .is_partial = survivor->damage.text[0] != '\0'};
-    int error = recover_write_label(output->staging, &figures);
+    const struct offline_replay *replay = &recovery->replay;
+    const struct log_position position = {.head = report.head,
+                                          .accepted = replay->accepted,
+                                          .decided = replay->decided,
+                                          .is_partial = replay->damage.text[0] != '\0'};
+    int error = recover_write_label(output->staging, &position);
     if (error != 0) {
         return error_set(out_error, "%s cannot be written: %s", output->path,
                          files_strerror(error).text);
@@ -203,37 +202,37 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
 static struct error describe_loss(const struct recovery *recovery)
 {
     const struct settings *settings = &recovery->settings;
-    const struct offline_replay *survivor = &recovery->survivor;
+    const struct offline_replay *replay = &recovery->replay;
     struct error loss = {0};
     error_add(&loss, "Writes after revision %llu are lost, if there were any",
-              (unsigned long long)survivor->head.revision);
-    if ((survivor->members & (survivor->members - 1)) != 0) {
+              (unsigned long long)replay->head.revision);
+    if ((replay->members & (replay->members - 1)) != 0) {
         error_add(&loss, ": the other nodes may have acknowledged some without %s",
                   settings->nodes[settings->node_index].name);
     }
     error_add(&loss, ".");
-    if (survivor->head.revision > survivor->decided_revision) {
+    if (replay->head.revision > replay->decided_revision) {
         error_add(&loss,
                   " The writes after revision %llu were not known to be decided. They "
                   "are included, because they may have been acknowledged; they may "
                   "also have failed.",
-                  (unsigned long long)survivor->decided_revision);
+                  (unsigned long long)replay->decided_revision);
     }
-    if (survivor->damage.text[0] != '\0') {
+    if (replay->damage.text[0] != '\0') {
         error_add(&loss,
                   " " REPORT_DAMAGE
                   ", and the recovered state ends before the damage: %s.",
-                  survivor->damage.text);
+                  replay->damage.text);
     }
-    if (survivor->is_learner) {
+    if (replay->is_learner) {
         error_add(&loss, " The node was a learner, so its log may be far behind.");
     }
-    if (survivor->is_torn) {
+    if (replay->is_torn) {
         error_add(&loss,
                   " The last block of the log was torn by a crash and is omitted.");
     }
-    if (survivor->halted[0] != '\0') {
-        error_add(&loss, " The node had halted: %s", survivor->halted);
+    if (replay->halted[0] != '\0') {
+        error_add(&loss, " The node had halted: %s", replay->halted);
     }
     return loss;
 }
@@ -253,18 +252,18 @@ static const char CHOICE[] =
 
 static void put_survivor(struct json *json, const struct recovery *recovery)
 {
-    const struct offline_replay *survivor = &recovery->survivor;
+    const struct offline_replay *replay = &recovery->replay;
     const struct settings *settings = &recovery->settings;
     struct error ballot = {0};
-    format_ballot(survivor->accepted, &ballot);
+    format_ballot(replay->accepted, &ballot);
     json_put_text(json, "node", settings->nodes[settings->node_index].name);
-    json_put_u64(json, "revision", survivor->head.revision);
-    json_put_u64(json, "keys", kv_item_count(survivor->kv));
+    json_put_u64(json, "revision", replay->head.revision);
+    json_put_u64(json, "keys", kv_item_count(replay->kv));
     json_put_text(json, "accepted", ballot.text);
-    json_put_u64(json, "length", survivor->head.slot);
-    json_put_u64(json, "decided", survivor->decided);
-    json_put_u64(json, "decided_revision", survivor->decided_revision);
-    json_put_bool(json, "partial", survivor->damage.text[0] != '\0');
+    json_put_u64(json, "length", replay->head.slot);
+    json_put_u64(json, "decided", replay->decided);
+    json_put_u64(json, "decided_revision", replay->decided_revision);
+    json_put_bool(json, "partial", replay->damage.text[0] != '\0');
     json_put_bytes_flat(json, "loss", view_of_text(describe_loss(recovery).text));
 }
 
@@ -276,7 +275,7 @@ static bool print_json(const struct recovery *recovery)
     json_open_object(&json, NULL);
     put_survivor(&json, recovery);
     json_put_text(&json, "cluster_id",
-                  field_format_id(recovery->survivor.head.cluster_id).text);
+                  field_format_id(recovery->replay.head.cluster_id).text);
     json_put_text(&json, "choice", CHOICE);
     json_put_bytes_flat(
         &json, "next",
@@ -286,22 +285,22 @@ static bool print_json(const struct recovery *recovery)
 
 static bool print_text(const struct recovery *recovery)
 {
-    const struct offline_replay *survivor = &recovery->survivor;
+    const struct offline_replay *replay = &recovery->replay;
     const struct settings *settings = &recovery->settings;
     FILE *stream = output_messages(&recovery->output);
     struct error ballot = {0};
-    format_ballot(survivor->accepted, &ballot);
+    format_ballot(replay->accepted, &ballot);
     (void)fprintf(stream,
                   "%s: revision %llu, %llu keys, written to %s\n"
                   "accepted ballot: %s\nlength: %llu\ndecided: %llu\ncluster_id: %s\n\n"
                   "%s\n\n%s\n"
                   "%s recover --newest FILE... chooses among reports or backups.\n\n",
                   settings->nodes[settings->node_index].name,
-                  (unsigned long long)survivor->head.revision,
-                  (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
-                  ballot.text, (unsigned long long)survivor->head.slot,
-                  (unsigned long long)survivor->decided,
-                  field_format_id(survivor->head.cluster_id).text,
+                  (unsigned long long)replay->head.revision,
+                  (unsigned long long)kv_item_count(replay->kv), recovery->output.path,
+                  ballot.text, (unsigned long long)replay->head.slot,
+                  (unsigned long long)replay->decided,
+                  field_format_id(replay->head.cluster_id).text,
                   describe_loss(recovery).text, CHOICE, hints_program(stdout));
     (void)fputs("Next, stop all nodes and move their data directories aside; do not "
                 "delete them. ",
@@ -364,9 +363,9 @@ static bool print_forced(const struct recovery *recovery, const char *kept_name)
         "%s: revision %llu, %llu keys, now a new cluster of one in %s\n"
         "Its old files are in %s; delete them once the cluster works.\n\n%s\n\n%s\n",
         settings->nodes[settings->node_index].name,
-        (unsigned long long)recovery->survivor.head.revision,
-        (unsigned long long)kv_item_count(recovery->survivor.kv),
-        settings->data_directory, kept, describe_loss(recovery).text, next);
+        (unsigned long long)recovery->replay.head.revision,
+        (unsigned long long)kv_item_count(recovery->replay.kv), settings->data_directory,
+        kept, describe_loss(recovery).text, next);
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 
@@ -408,21 +407,21 @@ open_output(struct recovery *recovery, const char *path, struct error *out_error
 
 static int check_damage(const struct recovery *recovery, struct error *out_error)
 {
-    const struct offline_replay *survivor = &recovery->survivor;
-    bool has_slots = survivor->head.slot > 0;
-    if (survivor->damage.text[0] == '\0' || (recovery->is_partial && has_slots)) {
+    const struct offline_replay *replay = &recovery->replay;
+    bool has_slots = replay->head.slot > 0;
+    if (replay->damage.text[0] == '\0' || (recovery->is_partial && has_slots)) {
         return CLI_OK;
     }
     (void)error_set(out_error,
                     "the log in %s is incomplete: %s. No file was written. Use the "
                     "directory of another node, or restore a backup, which loses the "
                     "later writes",
-                    recovery->settings.data_directory, survivor->damage.text);
+                    recovery->settings.data_directory, replay->damage.text);
     if (has_slots) {
         error_add(out_error,
                   ". --partial saves the state before the damage: revision %llu, "
                   "without the later writes",
-                  (unsigned long long)survivor->head.revision);
+                  (unsigned long long)replay->head.revision);
     }
     return CLI_DAMAGED;
 }
@@ -431,7 +430,7 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
 {
     int code = open_output(recovery, path, out_error);
     if (code == CLI_OK) {
-        code = offline_replay_read(recovery->settings.data_directory, &recovery->survivor,
+        code = offline_replay_read(recovery->settings.data_directory, &recovery->replay,
                                    out_error);
     }
     if (code == CLI_OK) {
@@ -448,7 +447,7 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
                         path);
         code = CLI_IO_ERROR;
     }
-    kv_destroy(&recovery->survivor.kv);
+    kv_destroy(&recovery->replay.kv);
     output_close(&recovery->output);
     return code;
 }
@@ -457,7 +456,7 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
 {
     const char *directory = recovery->settings.data_directory;
     struct files files = {0};
-    struct recover_job job = {&recovery->settings, &files, &recovery->survivor,
+    struct recover_job job = {&recovery->settings, &files, &recovery->replay,
                               .chance = recover_draw_chance()};
     // Inspected first, because opening would create a directory that is missing.
     if (files_inspect_directory(&files, directory, out_error->text,
@@ -474,7 +473,7 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
                         "the node was recovered, but the report could not be printed");
         code = CLI_IO_ERROR;
     }
-    kv_destroy(&recovery->survivor.kv);
+    kv_destroy(&recovery->replay.kv);
     files_close_directory(&files);
     return code;
 }

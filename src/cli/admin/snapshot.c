@@ -158,11 +158,11 @@ static int verify_file(const char *path, bool is_json)
     struct snapshot_file file;
     struct snapshot_report report;
     snapshot_file_init(&file, path);
-    struct progress_bar meter = progress_bar_of_stderr();
-    snapshot_file_show(&file, &meter, "verifying");
+    struct progress_bar progress = progress_bar_of_stderr();
+    snapshot_file_show(&file, &progress, "verifying");
     enum wal_status status = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report);
     snapshot_file_show(&file, NULL, NULL);
-    progress_bar_clear(&meter);
+    progress_bar_clear(&progress);
     struct summary summary = {.report = &report,
                               .healed = report.repaired_count + report.bad_spares};
     bool is_snapshot = status == WAL_OK || report.lost_count > 0;
@@ -188,17 +188,17 @@ static int verify_etcd_file(const struct given *given, const char *path)
     struct settings settings = {0};
     struct error error = {0};
     struct backup backup = {0};
-    struct progress_bar meter = progress_bar_of_stderr();
+    struct progress_bar progress = progress_bar_of_stderr();
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .accepts_database = given->accepts_database,
-                                         .meter = &meter,
+                                         .progress = &progress,
                                          .is_only_checked = true};
     int code = settings_load(&given->source, &settings, error.text, sizeof error.text);
     if (code == 0) {
         code = backup_read(&source, &backup, &error);
     }
-    progress_bar_clear(&meter);
+    progress_bar_clear(&progress);
     int output = CLI_OK;
     if (backup.survey != NULL) {
         (given->remote.is_json ? etcd_info_print_json
@@ -260,12 +260,12 @@ static int restore_file(const struct given *given, const char *path)
     struct error error = {0};
     struct backup backup = {0};
     struct restored seed = {0};
-    struct progress_bar meter = progress_bar_of_stderr();
-    struct restore_order order = {.word = given->word, .meter = &meter};
+    struct progress_bar progress = progress_bar_of_stderr();
+    struct restore_order order = {.word = given->word, .progress = &progress};
     const struct backup_source source = {.path = path,
                                          .settings = &settings,
                                          .accepts_database = given->accepts_database,
-                                         .meter = &meter};
+                                         .progress = &progress};
     if (!read_jump(given->jump, &order)) {
         return CLI_USAGE;
     }
@@ -277,7 +277,7 @@ static int restore_file(const struct given *given, const char *path)
     if (code == 0) {
         code = restore_directory(&settings, &backup, &order, &seed, &error);
     }
-    progress_bar_clear(&meter);
+    progress_bar_clear(&progress);
     if (code == 0) {
         print_restored(&settings, &seed);
     }

@@ -20,7 +20,7 @@
 struct conversion {
     struct etcd_output etcd; // must come first
     struct output output;
-    struct progress_bar meter;
+    struct progress_bar progress;
     bool has_write_error;
 };
 
@@ -42,7 +42,7 @@ write_bytes(struct etcd_output *etcd, struct cs_view bytes, struct error *error)
         (output->bytes == 0 &&
          !output_begin(output, etcd->bytes + sizeof etcd->hash, error)) ||
         !output_write(output, bytes.data, bytes.bytes, error);
-    progress_bar_show(&conversion->meter, "writing", output->bytes,
+    progress_bar_show(&conversion->progress, "writing", output->bytes,
                       etcd->bytes + sizeof etcd->hash);
     return !conversion->has_write_error;
 }
@@ -77,11 +77,11 @@ static int report(const struct conversion *conversion)
 static int write_file(struct snapshot_reader *reader, const char *target)
 {
     struct conversion conversion = {.etcd.write = write_bytes,
-                                    .meter = progress_bar_of_stderr()};
+                                    .progress = progress_bar_of_stderr()};
     struct etcd_output *etcd = &conversion.etcd;
     struct error error = {0};
     int code = CLI_IO_ERROR;
-    etcd->meter = &conversion.meter;
+    etcd->progress = &conversion.progress;
     if (output_open_backup(&conversion.output, target, &error)) {
         conversion.output.is_private = true;
         if (!etcd_write(reader, etcd, &error)) {
@@ -91,7 +91,7 @@ static int write_file(struct snapshot_reader *reader, const char *target)
             code = CLI_OK;
         }
     }
-    progress_bar_clear(&conversion.meter);
+    progress_bar_clear(&conversion.progress);
     if (code == CLI_OK) {
         code = report(&conversion);
     } else {

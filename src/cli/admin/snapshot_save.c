@@ -392,11 +392,11 @@ static int verify(const struct save *save)
                     "snapshot verify\"");
         return CLI_OK;
     }
-    struct progress_bar meter = progress_bar_of_stderr();
+    struct progress_bar progress = progress_bar_of_stderr();
     snapshot_file_init(&file, save->output.staged);
-    snapshot_file_show(&file, &meter, "verifying");
+    snapshot_file_show(&file, &progress, "verifying");
     bool is_valid = snapshot_file_verify(&file, SNAPSHOT_ANY_TYPE, &report) == WAL_OK;
-    progress_bar_clear(&meter);
+    progress_bar_clear(&progress);
     return is_valid ? CLI_OK : fail_damaged(save);
 }
 

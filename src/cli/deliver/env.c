@@ -53,7 +53,7 @@ static size_t space_of(char *const *argv)
 static void step(struct env *env)
 {
     if (mirror_step(&env->mirror)) {
-        variables_build(&env->mirror.copy, &env->rules, &env->skipped, &env->wanted);
+        variables_build(&env->mirror.keys, &env->rules, &env->skipped, &env->wanted);
         skipped_report(&env->skipped);
     }
 }

@@ -108,7 +108,7 @@ static void hold_copy(struct mirror *mirror)
         "begins with \"%.300s\"; keeping what was delivered at revision %llu. Check "
         "whether a node has started without its data. To accept the empty state, "
         "restart this command",
-        mirror->prefix, (unsigned long long)mirror->copy.revision);
+        mirror->prefix, (unsigned long long)mirror->keys.revision);
 }
 
 /* Makes the finished listing the copy to deliver, and notes whether its content is new. */
@@ -119,13 +119,13 @@ static void replace_copy(struct mirror *mirror)
     }
     mirror->warn_ms = 0;
     mirror->is_holding = false;
-    mirror->is_changed = view_compare(view_of_buffer(&mirror->copy.pairs),
+    mirror->is_changed = view_compare(view_of_buffer(&mirror->keys.pairs),
                                       view_of_buffer(&mirror->next.pairs)) != 0;
-    if (mirror->next.count == 0 && (!mirror->has_copy || mirror->copy.count > 0)) {
+    if (mirror->next.count == 0 && (!mirror->has_copy || mirror->keys.count > 0)) {
         report_line(mirror->remote->command, "no key begins with \"%s\"", mirror->prefix);
     }
-    key_set_fini(&mirror->copy);
-    mirror->copy = mirror->next;
+    key_set_fini(&mirror->keys);
+    mirror->keys = mirror->next;
     mirror->next = (struct key_set){0};
     mirror->has_copy = true;
 }
@@ -143,7 +143,7 @@ static void accept_listing(struct mirror *mirror)
     forget_listing(mirror);
     mirror->refresh_ms = UINT64_MAX;
     if (mirror->follows) {
-        uint64_t size_ms = mirror->copy.pairs.bytes / REFRESH_BYTES_PER_MS;
+        uint64_t size_ms = mirror->keys.pairs.bytes / REFRESH_BYTES_PER_MS;
         mirror->refresh_ms = now_ms + smaller(REFRESH_MIN_MS + size_ms, REFRESH_MAX_MS);
         // Constant changes keep the node busy for at most half of the time.
         mirror->retry.due_ms =
@@ -214,13 +214,13 @@ static void append_page(struct mirror *mirror, const struct consens_answer *page
  */
 static bool examine_loss(struct mirror *mirror)
 {
-    if (mirror->next.revision <= mirror->copy.revision) {
+    if (mirror->next.revision <= mirror->keys.revision) {
         mirror->is_holding = true;
         return true;
     }
-    consens_request_set_revision(mirror->list, mirror->copy.revision);
+    consens_request_set_revision(mirror->list, mirror->keys.revision);
     consens_request_set_limit(mirror->list, 1);
-    mirror->list->cluster = mirror->copy.cluster;
+    mirror->list->cluster = mirror->keys.cluster;
     mirror->awaited = MIRROR_PAST;
     send_request(mirror, mirror->list);
     return false;
@@ -242,7 +242,7 @@ static bool take_page(struct mirror *mirror, const struct consens_answer *page)
     } else if (mirror->is_mixed) {
         send_check(mirror);
     } else {
-        return mirror->next.count > 0 || mirror->copy.count == 0 || examine_loss(mirror);
+        return mirror->next.count > 0 || mirror->keys.count == 0 || examine_loss(mirror);
     }
     return false;
 }
@@ -413,7 +413,7 @@ void mirror_close(struct mirror *mirror)
     forget_listing(mirror);
     consens_future_destroy(&mirror->watch);
     consens_client_destroy(&mirror->client);
-    key_set_fini(&mirror->copy);
+    key_set_fini(&mirror->keys);
     free(mirror->prefix);
     mirror->prefix = NULL;
 }

@@ -23,7 +23,7 @@ enum { MIRROR_KEYS_MAX = 100 * 1000, MIRROR_BYTES_MAX = 256 * 1024 * 1024 };
 
 struct mirror {
     char *prefix;
-    struct key_set copy;
+    struct key_set keys;
     bool has_copy;
     bool is_changed; // by the last listing
     int code; // not CLI_OK: there is no copy after --wait, and the error was printed
@@ -41,7 +41,7 @@ struct mirror {
     uint64_t began_ms;
     bool is_mixed; // the pages of `next` are of several revisions
     enum { MIRROR_PAGE, MIRROR_CHECK, MIRROR_PAST } awaited; // by `future`
-    bool is_holding;  // the store has lost the keys of `copy`
+    bool is_holding;  // the store has lost the keys of `keys`
     uint64_t warn_ms; // the time of the next warning about that
     consens_future_t *watch;
     atomic_bool is_stale;
@@ -53,7 +53,7 @@ int mirror_open(struct mirror *mirror,
                 const struct remote *remote,
                 bool follows,
                 uint64_t wait_ms);
-/* Does the work that is due. True: a listing has succeeded, and `copy` is to be delivered. */
+/* Does the work that is due. True: a listing has succeeded, and `keys` is to be delivered. */
 bool mirror_step(struct mirror *mirror);
 /* The time for job_wait() until the next step, or until `due_ms` of clock_now_ms(). */
 int mirror_wait_ms(const struct mirror *mirror, uint64_t due_ms);

@@ -66,7 +66,7 @@ static void update(struct sync *sync)
     struct tree tree;
     struct error error = {0};
     bool is_changed = false;
-    tree_init(&tree, &sync->mirror.copy, &sync->skipped);
+    tree_init(&tree, &sync->mirror.keys, &sync->skipped);
     skipped_report(&sync->skipped);
     sync->needs_update = !target_dir_update(&sync->dir, &tree, &is_changed, &error);
     tree_fini(&tree);
@@ -75,7 +75,7 @@ static void update(struct sync *sync)
         return;
     }
     sync->has_delivered = true;
-    sync->revision = sync->mirror.copy.revision;
+    sync->revision = sync->mirror.keys.revision;
     retry_reset(&sync->update, "the directory is up to date again");
     sync->needs_reload = target_dir_needs_reload(&sync->dir);
     if (is_changed) {
@@ -116,7 +116,7 @@ static void start_check(struct sync *sync)
     struct error error = {0};
     char variable[64 + PATH_MAX] = "CONSENS_STAGED_DIR=";
     char *path = variable + strlen(variable);
-    tree_init(&tree, &sync->mirror.copy, &sync->skipped);
+    tree_init(&tree, &sync->mirror.keys, &sync->skipped);
     skipped_report(&sync->skipped);
     bool is_staged = target_dir_begin_check(&sync->dir, &tree, path, &error);
     tree_fini(&tree);
@@ -127,7 +127,7 @@ static void start_check(struct sync *sync)
     } else {
         char *script = alloc_text(sync->remote->delivery.check);
         char *const argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, script, NULL};
-        start_job(sync, argv, sync->mirror.copy.revision, variable);
+        start_job(sync, argv, sync->mirror.keys.revision, variable);
         sync->state = CHECKING;
         free(script);
     }

@@ -105,14 +105,14 @@ static void add_directories(struct cs_buffer *nodes,
     }
 }
 
-void tree_init(struct tree *tree, const struct key_set *copy, struct skipped *skipped)
+void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *skipped)
 {
     struct cs_buffer nodes = {0};
     struct cs_buffer manifest = {0};
     struct cs_view previous = {0};
     struct key_set_pair pair;
     skipped_begin(skipped);
-    for (struct cs_view rest = view_of_buffer(&copy->pairs);
+    for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
         if (find_fault(&pair) == NULL) {
             add_directories(&nodes, &manifest, pair.name, previous);
@@ -121,7 +121,7 @@ void tree_init(struct tree *tree, const struct key_set *copy, struct skipped *sk
     }
     sort_manifest(&manifest);
     size_t directories_bytes = manifest.bytes;
-    for (struct cs_view rest = view_of_buffer(&copy->pairs);
+    for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
         const char *fault = find_fault(&pair);
         if (fault == NULL && tree_manifest_has(view_of(manifest.data, directories_bytes),

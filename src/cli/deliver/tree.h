@@ -36,7 +36,7 @@ struct tree {
     struct cs_buffer manifest;
 };
 
-void tree_init(struct tree *tree, const struct key_set *copy, struct skipped *skipped);
+void tree_init(struct tree *tree, const struct key_set *keys, struct skipped *skipped);
 void tree_fini(struct tree *tree);
 
 struct tree_digest tree_digest_file(struct cs_view path, struct cs_view content);

@@ -136,15 +136,15 @@ static bool is_folder(const struct key_set_pair *pair)
            (pair->name.bytes == 0 || pair->name.data[pair->name.bytes - 1] == '/');
 }
 
-void variables_build(const struct key_set *copy,
+void variables_build(const struct key_set *keys,
                      const struct variable_rules *rules,
                      struct skipped *skipped,
                      struct cs_buffer *out)
 {
-    struct variable *all = alloc_zeroed(copy->count + 1, sizeof *all);
+    struct variable *all = alloc_zeroed(keys->count + 1, sizeof *all);
     size_t count = 0;
     struct key_set_pair pair;
-    for (struct cs_view rest = view_of_buffer(&copy->pairs);
+    for (struct cs_view rest = view_of_buffer(&keys->pairs);
          key_set_take(&rest, &pair);) {
         if (!is_folder(&pair)) {
             struct variable *variable = &all[count++];

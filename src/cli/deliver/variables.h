@@ -20,7 +20,7 @@ struct variable_rules {
 };
 
 /* Replaces `out` by the strings "NAME=value", each with its NUL, in the order of their names. */
-void variables_build(const struct key_set *copy,
+void variables_build(const struct key_set *keys,
                      const struct variable_rules *rules,
                      struct skipped *skipped,
                      struct cs_buffer *out);

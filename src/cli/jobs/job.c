@@ -143,7 +143,7 @@ void job_set_deadline(struct child_job *job, uint64_t term_ms, uint64_t kill_ms)
 
 /* Returns the subreaper's pid, or -1 with errno set. */
 static pid_t
-fork_guard(const struct child_job *job, const struct child *child, const int ends[2])
+fork_subreaper(const struct child_job *job, const struct child *child, const int ends[2])
 {
     sigset_t all;
     sigset_t old_mask;
@@ -164,8 +164,8 @@ bool job_start(struct child_job *job, struct child *child)
     int ends[2] = {-1, -1};
     child->mask = &job->old_mask;
     bool is_open = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
-    job->guard = is_open ? fork_guard(job, child, ends) : -1;
-    if (job->guard < 0) {
+    job->subreaper = is_open ? fork_subreaper(job, child, ends) : -1;
+    if (job->subreaper < 0) {
         log_message("consens %s: \"%s\" cannot be run: %s", child->command,
                     child->argv[0], files_strerror(errno).text);
         (void)close(ends[0]);
@@ -205,7 +205,7 @@ void job_end(struct child_job *job, uint64_t grace_ms)
                                                   .kill_ms = clock_boot_ms() + grace_ms});
 }
 
-static void forget_guard(struct child_job *job)
+static void forget_subreaper(struct child_job *job)
 {
     children_disown();
     (void)close(job->socket);
@@ -213,18 +213,18 @@ static void forget_guard(struct child_job *job)
 }
 
 /* After a normal exit, the command's daemons keep running and are not adopted. */
-static void dismiss_guard(struct child_job *job)
+static void dismiss_subreaper(struct child_job *job)
 {
     children_disown();
-    (void)kill(job->guard, SIGKILL);
-    (void)child_wait(job->guard);
-    forget_guard(job);
+    (void)kill(job->subreaper, SIGKILL);
+    (void)child_wait(job->subreaper);
+    forget_subreaper(job);
 }
 
 /* If the subreaper was killed, the processes of the job have become our children. */
-static void reap_guard(struct child_job *job)
+static void reap_subreaper(struct child_job *job)
 {
-    int code = child_wait(job->guard);
+    int code = child_wait(job->subreaper);
     if (code != CLI_OK && code != CLI_OS_ERROR) {
         job->code = code;
         job->killed_by = SIGKILL;
@@ -234,7 +234,7 @@ static void reap_guard(struct child_job *job)
             }
         }
     }
-    forget_guard(job);
+    forget_subreaper(job);
 }
 
 static void receive_report(struct child_job *job)
@@ -242,7 +242,7 @@ static void receive_report(struct child_job *job)
     struct subreaper_report report;
     ssize_t bytes = recv(job->socket, &report, sizeof report, MSG_DONTWAIT);
     if (bytes == 0) {
-        reap_guard(job);
+        reap_subreaper(job);
     }
     if (bytes <= 0) {
         return; // includes ECONNRESET: the subreaper exited with a request unread
@@ -253,7 +253,7 @@ static void receive_report(struct child_job *job)
     job->is_overdue = report.is_overdue != 0;
     job->has_ended = true;
     if (WIFEXITED(report.status) && !job->is_interrupted && !job->is_overdue) {
-        dismiss_guard(job);
+        dismiss_subreaper(job);
     } else {
         job_end(job, job->grace_ms);
     }

@@ -26,9 +26,9 @@ struct child_job {
     bool has_ended;    // the command has, although its descendants may still run
     sigset_t old_mask; // the signal mask before job_open()
     // Private:
-    int signals;         // signalfd
-    int socket;          // to the subreaper; -1: no job runs
-    pid_t guard;         // the subreaper
+    int signals; // signalfd
+    int socket;  // to the subreaper; -1: no job runs
+    pid_t subreaper;
     bool is_interrupted; // the command cannot end normally
     struct subreaper_request deadline;
 };

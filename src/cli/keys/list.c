@@ -264,10 +264,10 @@ static int print_backup(struct list_output *listing)
     const struct settings settings = {.limit_key_bytes = LIMIT_KEY_BYTES,
                                       .limit_value_bytes = LIMIT_VALUE_BYTES,
                                       .limit_memory_bytes = UINT64_MAX};
-    struct progress_bar meter = progress_bar_of_stderr();
+    struct progress_bar progress = progress_bar_of_stderr();
     const struct backup_source source = {.path = remote->backup,
                                          .settings = &settings,
-                                         .meter = &meter};
+                                         .progress = &progress};
     struct backup backup = {0};
     struct error error = {0};
     for (int id = 0; id < OPTION_COUNT; id++) {
@@ -282,7 +282,7 @@ static int print_backup(struct list_output *listing)
     int code = backup_check_wrapping(source.path, &error)
                    ? backup_read(&source, &backup, &error)
                    : CLI_USAGE;
-    progress_bar_clear(&meter);
+    progress_bar_clear(&progress);
     if (code == CLI_OK) {
         kv_walk_from(backup.kv, listing->range.key, print_stored, listing);
     } else {

@@ -65,17 +65,16 @@ static bool is_stderr(struct cs_view output)
 }
 
 /* The log has one destination. A file that etcd would rotate must not grow without a bound. */
-static bool redirect_log(const struct as_etcd_raw_settings *given,
-                         struct error *out_error)
+static bool redirect_log(const struct as_etcd_raw_settings *raw, struct error *out_error)
 {
-    struct cs_view rest = view_of_text(as_etcd_text(given, "log-outputs"));
+    struct cs_view rest = view_of_text(as_etcd_text(raw, "log-outputs"));
     struct cs_view output;
     struct cs_view further;
     if (!as_etcd_take_item(&rest, &output)) {
         return true;
     }
     bool has_several = as_etcd_take_item(&rest, &further);
-    if (has_several || as_etcd_is_true(given, "enable-log-rotation")) {
+    if (has_several || as_etcd_is_true(raw, "enable-log-rotation")) {
         log_line(
             LOG_LEVEL_WARN,
             "event=setting_ignored name=log-outputs meaning=\"with several outputs or "
@@ -94,7 +93,7 @@ static bool redirect_log(const struct as_etcd_raw_settings *given,
     if (handle < 0 || dup2(handle, STDERR_FILENO) < 0) {
         return error_set(
             out_error, "%s: cannot write to %s: %s; correct it, or use stderr",
-            as_etcd_label(given, "log-outputs").text, path, files_strerror(errno).text);
+            as_etcd_label(raw, "log-outputs").text, path, files_strerror(errno).text);
     }
     (void)close(handle);
     log_detect_journal();
@@ -137,7 +136,7 @@ static int serve(const struct settings_source *source)
 int cli_run_etcd(int argc, char **argv)
 {
     (void)argc;
-    static struct as_etcd_raw_settings given;
+    static struct as_etcd_raw_settings raw;
     struct settings_environment environment = {0};
     struct settings_source source;
     struct error error = {0};
@@ -145,12 +144,12 @@ int cli_run_etcd(int argc, char **argv)
     log_detect_journal();
     settings_source_from_environment(&environment, &source);
     source.join = environment_read("CONSENS_JOIN", join); // JOIN may mean anything
-    source.as_etcd = &given;
-    if (!as_etcd_gather(argv + 1, source.variables, &given, &error) ||
-        !as_etcd_choose_ports(&given, &error)) {
+    source.as_etcd = &raw;
+    if (!as_etcd_gather(argv + 1, source.variables, &raw, &error) ||
+        !as_etcd_choose_ports(&raw, &error)) {
         return fail(CLI_USAGE, &error);
     }
-    return given.wants_help      ? CLI_SHOW_HELP
-           : given.wants_version ? print_version()
-                                 : serve(&source);
+    return raw.wants_help      ? CLI_SHOW_HELP
+           : raw.wants_version ? print_version()
+                               : serve(&source);
 }

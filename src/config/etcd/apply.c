@@ -22,7 +22,7 @@ enum {
 
 static const int64_t NS_PER_MS = 1000000;
 
-bool as_etcd_copy(const struct as_etcd_raw_settings *given,
+bool as_etcd_copy(const struct as_etcd_raw_settings *raw,
                   const char *name,
                   const char *text,
                   char out_text[AS_ETCD_TEXT_BYTES],
@@ -30,28 +30,28 @@ bool as_etcd_copy(const struct as_etcd_raw_settings *given,
 {
     if (strlen(text) >= AS_ETCD_TEXT_BYTES) {
         return error_set(out_error, "%s has more than %d characters",
-                         as_etcd_label(given, name).text, AS_ETCD_TEXT_BYTES - 1);
+                         as_etcd_label(raw, name).text, AS_ETCD_TEXT_BYTES - 1);
     }
     memcpy(out_text, text, strlen(text) + 1);
     return true;
 }
 
-static bool copy(const struct as_etcd_raw_settings *given,
+static bool copy(const struct as_etcd_raw_settings *raw,
                  const char *name,
                  char out_text[AS_ETCD_TEXT_BYTES],
                  struct error *out_error)
 {
-    return as_etcd_copy(given, name, as_etcd_text(given, name), out_text, out_error);
+    return as_etcd_copy(raw, name, as_etcd_text(raw, name), out_text, out_error);
 }
 
 // The result has no white space and no empty items.
-static bool copy_list(const struct as_etcd_raw_settings *given,
+static bool copy_list(const struct as_etcd_raw_settings *raw,
                       const char *name,
                       char *out_text,
                       size_t text_bytes,
                       struct error *out_error)
 {
-    struct cs_view rest = view_of_text(as_etcd_text(given, name));
+    struct cs_view rest = view_of_text(as_etcd_text(raw, name));
     struct cs_view item;
     size_t used = 0;
     while (as_etcd_take_item(&rest, &item)) {
@@ -60,7 +60,7 @@ static bool copy_list(const struct as_etcd_raw_settings *given,
                                  (const char *)item.data);
         if (used >= text_bytes) {
             return error_set(out_error, "%s has more than %zu characters",
-                             as_etcd_label(given, name).text, text_bytes - 1);
+                             as_etcd_label(raw, name).text, text_bytes - 1);
         }
     }
     return true;
@@ -71,15 +71,15 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most)
     return value < least ? least : value > most ? most : value;
 }
 
-static bool refuse_value(const struct as_etcd_raw_settings *given,
+static bool refuse_value(const struct as_etcd_raw_settings *raw,
                          const char *name,
                          const char *expected,
                          struct error *out_error)
 {
     char shown[TEXT_SHOWN_BYTES];
-    text_show(view_of_text(as_etcd_text(given, name)), shown);
+    text_show(view_of_text(as_etcd_text(raw, name)), shown);
     return error_set(out_error, "%s: \"%s\" is invalid: expected %s",
-                     as_etcd_label(given, name).text, shown, expected);
+                     as_etcd_label(raw, name).text, shown, expected);
 }
 
 /* ---- our own settings ---- */
@@ -122,19 +122,19 @@ static bool check_native(const struct settings_source *source,
 
 /* ---- directories and files ---- */
 
-static bool take_directories(const struct as_etcd_raw_settings *given,
+static bool take_directories(const struct as_etcd_raw_settings *raw,
                              struct settings *settings,
                              struct error *out_error)
 {
     struct as_etcd *etcd = &settings->as_etcd;
     char preset[AS_ETCD_TEXT_BYTES];
-    const char *name = as_etcd_text(given, "name");
-    const char *directory = as_etcd_text(given, "data-dir");
+    const char *name = as_etcd_text(raw, "name");
+    const char *directory = as_etcd_text(raw, "data-dir");
     (void)snprintf(preset, sizeof preset, "%.300s.etcd",
                    name[0] != '\0' ? name : "default");
-    if (!as_etcd_copy(given, "data-dir", directory[0] != '\0' ? directory : preset,
+    if (!as_etcd_copy(raw, "data-dir", directory[0] != '\0' ? directory : preset,
                       etcd->directory, out_error) ||
-        !copy(given, "wal-dir", etcd->wal_directory, out_error)) {
+        !copy(raw, "wal-dir", etcd->wal_directory, out_error)) {
         return false;
     }
     if (settings->data[0] != '\0') { // the image sets it
@@ -148,11 +148,11 @@ static bool take_directories(const struct as_etcd_raw_settings *given,
     }
     (void)snprintf(settings->data_directory, sizeof settings->data_directory,
                    "%s/member/consens", etcd->directory);
-    return as_etcd_copy(given, "data-dir", settings->data_directory, settings->data,
+    return as_etcd_copy(raw, "data-dir", settings->data_directory, settings->data,
                         out_error);
 }
 
-static bool take_secret(const struct as_etcd_raw_settings *given,
+static bool take_secret(const struct as_etcd_raw_settings *raw,
                         struct settings *settings,
                         struct error *out_error)
 {
@@ -160,9 +160,9 @@ static bool take_secret(const struct as_etcd_raw_settings *given,
     memcpy(etcd->peer_secret, settings->secret, sizeof etcd->peer_secret);
     memset(settings->secret, 0, sizeof settings->secret);
     settings->is_insecure = true;
-    const char *key = as_etcd_text(given, "peer-key-file");
-    etcd->has_peer_auto_tls = as_etcd_is_true(given, "peer-auto-tls") && key[0] == '\0' &&
-                              as_etcd_text(given, "peer-cert-file")[0] == '\0';
+    const char *key = as_etcd_text(raw, "peer-key-file");
+    etcd->has_peer_auto_tls = as_etcd_is_true(raw, "peer-auto-tls") && key[0] == '\0' &&
+                              as_etcd_text(raw, "peer-cert-file")[0] == '\0';
     const char *slash = strrchr(key, '/');
     char path[2 * AS_ETCD_TEXT_BYTES];
     if (key[0] == '\0') {
@@ -171,22 +171,22 @@ static bool take_secret(const struct as_etcd_raw_settings *given,
         (void)snprintf(path, sizeof path, "%.*sconsens.secret",
                        slash != NULL ? (int)(slash - key) + 1 : 0, key);
     }
-    return as_etcd_copy(given, "peer-key-file", path, etcd->default_secret, out_error);
+    return as_etcd_copy(raw, "peer-key-file", path, etcd->default_secret, out_error);
 }
 
 /* ---- TLS ---- */
 
-static bool take_version(const struct as_etcd_raw_settings *given,
+static bool take_version(const struct as_etcd_raw_settings *raw,
                          const char *name,
                          uint32_t *out_version,
                          struct error *out_error)
 {
-    const char *text = as_etcd_text(given, name);
+    const char *text = as_etcd_text(raw, name);
     *out_version = strcmp(text, "TLS1.2") == 0   ? 12
                    : strcmp(text, "TLS1.3") == 0 ? 13
                                                  : 0;
     return *out_version != 0 || text[0] == '\0' ||
-           refuse_value(given, name, "TLS1.2 or TLS1.3", out_error);
+           refuse_value(raw, name, "TLS1.2 or TLS1.3", out_error);
 }
 
 static bool has_tls_listener(const struct as_etcd *etcd)
@@ -199,7 +199,7 @@ static bool has_tls_listener(const struct as_etcd *etcd)
     return false;
 }
 
-static bool check_tls(const struct as_etcd_raw_settings *given,
+static bool check_tls(const struct as_etcd_raw_settings *raw,
                       const struct settings *settings,
                       struct error *out_error)
 {
@@ -216,41 +216,41 @@ static bool check_tls(const struct as_etcd_raw_settings *given,
                                : NULL;
     return checking == NULL || settings->tls_client_ca[0] != '\0' ||
            error_set(out_error, "%s needs trusted-ca-file; set it to the clients' CA",
-                     as_etcd_label(given, checking).text);
+                     as_etcd_label(raw, checking).text);
 }
 
 /*
  * With auto-tls and no given certificate, selects the paths at which etcd keeps its self-signed
  * one. The node creates the files at its start if necessary.
  */
-static bool take_auto_tls(const struct as_etcd_raw_settings *given,
+static bool take_auto_tls(const struct as_etcd_raw_settings *raw,
                           struct settings *settings,
                           struct error *out_error)
 {
     struct as_etcd *etcd = &settings->as_etcd;
     char certificate[2 * AS_ETCD_TEXT_BYTES];
     char key[2 * AS_ETCD_TEXT_BYTES];
-    if (!as_etcd_is_true(given, "auto-tls") || settings->tls_certificate[0] != '\0' ||
+    if (!as_etcd_is_true(raw, "auto-tls") || settings->tls_certificate[0] != '\0' ||
         settings->tls_key[0] != '\0') {
         return true;
     }
     etcd->tls.self_signed_years = (uint32_t)clamp(
-        as_etcd_number(given, "self-signed-cert-validity"), 1, CERTIFICATE_YEARS_MAX);
+        as_etcd_number(raw, "self-signed-cert-validity"), 1, CERTIFICATE_YEARS_MAX);
     (void)snprintf(certificate, sizeof certificate, "%s/fixtures/client/cert.pem",
                    etcd->directory);
     (void)snprintf(key, sizeof key, "%s/fixtures/client/key.pem", etcd->directory);
-    return as_etcd_copy(given, "data-dir", certificate, settings->tls_certificate,
+    return as_etcd_copy(raw, "data-dir", certificate, settings->tls_certificate,
                         out_error) &&
-           as_etcd_copy(given, "data-dir", key, settings->tls_key, out_error);
+           as_etcd_copy(raw, "data-dir", key, settings->tls_key, out_error);
 }
 
-static bool take_tls(const struct as_etcd_raw_settings *given,
+static bool take_tls(const struct as_etcd_raw_settings *raw,
                      struct settings *settings,
                      struct error *out_error)
 {
     struct as_etcd_tls *tls = &settings->as_etcd.tls;
-    if (!take_version(given, "tls-min-version", &tls->version_min, out_error) ||
-        !take_version(given, "tls-max-version", &tls->version_max, out_error)) {
+    if (!take_version(raw, "tls-min-version", &tls->version_min, out_error) ||
+        !take_version(raw, "tls-max-version", &tls->version_max, out_error)) {
         return false;
     }
     if (tls->version_max != 0 && tls->version_min > tls->version_max) {
@@ -260,33 +260,32 @@ static bool take_tls(const struct as_etcd_raw_settings *given,
     if (!has_tls_listener(&settings->as_etcd)) { // as_etcd_report() warns
         return true;
     }
-    tls->names_accounts = as_etcd_is_true(given, "client-cert-auth");
-    return copy(given, "cert-file", settings->tls_certificate, out_error) &&
-           copy(given, "key-file", settings->tls_key, out_error) &&
-           copy(given, "trusted-ca-file", settings->tls_client_ca, out_error) &&
-           copy(given, "client-crl-file", tls->crl, out_error) &&
-           copy_list(given, "client-cert-allowed-hostname", tls->allowed_hosts,
+    tls->names_accounts = as_etcd_is_true(raw, "client-cert-auth");
+    return copy(raw, "cert-file", settings->tls_certificate, out_error) &&
+           copy(raw, "key-file", settings->tls_key, out_error) &&
+           copy(raw, "trusted-ca-file", settings->tls_client_ca, out_error) &&
+           copy(raw, "client-crl-file", tls->crl, out_error) &&
+           copy_list(raw, "client-cert-allowed-hostname", tls->allowed_hosts,
                      sizeof tls->allowed_hosts, out_error) &&
-           copy_list(given, "cipher-suites", tls->cipher_suites,
-                     sizeof tls->cipher_suites, out_error) &&
-           take_auto_tls(given, settings, out_error) &&
-           check_tls(given, settings, out_error);
+           copy_list(raw, "cipher-suites", tls->cipher_suites, sizeof tls->cipher_suites,
+                     out_error) &&
+           take_auto_tls(raw, settings, out_error) && check_tls(raw, settings, out_error);
 }
 
 /* ---- the rest ---- */
 
-static bool take_cluster(const struct as_etcd_raw_settings *given,
+static bool take_cluster(const struct as_etcd_raw_settings *raw,
                          struct settings *settings,
                          struct error *out_error)
 {
-    const char *state = as_etcd_text(given, "initial-cluster-state");
-    const char *token = as_etcd_text(given, "initial-cluster-token");
-    settings->as_etcd.forces_new_cluster = as_etcd_is_true(given, "force-new-cluster");
+    const char *state = as_etcd_text(raw, "initial-cluster-state");
+    const char *token = as_etcd_text(raw, "initial-cluster-token");
+    settings->as_etcd.forces_new_cluster = as_etcd_is_true(raw, "force-new-cluster");
     settings->is_join = strcmp(state, "existing") == 0;
     if (!settings->is_join && state[0] != '\0' && strcmp(state, "new") != 0) {
-        return refuse_value(given, "initial-cluster-state", "new or existing", out_error);
+        return refuse_value(raw, "initial-cluster-state", "new or existing", out_error);
     }
-    return as_etcd_copy(given, "initial-cluster-token",
+    return as_etcd_copy(raw, "initial-cluster-token",
                         token[0] != '\0' ? token : "etcd-cluster",
                         settings->as_etcd.cluster_token, out_error);
 }
@@ -309,7 +308,7 @@ static uint64_t prefer_ours(const char *name,
     return ours != preset ? ours : theirs;
 }
 
-static bool take_log_level(const struct as_etcd_raw_settings *given,
+static bool take_log_level(const struct as_etcd_raw_settings *raw,
                            struct settings *settings,
                            struct error *out_error)
 {
@@ -321,7 +320,7 @@ static bool take_log_level(const struct as_etcd_raw_settings *given,
                   {"error", LOG_LEVEL_ERROR}, {"dpanic", LOG_LEVEL_ERROR},
                   {"panic", LOG_LEVEL_ERROR}, {"fatal", LOG_LEVEL_ERROR}};
     const char *text =
-        as_etcd_is_true(given, "debug") ? "debug" : as_etcd_text(given, "log-level");
+        as_etcd_is_true(raw, "debug") ? "debug" : as_etcd_text(raw, "log-level");
     for (size_t i = 0; i < sizeof LEVELS / sizeof LEVELS[0]; i++) {
         if (text_equals_any_case(view_of_text(text), LEVELS[i].name)) {
             settings->log_level =
@@ -331,14 +330,14 @@ static bool take_log_level(const struct as_etcd_raw_settings *given,
         }
     }
     return text[0] == '\0' ||
-           refuse_value(given, "log-level", "debug, info, warn, error, panic or fatal",
+           refuse_value(raw, "log-level", "debug, info, warn, error, panic or fatal",
                         out_error);
 }
 
 // The option ttl of `jwt,...` takes the place of auth-token-ttl.
-static int64_t find_login_ttl_s(const struct as_etcd_raw_settings *given)
+static int64_t find_login_ttl_s(const struct as_etcd_raw_settings *raw)
 {
-    const char *option = strstr(as_etcd_text(given, "auth-token"), ",ttl=");
+    const char *option = strstr(as_etcd_text(raw, "auth-token"), ",ttl=");
     char text[TEXT_SHOWN_BYTES] = "";
     int64_t ns = 0;
     if (option != NULL) {
@@ -347,14 +346,14 @@ static int64_t find_login_ttl_s(const struct as_etcd_raw_settings *given)
     }
     return as_etcd_parse_duration(text, &ns) && ns > 0
                ? (ns - 1) / (1000 * NS_PER_MS) + 1
-               : as_etcd_number(given, "auth-token-ttl");
+               : as_etcd_number(raw, "auth-token-ttl");
 }
 
 // As in etcd, a value out of range selects the default or the nearest one.
-static void take_numbers(const struct as_etcd_raw_settings *given,
+static void take_numbers(const struct as_etcd_raw_settings *raw,
                          struct settings *settings)
 {
-    int64_t progress_ns = as_etcd_number(given, "watch-progress-notify-interval");
+    int64_t progress_ns = as_etcd_number(raw, "watch-progress-notify-interval");
     if (progress_ns > 0) {
         int64_t ms = clamp(progress_ns / NS_PER_MS, PROGRESS_MS_MIN, PROGRESS_MS_MAX);
         settings->progress_interval_ms = prefer_ours(
@@ -362,8 +361,8 @@ static void take_numbers(const struct as_etcd_raw_settings *given,
             (uint64_t)ms, 0, settings->progress_interval_ms);
     }
     settings->as_etcd.learners_max =
-        (uint32_t)clamp(as_etcd_number(given, "max-learners"), 0, SETTINGS_NODES_MAX);
-    int64_t cost = as_etcd_number(given, "bcrypt-cost");
+        (uint32_t)clamp(as_etcd_number(raw, "max-learners"), 0, SETTINGS_NODES_MAX);
+    int64_t cost = as_etcd_number(raw, "bcrypt-cost");
     if (cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX) {
         settings->as_etcd.bcrypt_cost = (uint32_t)cost;
     } else if (cost != 0) {
@@ -373,20 +372,19 @@ static void take_numbers(const struct as_etcd_raw_settings *given,
                  BCRYPT_COST_MIN, BCRYPT_COST_MAX);
     }
     settings->as_etcd.quota_bytes =
-        (uint64_t)clamp(as_etcd_number(given, "quota-backend-bytes"), 0, INT64_MAX / 2);
-    settings->as_etcd.login_ttl_s =
-        (uint32_t)clamp(find_login_ttl_s(given), 0, INT32_MAX);
+        (uint64_t)clamp(as_etcd_number(raw, "quota-backend-bytes"), 0, INT64_MAX / 2);
+    settings->as_etcd.login_ttl_s = (uint32_t)clamp(find_login_ttl_s(raw), 0, INT32_MAX);
 }
 
 /*
  * Turns etcd's auto-compaction into the history to retain, in revisions or as a time; a bare number
  * then means hours. A bad value only warns, because earlier releases started with any.
  */
-static void take_retention(const struct as_etcd_raw_settings *given,
+static void take_retention(const struct as_etcd_raw_settings *raw,
                            struct settings *settings)
 {
-    const char *mode = as_etcd_text(given, "auto-compaction-mode");
-    const char *text = as_etcd_text(given, "auto-compaction-retention");
+    const char *mode = as_etcd_text(raw, "auto-compaction-mode");
+    const char *text = as_etcd_text(raw, "auto-compaction-retention");
     bool counts_revisions = strcmp(mode, "revision") == 0;
     if (!counts_revisions && mode[0] != '\0' && strcmp(mode, "periodic") != 0) {
         log_line(LOG_LEVEL_WARN,
@@ -415,10 +413,10 @@ static void take_retention(const struct as_etcd_raw_settings *given,
  * rounded up to seconds. The replay of etcd's log needs it to give each lease the same TTL as etcd
  * did.
  */
-static int64_t find_lease_min_s(const struct as_etcd_raw_settings *given)
+static int64_t find_lease_min_s(const struct as_etcd_raw_settings *raw)
 {
-    int64_t beat_ms = clamp(as_etcd_number(given, "heartbeat-interval"), 0, INT32_MAX);
-    int64_t timeout_ms = clamp(as_etcd_number(given, "election-timeout"), 0, INT32_MAX);
+    int64_t beat_ms = clamp(as_etcd_number(raw, "heartbeat-interval"), 0, INT32_MAX);
+    int64_t timeout_ms = clamp(as_etcd_number(raw, "election-timeout"), 0, INT32_MAX);
     beat_ms = beat_ms > 0 ? beat_ms : 100;
     int64_t beats = (timeout_ms > 0 ? timeout_ms : 1000) / beat_ms * 3 / 2;
     return (beats * beat_ms - 1) / 1000 + 1;
@@ -428,19 +426,18 @@ bool as_etcd_apply(const struct settings_source *source,
                    struct settings *settings,
                    struct error *out_error)
 {
-    const struct as_etcd_raw_settings *given = source->as_etcd;
+    const struct as_etcd_raw_settings *raw = source->as_etcd;
     struct as_etcd *etcd = &settings->as_etcd;
     etcd->is_on = true;
-    etcd->lease_min_s = find_lease_min_s(given);
-    take_numbers(given, settings);
-    take_retention(given, settings);
+    etcd->lease_min_s = find_lease_min_s(raw);
+    take_numbers(raw, settings);
+    take_retention(raw, settings);
     return check_native(source, settings, out_error) &&
-           take_directories(given, settings, out_error) &&
-           as_etcd_check_refused(given, etcd, out_error) &&
-           take_secret(given, settings, out_error) &&
+           take_directories(raw, settings, out_error) &&
+           as_etcd_check_refused(raw, etcd, out_error) &&
+           take_secret(raw, settings, out_error) &&
            as_etcd_apply_node(source, settings, out_error) &&
-           take_tls(given, settings, out_error) &&
-           take_cluster(given, settings, out_error) &&
-           take_log_level(given, settings, out_error) &&
-           copy_list(given, "cors", etcd->cors, sizeof etcd->cors, out_error);
+           take_tls(raw, settings, out_error) && take_cluster(raw, settings, out_error) &&
+           take_log_level(raw, settings, out_error) &&
+           copy_list(raw, "cors", etcd->cors, sizeof etcd->cors, out_error);
 }

@@ -23,23 +23,23 @@ bool as_etcd_apply_node(const struct settings_source *source,
                         struct error *out_error);
 
 /* Copies a text that must fit. `name` is the setting from which it came. */
-bool as_etcd_copy(const struct as_etcd_raw_settings *given,
+bool as_etcd_copy(const struct as_etcd_raw_settings *raw,
                   const char *name,
                   const char *text,
                   char out_text[AS_ETCD_TEXT_BYTES],
                   struct error *out_error);
 
 /* False if a setting asks for something that a node does not do, and must not ignore. */
-bool as_etcd_check_refused(const struct as_etcd_raw_settings *given,
+bool as_etcd_check_refused(const struct as_etcd_raw_settings *raw,
                            const struct as_etcd *etcd,
                            struct error *out_error);
 /* True if the members were to be found by discovery, so that no setting lists them. */
-bool as_etcd_has_discovery(const struct as_etcd_raw_settings *given);
+bool as_etcd_has_discovery(const struct as_etcd_raw_settings *raw);
 
 /* Logs the names that are no settings, or that another source has replaced. */
-void as_etcd_report_sources(const struct as_etcd_raw_settings *given);
+void as_etcd_report_sources(const struct as_etcd_raw_settings *raw);
 /* Logs each setting that has no effect. */
-void as_etcd_report(const struct as_etcd_raw_settings *given,
+void as_etcd_report(const struct as_etcd_raw_settings *raw,
                     const struct settings *settings);
 
 #endif

@@ -20,7 +20,7 @@ struct listening { // the ports of one setting, in its order
  * Replaces port 0 in the URLs of one setting. A listener gets a free port, which is noted in `own`.
  * The nth advertised URL gets the port of the nth listener, or else of the first.
  */
-static bool replace(struct as_etcd_raw_settings *given,
+static bool replace(struct as_etcd_raw_settings *raw,
                     const char *name,
                     struct listening *own,
                     struct error *out_error)
@@ -28,7 +28,7 @@ static bool replace(struct as_etcd_raw_settings *given,
     bool listens = text_begins(name, "listen-");
     bool has_changed = false;
     struct cs_buffer list = {0};
-    struct cs_view rest = view_of_text(as_etcd_text(given, name));
+    struct cs_view rest = view_of_text(as_etcd_text(raw, name));
     struct cs_view item;
     for (uint32_t i = 0; as_etcd_take_item(&rest, &item); i++) {
         char end[sizeof "4294967295,"] = ",";
@@ -52,23 +52,22 @@ static bool replace(struct as_etcd_raw_settings *given,
     buffer_append(&list, "", 1);
     const struct as_etcd_row *row = as_etcd_find_row(name);
     bool is_stored =
-        !has_changed ||
-        as_etcd_give(given, row, given->values[as_etcd_row_index(row)].origin,
-                     (const char *)list.data, out_error);
+        !has_changed || as_etcd_give(raw, row, raw->values[as_etcd_row_index(row)].origin,
+                                     (const char *)list.data, out_error);
     buffer_fini(&list);
     return is_stored;
 }
 
 /* Each listener precedes the URLs that advertise it, because those need its port. */
-bool as_etcd_choose_ports(struct as_etcd_raw_settings *given, struct error *out_error)
+bool as_etcd_choose_ports(struct as_etcd_raw_settings *raw, struct error *out_error)
 {
     struct listening clients = {.ports = {CLIENT_PORT}};
     struct listening peers = {.ports = {PEER_PORT}};
-    return replace(given, "listen-client-urls", &clients, out_error) &&
-           replace(given, "advertise-client-urls", &clients, out_error) &&
-           replace(given, "listen-client-http-urls", &clients, out_error) &&
-           replace(given, "listen-metrics-urls", &clients, out_error) &&
-           replace(given, "listen-peer-urls", &peers, out_error) &&
-           replace(given, "initial-advertise-peer-urls", &peers, out_error) &&
-           replace(given, "initial-cluster", &peers, out_error);
+    return replace(raw, "listen-client-urls", &clients, out_error) &&
+           replace(raw, "advertise-client-urls", &clients, out_error) &&
+           replace(raw, "listen-client-http-urls", &clients, out_error) &&
+           replace(raw, "listen-metrics-urls", &clients, out_error) &&
+           replace(raw, "listen-peer-urls", &peers, out_error) &&
+           replace(raw, "initial-advertise-peer-urls", &peers, out_error) &&
+           replace(raw, "initial-cluster", &peers, out_error);
 }

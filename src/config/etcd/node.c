@@ -13,7 +13,7 @@ static const char PEER_DEFAULT[] = "http://localhost:2380";
 static const char CLUSTER_DEFAULT[] = "default=http://localhost:2380";
 
 struct loading {
-    const struct as_etcd_raw_settings *given;
+    const struct as_etcd_raw_settings *raw;
     struct settings *settings;
     struct settings_node *own;
     const char *name;           // of the setting that is being read
@@ -24,7 +24,7 @@ struct loading {
 static const char *
 text_or(const struct loading *loading, const char *name, const char *preset)
 {
-    const char *text = as_etcd_text(loading->given, name);
+    const char *text = as_etcd_text(loading->raw, name);
     struct cs_view rest = view_of_text(text);
     struct cs_view item;
     return as_etcd_take_item(&rest, &item) ? text : preset;
@@ -237,7 +237,7 @@ static bool take_initial_cluster(struct loading *loading)
     const char *text = text_or(loading, loading->name, CLUSTER_DEFAULT);
     bool is_derived = strcmp(text, CLUSTER_DEFAULT) == 0;
     char prefix[SETTINGS_NAME_BYTES + 1] = "";
-    if (is_derived && as_etcd_has_discovery(loading->given)) {
+    if (is_derived && as_etcd_has_discovery(loading->raw)) {
         return true; // an empty list founds no cluster
     }
     if (is_derived) {
@@ -323,7 +323,7 @@ bool as_etcd_apply_node(const struct settings_source *source,
                         struct error *out_error)
 {
     struct settings_node *own = &settings->nodes[0];
-    struct loading loading = {.given = source->as_etcd, .settings = settings, .own = own};
+    struct loading loading = {.raw = source->as_etcd, .settings = settings, .own = own};
     if (!take_native(source, own, out_error)) {
         return false;
     }
@@ -334,8 +334,7 @@ bool as_etcd_apply_node(const struct settings_source *source,
         !add_peer_listeners(&loading) || !advertise_clients(&loading) ||
         !advertise_peers(&loading) || !take_initial_cluster(&loading)) {
         return error_set(out_error, "%s: %.1000s",
-                         as_etcd_label(loading.given, loading.name).text,
-                         loading.why.text);
+                         as_etcd_label(loading.raw, loading.name).text, loading.why.text);
     }
     if (own->etcd[0] ==
         '\0') { // only Unix sockets: this shows that the API is on, and is not bound

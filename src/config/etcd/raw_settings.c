@@ -107,7 +107,7 @@ static const char *parse_typed(enum as_etcd_type type,
                                  : "a number, or a duration such as 5s";
 }
 
-bool as_etcd_give(struct as_etcd_raw_settings *given,
+bool as_etcd_give(struct as_etcd_raw_settings *raw,
                   const struct as_etcd_row *row,
                   enum as_etcd_origin origin,
                   const char *text,
@@ -128,14 +128,14 @@ bool as_etcd_give(struct as_etcd_raw_settings *given,
         text = row->type != AS_ETCD_BOOL ? canonical : value != 0 ? "true" : "false";
     }
     size_t bytes = strlen(text) + 1;
-    if (bytes > sizeof given->texts - given->used_bytes) {
+    if (bytes > sizeof raw->texts - raw->used_bytes) {
         return error_set(out_error, "all values together have more than %d bytes",
                          AS_ETCD_VALUES_BYTES);
     }
-    given->values[as_etcd_row_index(row)].origin = origin;
-    given->values[as_etcd_row_index(row)].offset = given->used_bytes;
-    memcpy(given->texts + given->used_bytes, text, bytes);
-    given->used_bytes += (uint32_t)bytes;
+    raw->values[as_etcd_row_index(row)].origin = origin;
+    raw->values[as_etcd_row_index(row)].offset = raw->used_bytes;
+    memcpy(raw->texts + raw->used_bytes, text, bytes);
+    raw->used_bytes += (uint32_t)bytes;
     return true;
 }
 
@@ -146,30 +146,30 @@ static size_t index_of(const char *name)
     return as_etcd_row_index(row);
 }
 
-const char *as_etcd_text(const struct as_etcd_raw_settings *given, const char *name)
+const char *as_etcd_text(const struct as_etcd_raw_settings *raw, const char *name)
 {
     size_t index = index_of(name);
-    return given->values[index].origin == AS_ETCD_UNSET
+    return raw->values[index].origin == AS_ETCD_UNSET
                ? ""
-               : given->texts + given->values[index].offset;
+               : raw->texts + raw->values[index].offset;
 }
 
-bool as_etcd_is_true(const struct as_etcd_raw_settings *given, const char *name)
+bool as_etcd_is_true(const struct as_etcd_raw_settings *raw, const char *name)
 {
-    return strcmp(as_etcd_text(given, name), "true") == 0;
+    return strcmp(as_etcd_text(raw, name), "true") == 0;
 }
 
-int64_t as_etcd_number(const struct as_etcd_raw_settings *given, const char *name)
+int64_t as_etcd_number(const struct as_etcd_raw_settings *raw, const char *name)
 {
-    return strtoll(as_etcd_text(given, name), NULL, 10);
+    return strtoll(as_etcd_text(raw, name), NULL, 10);
 }
 
-struct as_etcd_label as_etcd_label(const struct as_etcd_raw_settings *given,
+struct as_etcd_label as_etcd_label(const struct as_etcd_raw_settings *raw,
                                    const char *name)
 {
     struct as_etcd_label label;
     char capitals[NAMES_BYTES_MAX] = "";
-    enum as_etcd_origin origin = given->values[index_of(name)].origin;
+    enum as_etcd_origin origin = raw->values[index_of(name)].origin;
     for (size_t i = 0; name[i] != '\0'; i++) {
         capitals[i] = (char)(name[i] == '-' ? '_' : toupper((unsigned char)name[i]));
     }
@@ -188,7 +188,7 @@ void as_etcd_list_add(struct error *list, const char *name)
     error_add(list, "%s%s", list->text[0] != '\0' ? "," : "", name);
 }
 
-void as_etcd_note_unknown(struct as_etcd_raw_settings *given,
+void as_etcd_note_unknown(struct as_etcd_raw_settings *raw,
                           const char *name,
                           const char *as_flag)
 {
@@ -196,10 +196,10 @@ void as_etcd_note_unknown(struct as_etcd_raw_settings *given,
     text_show(view_of_text(name), shown);
     const struct as_etcd_row *meant = as_etcd_suggest_row(as_flag);
     if (meant != NULL && as_etcd_row_protects(meant)) {
-        as_etcd_list_add(&given->misspelt, shown);
-        error_add(&given->misspelt, " (%s?)", meant->name);
+        as_etcd_list_add(&raw->misspelt, shown);
+        error_add(&raw->misspelt, " (%s?)", meant->name);
     } else {
-        as_etcd_list_add(&given->unknown, shown);
+        as_etcd_list_add(&raw->unknown, shown);
     }
 }
 
@@ -243,22 +243,22 @@ static bool refuse_flag(const char *name, struct error *out_error)
 
 // False: the flag is neither --help nor --version.
 static bool
-take_request(const char *name, const char *value, struct as_etcd_raw_settings *given)
+take_request(const char *name, const char *value, struct as_etcd_raw_settings *raw)
 {
     int64_t is_on = 0;
     if (strcmp(name, "version") == 0 && parse_bool(value, &is_on)) {
-        given->wants_version = is_on != 0;
+        raw->wants_version = is_on != 0;
         return true;
     }
-    given->wants_help = strcmp(name, "help") == 0 || strcmp(name, "h") == 0;
-    return given->wants_help;
+    raw->wants_help = strcmp(name, "help") == 0 || strcmp(name, "h") == 0;
+    return raw->wants_help;
 }
 
 static bool
-read_flags(char *const *at, struct as_etcd_raw_settings *given, struct error *out_error)
+read_flags(char *const *at, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
     bool follows_bool = false;
-    for (; *at != NULL && strcmp(*at, "--") != 0 && !given->wants_help; at++) {
+    for (; *at != NULL && strcmp(*at, "--") != 0 && !raw->wants_help; at++) {
 
         if ((*at)[0] != '-' || (*at)[1] == '\0') {
             return refuse_argument(*at, follows_bool, out_error);
@@ -268,7 +268,7 @@ read_flags(char *const *at, struct as_etcd_raw_settings *given, struct error *ou
         const char *value = equals != NULL ? equals + 1 : "true";
         char name[NAMES_BYTES_MAX];
         (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(start, "="), start);
-        if (take_request(name, value, given)) {
+        if (take_request(name, value, raw)) {
             continue;
         }
         const struct as_etcd_row *row = as_etcd_find_row(name);
@@ -280,12 +280,12 @@ read_flags(char *const *at, struct as_etcd_raw_settings *given, struct error *ou
             return error_set(out_error, "--%s needs a value", name);
         }
         struct error why;
-        if (!as_etcd_give(given, row, AS_ETCD_FLAG, value, &why)) {
+        if (!as_etcd_give(raw, row, AS_ETCD_FLAG, value, &why)) {
             return error_set(out_error, "--%s: %.200s", name, why.text);
         }
     }
     // Nothing may follow "--".
-    return given->wants_help || *at == NULL || at[1] == NULL ||
+    return raw->wants_help || *at == NULL || at[1] == NULL ||
            refuse_argument(at[1], false, out_error);
 }
 
@@ -317,9 +317,8 @@ static bool read_variable(const char *entry, struct variable *out)
     return out->row != NULL || !variables_is_of_service(out->name, out->value);
 }
 
-static bool read_variables(char *const *at,
-                           struct as_etcd_raw_settings *given,
-                           struct error *out_error)
+static bool
+read_variables(char *const *at, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
     for (; *at != NULL; at++) {
         struct variable variable;
@@ -329,10 +328,10 @@ static bool read_variables(char *const *at,
         }
         const struct as_etcd_row *row = variable.row;
         if (row == NULL) {
-            as_etcd_note_unknown(given, variable.name, variable.as_flag);
-        } else if (given->values[as_etcd_row_index(row)].origin == AS_ETCD_FLAG) {
-            as_etcd_list_add(&given->shadowed, variable.name);
-        } else if (!as_etcd_give(given, row, AS_ETCD_VARIABLE, variable.value, &why)) {
+            as_etcd_note_unknown(raw, variable.name, variable.as_flag);
+        } else if (raw->values[as_etcd_row_index(row)].origin == AS_ETCD_FLAG) {
+            as_etcd_list_add(&raw->shadowed, variable.name);
+        } else if (!as_etcd_give(raw, row, AS_ETCD_VARIABLE, variable.value, &why)) {
             return error_set(out_error, "%s: %.200s", variable.name, why.text);
         }
     }
@@ -343,14 +342,14 @@ static bool read_variables(char *const *at,
  * Bitnami's image sets root's password from these variables in its start script. Here they have no
  * effect, so their names are noted for a warning that they protect nothing.
  */
-static void note_passwords(char *const *at, struct as_etcd_raw_settings *given)
+static void note_passwords(char *const *at, struct as_etcd_raw_settings *raw)
 {
     for (; *at != NULL; at++) {
         struct variable variable;
         if (read_variable(*at, &variable) &&
             (strcmp(variable.name, "ETCD_ROOT_PASSWORD") == 0 ||
              strcmp(variable.name, "ETCD_ROOT_PASSWORD_FILE") == 0)) {
-            as_etcd_list_add(&given->passwords, variable.name);
+            as_etcd_list_add(&raw->passwords, variable.name);
         }
     }
 }
@@ -358,10 +357,10 @@ static void note_passwords(char *const *at, struct as_etcd_raw_settings *given)
 /* ---- the file ---- */
 
 static const char *find_file(char *const *variables,
-                             const struct as_etcd_raw_settings *given)
+                             const struct as_etcd_raw_settings *raw)
 {
     static const char ENTRY[] = "ETCD_CONFIG_FILE=";
-    const char *path = as_etcd_text(given, "config-file");
+    const char *path = as_etcd_text(raw, "config-file");
     for (char *const *at = variables; path[0] == '\0' && *at != NULL; at++) {
         path = text_begins(*at, ENTRY) ? *at + strlen(ENTRY) : path;
     }
@@ -369,20 +368,20 @@ static const char *find_file(char *const *variables,
 }
 
 // The texts stay, so the file's path remains valid.
-static void drop_others(char *const *variables, struct as_etcd_raw_settings *given)
+static void drop_others(char *const *variables, struct as_etcd_raw_settings *raw)
 {
     const struct as_etcd_row *file = as_etcd_find_row("config-file");
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
-        if (given->values[i].origin == AS_ETCD_FLAG && as_etcd_row(i) != file) {
-            as_etcd_list_add(&given->dropped,
-                             as_etcd_label(given, as_etcd_row(i)->name).text);
+        if (raw->values[i].origin == AS_ETCD_FLAG && as_etcd_row(i) != file) {
+            as_etcd_list_add(&raw->dropped,
+                             as_etcd_label(raw, as_etcd_row(i)->name).text);
         }
-        given->values[i].origin = AS_ETCD_UNSET;
+        raw->values[i].origin = AS_ETCD_UNSET;
     }
     for (char *const *at = variables; *at != NULL; at++) {
         struct variable variable;
         if (read_variable(*at, &variable) && variable.row != file) {
-            as_etcd_list_add(variable.row != NULL ? &given->dropped : &given->unknown,
+            as_etcd_list_add(variable.row != NULL ? &raw->dropped : &raw->unknown,
                              variable.name);
         }
     }
@@ -395,7 +394,7 @@ static const char *describe(int reason, char cause[CAUSE_BYTES])
 }
 
 static bool
-read_file(const char *path, struct as_etcd_raw_settings *given, struct error *out_error)
+read_file(const char *path, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
     char cause[CAUSE_BYTES] = "";
     FILE *file = fopen(path, "re");
@@ -412,7 +411,7 @@ read_file(const char *path, struct as_etcd_raw_settings *given, struct error *ou
     } else if (bytes > AS_ETCD_FILE_BYTES) {
         (void)error_set(&why, " has more than %d bytes", AS_ETCD_FILE_BYTES);
     } else {
-        is_good = as_etcd_read_yaml(view_of(text, bytes), given, &why);
+        is_good = as_etcd_read_yaml(view_of(text, bytes), raw, &why);
     }
     (void)fclose(file);
     free(text);
@@ -421,24 +420,24 @@ read_file(const char *path, struct as_etcd_raw_settings *given, struct error *ou
 
 bool as_etcd_gather(char *const *arguments,
                     char *const *variables,
-                    struct as_etcd_raw_settings *out_given,
+                    struct as_etcd_raw_settings *out_raw,
                     struct error *out_error)
 {
-    memset(out_given, 0, sizeof *out_given);
-    if (!read_flags(arguments, out_given, out_error)) {
+    memset(out_raw, 0, sizeof *out_raw);
+    if (!read_flags(arguments, out_raw, out_error)) {
         return false;
     }
-    if (out_given->wants_help || out_given->wants_version) {
+    if (out_raw->wants_help || out_raw->wants_version) {
         return true;
     }
-    note_passwords(variables, out_given);
-    const char *path = find_file(variables, out_given);
+    note_passwords(variables, out_raw);
+    const char *path = find_file(variables, out_raw);
     if (path[0] == '\0') {
-        return read_variables(variables, out_given, out_error);
+        return read_variables(variables, out_raw, out_error);
     }
-    drop_others(variables, out_given);
-    uint32_t used_bytes = out_given->used_bytes;
-    bool is_read = read_file(path, out_given, out_error);
-    out_given->is_file_empty = out_given->used_bytes == used_bytes;
+    drop_others(variables, out_raw);
+    uint32_t used_bytes = out_raw->used_bytes;
+    bool is_read = read_file(path, out_raw, out_error);
+    out_raw->is_file_empty = out_raw->used_bytes == used_bytes;
     return is_read;
 }

@@ -41,39 +41,39 @@ struct as_etcd_raw_settings {
 /* `arguments` and `variables` end with NULL. The first argument is a flag, not the program. */
 bool as_etcd_gather(char *const *arguments,
                     char *const *variables,
-                    struct as_etcd_raw_settings *out_given,
+                    struct as_etcd_raw_settings *out_raw,
                     struct error *out_error);
 
 /* Replaces port 0 in all URLs by free ports, which stay reserved until the process ends. */
-bool as_etcd_choose_ports(struct as_etcd_raw_settings *given, struct error *out_error);
+bool as_etcd_choose_ports(struct as_etcd_raw_settings *raw, struct error *out_error);
 
 /* Adds the settings of a YAML or JSON text. The error begins with the line's number. */
 bool as_etcd_read_yaml(struct cs_view text,
-                       struct as_etcd_raw_settings *given,
+                       struct as_etcd_raw_settings *raw,
                        struct error *out_error);
 
 /* For the parsers: checks and stores one value. The error does not name the setting. */
-bool as_etcd_give(struct as_etcd_raw_settings *given,
+bool as_etcd_give(struct as_etcd_raw_settings *raw,
                   const struct as_etcd_row *row,
                   enum as_etcd_origin origin,
                   const char *text,
                   struct error *out_error);
 /* For the parsers: notes a name that is no setting. `as_flag` is its spelling as a flag. */
-void as_etcd_note_unknown(struct as_etcd_raw_settings *given,
+void as_etcd_note_unknown(struct as_etcd_raw_settings *raw,
                           const char *name,
                           const char *as_flag);
 
 /* `name` must be that of a row. A setting that is not given is "", false or 0. */
-const char *as_etcd_text(const struct as_etcd_raw_settings *given, const char *name);
-bool as_etcd_is_true(const struct as_etcd_raw_settings *given, const char *name);
-int64_t as_etcd_number(const struct as_etcd_raw_settings *given,
+const char *as_etcd_text(const struct as_etcd_raw_settings *raw, const char *name);
+bool as_etcd_is_true(const struct as_etcd_raw_settings *raw, const char *name);
+int64_t as_etcd_number(const struct as_etcd_raw_settings *raw,
                        const char *name); // durations: ns
 
 /* As it was written: --data-dir, ETCD_DATA_DIR (--data-dir), or the file's data-dir. */
 struct as_etcd_label {
     char text[3 * NAMES_BYTES_MAX];
 };
-struct as_etcd_label as_etcd_label(const struct as_etcd_raw_settings *given,
+struct as_etcd_label as_etcd_label(const struct as_etcd_raw_settings *raw,
                                    const char *name);
 
 /* Go's syntax of a duration, such as 1h30m or -0.5s, and also days. */

@@ -7,16 +7,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static bool is_given(const struct as_etcd_raw_settings *given, const char *name)
+static bool is_given(const struct as_etcd_raw_settings *raw, const char *name)
 {
-    const char *text = as_etcd_text(given, name);
+    const char *text = as_etcd_text(raw, name);
     return text[0] != '\0' && strcmp(text, "false") != 0;
 }
 
-static bool is_harmless(const struct as_etcd_raw_settings *given,
+static bool is_harmless(const struct as_etcd_raw_settings *raw,
                         const struct as_etcd_row *row)
 {
-    const char *text = as_etcd_text(given, row->name);
+    const char *text = as_etcd_text(raw, row->name);
     return text[0] == '\0' || (row->harmless != NULL && strcmp(text, row->harmless) == 0);
 }
 
@@ -28,10 +28,10 @@ static bool is_discovery(const struct as_etcd_row *row)
            strncmp(row->name, "discovery", strlen("discovery")) == 0;
 }
 
-bool as_etcd_has_discovery(const struct as_etcd_raw_settings *given)
+bool as_etcd_has_discovery(const struct as_etcd_raw_settings *raw)
 {
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
-        if (is_discovery(as_etcd_row(i)) && !is_harmless(given, as_etcd_row(i))) {
+        if (is_discovery(as_etcd_row(i)) && !is_harmless(raw, as_etcd_row(i))) {
             return true;
         }
     }
@@ -46,16 +46,16 @@ static bool is_moot(const struct as_etcd *etcd, const struct as_etcd_row *row)
     return is_discovery(row) && access(path, F_OK) == 0;
 }
 
-bool as_etcd_check_refused(const struct as_etcd_raw_settings *given,
+bool as_etcd_check_refused(const struct as_etcd_raw_settings *raw,
                            const struct as_etcd *etcd,
                            struct error *out_error)
 {
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
-        if (row->treatment == AS_ETCD_REFUSED && !is_harmless(given, row) &&
+        if (row->treatment == AS_ETCD_REFUSED && !is_harmless(raw, row) &&
             !is_moot(etcd, row)) {
             return error_set(out_error, "%s is not supported. %s",
-                             as_etcd_label(given, row->name).text, row->advice);
+                             as_etcd_label(raw, row->name).text, row->advice);
         }
     }
     return true;
@@ -74,20 +74,20 @@ static void report(enum log_level level,
     }
 }
 
-static void report_rows(const struct as_etcd_raw_settings *given,
+static void report_rows(const struct as_etcd_raw_settings *raw,
                         const struct as_etcd *etcd)
 {
     struct error ignored = {0};
     struct error peer_tls = {0};
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
-        if (is_harmless(given, row) || row->treatment == AS_ETCD_HONORED ||
+        if (is_harmless(raw, row) || row->treatment == AS_ETCD_HONORED ||
             row->treatment == AS_ETCD_PROTECTS) {
             continue;
         }
         if (row->treatment != AS_ETCD_PEER_TLS) {
             as_etcd_list_add(&ignored, row->name);
-        } else if (is_given(given, row->name)) {
+        } else if (is_given(raw, row->name)) {
             as_etcd_list_add(&peer_tls, row->name);
         }
         if (row->treatment == AS_ETCD_WARNED) {
@@ -95,14 +95,14 @@ static void report_rows(const struct as_etcd_raw_settings *given,
                      row->name, row->advice);
         }
     }
-    if (is_given(given, "auto-tls") && is_given(given, "cert-file")) {
+    if (is_given(raw, "auto-tls") && is_given(raw, "cert-file")) {
         as_etcd_list_add(&ignored, "auto-tls");
     }
-    if (is_given(given, "peer-auto-tls") && !etcd->is_peer_anonymous) {
+    if (is_given(raw, "peer-auto-tls") && !etcd->is_peer_anonymous) {
         as_etcd_list_add(&ignored, "peer-auto-tls");
     }
     bool has_timers =
-        is_given(given, "heartbeat-interval") || is_given(given, "election-timeout");
+        is_given(raw, "heartbeat-interval") || is_given(raw, "election-timeout");
     report(LOG_LEVEL_INFO, "settings_ignored", &ignored,
            has_timers ? "these settings of etcd have no effect here. CONSENS_HEARTBEAT "
                         "sets the timers of heartbeats and elections, but its default "
@@ -120,7 +120,7 @@ static void report_rows(const struct as_etcd_raw_settings *given,
                  "Use https:// on all members, or CONSENS_SECRET");
 }
 
-static void report_tls(const struct as_etcd_raw_settings *given,
+static void report_tls(const struct as_etcd_raw_settings *raw,
                        const struct settings *settings)
 {
     static const char *const NAMES[] = {"cert-file",       "key-file",
@@ -130,7 +130,7 @@ static void report_tls(const struct as_etcd_raw_settings *given,
                                         "tls-max-version", "auto-tls"};
     struct error names = {0};
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
-        if (settings->tls_certificate[0] == '\0' && is_given(given, NAMES[i])) {
+        if (settings->tls_certificate[0] == '\0' && is_given(raw, NAMES[i])) {
             as_etcd_list_add(&names, NAMES[i]);
         }
     }
@@ -159,44 +159,44 @@ static void report_tls(const struct as_etcd_raw_settings *given,
 }
 
 static void
-report_limit(const struct as_etcd_raw_settings *given, const char *name, int limit)
+report_limit(const struct as_etcd_raw_settings *raw, const char *name, int limit)
 {
-    if (as_etcd_number(given, name) > limit) {
+    if (as_etcd_number(raw, name) > limit) {
         log_line(LOG_LEVEL_WARN,
                  "event=limit_lower name=%s given=%s limit=%d meaning=\"larger requests "
                  "are refused; clients must split them\"",
-                 name, as_etcd_text(given, name), limit);
+                 name, as_etcd_text(raw, name), limit);
     }
 }
 
-void as_etcd_report(const struct as_etcd_raw_settings *given,
+void as_etcd_report(const struct as_etcd_raw_settings *raw,
                     const struct settings *settings)
 {
-    report_rows(given, &settings->as_etcd);
-    report_tls(given, settings);
-    report_limit(given, "max-txn-ops", LIMIT_ETCD_TXN_OPERATIONS);
-    report_limit(given, "max-request-bytes", LIMIT_ETCD_REQUEST_BYTES);
+    report_rows(raw, &settings->as_etcd);
+    report_tls(raw, settings);
+    report_limit(raw, "max-txn-ops", LIMIT_ETCD_TXN_OPERATIONS);
+    report_limit(raw, "max-request-bytes", LIMIT_ETCD_REQUEST_BYTES);
 }
 
-void as_etcd_report_sources(const struct as_etcd_raw_settings *given)
+void as_etcd_report_sources(const struct as_etcd_raw_settings *raw)
 {
-    if (given->is_file_empty) {
+    if (raw->is_file_empty) {
         log_line(
             LOG_LEVEL_WARN,
             "event=settings_empty meaning=\"config-file sets nothing, so all settings "
             "have their defaults\"");
     }
-    report(LOG_LEVEL_WARN, "settings_unknown", &given->unknown,
+    report(LOG_LEVEL_WARN, "settings_unknown", &raw->unknown,
            "etcd has no such settings, so they are ignored");
-    report(LOG_LEVEL_WARN, "password_unused", &given->passwords,
+    report(LOG_LEVEL_WARN, "password_unused", &raw->passwords,
            "this variable protects nothing: it sets no password, and every client has "
            "all rights until auth is enabled. Add the user root with etcdctl, run "
            "etcdctl auth enable, and remove the variable");
-    report(LOG_LEVEL_WARN, "settings_misspelt", &given->misspelt,
+    report(LOG_LEVEL_WARN, "settings_misspelt", &raw->misspelt,
            "these are ignored, and protect nothing; correct or remove them");
-    report(LOG_LEVEL_WARN, "variables_overridden", &given->shadowed,
+    report(LOG_LEVEL_WARN, "variables_overridden", &raw->shadowed,
            "their flags are set too, and count");
-    report(LOG_LEVEL_WARN, "settings_replaced", &given->dropped,
+    report(LOG_LEVEL_WARN, "settings_replaced", &raw->dropped,
            "these are ignored, because config-file replaces all flags and variables; "
            "move them into the file");
 }

@@ -42,7 +42,7 @@ static const char *const TLS_KEYS[] = {
 
 struct reading {
     yaml_document_t document;
-    struct as_etcd_raw_settings *given;
+    struct as_etcd_raw_settings *raw;
     uint32_t steps;
     struct error *error;
 };
@@ -133,11 +133,11 @@ static bool read_value(struct reading *reading,
     bool is_good = append_value(reading, row, node, &text) ||
                    error_set(&why, "expected a value, or a short list of values");
     if (is_good && text.bytes == 0) {
-        reading->given->values[as_etcd_row_index(row)].origin = AS_ETCD_UNSET;
+        reading->raw->values[as_etcd_row_index(row)].origin = AS_ETCD_UNSET;
     } else if (is_good) {
         buffer_append(&text, "", 1);
-        is_good = as_etcd_give(reading->given, row, AS_ETCD_FILE, (const char *)text.data,
-                               &why);
+        is_good =
+            as_etcd_give(reading->raw, row, AS_ETCD_FILE, (const char *)text.data, &why);
     }
     buffer_fini(&text);
     return is_good || refuse(reading, node, key, why.text);
@@ -179,7 +179,7 @@ note_unknown(struct reading *reading, const struct section *section, const char 
     text_show(view_of_text(key), shown);
     const char *const names[] = {CLIENT->key, PEER->key};
     const char *meant = name_find_nearest(key, names, 2);
-    struct error *list = &reading->given->misspelt;
+    struct error *list = &reading->raw->misspelt;
     if (section == CLIENT || section == PEER) {
         as_etcd_list_add(list, section->key);
         error_add(list, "/%s", shown);
@@ -187,7 +187,7 @@ note_unknown(struct reading *reading, const struct section *section, const char 
         as_etcd_list_add(list, shown);
         error_add(list, " (%s?)", meant != NULL ? meant : "outside its section");
     } else {
-        as_etcd_note_unknown(reading->given, key, key);
+        as_etcd_note_unknown(reading->raw, key, key);
     }
 }
 
@@ -359,14 +359,14 @@ static bool check_shape(struct cs_view text, struct error *out_error)
 }
 
 bool as_etcd_read_yaml(struct cs_view text,
-                       struct as_etcd_raw_settings *given,
+                       struct as_etcd_raw_settings *raw,
                        struct error *out_error)
 {
     if (!check_shape(text, out_error)) {
         return false;
     }
     yaml_parser_t parser;
-    struct reading reading = {.given = given, .error = out_error};
+    struct reading reading = {.raw = raw, .error = out_error};
     open_parser(&parser, text);
     bool is_good = yaml_parser_load(&parser, &reading.document) != 0 ||
                    refuse_syntax(&parser, text, out_error);

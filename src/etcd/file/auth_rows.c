@@ -24,7 +24,7 @@ static struct cs_view name_at(const uint8_t *row)
  * names, and a state saves them so: any other order means damage.
  */
 static uint8_t *add_row(struct auth_bucket *bucket,
-                        struct backup_reader *source,
+                        struct backup_reader *backup,
                         struct cs_view name,
                         size_t value_bytes)
 {
@@ -34,10 +34,10 @@ static uint8_t *add_row(struct auth_bucket *bucket,
                               : view_of("", 0);
     if (view_compare(last, name) >= 0 || name.bytes > LIMIT_ACCOUNT_NAME_BYTES ||
         bucket->rows.bytes > LIMIT_ACCOUNTS_BYTES) {
-        (void)backup_reader_refuse(source);
+        (void)backup_reader_refuse(backup);
         return NULL;
     }
-    if (!backup_reader_hold(source, 2 * bytes)) { // the buffer doubles
+    if (!backup_reader_hold(backup, 2 * bytes)) { // the buffer doubles
         return NULL;
     }
     bucket->last = bucket->rows.bytes;
@@ -49,13 +49,13 @@ static uint8_t *add_row(struct auth_bucket *bucket,
 }
 
 static bool
-note_role(struct auth_rows *auth, struct backup_reader *source, struct cs_view fields)
+note_role(struct auth_rows *auth, struct backup_reader *backup, struct cs_view fields)
 {
     struct permission *list = alloc_bytes(LIMIT_ROLE_PERMISSIONS * sizeof *list);
     struct role role;
     uint8_t *value = NULL;
-    if (role_record_take(fields, list, &role) || backup_reader_refuse(source)) {
-        value = add_row(&auth->roles, source, role.name, etcd_pack_role(&role, NULL));
+    if (role_record_take(fields, list, &role) || backup_reader_refuse(backup)) {
+        value = add_row(&auth->roles, backup, role.name, etcd_pack_role(&role, NULL));
         (void)etcd_pack_role(&role, value);
     }
     free(list);
@@ -63,31 +63,31 @@ note_role(struct auth_rows *auth, struct backup_reader *source, struct cs_view f
 }
 
 static bool
-note_account(struct auth_rows *auth, struct backup_reader *source, struct cs_view fields)
+note_account(struct auth_rows *auth, struct backup_reader *backup, struct cs_view fields)
 {
     struct cs_view roles[LIMIT_ACCOUNT_ROLES];
     struct account account;
     if (account_record_take(fields, roles, &account) == 0) {
-        return backup_reader_refuse(source);
+        return backup_reader_refuse(backup);
     }
     uint8_t *value =
-        add_row(&auth->users, source, account.name, etcd_pack_user(&account, NULL));
+        add_row(&auth->users, backup, account.name, etcd_pack_user(&account, NULL));
     (void)etcd_pack_user(&account, value);
     return value != NULL;
 }
 
 bool auth_rows_note(struct auth_rows *auth,
-                    struct backup_reader *source,
+                    struct backup_reader *backup,
                     const struct state_record *record)
 {
     switch (record->type == KV_RECORD_LATER ? kv_record_kind(record->fields) : 0) {
     case KV_LATER_AUTH:
         return auth_record_take(record->fields, &auth->is_enabled, &auth->revision) ||
-               backup_reader_refuse(source);
+               backup_reader_refuse(backup);
     case KV_LATER_ROLE:
-        return note_role(auth, source, record->fields);
+        return note_role(auth, backup, record->fields);
     case KV_LATER_ACCOUNT:
-        return note_account(auth, source, record->fields);
+        return note_account(auth, backup, record->fields);
     default:
         return true;
     }

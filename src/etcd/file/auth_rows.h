@@ -25,7 +25,7 @@ struct auth_rows {     // starts zeroed
 
 /* Takes each record of the backup, in order, and ignores the other kinds. False: it has failed. */
 bool auth_rows_note(struct auth_rows *auth,
-                    struct backup_reader *source,
+                    struct backup_reader *backup,
                     const struct state_record *record);
 /* Leaves it zeroed. */
 void auth_rows_fini(struct auth_rows *auth);

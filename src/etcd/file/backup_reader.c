@@ -85,8 +85,8 @@ bool backup_reader_scan(struct backup_reader *backup,
         if (all.bytes == 0) {
             return false;
         }
-        if (backup->meter != NULL) {
-            progress_bar_show(backup->meter, "reading",
+        if (backup->progress != NULL) {
+            progress_bar_show(backup->progress, "reading",
                               backup->reader->pieces[snapshot_piece_of(chunk)].offset,
                               backup->reader->head.file_bytes);
         }

@@ -21,7 +21,7 @@ struct backup_reader {
     // Set by the caller; the rest starts zeroed.
     struct snapshot_reader *reader;  // open, on a snapshot_file
     const atomic_bool *is_cancelled; // or NULL
-    struct progress_bar *meter;      // or NULL
+    struct progress_bar *progress;   // or NULL
     struct error *error;             // set by each function that fails
 
     uint64_t held_bytes;        // in MEMORY_TRANSFERS

@@ -55,7 +55,7 @@ bool backup_totals_take_deletion(const struct state_record *record,
 static struct cs_digest digest_of(const struct backup_totals *totals, struct cs_view key)
 {
     struct cs_digest digest =
-        digest_128(key.data, key.bytes, totals->source->reader->head.digest.low);
+        digest_128(key.data, key.bytes, totals->backup->reader->head.digest.low);
     digest.high |= 1;
     return digest;
 }
@@ -77,7 +77,7 @@ static bool grow_owners(struct backup_totals *totals)
     struct owner *old = totals->owners;
     size_t old_capacity = totals->owner_capacity;
     size_t capacity = old_capacity == 0 ? OWNERS_MIN : 2 * old_capacity;
-    if (!backup_reader_hold(totals->source,
+    if (!backup_reader_hold(totals->backup,
                             (capacity - old_capacity / 2) * sizeof *old)) {
         return false;
     }
@@ -141,7 +141,7 @@ uint64_t backup_totals_lease_of(const struct backup_totals *totals,
 static bool check_record(void *context, const struct backup_reader_record *record)
 {
     struct backup_totals *totals = context;
-    const uint64_t revision = totals->source->reader->head.revision;
+    const uint64_t revision = totals->backup->reader->head.revision;
     struct kv_item item;
     struct kv_lease lease;
     uint64_t forgotten_revision = 0;
@@ -149,7 +149,7 @@ static bool check_record(void *context, const struct backup_reader_record *recor
         if (!kv_record_take_item(&record->parsed, &item) || item.created_revision == 0 ||
             item.created_revision > item.modified_revision ||
             item.modified_revision > revision) {
-            return backup_reader_refuse(totals->source);
+            return backup_reader_refuse(totals->backup);
         }
         totals->row_count_max += record->parsed.type == KV_RECORD_EXPIRING ? 3 : 1;
         return item.owner.bytes == 0 || add_owner(totals, item.owner);
@@ -159,7 +159,7 @@ static bool check_record(void *context, const struct backup_reader_record *recor
                           kv_record_kind(record->parsed.fields) == KV_LATER_USER;
     if (backup_totals_is_lease(&record->parsed)) {
         if (!kv_record_take_lease(record->parsed.fields, &lease)) {
-            return backup_reader_refuse(totals->source);
+            return backup_reader_refuse(totals->backup);
         }
         totals->has_collision |=
             (lease.id ^ totals->first_lease) >> BACKUP_READER_PLACE_BITS == 0;
@@ -169,44 +169,44 @@ static bool check_record(void *context, const struct backup_reader_record *recor
         // etcd serves a watch from the file's revision, which would miss some of these deletions.
         totals->revision = revision + 1;
     }
-    return auth_rows_note(&totals->auth, totals->source, &record->parsed);
+    return auth_rows_note(&totals->auth, totals->backup, &record->parsed);
 }
 
 /*
  * Picks another range of lease ids after a collision with a real lease. They are positive, as
  * etcd's are, and depend only on the backup, so that the output is reproducible.
  */
-static uint64_t draw_range(const struct backup_reader *source, uint64_t attempt)
+static uint64_t draw_range(const struct backup_reader *backup, uint64_t attempt)
 {
-    const uint64_t words[] = {source->reader->head.digest.low, attempt};
+    const uint64_t words[] = {backup->reader->head.digest.low, attempt};
     return (digest_words(words, 2).low >> (BACKUP_READER_PLACE_BITS + 1) | 1)
            << BACKUP_READER_PLACE_BITS;
 }
 
 /* Repeats the first pass until it has a range of ids that no real lease uses. */
-bool backup_totals_take(struct backup_totals *totals, struct backup_reader *source)
+bool backup_totals_take(struct backup_totals *totals, struct backup_reader *backup)
 {
-    uint64_t revision = source->reader->head.revision;
+    uint64_t revision = backup->reader->head.revision;
     *totals =
-        (struct backup_totals){.source = source,
+        (struct backup_totals){.backup = backup,
                                .revision = revision > 0 ? revision : 1, // etcd's first
                                .has_collision = true};
     for (uint64_t i = 0; totals->has_collision; i++) {
         if (i == RANGES_MAX) {
-            return error_set(source->error,
+            return error_set(backup->error,
                              "%s cannot be converted: its leases leave no range of ids "
                              "free. Revoke some, and take a new backup",
-                             source->reader->name);
+                             backup->reader->name);
         }
-        totals->first_lease = i == 0 ? BACKUP_TOTALS_FIRST_LEASE : draw_range(source, i);
+        totals->first_lease = i == 0 ? BACKUP_TOTALS_FIRST_LEASE : draw_range(backup, i);
         totals->has_collision = false;
         totals->row_count_max = 0;
         auth_rows_fini(&totals->auth);
-        if (!backup_reader_scan(source, check_record, totals)) {
+        if (!backup_reader_scan(backup, check_record, totals)) {
             return false;
         }
     }
-    return totals->owner_count == 0 || backup_reader_scan(source, locate_owner, totals);
+    return totals->owner_count == 0 || backup_reader_scan(backup, locate_owner, totals);
 }
 
 void backup_totals_fini(struct backup_totals *totals)

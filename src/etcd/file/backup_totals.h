@@ -17,7 +17,7 @@
 #define BACKUP_TOTALS_FIRST_LEASE ((uint64_t)0x636e73 << BACKUP_READER_PLACE_BITS)
 
 struct backup_totals {
-    struct backup_reader *source;
+    struct backup_reader *backup;
     uint64_t revision;      // of etcd's file
     uint64_t row_count_max; // in all buckets
     bool has_tokens;
@@ -30,7 +30,7 @@ struct backup_totals {
 };
 
 /* Reads the whole backup and checks its records. Call backup_totals_fini() even after a failure. */
-bool backup_totals_take(struct backup_totals *totals, struct backup_reader *source);
+bool backup_totals_take(struct backup_totals *totals, struct backup_reader *backup);
 void backup_totals_fini(struct backup_totals *totals);
 
 /* True for the records that kv_record_take_item() reads. */

@@ -272,16 +272,17 @@ static void import_change(void *context, const struct etcd_change *change)
  * Loads the newest row of each key, and finds the revision, which need not be that of a row.
  * Compaction can remove the last rows, and an empty etcd has the revision 1.
  */
-static void import_keys(struct import *import, struct progress_bar *meter)
+static void import_keys(struct import *import, struct progress_bar *progress)
 {
     struct survey *survey = import->survey;
-    struct latest_rows newest;
-    if (latest_rows_find(&newest, import->bolt, LATEST_ROWS_DELETIONS_PER_PASS, meter)) {
-        latest_rows_walk(&newest, import->bolt, meter, import_change, import);
+    struct latest_rows latest;
+    if (latest_rows_find(&latest, import->bolt, LATEST_ROWS_DELETIONS_PER_PASS,
+                         progress)) {
+        latest_rows_walk(&latest, import->bolt, progress, import_change, import);
     }
-    survey->old_revisions = newest.change_count - survey->keys;
-    survey->revision = larger(larger(1, survey->compaction_mark), newest.last_revision);
-    latest_rows_fini(&newest);
+    survey->old_revisions = latest.change_count - survey->keys;
+    survey->revision = larger(larger(1, survey->compaction_mark), latest.last_revision);
+    latest_rows_fini(&latest);
 }
 
 /*
@@ -300,7 +301,7 @@ static uint64_t find_forgotten(const struct import *import)
 
 /* ---- the whole ---- */
 
-static struct cs_digest run(struct import *import, struct progress_bar *meter)
+static struct cs_digest run(struct import *import, struct progress_bar *progress)
 {
     struct bolt *bolt = import->bolt;
     struct survey *survey = import->survey;
@@ -314,7 +315,7 @@ static struct cs_digest run(struct import *import, struct progress_bar *meter)
     import_auth(import);
     read_alarms(import);
     import_leases(import);
-    import_keys(import, meter);
+    import_keys(import, progress);
     if (exceeds_memory(import)) {
         add_misfit(import, (struct misfit){.kind = MISFIT_MEMORY,
                                            .amount = survey->state_bytes,
@@ -333,18 +334,18 @@ static struct cs_digest run(struct import *import, struct progress_bar *meter)
 
 bool etcd_survey(struct bolt *bolt,
                  const struct etcd_limits *limits,
-                 struct progress_bar *meter,
+                 struct progress_bar *progress,
                  struct survey *survey)
 {
     struct import import = {.bolt = bolt, .limits = limits, .survey = survey};
-    (void)run(&import, meter);
+    (void)run(&import, progress);
     kv_destroy(&import.kv);
     return !bolt->has_failed;
 }
 
 struct kv *etcd_import(struct bolt *bolt,
                        const struct etcd_limits *limits,
-                       struct progress_bar *meter,
+                       struct progress_bar *progress,
                        struct survey *survey,
                        struct cs_digest *out_digest)
 {
@@ -352,7 +353,7 @@ struct kv *etcd_import(struct bolt *bolt,
                             .limits = limits,
                             .survey = survey,
                             .keeps_items = true};
-    *out_digest = run(&import, meter);
+    *out_digest = run(&import, progress);
     if (bolt->has_failed || survey->misfit_count > 0) {
         kv_destroy(&import.kv);
     }

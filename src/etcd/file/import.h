@@ -27,7 +27,7 @@ struct etcd_limits {
  */
 bool etcd_survey(struct bolt *bolt,
                  const struct etcd_limits *limits,
-                 struct progress_bar *meter,
+                 struct progress_bar *progress,
                  struct survey *survey);
 
 /*
@@ -36,7 +36,7 @@ bool etcd_survey(struct bolt *bolt,
  */
 struct kv *etcd_import(struct bolt *bolt,
                        const struct etcd_limits *limits,
-                       struct progress_bar *meter,
+                       struct progress_bar *progress,
                        struct survey *survey,
                        struct cs_digest *out_digest);
 

@@ -15,7 +15,7 @@ enum { TABLE_SLOTS_MIN = 64, METER_ROWS = 64 };
 
 struct pass {
     struct bolt_cursor cursor;
-    struct progress_bar *meter;
+    struct progress_bar *progress;
     const char *step;
     uint64_t count; // of the rows so far, the current one included
     struct etcd_change change;
@@ -23,10 +23,10 @@ struct pass {
 
 static void begin_pass(struct pass *pass,
                        struct bolt *bolt,
-                       struct progress_bar *meter,
+                       struct progress_bar *progress,
                        const char *step)
 {
-    *pass = (struct pass){.meter = meter, .step = step};
+    *pass = (struct pass){.progress = progress, .step = step};
     (void)bolt_cursor_open(&pass->cursor, bolt, "key");
 }
 
@@ -36,7 +36,7 @@ static bool next_change(struct pass *pass, uint64_t rows_max)
     struct bolt *bolt = pass->cursor.bolt;
     struct bolt_row row;
     if (pass->count % METER_ROWS == 0) {
-        progress_bar_show(pass->meter, pass->step,
+        progress_bar_show(pass->progress, pass->step,
                           pass->cursor.read_pages * bolt->page_bytes,
                           bolt->page_count * bolt->page_bytes);
     }
@@ -103,11 +103,11 @@ static void make_room(struct table *table)
  * Counts the rows for the bitmap. Returns the number of deletions, which sets that of the passes.
  */
 static uint64_t
-count_rows(struct latest_rows *latest, struct bolt *bolt, struct progress_bar *meter)
+count_rows(struct latest_rows *latest, struct bolt *bolt, struct progress_bar *progress)
 {
     struct pass pass;
     uint64_t deletions = 0;
-    begin_pass(&pass, bolt, meter, "counting revisions");
+    begin_pass(&pass, bolt, progress, "counting revisions");
     while (next_change(&pass, UINT32_MAX)) {
         deletions += pass.change.is_deletion;
         latest->change_count += pass.change.item.key.bytes > 0;
@@ -147,14 +147,14 @@ static void mark_share(struct latest_rows *latest,
 bool latest_rows_find(struct latest_rows *latest,
                       struct bolt *bolt,
                       uint64_t deletions_per_pass,
-                      struct progress_bar *meter)
+                      struct progress_bar *progress)
 {
     *latest = (struct latest_rows){0};
-    uint64_t share_count = count_rows(latest, bolt, meter) / deletions_per_pass + 1;
+    uint64_t share_count = count_rows(latest, bolt, progress) / deletions_per_pass + 1;
     latest->bits = alloc_zeroed(latest->row_count / 8 + 1, 1);
     for (uint64_t share = 0; share < share_count && !bolt->has_failed; share++) {
         struct pass pass;
-        begin_pass(&pass, bolt, meter, "finding current keys");
+        begin_pass(&pass, bolt, progress, "finding current keys");
         mark_share(latest, &pass, share, share_count);
     }
     return !bolt->has_failed;
@@ -168,12 +168,12 @@ void latest_rows_fini(struct latest_rows *latest)
 
 void latest_rows_walk(const struct latest_rows *latest,
                       struct bolt *bolt,
-                      struct progress_bar *meter,
+                      struct progress_bar *progress,
                       latest_rows_visit *visit,
                       void *context)
 {
     struct pass pass;
-    begin_pass(&pass, bolt, meter, "reading keys");
+    begin_pass(&pass, bolt, progress, "reading keys");
     while (next_change(&pass, latest->row_count)) {
         if ((latest->bits[pass.count / 8] >> pass.count % 8 & 1) != 0) {
             visit(context, &pass.change);

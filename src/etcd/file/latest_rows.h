@@ -30,14 +30,14 @@ struct latest_rows {
 bool latest_rows_find(struct latest_rows *latest,
                       struct bolt *bolt,
                       uint64_t deletions_per_pass,
-                      struct progress_bar *meter);
+                      struct progress_bar *progress);
 void latest_rows_fini(struct latest_rows *latest);
 
 /* Visits the newest change of each key, in order of revision, until the database fails. */
 typedef void latest_rows_visit(void *context, const struct etcd_change *change);
 void latest_rows_walk(const struct latest_rows *latest,
                       struct bolt *bolt,
-                      struct progress_bar *meter,
+                      struct progress_bar *progress,
                       latest_rows_visit *visit,
                       void *context);
 

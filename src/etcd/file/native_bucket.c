@@ -111,14 +111,14 @@ static bool load_key(struct loading *loading, const struct bolt_row *row)
 }
 
 /* A row of `consens` that is left over belongs to no key, which means damage. */
-static void load_keys(struct loading *loading, struct progress_bar *meter)
+static void load_keys(struct loading *loading, struct progress_bar *progress)
 {
     struct bolt *bolt = loading->bolt;
     struct bolt_cursor keys;
     struct bolt_row row;
     (void)bolt_cursor_open(&keys, bolt, "key");
     while (bolt_cursor_next(&keys, &row) && load_key(loading, &row)) {
-        progress_bar_show(meter, "loading", keys.read_pages * bolt->page_bytes,
+        progress_bar_show(progress, "loading", keys.read_pages * bolt->page_bytes,
                           bolt->page_count * bolt->page_bytes);
     }
     bolt_cursor_close(&keys);
@@ -128,7 +128,7 @@ static void load_keys(struct loading *loading, struct progress_bar *meter)
 }
 
 struct kv *native_bucket_load(struct bolt *bolt,
-                              struct progress_bar *meter,
+                              struct progress_bar *progress,
                               struct snapshot_head *out_head)
 {
     struct loading loading = {.bolt = bolt, .load = kv_load_begin()};
@@ -139,7 +139,7 @@ struct kv *native_bucket_load(struct bolt *bolt,
                load_records(&loading, loading.row.value)) {
             step(&loading);
         }
-        load_keys(&loading, meter);
+        load_keys(&loading, progress);
     }
     bolt_cursor_close(&loading.cursor);
     buffer_fini(&loading.record);

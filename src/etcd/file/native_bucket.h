@@ -33,7 +33,7 @@ bool native_bucket_is_valid(struct bolt *bolt);
 
 /* Loads the state of such a database, and the backup's header. NULL: bolt->why has the cause. */
 struct kv *native_bucket_load(struct bolt *bolt,
-                              struct progress_bar *meter,
+                              struct progress_bar *progress,
                               struct snapshot_head *out_head);
 
 #endif

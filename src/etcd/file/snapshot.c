@@ -24,7 +24,7 @@ bool etcd_snapshot_is_one(int descriptor)
     return has_magic(descriptor, 0) || has_magic(descriptor, USUAL_PAGE_BYTES);
 }
 
-static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *meter)
+static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *progress)
 {
     uint8_t computed[ETCD_HASH_BYTES];
     uint8_t stored[ETCD_HASH_BYTES];
@@ -37,7 +37,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *
             break;
         }
         CHECK(EVP_DigestUpdate(hash, block, count) == 1);
-        progress_bar_show(meter, "verifying", at, bytes);
+        progress_bar_show(progress, "verifying", at, bytes);
     }
     CHECK(EVP_DigestFinal_ex(hash, computed, NULL) == 1);
     EVP_MD_CTX_free(hash);
@@ -51,7 +51,7 @@ static bool verify_hash(struct bolt *bolt, uint64_t bytes, struct progress_bar *
 bool etcd_snapshot_open(struct bolt *bolt,
                         int descriptor,
                         uint64_t file_bytes,
-                        struct progress_bar *meter,
+                        struct progress_bar *progress,
                         bool *out_has_hash)
 {
     uint64_t odd_bytes = file_bytes % BOLT_PAGE_BYTES_MIN; // the rule of etcd
@@ -60,7 +60,7 @@ bool etcd_snapshot_open(struct bolt *bolt,
         return false;
     }
     if (*out_has_hash) {
-        return verify_hash(bolt, file_bytes - ETCD_HASH_BYTES, meter);
+        return verify_hash(bolt, file_bytes - ETCD_HASH_BYTES, progress);
     }
     uint64_t tail_bytes = file_bytes - bolt->page_count * bolt->page_bytes;
     return odd_bytes == 0 ||

@@ -19,7 +19,7 @@ bool etcd_snapshot_is_one(int descriptor);
 bool etcd_snapshot_open(struct bolt *bolt,
                         int descriptor,
                         uint64_t file_bytes,
-                        struct progress_bar *meter,
+                        struct progress_bar *progress,
                         bool *out_has_hash);
 
 #endif

@@ -82,7 +82,7 @@ static size_t put_lease(const struct backup_totals *backup_totals,
     struct etcd_lease stored = {.id = id};
     struct kv_lease lease;
     struct kv_item item;
-    uint64_t now_ms = backup_totals->source->reader->head.time_ms;
+    uint64_t now_ms = backup_totals->backup->reader->head.time_ms;
     if (backup_totals_is_lease(&record->parsed)) {
         (void)kv_record_take_lease(record->parsed.fields, &lease);
         stored.ttl_s = seconds_of(lease.ttl_ms);
@@ -151,15 +151,15 @@ static size_t put_value(const struct backup_totals *backup_totals,
 /* Fetches the row's record, and encodes it. `out` has room only for the size that was measured. */
 bool sorter_put_value(const struct sorter *sorter, const struct row *row, uint8_t *out)
 {
-    struct backup_reader *source = sorter->backup_totals->source;
+    struct backup_reader *backup = sorter->backup_totals->backup;
     struct backup_reader_record record = {.place = place_of(row),
                                           .bytes.bytes = row->place_and_bytes -
                                                          (place_of(row) << SIZE_BITS)};
-    if (!backup_reader_fetch(source, row->checksum, &record)) {
+    if (!backup_reader_fetch(backup, row->checksum, &record)) {
         return false;
     }
     if (put_value(sorter->backup_totals, row, &record, NULL) != row->value_bytes) {
-        return backup_reader_refuse(source);
+        return backup_reader_refuse(backup);
     }
     (void)put_value(sorter->backup_totals, row, &record, out);
     return true;
@@ -298,7 +298,7 @@ static bool fill(struct sorter *sorter)
     sorter->next = 0;
     sorter->has_ceiling = false;
     sorter->has_failed =
-        !backup_reader_scan(sorter->backup_totals->source, offer_record, sorter);
+        !backup_reader_scan(sorter->backup_totals->backup, offer_record, sorter);
     if (!sorter->has_failed) {
         sort(sorter->index, sorter->count);
     }
@@ -314,7 +314,7 @@ bool sorter_init(struct sorter *sorter,
         capacity < backup_totals->row_count_max ? capacity : backup_totals->row_count_max;
     *sorter = (struct sorter){.backup_totals = backup_totals,
                               .capacity = capacity + CAPACITY_MIN};
-    if (!backup_reader_hold(backup_totals->source,
+    if (!backup_reader_hold(backup_totals->backup,
                             sorter->capacity * sizeof(struct row))) {
         return false;
     }

@@ -29,7 +29,7 @@ static const char *const BUCKETS[BUCKET_COUNT] = {
 
 struct writer {
     struct etcd_output *output;
-    struct backup_reader source;
+    struct backup_reader backup;
     struct backup_totals backup_totals;
     struct sorter sorter;
     struct builder builder;
@@ -43,7 +43,7 @@ static bool write_bytes(void *context, struct cs_view bytes)
         return false;
     }
     CHECK(EVP_DigestUpdate(writer->hash, bytes.data, bytes.bytes) == 1);
-    return writer->output->write(writer->output, bytes, writer->source.error);
+    return writer->output->write(writer->output, bytes, writer->backup.error);
 }
 
 static bool is_well(const struct writer *writer)
@@ -96,7 +96,7 @@ static void add_keys(struct writer *writer)
 static void add_native_rows(struct writer *writer)
 {
     const uint8_t key = NATIVE_BUCKET_HEAD;
-    struct snapshot_head head = writer->source.reader->head;
+    struct snapshot_head head = writer->backup.reader->head;
     snapshot_pack_head(
         builder_add(&writer->builder, view_of(&key, 1), SNAPSHOT_HEAD_BYTES), &head);
     (void)add_section(writer, ROWS_OF_RECORDS);
@@ -150,7 +150,7 @@ static uint64_t choose_index_bytes(const struct etcd_output *output)
 static bool write_file(struct writer *writer)
 {
     struct etcd_output *output = writer->output;
-    if (!backup_totals_take(&writer->backup_totals, &writer->source) ||
+    if (!backup_totals_take(&writer->backup_totals, &writer->backup) ||
         !sorter_init(&writer->sorter, &writer->backup_totals,
                      choose_index_bytes(output))) {
         return false;
@@ -165,7 +165,7 @@ static bool write_file(struct writer *writer)
     output->has_auth = writer->backup_totals.auth.is_enabled;
     output->revision = writer->backup_totals.revision;
     output->bytes = page_count * BUILDER_PAGE_BYTES;
-    writer->source.meter = NULL; // the caller shows the bytes written
+    writer->backup.progress = NULL; // the caller shows the bytes written
     builder_begin(&writer->builder, page_count, write_bytes, writer);
     build(writer);
     CHECK(!is_well(writer) || writer->builder.page_count == page_count);
@@ -180,16 +180,16 @@ bool etcd_write(struct snapshot_reader *reader,
     if (writer.hash == NULL || EVP_DigestInit_ex(writer.hash, EVP_sha256(), NULL) != 1) {
         alloc_fail();
     }
-    writer.source = (struct backup_reader){.reader = reader,
+    writer.backup = (struct backup_reader){.reader = reader,
                                            .is_cancelled = output->is_cancelled,
-                                           .meter = output->meter,
+                                           .progress = output->progress,
                                            .error = out_error};
-    bool is_written = backup_reader_open(&writer.source) && write_file(&writer);
+    bool is_written = backup_reader_open(&writer.backup) && write_file(&writer);
     CHECK(!is_written || EVP_DigestFinal_ex(writer.hash, output->hash, NULL) == 1);
     EVP_MD_CTX_free(writer.hash);
     builder_fini(&writer.builder);
     sorter_fini(&writer.sorter);
     backup_totals_fini(&writer.backup_totals);
-    backup_reader_close(&writer.source);
+    backup_reader_close(&writer.backup);
     return is_written;
 }

@@ -19,8 +19,8 @@ struct etcd_output {
     /* Takes the next bytes of the database. If it fails, it must set the error. */
     bool (*write)(struct etcd_output *output, struct cs_view bytes, struct error *error);
     const atomic_bool *is_cancelled; // ends a long pass; may be NULL
-    struct progress_bar *meter; // shows the passes before the first write; may be NULL
-    uint64_t index_bytes_max;   // 0: as the budget allows
+    struct progress_bar *progress; // shows the passes before the first write; may be NULL
+    uint64_t index_bytes_max;      // 0: as the budget allows
 
     // Set before the first write:
     uint64_t revision;

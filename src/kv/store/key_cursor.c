@@ -28,23 +28,23 @@ struct key_cursor key_cursor_at_start(const struct page_query *query)
     return (struct key_cursor){is_prefix ? AFTER_PREFIX : AFTER_KEY, after};
 }
 
-bool key_cursor_precedes(struct key_cursor bound, struct cs_view key)
+bool key_cursor_precedes(struct key_cursor cursor, struct cs_view key)
 {
-    int order = view_compare(key, bound.key);
-    return bound.side == BEFORE_KEY  ? order >= 0
-           : bound.side == AFTER_KEY ? order > 0
-                                     : order > 0 && !view_begins_with(key, bound.key);
+    int order = view_compare(key, cursor.key);
+    return cursor.side == BEFORE_KEY  ? order >= 0
+           : cursor.side == AFTER_KEY ? order > 0
+                                      : order > 0 && !view_begins_with(key, cursor.key);
 }
 
-struct item *key_cursor_find_item(struct key_cursor bound, const struct items *items)
+struct item *key_cursor_find_item(struct key_cursor cursor, const struct items *items)
 {
-    switch (bound.side) {
+    switch (cursor.side) {
     case BEFORE_KEY:
-        return items_find_from(items, bound.key);
+        return items_find_from(items, cursor.key);
     case AFTER_KEY:
-        return items_find_after(items, bound.key);
+        return items_find_after(items, cursor.key);
     case AFTER_PREFIX:
         break;
     }
-    return items_find_after_prefix(items, bound.key);
+    return items_find_after_prefix(items, cursor.key);
 }

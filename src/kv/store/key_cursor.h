@@ -18,8 +18,8 @@ struct key_cursor {
 struct cs_view common_prefix_of(const struct page_query *query, struct cs_view key);
 
 struct key_cursor key_cursor_at_start(const struct page_query *query);
-bool key_cursor_precedes(struct key_cursor bound, struct cs_view key);
+bool key_cursor_precedes(struct key_cursor cursor, struct cs_view key);
 /* The first item after it, even a marked one. NULL: there is none. */
-struct item *key_cursor_find_item(struct key_cursor bound, const struct items *items);
+struct item *key_cursor_find_item(struct key_cursor cursor, const struct items *items);
 
 #endif

@@ -53,7 +53,7 @@ struct page_scan {
     struct page_query query;
     uint64_t revision;
     bool has_begun;
-    struct revision_view_walk past;
+    struct revision_view_walk view_walk;
     bool has_table_count;     // page.count is that of the table when the scan began
     struct key_cursor cursor; // the walk has passed the keys before it
     bool is_done;
@@ -271,8 +271,8 @@ uint64_t page_note_change(const struct kv *kv, const struct kv_item *old)
 static bool take_past(struct page_scan *scan, struct kv_item *out_item)
 {
     const struct history_record record =
-        history_read_old(&scan->kv->history, revision_view_walk_peek(&scan->past));
-    revision_view_walk_advance(&scan->past);
+        history_read_old(&scan->kv->history, revision_view_walk_peek(&scan->view_walk));
+    revision_view_walk_advance(&scan->view_walk);
     scan->page.work += 2 * (WORK_OF_VISIT + visits_of_long_key(record.old.key.bytes));
     scan->is_lost = record.is_old_value_lost;
     *out_item = record.old;
@@ -329,7 +329,7 @@ static struct item *skip_deleted(const struct page_scan *scan, struct item *item
 /* True if the next old item of the history comes before this live one, which may be NULL. */
 static bool is_past_next(const struct page_scan *scan, const struct item *item)
 {
-    const uint64_t position = revision_view_walk_peek(&scan->past);
+    const uint64_t position = revision_view_walk_peek(&scan->view_walk);
     return position != 0 &&
            (item == NULL ||
             view_compare(history_key(&scan->kv->history, position), item_key(item)) <= 0);
@@ -351,9 +351,10 @@ step_live(struct page_scan *scan, struct item *item, uint64_t work, uint32_t *ne
 {
     visit_live(scan, item);
     *new_count = item->created_revision > scan->revision ? *new_count + 1 : 0;
-    if (*new_count == scan->past.skip_count && *new_count > 0 &&
+    if (*new_count == scan->view_walk.skip_count && *new_count > 0 &&
         kv_marked_count(scan->kv) == 0) {
-        item = revision_view_walk_skip_new(&scan->past, item, work, &scan->page.work);
+        item =
+            revision_view_walk_skip_new(&scan->view_walk, item, work, &scan->page.work);
         *new_count = 0;
     }
     return skip_deleted(scan, pass(scan, item_key(item)) ? seek(scan) : items_next(item));
@@ -506,7 +507,7 @@ static void maybe_begin(struct page_scan *scan)
     scan->has_begun = true;
     maybe_count(scan);
     if (is_past) {
-        revision_view_walk_init(&scan->past, &kv->history, scan->revision,
+        revision_view_walk_init(&scan->view_walk, &kv->history, scan->revision,
                                 (struct revision_view_range){place_of, scan});
     }
 }
@@ -517,16 +518,16 @@ static bool prepare(struct page_scan *scan, uint64_t work)
     if (!scan->has_begun) {
         maybe_begin(scan);
     }
-    scan->is_lost |= revision_view_walk_is_lost(&scan->past);
+    scan->is_lost |= revision_view_walk_is_lost(&scan->view_walk);
     if (!scan->has_begun || scan->is_lost) {
         scan->page.work = scan->is_lost ? 0 : work;
         return false;
     }
-    if (!revision_view_walk_prepare(&scan->past, work, &scan->page.work)) {
+    if (!revision_view_walk_prepare(&scan->view_walk, work, &scan->page.work)) {
         return false;
     }
     while (scan->query.listing.owner.bytes > 0 &&
-           revision_view_walk_peek(&scan->past) != 0) {
+           revision_view_walk_peek(&scan->view_walk) != 0) {
         struct kv_item old;
         if (scan->page.work >= work || !take_past(scan, &old)) {
             return false;
@@ -562,7 +563,7 @@ void page_scan_destroy(struct page_scan **scan)
         remove_old(*scan, RB_ROOT(&(*scan)->old));
     }
     LIST_REMOVE(*scan, links);
-    revision_view_walk_fini(&(*scan)->past);
+    revision_view_walk_fini(&(*scan)->view_walk);
     buffer_fini(&(*scan)->packed);
     free(*scan);
     *scan = NULL;
@@ -577,6 +578,6 @@ page_scan_continue(struct page_scan *scan, uint64_t work, struct list_page *out_
         walk(scan, work, UINT64_MAX);
     }
     *out_page = scan->page;
-    out_page->count -= scan->has_table_count ? (uint64_t)scan->past.growth : 0;
+    out_page->count -= scan->has_table_count ? (uint64_t)scan->view_walk.growth : 0;
     return scan->is_lost ? SCAN_LOST : scan->is_done ? SCAN_DONE : SCAN_RUNNING;
 }

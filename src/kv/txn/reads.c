@@ -21,7 +21,7 @@ enum {
 
 struct tally {
     const struct kv *kv;
-    const struct write_set *written;
+    const struct write_set *write_set;
     uint64_t visited; // without marked keys, so it does not depend on the pace
     uint64_t bytes;
     uint64_t work;
@@ -68,15 +68,15 @@ bytes_after(const struct kv *kv, const struct operation *store, bool has_value)
 
 static void count_stored(struct tally *tally, const struct operation *list)
 {
-    for (uint32_t i = 0; i < tally->written->count && !is_exceeded(tally); i++) {
-        const struct operation *write = tally->written->sorted[i];
+    for (uint32_t i = 0; i < tally->write_set->count && !is_exceeded(tally); i++) {
+        const struct operation *write = tally->write_set->sorted[i];
         if (write < list && operation_stores(write) &&
             range_has(operation_range(list), write->key)) {
             tally->visited++;
             tally->bytes += bytes_after(tally->kv, write, !list->listing.keys_only);
         }
     }
-    tally->work += (uint64_t)tally->written->count * WORK_OF_VISIT;
+    tally->work += (uint64_t)tally->write_set->count * WORK_OF_VISIT;
 }
 
 /* The common prefix that stands for the key on the page; empty: none. */
@@ -115,7 +115,7 @@ static void count_page(struct tally *tally, const struct operation *list)
         const struct cs_view entry = group.bytes > 0 ? group : item_key(item);
         bool is_listed =
             is_wanted(item, listing) &&
-            !write_set_is_before(tally->written, list, item_key(item), &cursor);
+            !write_set_is_before(tally->write_set, list, item_key(item), &cursor);
         uint64_t visits = 1 + visits_of_long_key(item->key_bytes) +
                           visits_of_long_key(listing->owner.bytes);
         tally->visited += item_is_marked(item) ? 0 : visits;
@@ -177,7 +177,7 @@ static void count_list(struct tally *tally, const struct operation *list)
 
 static void count_get(struct tally *tally, const struct operation *get)
 {
-    const struct operation *write = write_set_find(tally->written, get->key);
+    const struct operation *write = write_set_find(tally->write_set, get->key);
     tally->bytes += write != NULL && write < get && operation_stores(write)
                         ? bytes_after(tally->kv, write, true)
                         : bytes_of(items_find(&tally->kv->items, get->key), true);
@@ -201,16 +201,17 @@ static void count_previous(struct tally *tally, const struct operation *write)
 enum kv_reason reads_check(const struct kv *kv,
                            const struct operation *operations,
                            uint32_t count,
-                           const struct write_set *written,
+                           const struct write_set *write_set,
                            uint64_t visited)
 {
-    struct tally tally = {.kv = kv, .written = written, .visited = visited};
+    struct tally tally = {.kv = kv, .write_set = write_set, .visited = visited};
     for (uint32_t i = 0; i < count && !is_exceeded(&tally); i++) {
         const struct operation *operation = &operations[i];
         if (operation->number == OP_GET) {
             count_get(&tally, operation);
         } else if (operation->number == OP_LIST) {
-            tally.visited += count > LIMIT_CASE_PARTS ? written->count / VISIT_WRITES : 0;
+            tally.visited +=
+                count > LIMIT_CASE_PARTS ? write_set->count / VISIT_WRITES : 0;
             count_list(&tally, operation);
         } else if ((operation->flags & OPERATION_PREV_ITEM) != 0) {
             count_previous(&tally, operation);

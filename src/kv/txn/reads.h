@@ -21,7 +21,7 @@
 enum kv_reason reads_check(const struct kv *kv,
                            const struct operation *operations,
                            uint32_t count,
-                           const struct write_set *written,
+                           const struct write_set *write_set,
                            uint64_t visited);
 
 /* Carries out a get or a list that has passed the check. Views are valid until the next step. */

@@ -93,14 +93,14 @@ static const struct {
                                   "the cluster has too many learners: promote one first"},
 };
 
-enum cs_status reason_status(enum kv_reason cause)
+enum cs_status reason_status(enum kv_reason reason)
 {
-    CHECK(cause < CAUSES);
-    return ROWS[cause].status;
+    CHECK(reason < CAUSES);
+    return ROWS[reason].status;
 }
 
-const char *reason_text(enum kv_reason cause)
+const char *reason_text(enum kv_reason reason)
 {
-    CHECK(cause < CAUSES);
-    return ROWS[cause].text;
+    CHECK(reason < CAUSES);
+    return ROWS[reason].text;
 }

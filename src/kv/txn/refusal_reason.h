@@ -49,8 +49,8 @@ enum kv_reason { // append only: stored responses contain these numbers
 };
 
 /* CS_OK for REASON_NONE. */
-enum cs_status reason_status(enum kv_reason cause);
+enum cs_status reason_status(enum kv_reason reason);
 /* The error message. */
-const char *reason_text(enum kv_reason cause);
+const char *reason_text(enum kv_reason reason);
 
 #endif

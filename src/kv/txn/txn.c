@@ -46,9 +46,9 @@ static struct txn_trace check_all(const struct kv *kv,
     struct scratch *scratch = kv->scratch;
     bool has_quota = kv->level >= LEVEL_QUOTA;
     size_t bytes = 0;
-    struct write_set written;
+    struct write_set write_set;
     added_name_keys(kv, operations, count, &scratch->names);
-    struct txn_trace twice = write_set_init(&written, operations, count, kv->level);
+    struct txn_trace twice = write_set_init(&write_set, operations, count, kv->level);
     if (twice.cause != REASON_NONE) {
         return twice;
     }
@@ -65,20 +65,20 @@ static struct txn_trace check_all(const struct kv *kv,
     for (uint32_t i = 0; i < count; i++) {
         enum kv_reason cause =
             op_is_write(operations[i].number)
-                ? operation_check(kv, user, &operations[i], write_set_find, &written)
+                ? operation_check(kv, user, &operations[i], write_set_find, &write_set)
                 : REASON_NONE;
         if (cause != REASON_NONE) {
             return (struct txn_trace){.cause = (uint8_t)cause,
                                       .operation = (uint16_t)(i + 1)};
         }
     }
-    const struct quota_request request = {operations,           count,
-                                          write_set_find,       &written,
-                                          written.has_overlaps, checked->may_pause};
+    const struct quota_request request = {
+        operations,        count, write_set_find, &write_set, write_set.has_overlaps,
+        checked->may_pause};
     enum kv_reason limit =
         has_quota ? quota_check(kv, &request, &scratch->work) : REASON_NONE;
     if (limit == REASON_NONE) {
-        limit = reads_check(kv, operations, count, &written, checked->visited);
+        limit = reads_check(kv, operations, count, &write_set, checked->visited);
     }
     return (struct txn_trace){.cause = (uint8_t)limit};
 }

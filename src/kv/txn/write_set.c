@@ -82,26 +82,27 @@ struct txn_trace write_set_init(struct write_set *out,
 
 const struct operation *write_set_find(const void *context, struct cs_view key)
 {
-    const struct write_set *written = context;
+    const struct write_set *write_set = context;
     uint32_t low = 0;
-    uint32_t high = written->count;
+    uint32_t high = write_set->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
-        bool is_reached = view_compare(written->sorted[middle]->key, key) <= 0;
+        bool is_reached = view_compare(write_set->sorted[middle]->key, key) <= 0;
         low = is_reached ? middle + 1 : low;
         high = is_reached ? high : middle;
     }
-    return low > 0 && covers(written->farthest[low - 1], key) ? written->farthest[low - 1]
-                                                              : NULL;
+    return low > 0 && covers(write_set->farthest[low - 1], key)
+               ? write_set->farthest[low - 1]
+               : NULL;
 }
 
-bool write_set_is_before(const struct write_set *written,
+bool write_set_is_before(const struct write_set *write_set,
                          const struct operation *step,
                          struct cs_view key,
                          uint32_t *cursor)
 {
-    for (; *cursor < written->count; (*cursor)++) {
-        const struct operation *write = written->sorted[*cursor];
+    for (; *cursor < write_set->count; (*cursor)++) {
+        const struct operation *write = write_set->sorted[*cursor];
         if (write > step || op_effect(write->number) == EFFECT_RENEWS) {
             continue;
         }

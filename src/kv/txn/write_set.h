@@ -34,7 +34,7 @@ const struct operation *write_set_find(const void *context, struct cs_view key);
  * True if an operation before `step` stores or deletes the key. *cursor starts at 0, and the keys
  * of successive calls must rise.
  */
-bool write_set_is_before(const struct write_set *written,
+bool write_set_is_before(const struct write_set *write_set,
                          const struct operation *step,
                          struct cs_view key,
                          uint32_t *cursor);

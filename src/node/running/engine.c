@@ -68,7 +68,7 @@ struct engine *engine_open(struct starting *starting,
 {
     struct engine *engine = alloc_zeroed(1, sizeof *engine);
     engine->starting = starting;
-    engine->settings = starting->found.hearing.settings;
+    engine->settings = starting->found.peer_facts.settings;
     engine->progress = progress;
     realm_init(&engine->realm, engine->settings->realm);
     atomic_store(&progress->is_catching_up, true);

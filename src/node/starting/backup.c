@@ -105,8 +105,8 @@ static bool open_etcd(const struct backup_source *source,
         return bolt_fail(bolt, "cannot be read: %s", files_strerror(errno).text);
     }
     survey->file_bytes = (uint64_t)status.st_size;
-    return etcd_snapshot_open(bolt, bolt->descriptor, survey->file_bytes, source->meter,
-                              &survey->has_hash) &&
+    return etcd_snapshot_open(bolt, bolt->descriptor, survey->file_bytes,
+                              source->progress, &survey->has_hash) &&
            (survey->has_hash || accept_database(source, bolt));
 }
 
@@ -167,7 +167,7 @@ read_native(const struct backup_source *source, struct bolt *bolt, struct backup
 {
     struct survey *survey = backup->survey;
     const struct kv *kv = backup->kv =
-        native_bucket_load(bolt, source->meter, &backup->head);
+        native_bucket_load(bolt, source->progress, &backup->head);
     if (kv == NULL) {
         return;
     }
@@ -197,12 +197,12 @@ read_foreign(const struct backup_source *source, struct bolt *bolt, struct backu
     const struct etcd_limits limits = backup_limits_of(source->settings);
     backup->is_foreign = true;
     if (source->is_only_checked) {
-        (void)etcd_survey(bolt, &limits, source->meter, backup->survey);
+        (void)etcd_survey(bolt, &limits, source->progress, backup->survey);
         return;
     }
     backup->head = (struct snapshot_head){.slot = 1, .time_ms = ETCD_IMPORT_TIME_MS};
-    backup->kv =
-        etcd_import(bolt, &limits, source->meter, backup->survey, &backup->head.digest);
+    backup->kv = etcd_import(bolt, &limits, source->progress, backup->survey,
+                             &backup->head.digest);
 }
 
 static int read_etcd(const struct backup_source *source,
@@ -227,7 +227,7 @@ static int read_own(const struct backup_source *source,
     struct snapshot_reader reader;
     *out_backup = (struct backup){0};
     snapshot_file_init(&file, source->path);
-    snapshot_file_show(&file, source->meter, "reading keys");
+    snapshot_file_show(&file, source->progress, "reading keys");
     if (snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK) {
         out_backup->kv = state_file_read(&reader, out_error);
     } else {

@@ -20,7 +20,7 @@ struct backup_source {
     const char *path;
     const struct settings *settings; // of the node that is to serve the data
     bool accepts_database;           // of etcd, without a hash
-    struct progress_bar *meter;
+    struct progress_bar *progress;
     bool is_only_checked; // the state may be left out, to save memory
 };
 

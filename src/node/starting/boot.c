@@ -391,7 +391,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
                                                       : NULL,
         .swap_advice = engine->starting->notices[WARNING_OF_SWAP].shown.text,
         .expects_returning = engine->settings->is_rejoin,
-        .returning.is_replaced = starting_has(engine->starting, DISK_REPLACED),
+        .rejoin.is_replaced = starting_has(engine->starting, DISK_REPLACED),
         .is_unlisted = engine->settings->is_unlisted,
         // A recovery drops the entries of the members that are to join it.
         .needs_entry = engine->settings->as_etcd.is_on &&
@@ -401,8 +401,8 @@ static void create_replica(struct engine *engine, const struct kv *kv)
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
     if (starting_has(engine->starting, WAS_STAGED)) {
-        settings.returning.is_applying = true;
-        settings.returning.former = engine->starting->former;
+        settings.rejoin.is_applying = true;
+        settings.rejoin.former = engine->starting->former;
     }
     // Later snapshots have no origin. But a restore marks the cluster id, or else makes revisions
     // larger than any other cluster has (C10).

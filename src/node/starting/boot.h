@@ -59,7 +59,7 @@ struct engine {
     struct membership membership;
     struct etcd_join etcd_join;
     struct peer_discovery discovery;
-    struct bootstrap_warnings founding;
+    struct bootstrap_warnings bootstrap_warnings;
     struct starting *starting; // owned by the server
     struct members_writer members_writer;
     struct times_file times_file;

@@ -36,11 +36,11 @@ static void explain_etcd(const struct settings *settings, struct error *out)
 static void resolve_paths(const struct settings *settings,
                           struct bootstrap_warnings *warnings)
 {
-    for (uint32_t i = 0; i < warnings->neighbors.count; i++) {
+    for (uint32_t i = 0; i < warnings->nearby.count; i++) {
         char path[sizeof settings->data_directory + NEARBY_DATA_PATH_BYTES];
         char absolute[PATH_MAX];
         (void)snprintf(path, sizeof path, "%s/%s", settings->data_directory,
-                       warnings->neighbors.items[i].path);
+                       warnings->nearby.items[i].path);
         (void)snprintf(warnings->shown[i], sizeof warnings->shown[i], "%.*s",
                        SETTINGS_PATH_BYTES - 1,
                        realpath(path, absolute) != NULL ? absolute : path);
@@ -48,10 +48,10 @@ static void resolve_paths(const struct settings *settings,
 }
 
 /* The file precedes the cluster, so that no crash can lose the warning. */
-static void note_neighbors(struct engine *engine)
+static void note_nearby(struct engine *engine)
 {
-    struct bootstrap_warnings *warnings = &engine->founding;
-    int error = nearby_data_store(&engine->files, &warnings->neighbors);
+    struct bootstrap_warnings *warnings = &engine->bootstrap_warnings;
+    int error = nearby_data_store(&engine->files, &warnings->nearby);
     warnings->is_stored = error == 0;
     if (error != 0) {
         log_line(LOG_LEVEL_WARN,
@@ -61,16 +61,16 @@ static void note_neighbors(struct engine *engine)
 }
 
 /* A fellow member that is stopped has the same cluster id. */
-static bool explain_neighbors(const struct engine *engine, struct error *out)
+static bool explain_nearby(const struct engine *engine, struct error *out)
 {
-    const struct bootstrap_warnings *warnings = &engine->founding;
+    const struct bootstrap_warnings *warnings = &engine->bootstrap_warnings;
     const struct paxos_id *own =
         &paxos_config_of(replica_core(engine->replica))->cluster_id;
     uint32_t unused =
         atomic_load(&warnings->stage) == BOOTSTRAP_FOUNDED ? warnings->unused_mask : 0;
     struct error paths = {0};
-    for (uint32_t i = 0; i < warnings->neighbors.count; i++) {
-        const struct nearby_directory *neighbor = &warnings->neighbors.items[i];
+    for (uint32_t i = 0; i < warnings->nearby.count; i++) {
+        const struct nearby_directory *neighbor = &warnings->nearby.items[i];
         if (mask_has(unused, i) && memcmp(&neighbor->cluster_id, own, sizeof *own) != 0) {
             error_add(&paths, "%s%s%s", paths.text[0] != '\0' ? ", " : "",
                       warnings->shown[i], neighbor->is_etcd ? " (etcd's)" : "");
@@ -195,17 +195,17 @@ void bootstrap_prepare(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     const struct address_book *book = &engine->membership.seating.book;
-    struct bootstrap_warnings *warnings = &engine->founding;
+    struct bootstrap_warnings *warnings = &engine->bootstrap_warnings;
     if (engine->recovery.core.config.member_count > 0) {
-        nearby_data_load(settings, &warnings->neighbors);
+        nearby_data_load(settings, &warnings->nearby);
         warnings->is_stored = true;
         atomic_store(&warnings->stage, BOOTSTRAP_FOUNDED); // or it has no such file
     } else if (book->cards[book->own_seat].has_joined) {
-        note_neighbors(engine); // an earlier attempt to found may have left the file
+        note_nearby(engine); // an earlier attempt to found may have left the file
         remind_of_first_member(engine);
     } else if (!origin_is_one(engine->recovery.base.origin)) {
-        nearby_data_find(settings, &warnings->neighbors);
-        note_neighbors(engine);
+        nearby_data_find(settings, &warnings->nearby);
+        note_nearby(engine);
     }
     resolve_paths(settings, warnings);
     atomic_store(&warnings->is_in_etcd, nearby_data_find_etcd(settings) != NULL);
@@ -219,19 +219,19 @@ void bootstrap_prepare(struct engine *engine)
 
 void bootstrap_watch(struct engine *engine)
 {
-    struct bootstrap_warnings *warnings = &engine->founding;
+    struct bootstrap_warnings *warnings = &engine->bootstrap_warnings;
     const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
     struct error warning;
     if (config->member_count == 0) {
         return;
     }
-    if (!warnings->has_logged_neighbors) {
-        warnings->has_logged_neighbors = true;
+    if (!warnings->has_logged_nearby) {
+        warnings->has_logged_nearby = true;
         if (atomic_load(&warnings->stage) == BOOTSTRAP_OPEN) {
             atomic_store(&warnings->stage,
                          config->is_guest != 0 ? BOOTSTRAP_JOINED : BOOTSTRAP_FOUNDED);
         }
-        if (explain_neighbors(engine, &warning)) {
+        if (explain_nearby(engine, &warning)) {
             log_line(LOG_LEVEL_WARN, "event=founded_beside_data meaning=\"%s\"",
                      warning.text);
         }
@@ -245,10 +245,10 @@ void bootstrap_watch(struct engine *engine)
 
 void bootstrap_describe(const struct engine *engine, struct security_stats *out)
 {
-    if (atomic_load(&engine->founding.is_in_etcd)) {
+    if (atomic_load(&engine->bootstrap_warnings.is_in_etcd)) {
         explain_etcd(engine->settings, &out->warnings[NODE_STATS_WARNING_ETCD]);
     }
-    (void)explain_neighbors(engine, &out->warnings[NODE_STATS_WARNING_UNUSED]);
+    (void)explain_nearby(engine, &out->warnings[NODE_STATS_WARNING_UNUSED]);
     (void)explain_alone(engine, &out->warnings[NODE_STATS_WARNING_ALONE]);
     explain_split(engine, &out->warnings[NODE_STATS_WARNING_ALONE]);
 }
@@ -256,17 +256,16 @@ void bootstrap_describe(const struct engine *engine, struct security_stats *out)
 void bootstrap_refresh(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    struct bootstrap_warnings *warnings = &engine->founding;
+    struct bootstrap_warnings *warnings = &engine->bootstrap_warnings;
     if (atomic_load(&warnings->is_in_etcd) && nearby_data_find_etcd(settings) == NULL) {
         atomic_store(&warnings->is_in_etcd, false);
     }
     uint32_t unused = 0;
-    if (warnings->neighbors.count > 0 &&
+    if (warnings->nearby.count > 0 &&
         (!warnings->is_stored || nearby_data_are_stored(settings))) {
-        for (uint32_t i = 0; i < warnings->neighbors.count; i++) {
-            unused |= nearby_data_is_unused(settings, &warnings->neighbors.items[i])
-                          ? 1u << i
-                          : 0;
+        for (uint32_t i = 0; i < warnings->nearby.count; i++) {
+            unused |=
+                nearby_data_is_unused(settings, &warnings->nearby.items[i]) ? 1u << i : 0;
         }
         if (atomic_load(&warnings->stage) == BOOTSTRAP_JOINED) {
             // If this fails, the next refresh tries again.

@@ -20,13 +20,13 @@ enum bootstrap_stage {
 };
 
 struct bootstrap_warnings {
-    struct nearby_data neighbors;
+    struct nearby_data nearby;
     char shown[NEARBY_DATA_MAX][SETTINGS_PATH_BYTES]; // their absolute paths
     bool is_stored;                                   // the file lists them
     _Atomic uint32_t unused_mask;                     // of the neighbors
     _Atomic uint32_t stage;                           // enum bootstrap_stage
     atomic_bool is_in_etcd;                           // the data directory is also etcd's
-    bool has_logged_neighbors;
+    bool has_logged_nearby;
     bool has_logged_alone;
 };
 

@@ -63,7 +63,7 @@ static bool take_successor(struct disk_facts *found, const char *note)
  */
 int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
 {
-    bool *facts = found->hearing.start.facts;
+    bool *facts = found->peer_facts.start.facts;
     struct datadir_listing listing;
     struct superblock superblock;
     struct error note;
@@ -86,9 +86,9 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     facts[DISK_REPLACED] =
         has_note(files, NOTE_REPLACED, &note, &error) && take_successor(found, note.text);
     facts[WAS_OUTLIVED] |= has_note(files, NOTE_OUTLIVED, &note, &error) &&
-                           strcmp(note.text, found->hearing.settings->recover) == 0;
+                           strcmp(note.text, found->peer_facts.settings->recover) == 0;
     facts[WAS_FORCED] |= facts[SET_FORCE] && strcmp(note.text, FORCED) == 0;
-    (void)has_note(files, NOTE_STAYED, &found->hearing.stayed, &error);
+    (void)has_note(files, NOTE_STAYED, &found->peer_facts.stayed, &error);
     take_usage(facts, files);
     return error;
 }
@@ -102,32 +102,32 @@ int disk_facts_note(struct disk_facts *found,
                     const struct files *files,
                     const struct start_plan *plan)
 {
-    struct peer_facts *hearing = &found->hearing;
+    struct peer_facts *peer_facts = &found->peer_facts;
     enum start_action action = plan->action;
     struct error note;
     if (action == DO_YIELD && plan->reason == WHY_REPLACED) {
-        (void)error_set(&note, "%s %s", field_format_id(hearing->cluster_id).text,
-                        field_format_id(hearing->other).text);
+        (void)error_set(&note, "%s %s", field_format_id(peer_facts->cluster_id).text,
+                        field_format_id(peer_facts->other).text);
         return note_write(files, NOTE_REPLACED, note.text);
     }
     if (action == DO_NOTE_OUTLIVED || action == DO_YIELD) {
-        return note_write(files, action == DO_YIELD ? NOTE_TWICE : NOTE_OUTLIVED,
-                          hearing->start.facts[SET_FORCE] ? FORCED
-                                                          : hearing->settings->recover);
+        return note_write(
+            files, action == DO_YIELD ? NOTE_TWICE : NOTE_OUTLIVED,
+            peer_facts->start.facts[SET_FORCE] ? FORCED : peer_facts->settings->recover);
     }
     if (action != DO_NOTE_STAYED) {
         return 0;
     }
-    (void)error_set(&note, "%s %.500s", field_format_id(hearing->other).text,
-                    hearing->stayed.text);
-    hearing->stayed = note;
+    (void)error_set(&note, "%s %.500s", field_format_id(peer_facts->other).text,
+                    peer_facts->stayed.text);
+    peer_facts->stayed = note;
     return note_write(files, NOTE_STAYED, note.text);
 }
 
 /* Forgets that a recovery setting was spent once it is removed or changed, so it can act again. */
 int disk_facts_drop_outlived(const struct disk_facts *found, const struct files *files)
 {
-    const bool *facts = found->hearing.start.facts;
+    const bool *facts = found->peer_facts.start.facts;
     return facts[WAS_OUTLIVED] || facts[WAS_FORCED] ? 0
                                                     : note_remove(files, NOTE_OUTLIVED);
 }
@@ -140,7 +140,7 @@ int disk_facts_drop_outlived(const struct disk_facts *found, const struct files 
  */
 static bool find_renamed(struct disk_facts *found)
 {
-    const struct settings *settings = found->hearing.settings;
+    const struct settings *settings = found->peer_facts.settings;
     char single[sizeof settings->data + sizeof "/" SETTINGS_NAME_DEFAULT];
     (void)snprintf(single, sizeof single, "%s/" SETTINGS_NAME_DEFAULT, settings->data);
     bool is_hidden = nearby_data_is_node(single);
@@ -160,8 +160,8 @@ static bool find_renamed(struct disk_facts *found)
 /* Looks before the directory is created, so that a refused start leaves no new one behind. */
 enum engine_exit disk_facts_take_paths(struct disk_facts *found, struct error *out_error)
 {
-    const struct settings *settings = found->hearing.settings;
-    bool *facts = found->hearing.start.facts;
+    const struct settings *settings = found->peer_facts.settings;
+    bool *facts = found->peer_facts.start.facts;
     struct files files;
     struct error unused; // opening the directory reports it
     enum engine_exit code =
@@ -212,35 +212,35 @@ enum engine_exit disk_facts_explain(const struct disk_facts *found,
                                     const struct address_book *book,
                                     struct error *out)
 {
-    const struct peer_facts *hearing = &found->hearing;
-    const struct settings *settings = hearing->settings;
-    const struct id_text cluster = field_format_id(hearing->cluster_id);
-    const struct id_text other = field_format_id(hearing->other);
+    const struct peer_facts *peer_facts = &found->peer_facts;
+    const struct settings *settings = peer_facts->settings;
+    const struct id_text cluster = field_format_id(peer_facts->cluster_id);
+    const struct id_text other = field_format_id(peer_facts->other);
     struct error texts[8] = {0};
     disk_facts_add_way_in(settings, &texts[0]);
     const struct start_word words[] = {
         {"join", texts[0].text},
         {"cluster", cluster.text},
         {"other",
-         hearing->start.facts[DISK_REPLACED] ? found->successor.text : other.text},
-        {"newer", format_names(book, hearing->newer, &texts[1])},
-        {"unproven", format_names(book, hearing->unproven, &texts[2])},
-        {"unwilling", format_names(book, hearing->unwilling, &texts[3])},
-        {"unranked", format_names(book, hearing->swap.unranked, &texts[4])},
-        {"silent", format_names(book, hearing->swap.silent, &texts[5])},
-        {"formed", hearing->swap.formed != 0
-                       ? format_names(book, hearing->swap.formed, &texts[6])
+         peer_facts->start.facts[DISK_REPLACED] ? found->successor.text : other.text},
+        {"newer", format_names(book, peer_facts->newer, &texts[1])},
+        {"unproven", format_names(book, peer_facts->unproven, &texts[2])},
+        {"unwilling", format_names(book, peer_facts->unwilling, &texts[3])},
+        {"unranked", format_names(book, peer_facts->swap.unranked, &texts[4])},
+        {"silent", format_names(book, peer_facts->swap.silent, &texts[5])},
+        {"formed", peer_facts->swap.formed != 0
+                       ? format_names(book, peer_facts->swap.formed, &texts[6])
                        : "other members"},
-        {"best", format_names(book, 1u << hearing->swap.best, &texts[7])},
-        {"found", hearing->swap.data.text},
-        {"later", hearing->later.text},
+        {"best", format_names(book, 1u << peer_facts->swap.best, &texts[7])},
+        {"found", peer_facts->swap.data.text},
+        {"later", peer_facts->later.text},
         {"node", settings->nodes[settings->node_index].name},
         {"directory", settings->data_directory},
         {"data", settings->as_etcd.directory},
         {"url", settings->join_url},
         {"backup", settings->restore},
         {"recover", settings->recover},
-        {"survivor", hearing->recovery.node},
+        {"survivor", peer_facts->recovery.node},
         {"kept", found->kept.text},
         {"restored", found->restored.text},
         {"detail", found->detail.text},

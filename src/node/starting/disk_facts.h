@@ -10,7 +10,7 @@
 #include "start/peer_facts.h"
 
 struct disk_facts {
-    struct peer_facts hearing;
+    struct peer_facts peer_facts;
     struct paxos_id stored_id; // the cluster in the superblock
     struct datadir_name kept;
     struct error restored;  // when, and from which backup

@@ -119,10 +119,11 @@ static bool is_wiped_member(const struct paxos_config *config,
  * For a node that has data: finds out whether the URL of --join leads to its own cluster, so that
  * the start can refuse a mistake. Silence is no error, because a member does not need the URL.
  */
-void membership_ask_url(struct member_index_sources *sources, struct peer_facts *hearing)
+void membership_ask_url(struct member_index_sources *sources,
+                        struct peer_facts *peer_facts)
 {
     const struct paxos_config *config = &sources->config;
-    bool *facts = hearing->start.facts;
+    bool *facts = peer_facts->start.facts;
     struct join_listing listing;
     struct error unused;
     bool may_open = false;
@@ -137,8 +138,8 @@ void membership_ask_url(struct member_index_sources *sources, struct peer_facts 
     facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);
     facts[URL_STRANGE] = !is_in_touch(sources, &listing.book);
     facts[URL_ABSENT] = is_absent(sources->settings, &listing.book);
-    hearing->other = listing.cluster_id;
-    facts[DISK_STAYED] = peer_facts_has_stayed(hearing, listing.cluster_id);
+    peer_facts->other = listing.cluster_id;
+    facts[DISK_STAYED] = peer_facts_has_stayed(peer_facts, listing.cluster_id);
     if (!facts[URL_OTHER]) {
         sources->told = listing.book;
     }

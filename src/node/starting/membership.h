@@ -21,7 +21,8 @@ struct membership {
 enum engine_exit membership_ask_to_join(struct member_index_sources *sources,
                                         struct error *out_error);
 /* For a directory with a Config: finds the facts URL_*. */
-void membership_ask_url(struct member_index_sources *sources, struct peer_facts *hearing);
+void membership_ask_url(struct member_index_sources *sources,
+                        struct peer_facts *peer_facts);
 void membership_warn_of_other_list(const struct settings *settings,
                                    const struct seating *seating);
 

@@ -9,40 +9,39 @@
 
 static bool load_base(const struct files *files,
                       const struct wal_recovery *recovery,
-                      struct offline_replay *survivor,
+                      struct offline_replay *replay,
                       struct error *out_error)
 {
     const struct wal_base *base = &recovery->base;
     struct state_file file;
-    survivor->head =
-        (struct snapshot_head){.cluster_id = recovery->core.config.cluster_id,
-                               .slot = base->slot,
-                               .chain = base->chain,
-                               .time_ms = base->time_ms};
+    replay->head = (struct snapshot_head){.cluster_id = recovery->core.config.cluster_id,
+                                          .slot = base->slot,
+                                          .chain = base->chain,
+                                          .time_ms = base->time_ms};
     if (base->slot == 0) {
-        survivor->kv = kv_new();
-        CHECK(survivor->kv != NULL);
+        replay->kv = kv_new();
+        CHECK(replay->kv != NULL);
         return true;
     }
-    survivor->kv = state_file_load(files, recovery, &file);
-    if (survivor->kv == NULL) {
+    replay->kv = state_file_load(files, recovery, &file);
+    if (replay->kv == NULL) {
         return error_set(out_error, "%s.", file.why.text);
     }
     if (origin_is_one(base->origin)) {
-        origin_enter_cluster(survivor->kv, survivor->head.cluster_id);
+        origin_enter_cluster(replay->kv, replay->head.cluster_id);
     }
-    survivor->decided_revision = kv_revision(survivor->kv);
+    replay->decided_revision = kv_revision(replay->kv);
     return true;
 }
 
 /* Returns false if this release cannot apply the slot, which may then be partly applied. */
-static bool apply_slot(struct offline_replay *survivor,
+static bool apply_slot(struct offline_replay *replay,
                        const struct paxos_entry *entry,
                        struct cs_view payload,
                        struct error *out_error)
 {
     struct slot_run run;
-    slot_begin(&run, survivor->kv, entry, payload);
+    slot_begin(&run, replay->kv, entry, payload);
     while (slot_next(&run)) {
     }
     if (!slot_end(&run)) {
@@ -50,24 +49,24 @@ static bool apply_slot(struct offline_replay *survivor,
         error_add(out_error, ".");
         return false;
     }
-    survivor->head.slot = entry->slot;
-    survivor->head.chain = entry->chain;
-    survivor->head.time_ms = entry->time_ms;
-    if (entry->slot <= survivor->decided) {
-        survivor->decided_revision = kv_revision(survivor->kv);
+    replay->head.slot = entry->slot;
+    replay->head.chain = entry->chain;
+    replay->head.time_ms = entry->time_ms;
+    if (entry->slot <= replay->decided) {
+        replay->decided_revision = kv_revision(replay->kv);
     }
     return true;
 }
 
-static void note_lost_slots(const struct wal *wal, struct offline_replay *survivor)
+static void note_lost_slots(const struct wal *wal, struct offline_replay *replay)
 {
     size_t count = 0;
     const struct wal_damage *damages = wal_damages(wal, &count);
-    (void)error_set(&survivor->damage, "slot %llu of %llu cannot be read",
-                    (unsigned long long)survivor->head.slot + 1,
-                    (unsigned long long)survivor->length);
+    (void)error_set(&replay->damage, "slot %llu of %llu cannot be read",
+                    (unsigned long long)replay->head.slot + 1,
+                    (unsigned long long)replay->length);
     for (size_t i = 0; i < count; i++) {
-        error_add(&survivor->damage, "; log-%010llu is damaged at offset %llu",
+        error_add(&replay->damage, "; log-%010llu is damaged at offset %llu",
                   (unsigned long long)damages[i].segment,
                   (unsigned long long)damages[i].from_bytes);
     }
@@ -75,21 +74,20 @@ static void note_lost_slots(const struct wal *wal, struct offline_replay *surviv
 
 /* Stops at the first lost slot: applying later ones would give a state that never existed. */
 static bool
-apply_log(struct wal *wal, struct offline_replay *survivor, struct error *out_error)
+apply_log(struct wal *wal, struct offline_replay *replay, struct error *out_error)
 {
     struct wal_slice slice = {0};
     bool is_read = true;
-    while (is_read && survivor->head.slot < survivor->length) {
-        if (wal_read(wal, survivor->head.slot + 1, survivor->length,
-                     LIMIT_MESSAGE_ENTRIES, LIMIT_MESSAGE_BYTES, &slice) != WAL_OK) {
+    while (is_read && replay->head.slot < replay->length) {
+        if (wal_read(wal, replay->head.slot + 1, replay->length, LIMIT_MESSAGE_ENTRIES,
+                     LIMIT_MESSAGE_BYTES, &slice) != WAL_OK) {
             is_read = error_set(out_error, "%s", wal_error(wal));
         } else if (slice.entry_count == 0) {
-            note_lost_slots(wal, survivor);
+            note_lost_slots(wal, replay);
             break;
         }
         for (uint32_t i = 0; is_read && i < slice.entry_count; i++) {
-            is_read =
-                apply_slot(survivor, &slice.entries[i], slice.payloads[i], out_error);
+            is_read = apply_slot(replay, &slice.entries[i], slice.payloads[i], out_error);
         }
     }
     wal_slice_fini(&slice);
@@ -110,7 +108,7 @@ static bool is_learner(const struct paxos_config *config, struct paxos_id incarn
 static int read_log(const struct files *files,
                     struct wal *wal,
                     const struct wal_recovery *recovery,
-                    struct offline_replay *survivor,
+                    struct offline_replay *replay,
                     struct error *out_error)
 {
     const struct paxos_recovered *core = &recovery->core;
@@ -122,51 +120,51 @@ static int read_log(const struct files *files,
         (void)error_set(out_error, "it contains no writes of a cluster.");
         return ENGINE_EXIT_DIRECTORY;
     }
-    survivor->accepted = core->accepted;
-    survivor->length = core->length;
-    survivor->decided = core->decided_whole;
-    survivor->members = paxos_config_members(&core->config);
-    survivor->is_learner = is_learner(&core->config, recovery->incarnation);
-    survivor->is_torn = recovery->torn_blocks > 0;
+    replay->accepted = core->accepted;
+    replay->length = core->length;
+    replay->decided = core->decided_whole;
+    replay->members = paxos_config_members(&core->config);
+    replay->is_learner = is_learner(&core->config, recovery->incarnation);
+    replay->is_torn = recovery->torn_blocks > 0;
     if (recovery->staleness != WAL_STALE_NONE) {
-        (void)error_set(&survivor->damage, "%s", recovery->message);
+        (void)error_set(&replay->damage, "%s", recovery->message);
     }
-    if (!load_base(files, recovery, survivor, out_error) ||
-        !apply_log(wal, survivor, out_error)) {
-        kv_destroy(&survivor->kv);
+    if (!load_base(files, recovery, replay, out_error) ||
+        !apply_log(wal, replay, out_error)) {
+        kv_destroy(&replay->kv);
         return ENGINE_EXIT_DAMAGED;
     }
-    survivor->head.revision = kv_revision(survivor->kv);
-    survivor->head.state = kv_digest(survivor->kv);
-    survivor->head.level = kv_level(survivor->kv);
+    replay->head.revision = kv_revision(replay->kv);
+    replay->head.state = kv_digest(replay->kv);
+    replay->head.level = kv_level(replay->kv);
     return ENGINE_EXIT_OK;
 }
 
 int offline_replay_read_files(const struct files *files,
-                              struct offline_replay *out_survivor,
+                              struct offline_replay *out_replay,
                               struct error *out_error)
 {
     struct wal *wal = NULL;
     struct wal_recovery recovery;
-    *out_survivor = (struct offline_replay){0};
+    *out_replay = (struct offline_replay){0};
     enum wal_status status = datadir_open_log(&wal, files, &recovery);
     if (status != WAL_OK) {
         (void)error_set(out_error, "%s", recovery.message);
         return status == WAL_UNUSABLE ? ENGINE_EXIT_DIRECTORY : ENGINE_EXIT_DAMAGED;
     }
-    (void)halted_read(files, out_survivor->halted);
-    int code = read_log(files, wal, &recovery, out_survivor, out_error);
+    (void)halted_read(files, out_replay->halted);
+    int code = read_log(files, wal, &recovery, out_replay, out_error);
     wal_close(&wal);
     return code;
 }
 
 int offline_replay_read_locked(const struct files *files,
                                const char *directory,
-                               struct offline_replay *out_survivor,
+                               struct offline_replay *out_replay,
                                struct error *out_error)
 {
     struct error why = {0};
-    int code = offline_replay_read_files(files, out_survivor, &why);
+    int code = offline_replay_read_files(files, out_replay, &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error,
                         "the data directory %s cannot be recovered: %s Use the "
@@ -190,7 +188,7 @@ int offline_replay_read_locked(const struct files *files,
 }
 
 int offline_replay_read(const char *directory,
-                        struct offline_replay *out_survivor,
+                        struct offline_replay *out_replay,
                         struct error *out_error)
 {
     struct files files;
@@ -202,7 +200,7 @@ int offline_replay_read(const char *directory,
                                 sizeof out_error->text) != 0) {
         return ENGINE_EXIT_DIRECTORY;
     }
-    code = offline_replay_read_locked(&files, directory, out_survivor, out_error);
+    code = offline_replay_read_locked(&files, directory, out_replay, out_error);
     files_close_directory(&files);
     return code;
 }

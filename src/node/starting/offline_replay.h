@@ -33,18 +33,18 @@ struct offline_replay {
  * (the directory is missing, empty or in use).
  */
 int offline_replay_read(const char *directory,
-                        struct offline_replay *out_survivor,
+                        struct offline_replay *out_replay,
                         struct error *out_error);
 
 /* Like offline_replay_read(), for a directory that the caller has opened and locked. */
 int offline_replay_read_locked(const struct files *files,
                                const char *directory,
-                               struct offline_replay *out_survivor,
+                               struct offline_replay *out_replay,
                                struct error *out_error);
 
 /* Like offline_replay_read(), for open files. The error message does not name the directory. */
 int offline_replay_read_files(const struct files *files,
-                              struct offline_replay *out_survivor,
+                              struct offline_replay *out_replay,
                               struct error *out_error);
 
 #endif

@@ -49,23 +49,22 @@ static struct paxos_config draw_config(const struct settings *settings,
 static bool write_cluster(const struct files *stage, void *context, struct error *out_why)
 {
     const struct recover_job *job = context;
-    const struct offline_replay *survivor = job->survivor;
-    struct snapshot_head head = survivor->head;
+    const struct offline_replay *replay = job->replay;
+    struct snapshot_head head = replay->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
-    restore_prepare(survivor->kv, &head, "", job->jump);
+    restore_prepare(replay->kv, &head, "", job->jump);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
     struct paxos_config config = draw_config(job->settings, base.origin, &job->chance);
-    config.cluster_id =
-        origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
+    config.cluster_id = origin_mark_successor(config.cluster_id, replay->head.cluster_id);
     // A node that starts as etcd, and this command, take the node's name from its book.
     struct address_book book = {.own_seat = job->settings->node_index};
     memcpy(book.cards[book.own_seat].name, job->settings->nodes[book.own_seat].name,
            CARD_NAME_BYTES);
     int error = restored_format_member(stage, &base, &config);
     error = error != 0 ? error : members_writer_write(stage, &book);
-    return error == 0 ? state_file_write(stage, survivor->kv, &head, out_why)
+    return error == 0 ? state_file_write(stage, replay->kv, &head, out_why)
                       : error_set(out_why, "%s", files_strerror(error).text);
 }
 
@@ -113,11 +112,11 @@ int recover_read(struct recover_job *job, struct error *out_error)
         return ENGINE_EXIT_DIRECTORY;
     }
     int code = offline_replay_read_locked(job->files, settings->data_directory,
-                                          job->survivor, out_error);
+                                          job->replay, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    const struct backup data = {.kv = job->survivor->kv};
+    const struct backup data = {.kv = job->replay->kv};
     return restore_choose_jump(settings, &(struct restore_order){0}, &data, &job->jump,
                                out_error);
 }

@@ -21,7 +21,7 @@ struct recover_chance {
 struct recover_job {
     const struct settings *settings;
     const struct files *files; // locked and settled
-    struct offline_replay *survivor;
+    struct offline_replay *replay;
     struct recover_chance chance;
     bool renames;             // the settings' name is meant to replace the directory's
     uint64_t jump;            // of the revision, after recover_read()

@@ -31,7 +31,7 @@ int restore_write(const struct files *files,
                   struct kv *kv,
                   const struct snapshot_head *head,
                   struct paxos_id incarnation,
-                  struct progress_bar *meter,
+                  struct progress_bar *progress,
                   struct error *out_error)
 {
     struct wal_base base = snapshot_base_of(head);
@@ -47,7 +47,7 @@ int restore_write(const struct files *files,
     struct error why = {0};
     if (error != 0) {
         (void)error_set(&why, "%s", files_strerror(error).text);
-    } else if (state_file_write_shown(files, kv, head, meter, &why)) {
+    } else if (state_file_write_shown(files, kv, head, progress, &why)) {
         return ENGINE_EXIT_OK;
     }
     (void)error_set(
@@ -72,7 +72,7 @@ bool restore_write_cleared(const struct files *files,
 static int write_directory(const struct settings *settings,
                            struct kv *kv,
                            const struct snapshot_head *head,
-                           struct progress_bar *meter,
+                           struct progress_bar *progress,
                            struct error *out_error)
 {
     struct files files;
@@ -85,7 +85,7 @@ static int write_directory(const struct settings *settings,
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    code = restore_write(&files, kv, head, directory_draw_id(), meter, &why);
+    code = restore_write(&files, kv, head, directory_draw_id(), progress, &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
                         why.text);
@@ -146,5 +146,6 @@ int restore_directory(const struct settings *settings,
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,
                                       .keys = kv_item_count(backup->kv)};
-    return write_directory(settings, backup->kv, &backup->head, order->meter, out_error);
+    return write_directory(settings, backup->kv, &backup->head, order->progress,
+                           out_error);
 }

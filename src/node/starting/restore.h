@@ -16,7 +16,7 @@ struct restore_order { // only directories with the same word and jump form a cl
     const char *word;
     bool has_jump; // otherwise the settings or the backup's writer decide it
     uint64_t jump;
-    struct progress_bar *meter;
+    struct progress_bar *progress;
 };
 
 struct restored {
@@ -59,7 +59,7 @@ int restore_write(const struct files *files,
                   struct kv *kv,
                   const struct snapshot_head *head,
                   struct paxos_id incarnation,
-                  struct progress_bar *meter,
+                  struct progress_bar *progress,
                   struct error *out_error);
 
 /* Likewise, into a directory from which the caller has removed all files of a node. */

@@ -144,7 +144,7 @@ enum engine_exit restore_setting_write(struct restore_setting *restore,
                                        const struct files *files,
                                        struct error *out_error)
 {
-    const struct settings *settings = found->hearing.settings;
+    const struct settings *settings = found->peer_facts.settings;
     struct backup backup = {0};
     uint64_t jump = 0;
     enum engine_exit code = ENGINE_EXIT_OK;
@@ -169,8 +169,8 @@ void restore_setting_look(const struct restore_setting *restore,
                           struct disk_facts *found,
                           uint64_t now_ms)
 {
-    bool *facts = found->hearing.start.facts;
-    uint64_t state = look_at_file(found->hearing.settings->restore, &found->failure);
+    bool *facts = found->peer_facts.start.facts;
+    uint64_t state = look_at_file(found->peer_facts.settings->restore, &found->failure);
     facts[FILES_CHANGED] = state != restore->file_state;
     facts[FILES_BAD] =
         state == 0 || (found->failure.text[0] != '\0' && !facts[FILES_CHANGED] &&

@@ -20,7 +20,7 @@ enum { WATCH_EVERY_MS = 100, STABLE_MS = 1000 };
 
 static bool *facts_of(struct starting *starting)
 {
-    return starting->found.hearing.start.facts;
+    return starting->found.peer_facts.start.facts;
 }
 
 /*
@@ -35,7 +35,8 @@ static enum start_action step(struct starting *starting,
     if (*code != ENGINE_EXIT_OK) {
         return DO_REFUSE;
     }
-    const struct start_plan plan = start_step(&starting->found.hearing.start, phase, 0);
+    const struct start_plan plan =
+        start_step(&starting->found.peer_facts.start, phase, 0);
     if (plan.action == DO_REFUSE || plan.action == DO_YIELD) {
         *code = disk_facts_explain(&starting->found, plan.reason, NULL, out_error);
     }
@@ -162,13 +163,13 @@ enum engine_exit starting_look(struct starting *starting,
         takeover_rename(&starting->renamed);
     }
     settings = starting->renamed.node_count > 0 ? &starting->renamed : settings;
-    peer_facts_take_settings(&found->hearing, settings);
+    peer_facts_take_settings(&found->peer_facts, settings);
     code = code == ENGINE_EXIT_OK ? disk_facts_take_paths(found, out_error) : code;
     if (step(starting, START_LOOKED, &code, out_error) == DO_STAGE) {
         code = enter_stage(starting, settings, out_error);
     }
     if (starting_has(starting, WAS_STAGED)) {
-        peer_facts_take_settings(&found->hearing, &starting->staged);
+        peer_facts_take_settings(&found->peer_facts, &starting->staged);
     }
     return code;
 }
@@ -194,24 +195,24 @@ enum engine_exit starting_lock(struct engine *engine, struct error *out_error)
 /* A directory that cannot be recovered stays as it is. The node runs on it, if it has its name. */
 static enum engine_exit recover(struct engine *engine, struct error *out_error)
 {
-    struct offline_replay survivor = {0};
-    struct recover_job job = {engine->settings, &engine->files, &survivor,
+    struct offline_replay replay = {0};
+    struct recover_job job = {engine->settings, &engine->files, &replay,
                               .chance = recover_draw_chance(),
                               .renames = engine->starting->is_renamed};
     log_line(LOG_LEVEL_INFO, "event=recovery_begins");
     int code = recover_read(&job, out_error);
-    if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
+    if (code == ENGINE_EXIT_OK && replay.damage.text[0] != '\0') {
         (void)error_set(out_error,
                         "its log is incomplete: %s. Choose another survivor. Or give "
                         "up the later writes: restore a backup, or run consens recover "
                         "--force --partial",
-                        survivor.damage.text);
+                        replay.damage.text);
         code = ENGINE_EXIT_DAMAGED;
     }
     if (code != ENGINE_EXIT_OK) {
         engine->starting->found.failure = *out_error;
         facts_of(engine->starting)[WAS_FAILURE] = true;
-        kv_destroy(&survivor.kv);
+        kv_destroy(&replay.kv);
         return job.renames ? (enum engine_exit)code : ENGINE_EXIT_OK;
     }
     code = recover_write(&job, out_error);
@@ -220,13 +221,13 @@ static enum engine_exit recover(struct engine *engine, struct error *out_error)
                  "event=cluster_recovered revision=%llu keys=%llu kept=%s/%s meaning=\""
                  "%s made this node a new cluster of one. Writes that only the "
                  "lost nodes had are lost\"",
-                 (unsigned long long)survivor.head.revision,
-                 (unsigned long long)kv_item_count(survivor.kv),
+                 (unsigned long long)replay.head.revision,
+                 (unsigned long long)kv_item_count(replay.kv),
                  engine->settings->data_directory, job.kept.text,
                  starting_has(engine->starting, SET_FORCE) ? "force-new-cluster"
                                                            : "server/recover");
     }
-    kv_destroy(&survivor.kv);
+    kv_destroy(&replay.kv);
     return (enum engine_exit)code;
 }
 
@@ -264,7 +265,7 @@ replace_files(struct engine *engine, enum start_action action, struct error *out
                               out_error);
     }
     if (action == DO_RESTORE) {
-        return restore_setting_write(&starting->restoring, &starting->found,
+        return restore_setting_write(&starting->restore_setting, &starting->found,
                                      &engine->files, out_error);
     }
     if (action == DO_IMPORT) {
@@ -319,12 +320,12 @@ static void note(struct engine *engine, const struct start_plan *plan)
 enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
 {
     struct starting *starting = engine->starting;
-    struct peer_facts *hearing = &starting->found.hearing;
+    struct peer_facts *peer_facts = &starting->found.peer_facts;
     struct member_index_sources *sources = &engine->membership.sources;
     enum engine_exit code = ENGINE_EXIT_OK;
     sources->config = engine->recovery.core.config;
     sources->incarnation = engine->recovery.incarnation;
-    peer_facts_take_config(hearing, &sources->config, engine->recovery.base.origin);
+    peer_facts_take_config(peer_facts, &sources->config, engine->recovery.base.origin);
     enum start_action action = step(starting, START_OPENED, &code, out_error);
     if (action == DO_ASK_TO_JOIN) {
         code = membership_ask_to_join(sources, out_error);
@@ -334,7 +335,7 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
             code = ENGINE_EXIT_OK;
         }
     } else if (action == DO_ASK_URL) {
-        membership_ask_url(sources, hearing);
+        membership_ask_url(sources, peer_facts);
         if (step(starting, START_OPENED, &code, out_error) == DO_YIELD) {
             note(engine, &(struct start_plan){DO_YIELD, .reason = WHY_REPLACED});
         }
@@ -343,7 +344,7 @@ enum engine_exit starting_seat(struct engine *engine, struct error *out_error)
         return code;
     }
     if (member_index_choose(sources, &engine->membership.seating)) {
-        peer_facts_take_seating(hearing, &engine->membership.seating);
+        peer_facts_take_seating(peer_facts, &engine->membership.seating);
     } else {
         facts_of(starting)[DISK_MISPLACED] = true;
         halt_message_misplaced(engine, &starting->found.detail);
@@ -407,7 +408,7 @@ static void act(struct engine *engine, const struct start_plan *plan)
 void starting_watch(struct engine *engine, uint64_t now_ms)
 {
     struct starting *starting = engine->starting;
-    struct peer_facts *hearing = &starting->found.hearing;
+    struct peer_facts *peer_facts = &starting->found.peer_facts;
     // A node that is about to vote or to serve must act on each message.
     bool is_regular = now_ms >= starting->watch_ms;
     if ((!is_regular && starting_has(starting, SEAT_FOLLOWS) &&
@@ -420,10 +421,10 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
     }
     if (is_regular && starting_has(starting, SET_RESTORE) &&
         !starting_has(starting, DISK_CONFIG)) {
-        restore_setting_look(&starting->restoring, &starting->found, now_ms);
+        restore_setting_look(&starting->restore_setting, &starting->found, now_ms);
     }
     const struct start_plan plan =
-        peer_facts_step(hearing, engine->replica, &engine->membership.seating, now_ms);
+        peer_facts_step(peer_facts, engine->replica, &engine->membership.seating, now_ms);
     if (is_regular) {
         starting->watch_ms = now_ms + WATCH_EVERY_MS;
         notify(engine, &plan, now_ms);
@@ -434,7 +435,7 @@ void starting_watch(struct engine *engine, uint64_t now_ms)
 /* The node has learned of its removal. True: server/rejoin makes it restart instead of exiting. */
 bool starting_rejoins(struct starting *starting)
 {
-    return start_step(&starting->found.hearing.start, START_REMOVED, 0).action ==
+    return start_step(&starting->found.peer_facts.start, START_REMOVED, 0).action ==
            DO_RESTART;
 }
 

@@ -26,7 +26,7 @@ struct starting { // begins as zero, and lasts as long as the process
     struct settings renamed; // from then on; before, it has no nodes
     bool is_reseated;        // the next run takes the own seat of `book` (Z6)
     struct address_book book;
-    struct restore_setting restoring;
+    struct restore_setting restore_setting;
     struct start_notice notices[START_WARNINGS];
     uint64_t watch_ms; // of the next regular step
     // While the node runs on a stage (Z14):
@@ -37,10 +37,10 @@ struct starting { // begins as zero, and lasts as long as the process
 
 static inline bool starting_has(const struct starting *starting, enum start_fact fact)
 {
-    return starting->found.hearing.start.facts[fact];
+    return starting->found.peer_facts.start.facts[fact];
 }
 
-/* Begins a run. Its settings are then in found.hearing. `settings` must outlive the process. */
+/* Begins a run. Its settings are then in found.peer_facts. `settings` must outlive the process. */
 enum engine_exit starting_look(struct starting *starting,
                                const struct settings *settings,
                                struct error *out_error);

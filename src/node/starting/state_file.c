@@ -88,7 +88,7 @@ static bool submit(struct snapshot_worker *worker,
 static bool write_records(struct snapshot_worker *worker,
                           struct kv *kv,
                           const struct snapshot_head *head,
-                          struct progress_bar *meter,
+                          struct progress_bar *progress,
                           struct snapshot_notice *notice)
 {
     struct cs_buffer records = {0};
@@ -103,7 +103,7 @@ static bool write_records(struct snapshot_worker *worker,
                                             .data = view_of_buffer(&records)};
         is_written = records.bytes == 0 || submit(worker, &next, notice);
         done_bytes += records.bytes;
-        progress_bar_show(meter, "writing", done_bytes, kv_bytes(kv));
+        progress_bar_show(progress, "writing", done_bytes, kv_bytes(kv));
         records.bytes = 0;
     }
     kv_save_abandon(kv);
@@ -122,7 +122,7 @@ bool state_file_write(const struct files *files,
 bool state_file_write_shown(const struct files *files,
                             struct kv *kv,
                             const struct snapshot_head *head,
-                            struct progress_bar *meter,
+                            struct progress_bar *progress,
                             struct error *out_error)
 {
     struct snapshot_notice notice = {0};
@@ -135,7 +135,7 @@ bool state_file_write_shown(const struct files *files,
                                           .head = *head};
     kv_forget_login_key(kv);
     bool is_written = submit(worker, &begin, &notice) &&
-                      write_records(worker, kv, head, meter, &notice) &&
+                      write_records(worker, kv, head, progress, &notice) &&
                       submit(worker, &finish, &notice);
     snapshot_worker_destroy(&worker);
     if (!is_written) {

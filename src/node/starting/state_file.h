@@ -38,7 +38,7 @@ bool state_file_write(const struct files *files,
 bool state_file_write_shown(const struct files *files,
                             struct kv *kv,
                             const struct snapshot_head *head,
-                            struct progress_bar *meter,
+                            struct progress_bar *progress,
                             struct error *out_error);
 
 #endif

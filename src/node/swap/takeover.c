@@ -76,7 +76,7 @@ static void set_advertised(struct settings *settings, const char *address)
 static enum engine_exit
 read_own_files(struct disk_facts *found, struct own_files *out, struct error *out_error)
 {
-    const char *path = found->hearing.settings->data_directory;
+    const char *path = found->peer_facts.settings->data_directory;
     struct files files;
     struct address_book book;
     *out = (struct own_files){0};
@@ -315,8 +315,8 @@ static enum engine_exit choose(struct settings *settings,
     struct takeover *takeover = settings->takeover;
     struct disk_facts found = {0};
     struct own_files own;
-    bool *facts = found.hearing.start.facts;
-    peer_facts_take_settings(&found.hearing, settings);
+    bool *facts = found.peer_facts.start.facts;
+    peer_facts_take_settings(&found.peer_facts, settings);
     enum engine_exit code = read_own_files(&found, &own, out_error);
     if (code != ENGINE_EXIT_OK) {
         return code;
@@ -329,7 +329,7 @@ static enum engine_exit choose(struct settings *settings,
     facts[FILES_NESTED] = files->has_nested;
     facts[FILES_IN_MEMBER] = nearby_data_is_member(settings->as_etcd.directory);
     facts[FILES_IN_NATIVE] = nearby_data_has_node(settings->as_etcd.directory);
-    const struct start_plan plan = start_step(&found.hearing.start, START_AS_ETCD, 0);
+    const struct start_plan plan = start_step(&found.peer_facts.start, START_AS_ETCD, 0);
     if (plan.action == DO_REFUSE) {
         (void)error_set(&found.detail, "%s",
                         files->has_nested ? "member"
@@ -338,7 +338,7 @@ static enum engine_exit choose(struct settings *settings,
         return disk_facts_explain(&found, plan.reason, NULL, out_error);
     }
     if (plan.action == DO_TAKE_OVER || plan.action == DO_ASK_PORT) {
-        return begin_takeover(settings, &found.hearing.start, out_error);
+        return begin_takeover(settings, &found.peer_facts.start, out_error);
     }
     if (facts[DISK_CONFIG] || facts[DISK_RESTORED]) {
         settings->is_join =

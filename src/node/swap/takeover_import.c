@@ -210,9 +210,9 @@ import(struct engine *engine, struct backup *backup, struct error *out_error)
     }
     takeover_rank_describe(settings->takeover, backup->kv, is_whole);
     takeover_rank_take_facts(settings->takeover, &engine->files,
-                             found->hearing.start.facts);
-    found->hearing.start.facts[SEAT_ALONE] = settings->node_count == 1;
-    const struct start_plan plan = start_step(&found->hearing.start, START_READ, 0);
+                             found->peer_facts.start.facts);
+    found->peer_facts.start.facts[SEAT_ALONE] = settings->node_count == 1;
+    const struct start_plan plan = start_step(&found->peer_facts.start, START_READ, 0);
     if (plan.action == DO_REFUSE) {
         return disk_facts_explain(found, plan.reason, NULL, out_error);
     }
@@ -244,10 +244,11 @@ enum engine_exit takeover_import(struct engine *engine, struct error *out_error)
 bool takeover_import_adopt(struct engine *engine)
 {
     const struct paxos_id origin = replica_received(engine->replica)->origin;
-    log_line(LOG_LEVEL_INFO,
-             "event=etcd_data_fetched peer=%s meaning=\"that member has "
-             "the best log of etcd\"",
-             replica_name(engine->replica, replica_ranks(engine->replica)->best));
+    log_line(
+        LOG_LEVEL_INFO,
+        "event=etcd_data_fetched peer=%s meaning=\"that member has "
+        "the best log of etcd\"",
+        replica_name(engine->replica, replica_takeover_order(engine->replica)->best));
     struct error why;
     int error =
         note_write(&engine->files, NOTE_IMPORTING,
