@@ -22,6 +22,7 @@ static struct {
     bool loses_forwards; // of the follower
     bool loses_markers;  // which take the same connection
     size_t bytes_max;    // larger frames from and to the follower are lost; 0: no limit
+    bool has_sound_link; // that limit spares the link to the other follower
     bool is_blocked;     // by a lost test frame: the marker behind it is lost too
     uint32_t large_forwards;
     struct cs_buffer lost; // the first FORWARD frame that was lost
@@ -44,7 +45,8 @@ static bool passes(void *context, const struct nodes_frame *frame)
     bool is_lost =
         rig.is_blocked || (rig.is_cut && is_follower && is_leader) ||
         (rig.loses_forwards && is_forward) || (rig.loses_markers && is_marker(frame)) ||
-        (rig.bytes_max > 0 && is_follower && frame->bytes.bytes > rig.bytes_max);
+        (rig.bytes_max > 0 && is_follower && (is_leader || !rig.has_sound_link) &&
+         frame->bytes.bytes > rig.bytes_max);
     rig.is_blocked = is_lost && frame->kind == WIRE_REFUSED;
     rig.large_forwards += is_forward && frame->bytes.bytes > PACKET_BYTES;
     if (is_lost && is_forward && rig.lost.bytes == 0) {
@@ -519,6 +521,20 @@ static void begin_test_of_link(void)
     assert_true(mtu_probe_is_deciding(follower, rig.leader));
 }
 
+static void a_cut_lapses_after_10_s_although_large_frames_are_still_lost(void **state)
+{
+    (void)state;
+    const struct replica *follower = rig.nodes->node[rig.follower].replica;
+    rig.bytes_max = PACKET_BYTES;
+    rig.has_sound_link = true;
+    begin_test_of_link();
+    nodes_run(rig.nodes, 9000);
+    assert_false(mask_has(follower->view.heard_mask, rig.leader));
+    nodes_run(rig.nodes, 2000);
+    assert_true(mask_has(follower->view.heard_mask, rig.leader));
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 500), CS_CREATED);
+}
+
 static void a_large_write_waits_for_the_verdict_of_a_test(void **state)
 {
     (void)state;
@@ -615,6 +631,7 @@ int main(void)
         TEST(a_large_write_is_repeated_again_once_its_link_passes_a_test),
         TEST(a_link_that_is_losing_large_frames_gets_only_small_writes),
         TEST(small_writes_make_no_large_frame_on_a_losing_link),
+        TEST(a_cut_lapses_after_10_s_although_large_frames_are_still_lost),
         TEST(a_large_write_waits_for_the_verdict_of_a_test),
         TEST(a_large_write_does_not_wait_for_a_test_that_no_quorum_can_spare),
         TEST(a_cancelled_write_that_was_lost_stays_lost),
