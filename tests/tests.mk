@@ -417,9 +417,12 @@ clang-tidy: generated
 	@JOBS=$(JOBS) tests/tools/lint.sh c
 
 # It does not see that a protobuf message is read through its member `base`.
+# With several jobs, findings across files do not set its exit code, so any output fails the goal.
+CPPCHECK_DIR := build/cppcheck
 cppcheck: generated
-	@mkdir -p build/cppcheck
+	@mkdir -p $(CPPCHECK_DIR)
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \
 	    --suppress='unreadVariable:src/etcd/api/*' --suppress=unreadVariable:loadtest/protobuf.c \
-	    --cppcheck-build-dir=build/cppcheck $(LINT_FLAGS) $(LINT_FILES)
+	    --cppcheck-build-dir=$(CPPCHECK_DIR) $(LINT_FLAGS) $(LINT_FILES) 2>$(CPPCHECK_DIR)/findings; \
+	    code=$$?; ! grep . $(CPPCHECK_DIR)/findings && exit $$code
