@@ -3,7 +3,7 @@
 #
 #   make VARIANT=debug|release|asan|tsan|cov|fuzz   objects under build/VARIANT/
 #   make CC=clang                                   objects under build/clang-VARIANT/
-#   make CFLAGS=... LDFLAGS=...                     added to the project's flags
+#   make CPPFLAGS=... CFLAGS=... LDFLAGS=...        added to the project's flags
 #   make LTO=0                                      links faster; the program is a little slower
 #   make JOBS=1                                     one compiler at a time, not one for each core
 #   make WERROR=1                                   warnings are errors
@@ -36,7 +36,7 @@ endif
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: FORCE help all program generated deps run demo deb dist install install-program uninstall clean
+.PHONY: FORCE help all program generated deps locked-build run demo deb dist install install-program uninstall clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-18s %s\n", $$1, $$2}' Makefile tests/tests.mk
@@ -93,10 +93,13 @@ BRANCHES_aarch64 := -mbranch-protection=standard
 # longer to start than libc takes to finish.
 COPIES_x86_64 := $(if $(IS_CLANG),,-mstringop-strategy=libcall)
 
+# A distribution may choose another level, and a second definition would be a warning in each file.
+FORTIFY := $(if $(findstring -D_FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-D_FORTIFY_SOURCE=2)
+
 # Unoptimized or instrumented code hides ranges: the compiler then warns of impossible truncation.
 # With ASan, -Og compiles in two thirds of the time of -O1, and building takes longer than the tests.
 VARIANT_debug   := -O0 -g3 $(if $(IS_CLANG),,-Wno-format-truncation)
-VARIANT_release := -O2 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
+VARIANT_release := -O2 -g $(FORTIFY) -fstack-protector-strong \
     -fstack-clash-protection $(BRANCHES_$(MACHINE)) $(COPIES_$(MACHINE))
 VARIANT_asan    := -Og -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
@@ -105,7 +108,7 @@ VARIANT_cov     := -O0 -g -Wno-format-truncation
 
 BASE_FLAGS := -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I$(GENERATED) -fno-common -pthread \
     $(WARNINGS) $(if $(WERROR),-Werror) $(VARIANT_$(VARIANT)) $(SANITIZE_$(VARIANT))
-COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
+COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CPPFLAGS) $(CFLAGS)
 # The program and libconsens share their objects. Only the functions of client.h are visible.
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
@@ -113,7 +116,7 @@ LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -
     -lyaml -lcrypt $(if $(STATIC),$(STATIC) -Xlinker --wrap=_IO_new_fopen) -lpthread -lm
 
 # `make run` and `make demo` report each fifth of the build, not each file.
-ifeq ($(filter run demo,$(MAKECMDGOALS)),)
+ifeq ($(IS_BRIEF),)
 report = echo "$(1)"
 else
 report = $(patsubst $@=%,echo "Building consens: % %",$(filter $@=%,$(MILESTONES)))
@@ -132,7 +135,7 @@ CHECK_TREE = $(if $(shell test -x config/deps.sh && grep -q '^.!.*sh$$' config/d
 
 # What is missing is reported once, before anything is compiled. config/deps.sh has the list.
 DEPS = $(CHECK_TREE) \
-    $(foreach name,CC CFLAGS LDFLAGS AR OBJCOPY,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
+    $(foreach name,CC CPPFLAGS CFLAGS LDFLAGS AR OBJCOPY,$(name)='$(subst ','\'',$($(name)))') config/deps.sh
 $(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
 	@$(DEPS) --check run
 	@touch $@
@@ -160,7 +163,7 @@ LIBCONSENS := $(if $(filter debug release,$(VARIANT)),$(B)/$(SONAME) $(B)/libcon
 quoted = $(1) '$(subst ','\'',$(value $(1)))'
 all: program $(LIBCONSENS) ## build the program, build/consens, and libconsens
 	@$(if $(LIBCONSENS),printf 'define %s\n%s\nendef\n' $(foreach name,CC VARIANT WERROR \
-	    CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
+	    CPPFLAGS CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
 
 # A make that is killed must not leave a half-written file, which the next one would accept.
 FINISH = mv $@.new $@
@@ -258,13 +261,17 @@ deps: ## look for what building and running need; on Debian's family, install wh
 
 # These goals install missing packages first. A plain `make` never installs anything.
 $(B)/has-headers $(GENERATED)/etcd.pb-c.h $(GENERATED)/etcd.pb-c.c: \
-    | $(if $(filter run demo,$(MAKECMDGOALS)),deps) \
-    $(addprefix deps-,$(filter bench ui kubernetes,$(MAKECMDGOALS)))
+    | $(addprefix deps-,$(filter bench ui kubernetes,$(MAKECMDGOALS)))
 
-run: deps all ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
+# `make check` may start in another terminal meanwhile. Its build takes the same lock.
+locked-build: deps
+	@mkdir -p build
+	@flock -o build/lock $(MAKE) --no-print-directory all IS_BRIEF=1
+
+run: locked-build ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
 	@build/consens dev 3
 
-demo: deps all ## put on one node, get from all three, stop: exits 0 if it works
+demo: locked-build ## put on one node, get from all three, stop: exits 0 if it works
 	@config/scripts/demo.sh
 
 deb: ## build the Debian packages consens, consens-client, libconsens0 and libconsens-dev into build/deb

@@ -1,10 +1,10 @@
 #!/bin/sh
 # deps.sh [--check] PURPOSE...: looks for what these goals need (see `case` below), and is silent if all is there.
 # On Debian's family it installs what is missing, with sudo if necessary; with --check it never does. Otherwise it
-# prints one message and fails. It compiles as make does, with CC, CFLAGS and LDFLAGS.
+# prints one message and fails. It compiles as make does, with CC, CPPFLAGS, CFLAGS and LDFLAGS.
 set -eu
 set -f
-: "${CC:=gcc}" "${CFLAGS:=}" "${LDFLAGS:=}" "${AR:=ar}" "${OBJCOPY:=objcopy}"
+: "${CC:=gcc}" "${CPPFLAGS:=}" "${CFLAGS:=}" "${LDFLAGS:=}" "${AR:=ar}" "${OBJCOPY:=objcopy}"
 python=/usr/bin/python3 # the tests name this one, because it has the distribution's modules
 
 # PURPOSE KIND WHAT PACKAGE NAME. A library is HEADER or HEADER:LIBRARY. Of the packages `a|b` one is enough, and apt
@@ -30,6 +30,7 @@ run   program ${OBJCOPY%% *}                     binutils            objcopy
 run   program od                                 coreutils           od
 run   program awk                                mawk                awk
 run   program cmp                                diffutils           diffutils
+run   program flock                              util-linux          util-linux
 demo  program bash                               bash                Bash
 demo  program curl                               curl                curl
 test  library cmocka.h:cmocka                    libcmocka-dev       cmocka
@@ -38,7 +39,6 @@ check program $python                            python3             Python 3, a
 check module  zmq                                python3-zmq         pyzmq
 check module  msgpack                            python3-msgpack     msgpack for Python
 check program find                               findutils           findutils
-check program flock                              util-linux          util-linux
 check program jq                                 jq                  jq
 check program openssl                            openssl             OpenSSL's command
 check program pgrep                              procps              procps
@@ -118,7 +118,7 @@ builds() {
 #endif
 END
     echo 'int main(void) { return 0; }' >"$scratch/main.c"
-    eval "$CC $CFLAGS -w -E \"\$scratch/headers.c\" -o \"\$scratch/headers.i\" &&
+    eval "$CC $CPPFLAGS $CFLAGS -w -E \"\$scratch/headers.c\" -o \"\$scratch/headers.i\" &&
         $CC $CFLAGS $LDFLAGS -w \"\$scratch/main.c\" -o \"\$scratch/main\" -Wl,--no-as-needed $libraries"
 } >"$scratch/compiler" 2>&1 </dev/null
 
@@ -209,11 +209,11 @@ give_up() { # [REASON]: why nothing was installed
     if [ -n "$missing" ]; then
         echo "As root, run: apt-get update && apt-get satisfy --no-install-recommends '$missing'"
     elif is_debian; then
-        echo "This system's packages for them are installed. They are too old, or CC, CFLAGS, LDFLAGS or PATH hides them."
+        echo "This system's packages for them are installed. They are too old, or CC, CPPFLAGS, CFLAGS, LDFLAGS or PATH hides them."
     else
         echo "Install them with this system's package manager, the libraries with their headers."
     fi
-    [ -z "$report" ] || echo "If they are in another place, name it: CFLAGS=-IDIR, LDFLAGS='-LDIR -Wl,-rpath,DIR', PATH or PYTHONPATH."
+    [ -z "$report" ] || echo "If they are in another place, name it: CPPFLAGS=-IDIR, LDFLAGS='-LDIR -Wl,-rpath,DIR', PATH or PYTHONPATH."
     name_docker_and_fail
 } >&2
 

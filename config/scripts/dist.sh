@@ -66,7 +66,7 @@ for arch in "${@:2}"; do
     # security updates. The linker warns of each function that can load NSS modules, which standalone.c turns off.
     rm -rf "$tree" "$base/objects/consens"
     make install-program B="$base/objects" STATIC="$indirect" LTO=1 CC="$triplet-gcc" \
-        CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
+        CPPFLAGS= CFLAGS="--sysroot=$root -g0 -ffunction-sections -fdata-sections" \
         LDFLAGS="-B$root/usr/lib/$triplet -L$root/usr/lib/$triplet -static-pie \
             -Wl,--gc-sections,-z,now,-z,common-page-size=$page_bytes,-Map=$base/link.map" \
         DESTDIR= PREFIX=/usr/local TO="$tree" COMPLETER="$emulator $base/objects/consens" -s 2>&1 |

@@ -8,6 +8,6 @@ mkdir "$work/copy"
 cp -R --parents LICENSE Makefile config include src tests/tests.mk tests/interop/vectors.json "$work/copy"
 chown -R nobody "$work/copy"
 setpriv --reuid nobody --regid nogroup --clear-groups env -u WERROR -u MAKEFLAGS -u MAKELEVEL PATH=/usr/bin HOME=/nonexistent \
-    TZ=Asia/Tokyo LC_ALL=C.UTF-8 CFLAGS=-O1 make -C "$work/copy" dist ARCHES="$1" >"$work/node-make.log" 2>&1
+    TZ=Asia/Tokyo LC_ALL=C.UTF-8 CPPFLAGS=-D_FORTIFY_SOURCE=1 CFLAGS=-O1 make -C "$work/copy" dist ARCHES="$1" >"$work/node-make.log" 2>&1
 is 'make dist' 0 $?
 is 'the same bytes' "$(grep "$1" build/dist/SHA256SUMS || echo 'a first archive')" "$(cat "$work/copy/build/dist/SHA256SUMS")"

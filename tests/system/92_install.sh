@@ -11,7 +11,7 @@ mount -t tmpfs tmpfs "$to"
 cp -a /etc "$work/etc" && mount --bind "$work/etc" /etc # the loader's cache is there
 variant=$(basename "$(dirname "$(readlink -f "${CONSENS:-build/release/consens}")")")
 build=(make --no-print-directory WERROR="${WERROR:-}" VARIANT="$variant" CC="${CC:-gcc}"
-    CFLAGS="${CFLAGS:-}" LDFLAGS="${LDFLAGS:-}" LTO="${LTO:-1}")
+    CPPFLAGS="${CPPFLAGS:-}" CFLAGS="${CFLAGS:-}" LDFLAGS="${LDFLAGS:-}" LTO="${LTO:-1}")
 (umask 077 && "${build[@]}" install) >"$work/install.log" 2>&1
 is 'make install' 0 $?
 is 'everybody can read it, whatever the umask' '' "$(find "$to" ! -type l ! -perm -o=r)"

@@ -10,6 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # shellcheck source=tests/tools/runner.sh
 . tests/tools/runner.sh
 make=(make --no-print-directory -j"${JOBS:-$(nproc)}")
+locked=(flock -o build/lock "${make[@]}") # `make run` may be building in another terminal
 minutes=${MINUTES:-30}
 # The unit tests that take longest under a sanitizer.
 slow='datadir_crash paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
@@ -25,7 +26,7 @@ tier_test() {
 
 # No root, no downloads, and any version of the compiler: warnings are errors only with WERROR=1.
 tier_check() {
-    step build plain "${make[@]}" programs
+    build_step build 'sim sim-starts' "${locked[@]}" programs
     # The simulator gets the processor time that the other steps leave.
     {
         step sim counts nice -n 19 "${make[@]}" SEEDS=100 sim
@@ -40,7 +41,7 @@ tier_check() {
 # Warnings are errors from here on, so the flags are the project's own.
 be_strict() {
     export WERROR=1
-    unset CFLAGS LDFLAGS
+    unset CPPFLAGS CFLAGS LDFLAGS
 }
 
 tier_check_full() {
@@ -51,7 +52,7 @@ tier_check_full() {
     step fmt plain "${make[@]}" fmt
     step layers plain "${make[@]}" layers
     step tidy plain "${make[@]}" tidy
-    step build-gcc plain "${make[@]}" programs explorers released
+    build_step build-gcc 'lint build-sanitized' "${locked[@]}" programs explorers released
     step circles plain "${make[@]}" circles
     step purity plain "${make[@]}" purity
     step lincheck counts "${make[@]}" lincheck
@@ -65,6 +66,7 @@ tier_check_full() {
     wait
     step flood counts "${make[@]}" flood
     step mutants counts "${make[@]}" WHICH=sample mutants
+    build_step build-asan 'scenarios-asan fuzz-corpus' "${make[@]}" "$exposed" sanitized # in case build-sanitized was not chosen
     {
         step scenarios-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan scenarios
         step fuzz-corpus counts "${idle[@]}" "${make[@]}" fuzz-corpus
@@ -81,7 +83,7 @@ tier_check_release() {
     local with_dist=(sh -c 'make --no-print-directory dist && exec "$@"' -)
     local with_dist13=(sh -c 'tests/deploy/packages/debian13.sh --dist && BUILT=build/debian13/home/tester/consens/build exec "$@"' -)
     be_strict
-    prerequisite build "${make[@]}" programs explorers released
+    prerequisite build "${locked[@]}" programs explorers released
     step sim counts "${make[@]}" SEEDS=3000 sim
     step sim-starts counts build/release/sim --starts --seeds 1000
     step client-sim counts build/release/tests/unit/test_client_simulation 1 2000
@@ -104,7 +106,7 @@ tier_check_release() {
     step etcd-snapshots-many counts env KEYS=10000000 VALUE_BYTES=16 bash tests/system/etcd/snapshots.sh
     step patroni counts env FAULTS=all bash tests/system/etcd/patroni.sh
     step kubernetes counts "${make[@]}" PARTS=run kubernetes
-    step kubernetes-large counts "${make[@]}" PARTS=large kubernetes
+    step kubernetes-large counts "${make[@]}" PARTS=large kubernetes # needs 10 GB of memory
     for piece in kill hang power disk restart; do
         step "programs-$piece" counts "${make[@]}" ROWS= FAULTS="$piece-*" real-programs
     done
@@ -210,7 +212,7 @@ tier_check_release() {
 # One round. The number is the seconds that a search usually takes on two cores. A finding prints
 # the command as its replay, so the command names the seed.
 tier_soak() {
-    prerequisite build "${make[@]}" programs
+    prerequisite build "${locked[@]}" programs
     search sim 40 make sim FIRST_SEED="$seed" SEEDS=800
     search sim-starts 30 build/release/sim --starts --first "$seed" --seeds 200
     search chaos 80 make chaos MINUTES=1 SEED="$seed"

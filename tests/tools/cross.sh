@@ -15,7 +15,7 @@ done
 # Without the optimizer it takes a third of the time, but the compiler does not see ranges.
 flags="-O0 -g0 -U_FORTIFY_SOURCE -Wno-format-truncation"
 flags+=" -idirafter /usr/include -idirafter /usr/include/$(gcc -dumpmachine)"
-make --no-print-directory -j"${JOBS:-$(nproc)}" B=$to CC=$cross WERROR=1 LTO="${LTO:-1}" CFLAGS="$flags" \
+make --no-print-directory -j"${JOBS:-$(nproc)}" B=$to CC=$cross WERROR=1 LTO="${LTO:-1}" CPPFLAGS= CFLAGS="$flags" \
     LDFLAGS="-L$to/empty -Wl,--warn-unresolved-symbols" DESTDIR="$work" PREFIX=/usr COMPLETER=false \
     install >"$work/node-make.log" 2>&1
 is 'make install with a cross compiler' 0 $?

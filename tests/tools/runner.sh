@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # runner.sh: runs the tiers that check.sh defines. A tier NAME is a function tier_NAME (with _ for -)
-# that calls `step` or `search`, and `prerequisite`. The logs are in build/NAME.
+# that calls `step`, `build_step` or `search`, and `prerequisite`. The logs are in build/NAME.
 #
 #   list_tier NAME [PATTERN...]           prints the steps, with their stamps
 #   run_tier NAME [PATTERN...]            runs the steps
@@ -49,6 +49,18 @@ step() {
         [ "$mode" != resume ] || echo "$commit $passed $(date -u +%FT%TZ) $((SECONDS - started))" >"$stamp"
     fi
     echo "$passed $failed" >>"$counts"
+}
+
+# build_step NAME 'STEP...' COMMAND...: a plain step that also runs if one of these steps is chosen.
+# They run side by side, so their makes must find everything built. If the build fails, the run ends.
+build_step() {
+    local name=$1 user patterns=("${patterns[@]}")
+    for user in $2; do
+        [ "$mode" = list ] || ! is_due "$user" || patterns+=("$name")
+    done
+    is_due "$name" || return 0
+    step "$name" plain "${@:3}"
+    [ "$(tail -n 1 "$counts")" = '1 0' ] || { end_run; exit 1; }
 }
 
 # search NAME SECONDS COMMAND...: counts as one test. It starts only if the SECONDS that it usually

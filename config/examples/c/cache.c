@@ -84,7 +84,7 @@ static void on_event(const struct consens_event *event, void *context)
     struct cache *cache = context;
     pthread_mutex_lock(&cache->mutex);
     switch (event->kind) {
-    case CONSENS_EVENT_RESET: // the cluster no longer knows what was deleted: all keys follow
+    case CONSENS_EVENT_RESET: // deletions may have been missed: all keys follow
         clear(cache);
         cache->is_complete = false;
         break;

@@ -7,7 +7,7 @@
 read -ra languages <<<"${LANGUAGES:-c python javascript}"
 unset LIBDIR DESTDIR LD_LIBRARY_PATH
 make --no-print-directory WERROR="${WERROR:-}" VARIANT="${VARIANT:-release}" CC="${CC:-gcc}" CFLAGS="${CFLAGS:-}" \
-    LDFLAGS="${LDFLAGS:-}" LTO="${LTO:-1}" LDCONFIG= PREFIX="$work/prefix" install >"$work/install.log" 2>&1 ||
+    CPPFLAGS="${CPPFLAGS:-}" LDFLAGS="${LDFLAGS:-}" LTO="${LTO:-1}" LDCONFIG= PREFIX="$work/prefix" install >"$work/install.log" 2>&1 ||
     { cat "$work/install.log" && exit 1; }
 
 PYTHONPATH=$here/../support /usr/bin/python3 -B "$here/examples/main.py" "$consens" "$work" "${FORM:-short}" "${languages[@]}" >"$work/results"

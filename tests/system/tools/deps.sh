@@ -64,6 +64,8 @@ mkdir "$work/my headers" && touch "$work/my headers/yaml.h"
 try generated CFLAGS="-I'$work/my headers' ${CFLAGS:-}"
 is 'CFLAGS finds a header, and protoc stands in for protoc-c' '0 -Isrc/etcd/proto --c_out=build/generated src/etcd/proto/etcd.proto' \
     "$code $(cat "$state/protoc")"
+try deps CPPFLAGS="-I'$work/my headers' ${CPPFLAGS:-}"
+is 'so does CPPFLAGS' 0 "$code"
 
 rm "$state/include/yaml.h"
 mkdir "$state/include/nghttp2"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Only LTO=0 on its own command line gives a benchmark or an installation a program without LTO.
+# CPPFLAGS reach the compiler, and two makes take turns.
 # The compiler is a mock, whose output is a script that holds its arguments.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
@@ -16,7 +17,7 @@ for word; do
 done
 SH
 chmod +x mock
-unset MAKEFLAGS MAKELEVEL VARIANT LTO
+unset MAKEFLAGS MAKELEVEL VARIANT LTO CPPFLAGS CFLAGS
 
 build() {
     make CC=./mock LD=./mock OBJCOPY=true HOT=src/main.c DESTDIR=root PREFIX=/usr "$@" >log 2>&1 || cat log
@@ -32,6 +33,22 @@ is '... and then has nothing to do' '' "$(build && work_done)"
 is 'an exported LTO=0 counts for make' 0 "$(LTO=0 build && has_lto build/consens)"
 is 'make install follows neither it nor the last make' 1 "$(LTO=0 build install && has_lto root/usr/bin/consens)"
 is 'make install LTO=0' 0 "$(build install LTO=0 && has_lto root/usr/bin/consens)"
+
+defined() { grep -oE -- '-D(MINE|_FORTIFY_SOURCE=.)' build/release/src/main.o | xargs; }
+is 'CPPFLAGS rebuild the objects' '-D_FORTIFY_SOURCE=2 -DMINE' "$(CPPFLAGS=-DMINE build && defined)"
+is 'make install keeps those of the last make' '' "$(build install && work_done)"
+is 'their level of fortification replaces ours' -D_FORTIFY_SOURCE=3 "$(build CPPFLAGS=-D_FORTIFY_SOURCE=3 && defined)"
+
+# This script holds the lock in place of the build of `make check`.
+is_awaited() { grep -q -- "-> FLOCK .*:$(stat -c %i build/lock) " /proc/locks; }
+exec {lock}>build/lock
+flock "$lock"
+build run LTO=0 >/dev/null & # the mock program cannot run
+until_true 30 is_awaited
+is 'make run waits for another build' '0 -D_FORTIFY_SOURCE=3' "$? $(defined)"
+flock -u "$lock"
+wait $!
+is '... and then builds' -D_FORTIFY_SOURCE=2 "$(defined)"
 
 touch loadtest/bench/grpc.py # `make check` does not require grpcio
 like 'the benchmark refuses that program' 'no symbols of LTO' "$(LTO=0 ROWS=noise loadtest/bench/main.py measure 2>&1)"

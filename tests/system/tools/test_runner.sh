@@ -25,6 +25,11 @@ tier_gate() {
     step two-a plain sh -c 'echo two-a >>../ran; [ ! -e ../broken ]'
     step two-b plain sh -c 'echo two-b >>../ran; [ ! -e ../slow ] || { echo $$ >../pid; exec sleep 60; }'
 }
+tier_parallel() {
+    build_step build 'beside' sh -c 'echo build >>../ran; [ ! -e ../unbuildable ]'
+    step beside plain sh -c 'echo beside >>../ran'
+    step alone plain sh -c 'echo alone >>../ran'
+}
 tier_hunt() {
     search long 1000 touch ../long
     search sound 1 sh -c "echo $seed >>../seeds; sleep 0.2; echo 500 passed, 0 failed"
@@ -134,3 +139,12 @@ is "a script that ends midway has failed" '1 passed, 0 failed|1 passed, 1 failed
 echo ". '$here/lib.sh'; is first 1 1; kill \$\$" >"$work/signaled.sh"
 out=$(cd "$here/../.." && bash "$work/signaled.sh")
 is 'a script that a signal ends has failed' '1 1 passed, 1 failed' "$? ${out##*$'\n'}"
+
+rm -f ../unbuildable
+run run_tier parallel beside
+is 'a step that runs beside others gets its build first' 'build beside' "$ran"
+run run_tier parallel alone
+is 'another step does not' alone "$ran"
+touch ../unbuildable
+run run_tier parallel
+like 'a failed build ends the run' '^build 1.* 0 passed, 1 failed$' "$ran $verdict"
