@@ -1,14 +1,14 @@
 /*
  * loadtest: how fast a store is, how late its answers come, and whether they are right.
  */
-#include "loadtest/cluster.h"
+#include "loadtest/cluster/cluster.h"
+#include "loadtest/cluster/nemesis.h"
 #include "loadtest/command_line.h"
-#include "loadtest/engine.h"
-#include "loadtest/nemesis.h"
+#include "loadtest/drivers/security.h"
 #include "loadtest/now.h"
-#include "loadtest/report.h"
-#include "loadtest/security.h"
+#include "loadtest/report/report.h"
 #include "loadtest/words.h"
+#include "loadtest/workload/runner.h"
 
 #include <errno.h>
 #include <inttypes.h>

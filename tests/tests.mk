@@ -67,13 +67,13 @@ TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS) $(FAST_LINKER)
 FAST_LINKER = $(eval FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && \
     echo -fuse-ld=gold)))$(FAST_LINKER)
 
-TEST_OBJECTS := $(call objects,tests/*/*.c tests/*/*/*.c loadtest/*.c loadtest/raw/*.c)
+TEST_OBJECTS := $(call objects,tests/*/*.c tests/*/*/*.c loadtest/*.c loadtest/*/*.c)
 $(TEST_OBJECTS): $(B)/%.o: %.c $(B)/flags | $(B)/has-headers
 	@mkdir -p $(@D)
 	@echo "CC   $< ($(notdir $(B)))"
 	@$(COMPILE) -Itests -I. $(TEST_FLAGS) -c $< -o $@
 $(filter $(B)/tests/unit/% $(B)/tests/support/% $(B)/tests/crash/%,$(TEST_OBJECTS)): | $(B)/has-test-headers
-$(B)/loadtest/report.o: loadtest/page.html
+$(B)/loadtest/report/report.o: loadtest/report/page.html
 $(B)/tests/sim/%.o: TEST_FLAGS := -DPROBES
 $(B)/tests/chaos/%.o: TEST_FLAGS := -fPIC
 # Unit tests take longer to compile than to run. Their support files hold the long loops.
@@ -90,7 +90,7 @@ $(PROBED_OBJECTS): $(B)/probed/%.o: %.c $(B)/flags | $(B)/has-headers
 -include $(TEST_OBJECTS:.o=.d) $(PROBED_OBJECTS:.o=.d)
 
 $(SUPPORT): $(call parts,tests/lincheck tests/sim tests/monitor tests/support tests/unit/support)
-$(B)/libloadtest.a: $(call parts,loadtest)
+$(B)/libloadtest.a: $(filter-out $(B)/loadtest/raw/%,$(call parts,loadtest loadtest/*))
 $(B)/libjudges.a: $(call parts,tests/lincheck)
 $(B)/libfuzz-support.a: $(filter-out %/replay.o $(B)/tests/fuzz/fuzz_%,$(call parts,tests/scenarios tests/fuzz))
 $(SUPPORT) $(B)/libloadtest.a $(B)/libjudges.a $(B)/libfuzz-support.a:
@@ -372,7 +372,7 @@ cov: ## line and branch coverage; fails under 98 / 95 % in src/paxos, src/wire o
 
 # ---- checks that run nothing ---------------------------------------------------------------
 
-C_FILES := $(sort $(foreach d,src src/* src/*/* include/* tests/* tests/*/* loadtest loadtest/raw config/examples/c, \
+C_FILES := $(sort $(foreach d,src src/* src/*/* include/* tests/* tests/*/* loadtest loadtest/* config/examples/c, \
     $(wildcard $(d)/*.c $(d)/*.h)))
 
 # Version 14 defines the format. Where it is missing, another one may disagree in a few places.
@@ -423,6 +423,6 @@ cppcheck: generated
 	@mkdir -p $(CPPCHECK_DIR)
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \
-	    --suppress='unreadVariable:src/etcd/api/*' --suppress=unreadVariable:loadtest/protobuf.c \
+	    --suppress='unreadVariable:src/etcd/api/*' --suppress=unreadVariable:loadtest/drivers/protobuf.c \
 	    --cppcheck-build-dir=$(CPPCHECK_DIR) $(LINT_FLAGS) $(LINT_FILES) 2>$(CPPCHECK_DIR)/findings; \
 	    code=$$?; ! grep . $(CPPCHECK_DIR)/findings && exit $$code

@@ -1,7 +1,7 @@
 /*
  * HTTP answers, whole and in pieces; requests of both tongues as bytes.
  */
-#include "loadtest/http.h"
+#include "loadtest/drivers/http.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

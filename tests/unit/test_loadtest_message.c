@@ -2,7 +2,7 @@
  * The load test's requests are what the server's decoder takes, and it reads the server's
  * answers: both ends in one place.
  */
-#include "loadtest/message.h"
+#include "loadtest/drivers/message.h"
 
 #include "wire/client_request.h"
 #include "wire/client_response.h"

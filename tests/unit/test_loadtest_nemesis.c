@@ -1,9 +1,9 @@
 /*
  * Each fault that was asked for occurs. The cluster is replaced, and time is passed in.
  */
-#include "loadtest/nemesis.h"
+#include "loadtest/cluster/nemesis.h"
 
-#include "loadtest/engine.h"
+#include "loadtest/workload/runner.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

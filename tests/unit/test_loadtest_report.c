@@ -1,7 +1,7 @@
 /*
  * Reports say what was counted; the page carries the same JSON and asks nobody for more.
  */
-#include "loadtest/report.h"
+#include "loadtest/report/report.h"
 
 #include "loadtest/now.h"
 

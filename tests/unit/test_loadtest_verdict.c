@@ -1,7 +1,7 @@
 /*
  * Each test changes a faultless run, and reads the head of its report.
  */
-#include "loadtest/verdict.h"
+#include "loadtest/report/verdict.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

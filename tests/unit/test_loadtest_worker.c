@@ -2,7 +2,7 @@
  * When a worker of the load test sends, and what it counts, with a driver that answers as
  * the test likes. Real time: only what must be, however late the machine, is asserted.
  */
-#include "loadtest/worker.h"
+#include "loadtest/workload/worker.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

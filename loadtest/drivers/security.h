@@ -1,0 +1,19 @@
+/*
+ * security.h - turns the token and the CA file of a plan into what its drivers need.
+ *
+ * Thread: main, before the others start.
+ */
+#ifndef CONSENS_LOADTEST_DRIVERS_SECURITY_H
+#define CONSENS_LOADTEST_DRIVERS_SECURITY_H
+
+#include "base/error.h"
+#include "loadtest/plan.h"
+
+/* For a run with endpoints: reads the options, or else CONSENS_TOKEN and CONSENS_CA. Over ZeroMQ it
+ * asks the cluster whether it accepts the token, and which server key fits. */
+bool security_load(struct plan *plan, struct error *out_error);
+/* For a secure local cluster: writes a new secret and its ca.pem, and acts as root. */
+bool security_create(struct plan *plan, const char *directory, struct error *out_error);
+void security_fini(struct plan *plan);
+
+#endif
