@@ -12,20 +12,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { VALUE_STAMP_BYTES = 16, ITEM_BYTES_MAX = 96 };
+enum { VALUE_ID_BYTES = 16, ITEM_BYTES_MAX = 96 };
 
-struct reading {
+struct parser {
     struct plan *plan;
     char *error;
     const char *flag; // for error messages
-    enum plan_protocol endpoints_speak;
+    enum plan_protocol endpoint_protocol;
     bool has_protocol;
 };
 
-static bool refuse(const struct reading *reading, const char *value, const char *wanted)
+static bool refuse(const struct parser *parser, const char *value, const char *reason)
 {
-    (void)snprintf(reading->error, COMMAND_LINE_ERROR_BYTES, "%s %s: %.200s",
-                   reading->flag, value, wanted);
+    (void)snprintf(parser->error, COMMAND_LINE_ERROR_BYTES, "%s %s: %.200s", parser->flag,
+                   value, reason);
     return false;
 }
 
@@ -64,9 +64,9 @@ static bool next_item(const char **list, char out_item[ITEM_BYTES_MAX])
 }
 
 /* tcp://HOST:PORT, http://HOST:PORT or https://HOST:PORT */
-static bool read_endpoint(struct reading *reading, const char *text)
+static bool read_endpoint(struct parser *parser, const char *text)
 {
-    struct plan *plan = reading->plan;
+    struct plan *plan = parser->plan;
     bool is_tcp = strncmp(text, "tcp://", 6) == 0;
     bool is_https = strncmp(text, "https://", 8) == 0;
     bool is_known = is_tcp || is_https || strncmp(text, "http://", 7) == 0;
@@ -76,21 +76,21 @@ static bool read_endpoint(struct reading *reading, const char *text)
     if (colon == NULL || colon == host || colon - host >= PLAN_ADDRESS_BYTES ||
         !read_number(colon + 1, UINT16_MAX, &port) || port == 0) {
         return refuse(
-            reading, text,
+            parser, text,
             "expected tcp://HOST:PORT or http://HOST:PORT, or https:// for TLS");
     }
     struct address address = {0};
     struct error why = {0};
     if (!address_read("", host, &address, &why)) {
-        return refuse(reading, text, why.text);
+        return refuse(parser, text, why.text);
     }
     if (plan->endpoint_count == PLAN_ENDPOINTS_MAX) {
-        return refuse(reading, text, "at most 16 endpoints are allowed");
+        return refuse(parser, text, "at most 16 endpoints are allowed");
     }
     enum plan_protocol protocol = is_tcp ? PLAN_ZEROMQ : PLAN_HTTP;
     if (plan->endpoint_count > 0 &&
-        (protocol != reading->endpoints_speak || is_https != plan->is_https)) {
-        return refuse(reading, text,
+        (protocol != parser->endpoint_protocol || is_https != plan->is_https)) {
+        return refuse(parser, text,
                       "the endpoints must be all tcp:// or all http://, or all https://");
     }
     plan->is_https = is_https;
@@ -98,41 +98,42 @@ static bool read_endpoint(struct reading *reading, const char *text)
     memcpy(endpoint->host, host, (size_t)(colon - host));
     endpoint->host[colon - host] = '\0';
     endpoint->port = (uint16_t)port;
-    bool is_implied = port == (is_https ? 443 : 80); // HAProxy compares the whole field
+    bool is_default_port =
+        port == (is_https ? 443 : 80); // HAProxy compares the whole field
     (void)snprintf(endpoint->authority, sizeof endpoint->authority,
-                   is_implied ? "%.*s" : "%.*s:%u", (int)(colon - host), host,
+                   is_default_port ? "%.*s" : "%.*s:%u", (int)(colon - host), host,
                    (unsigned)endpoint->port);
-    reading->endpoints_speak = protocol;
+    parser->endpoint_protocol = protocol;
     return true;
 }
 
-static bool read_endpoints(struct reading *reading, const char *value)
+static bool read_endpoints(struct parser *parser, const char *value)
 {
     char item[ITEM_BYTES_MAX];
     while (next_item(&value, item)) {
-        if (!read_endpoint(reading, item)) {
+        if (!read_endpoint(parser, item)) {
             return false;
         }
     }
-    return *value == '\0' || refuse(reading, value, "expected a comma-separated list");
+    return *value == '\0' || refuse(parser, value, "expected a comma-separated list");
 }
 
-static bool read_protocol(struct reading *reading, const char *value)
+static bool read_protocol(struct parser *parser, const char *value)
 {
     for (uint32_t i = PLAN_ZEROMQ; i <= PLAN_GRPC; i++) {
         if (strcmp(value, plan_protocol_name(i)) == 0) {
-            reading->plan->protocol = i;
-            reading->has_protocol = true;
+            parser->plan->protocol = i;
+            parser->has_protocol = true;
             return true;
         }
     }
-    return refuse(reading, value, "expected zeromq, http, etcd or grpc");
+    return refuse(parser, value, "expected zeromq, http, etcd or grpc");
 }
 
 /* put=50,get=50 */
-static bool read_mix(struct reading *reading, const char *value)
+static bool read_mix(struct parser *parser, const char *value)
 {
-    struct plan *plan = reading->plan;
+    struct plan *plan = parser->plan;
     char item[ITEM_BYTES_MAX];
     memset(plan->mix, 0, sizeof plan->mix);
     plan->mix_sum = 0;
@@ -149,7 +150,7 @@ static bool read_mix(struct reading *reading, const char *value)
         if (kind == OPERATION_KINDS ||
             (equals != NULL && !read_number(equals + 1, 1000000, &share))) {
             return refuse(
-                reading, item,
+                parser, item,
                 "expected shares of put, get, local, delete, cas, list, connect: "
                 "put=50,get=50");
         }
@@ -157,7 +158,7 @@ static bool read_mix(struct reading *reading, const char *value)
         plan->mix[kind] = (uint32_t)share;
     }
     return (*value == '\0' && plan->mix_sum > 0) ||
-           refuse(reading, value, "expected shares of put, get, local, delete, cas");
+           refuse(parser, value, "expected shares of put, get, local, delete, cas");
 }
 
 static bool read_size(const char *text, uint64_t *out_bytes)
@@ -167,7 +168,7 @@ static bool read_size(const char *text, uint64_t *out_bytes)
 }
 
 /* 100 or 16..4Ki */
-static bool read_sizes(struct reading *reading, const char *value)
+static bool read_sizes(struct parser *parser, const char *value)
 {
     char item[ITEM_BYTES_MAX];
     uint64_t min = 0;
@@ -175,39 +176,39 @@ static bool read_sizes(struct reading *reading, const char *value)
     const char *dots = strstr(value, "..");
     size_t bytes = dots == NULL ? strlen(value) : (size_t)(dots - value);
     if (bytes >= sizeof item) {
-        return refuse(reading, value, "too long");
+        return refuse(parser, value, "too long");
     }
     memcpy(item, value, bytes);
     item[bytes] = '\0';
     if (!read_size(item, &min) || !read_size(dots == NULL ? item : dots + 2, &max) ||
-        min < VALUE_STAMP_BYTES || max < min || max > LIMIT_VALUE_BYTES) {
-        return refuse(reading, value, "expected 16 to 1572864 bytes, or MIN..MAX");
+        min < VALUE_ID_BYTES || max < min || max > LIMIT_VALUE_BYTES) {
+        return refuse(parser, value, "expected 16 to 1572864 bytes, or MIN..MAX");
     }
-    reading->plan->value_bytes_min = (uint32_t)min;
-    reading->plan->value_bytes_max = (uint32_t)max;
+    parser->plan->value_bytes_min = (uint32_t)min;
+    parser->plan->value_bytes_max = (uint32_t)max;
     return true;
 }
 
 /* uniform, zipf or zipf:EXPONENT */
-static bool read_distribution(struct reading *reading, const char *value)
+static bool read_distribution(struct parser *parser, const char *value)
 {
     char *end = NULL;
-    reading->plan->zipf_exponent = 0.99;
+    parser->plan->zipf_exponent = 0.99;
     if (strcmp(value, "uniform") == 0) {
-        reading->plan->zipf_exponent = 0;
+        parser->plan->zipf_exponent = 0;
     } else if (strncmp(value, "zipf:", 5) == 0) {
         double exponent = strtod(value + 5, &end);
         if (end == value + 5 || *end != '\0' || !(exponent >= 0.01 && exponent <= 10)) {
-            return refuse(reading, value, "expected an exponent from 0.01 to 10");
+            return refuse(parser, value, "expected an exponent from 0.01 to 10");
         }
-        reading->plan->zipf_exponent = exponent;
+        parser->plan->zipf_exponent = exponent;
     } else if (strcmp(value, "zipf") != 0) {
-        return refuse(reading, value, "expected uniform, zipf or zipf:EXPONENT");
+        return refuse(parser, value, "expected uniform, zipf or zipf:EXPONENT");
     }
     return true;
 }
 
-static bool read_faults(struct reading *reading, const char *value)
+static bool read_faults(struct parser *parser, const char *value)
 {
     static const char *const names[] = {"kill", "pause", "partition"};
     char item[ITEM_BYTES_MAX];
@@ -217,53 +218,53 @@ static bool read_faults(struct reading *reading, const char *value)
             i++;
         }
         if (i == 3) {
-            return refuse(reading, item, "expected a list of kill, pause, partition");
+            return refuse(parser, item, "expected a list of kill, pause, partition");
         }
-        reading->plan->faults |= 1U << i;
+        parser->plan->faults |= 1U << i;
     }
     return *value == '\0' ||
-           refuse(reading, value, "expected a list of kill, pause, partition");
+           refuse(parser, value, "expected a list of kill, pause, partition");
 }
 
-static bool read_pids(struct reading *reading, const char *value)
+static bool read_pids(struct parser *parser, const char *value)
 {
-    struct plan *plan = reading->plan;
+    struct plan *plan = parser->plan;
     char item[ITEM_BYTES_MAX];
     while (next_item(&value, item)) {
         uint64_t pid = 0;
         if (plan->pid_count == PLAN_PIDS_MAX || !read_number(item, INT32_MAX, &pid) ||
             pid == 0) {
-            return refuse(reading, item, "expected at most 16 process ids");
+            return refuse(parser, item, "expected at most 16 process ids");
         }
         plan->pids[plan->pid_count++] = (int)pid;
     }
-    return *value == '\0' || refuse(reading, value, "expected a comma-separated list");
+    return *value == '\0' || refuse(parser, value, "expected a comma-separated list");
 }
 
-static bool read_prefix(struct reading *reading, const char *value)
+static bool read_prefix(struct parser *parser, const char *value)
 {
     size_t bytes = strlen(value);
     if (bytes == 0 || bytes >= PLAN_PREFIX_BYTES ||
         strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
                       "0123456789-_.") != bytes) {
-        return refuse(reading, value, "expected 1 to 31 letters, digits, - _ .");
+        return refuse(parser, value, "expected 1 to 31 letters, digits, - _ .");
     }
-    memcpy(reading->plan->prefix, value, bytes + 1);
-    reading->plan->has_prefix = true;
+    memcpy(parser->plan->prefix, value, bytes + 1);
+    parser->plan->has_prefix = true;
     return true;
 }
 
-enum form { FORM_NUMBER, FORM_BIG, FORM_TIME, FORM_TEXT, FORM_SWITCH, FORM_OWN };
+enum flag_type { FLAG_U32, FLAG_U64, FLAG_DURATION, FLAG_TEXT, FLAG_SWITCH, FLAG_CUSTOM };
 
 struct flag {
     const char *name;
     const char *argument; // NULL: none
     const char *help;
-    enum form form;
+    enum flag_type type;
     size_t offset; // in struct plan, of all but OWN
     uint64_t min;
     uint64_t max;
-    bool (*read)(struct reading *reading, const char *value);
+    bool (*read)(struct parser *parser, const char *value);
 };
 
 #define AT(member) offsetof(struct plan, member)
@@ -271,72 +272,72 @@ struct flag {
 // clang-format off
 static const struct flag flags[] = {
     {"endpoints", "LIST", "tcp://HOST:PORT,... (ZeroMQ) or http[s]://HOST:PORT,...",
-     FORM_OWN, 0, 0, 0, read_endpoints},
+     FLAG_CUSTOM, 0, 0, 0, read_endpoints},
     {"protocol", "NAME", "zeromq, http, or etcd's API: etcd (JSON), grpc [by endpoint]",
-     FORM_OWN, 0, 0, 0, read_protocol},
+     FLAG_CUSTOM, 0, 0, 0, read_protocol},
     {"token-file", "FILE", "a file with the token for a secure cluster [CONSENS_TOKEN]",
-     FORM_TEXT, AT(token_file), 0, 0, NULL},
+     FLAG_TEXT, AT(token_file), 0, 0, NULL},
     {"ca", "FILE", "the cluster's ca.pem [CONSENS_CA]",
-     FORM_TEXT, AT(ca_file), 0, 0, NULL},
+     FLAG_TEXT, AT(ca_file), 0, 0, NULL},
     {"cert", "FILE", "a client certificate for https:// endpoints",
-     FORM_TEXT, AT(certificate_file), 0, 0, NULL},
-    {"key", "FILE", "its private key", FORM_TEXT, AT(key_file), 0, 0, NULL},
+     FLAG_TEXT, AT(certificate_file), 0, 0, NULL},
+    {"key", "FILE", "its private key", FLAG_TEXT, AT(key_file), 0, 0, NULL},
     {"clients", "N", "concurrent clients, one message in flight each [1]",
-     FORM_NUMBER, AT(clients), 1, PLAN_CLIENTS_MAX, NULL},
+     FLAG_U32, AT(clients), 1, PLAN_CLIENTS_MAX, NULL},
     {"batch", "N", "operations per message, ZeroMQ only [1]",
-     FORM_NUMBER, AT(batch), 1, PLAN_BATCH_MAX, NULL},
+     FLAG_U32, AT(batch), 1, PLAN_BATCH_MAX, NULL},
     {"threads", "N", "load generator threads [1]",
-     FORM_NUMBER, AT(threads), 1, PLAN_THREADS_MAX, NULL},
+     FLAG_U32, AT(threads), 1, PLAN_THREADS_MAX, NULL},
     {"connections", "N", "ZeroMQ, gRPC: shared by the clients [one per endpoint]",
-     FORM_NUMBER, AT(connections), 1, PLAN_CLIENTS_MAX, NULL},
+     FLAG_U32, AT(connections), 1, PLAN_CLIENTS_MAX, NULL},
     {"watchers", "N", "gRPC: watch streams that must receive each put [0]",
-     FORM_NUMBER, AT(watchers), 0, PLAN_CLIENTS_MAX, NULL},
+     FLAG_U32, AT(watchers), 0, PLAN_CLIENTS_MAX, NULL},
     {"rate", "N", "open loop: operations per second, timed from when each is due",
-     FORM_BIG, AT(rate), 1, UINT64_C(100000000), NULL},
+     FLAG_U64, AT(rate), 1, UINT64_C(100000000), NULL},
     {"duration", "TIME", "length of the measurement: 500ms, 1.5s, 2m30s [10s]",
-     FORM_TIME, AT(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
+     FLAG_DURATION, AT(duration_ms), 100, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
     {"warmup", "TIME", "unmeasured load before the measurement [1s]",
-     FORM_TIME, AT(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
+     FLAG_DURATION, AT(warmup_ms), 0, PLAN_SECONDS_MAX * UINT64_C(1000), NULL},
     {"timeout", "TIME", "fail an operation that gets no response in this time [5s]",
-     FORM_TIME, AT(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
+     FLAG_DURATION, AT(timeout_ms), 10, 60 * UINT64_C(1000), NULL},
     {"mix", "LIST", "shares of put, get, local, delete, cas, list, connect [put]",
-     FORM_OWN, 0, 0, 0, read_mix},
+     FLAG_CUSTOM, 0, 0, 0, read_mix},
     {"value-size", "N", "value size, such as 100 or 4Ki, or MIN..MAX [100]",
-     FORM_OWN, 0, 0, 0, read_sizes},
+     FLAG_CUSTOM, 0, 0, 0, read_sizes},
     {"keys", "N", "number of keys [1000]",
-     FORM_BIG, AT(key_count), 1, PLAN_KEYS_MAX, NULL},
+     FLAG_U64, AT(key_count), 1, PLAN_KEYS_MAX, NULL},
     {"distribution", "NAME", "key distribution: uniform, zipf or zipf:EXPONENT [uniform]",
-     FORM_OWN, 0, 0, 0, read_distribution},
+     FLAG_CUSTOM, 0, 0, 0, read_distribution},
     {"prefix", "TEXT", "key prefix [bench-; a unique one with --check]",
-     FORM_OWN, 0, 0, 0, read_prefix},
+     FLAG_CUSTOM, 0, 0, 0, read_prefix},
     {"preload", NULL, "write every key once before the start",
-     FORM_SWITCH, AT(must_preload), 0, 0, NULL},
+     FLAG_SWITCH, AT(must_preload), 0, 0, NULL},
     {"seed", "N", "seed for keys, values, mix and faults [random, printed]",
-     FORM_BIG, AT(seed), 0, UINT64_MAX, NULL},
+     FLAG_U64, AT(seed), 0, UINT64_MAX, NULL},
     {"check", NULL, "record the history; exit 1 unless it is linearizable",
-     FORM_SWITCH, AT(must_check), 0, 0, NULL},
+     FLAG_SWITCH, AT(must_check), 0, 0, NULL},
     {"history", "FILE", "save the history of --check to this file",
-     FORM_TEXT, AT(history_path), 0, 0, NULL},
+     FLAG_TEXT, AT(history_path), 0, 0, NULL},
     {"local", "N", "start a local cluster of N nodes for the run",
-     FORM_NUMBER, AT(local_nodes), 1, PLAN_NODES_MAX, NULL},
+     FLAG_U32, AT(local_nodes), 1, PLAN_NODES_MAX, NULL},
     {"secure", NULL, "give the local cluster a secret: HTTPS and CURVE",
-     FORM_SWITCH, AT(is_secure), 0, 0, NULL},
+     FLAG_SWITCH, AT(is_secure), 0, 0, NULL},
     {"program", "FILE", "the consens binary for --local [build/consens]",
-     FORM_TEXT, AT(program), 0, 0, NULL},
+     FLAG_TEXT, AT(program), 0, 0, NULL},
     {"nemesis", "LIST", "faults to inject in turn, with --local: kill, pause, partition",
-     FORM_OWN, 0, 0, 0, read_faults},
+     FLAG_CUSTOM, 0, 0, 0, read_faults},
     {"fault-every", "TIME", "pause from the end of one fault to the next [2s]",
-     FORM_TIME, AT(fault_every_ms), 100, 3600 * UINT64_C(1000), NULL},
+     FLAG_DURATION, AT(fault_every_ms), 100, 3600 * UINT64_C(1000), NULL},
     {"fault-hold", "TIME", "how long a fault lasts [1s]",
-     FORM_TIME, AT(fault_hold_ms), 10, 3600 * UINT64_C(1000), NULL},
+     FLAG_DURATION, AT(fault_hold_ms), 10, 3600 * UINT64_C(1000), NULL},
     {"pids", "LIST", "server process ids: report their CPU and memory use",
-     FORM_OWN, 0, 0, 0, read_pids},
+     FLAG_CUSTOM, 0, 0, 0, read_pids},
     {"json", "FILE", "write the report as JSON (- is standard output)",
-     FORM_TEXT, AT(json_path), 0, 0, NULL},
+     FLAG_TEXT, AT(json_path), 0, 0, NULL},
     {"html", "FILE", "write the report as an HTML page with plots",
-     FORM_TEXT, AT(html_path), 0, 0, NULL},
-    {"label", "TEXT", "title of the report", FORM_TEXT, AT(label), 0, 0, NULL},
-    {"quiet", NULL, "do not print progress", FORM_SWITCH, AT(is_quiet), 0, 0, NULL},
+     FLAG_TEXT, AT(html_path), 0, 0, NULL},
+    {"label", "TEXT", "title of the report", FLAG_TEXT, AT(label), 0, 0, NULL},
+    {"quiet", NULL, "do not print progress", FLAG_SWITCH, AT(is_quiet), 0, 0, NULL},
 };
 // clang-format on
 
@@ -363,22 +364,21 @@ void command_line_print_usage(FILE *out)
                 out);
 }
 
-static bool
-read_ranged(struct reading *reading, const struct flag *flag, const char *value)
+static bool read_ranged(struct parser *parser, const struct flag *flag, const char *value)
 {
     uint64_t number = 0;
-    bool is_read = flag->form == FORM_TIME ? read_duration(value, &number)
-                                           : read_number(value, flag->max, &number);
+    bool is_read = flag->type == FLAG_DURATION ? read_duration(value, &number)
+                                               : read_number(value, flag->max, &number);
     if (!is_read || number < flag->min || number > flag->max) {
-        char wanted[96];
-        const char *unit = flag->form == FORM_TIME ? " ms" : "";
-        (void)snprintf(wanted, sizeof wanted,
+        char reason[96];
+        const char *unit = flag->type == FLAG_DURATION ? " ms" : "";
+        (void)snprintf(reason, sizeof reason,
                        "must be from %" PRIu64 "%s to %" PRIu64 "%s", flag->min, unit,
                        flag->max, unit);
-        return refuse(reading, value, wanted);
+        return refuse(parser, value, reason);
     }
-    char *field = (char *)reading->plan + flag->offset;
-    if (flag->form == FORM_NUMBER) {
+    char *field = (char *)parser->plan + flag->offset;
+    if (flag->type == FLAG_U32) {
         uint32_t narrow = (uint32_t)number;
         memcpy(field, &narrow, sizeof narrow);
     } else {
@@ -387,22 +387,22 @@ read_ranged(struct reading *reading, const struct flag *flag, const char *value)
     return true;
 }
 
-static bool read_flag(struct reading *reading, const struct flag *flag, char *value)
+static bool read_flag(struct parser *parser, const struct flag *flag, char *value)
 {
-    char *field = (char *)reading->plan + flag->offset;
-    switch (flag->form) {
-    case FORM_NUMBER:
-    case FORM_BIG:
-    case FORM_TIME:
-        return read_ranged(reading, flag, value);
-    case FORM_TEXT:
+    char *field = (char *)parser->plan + flag->offset;
+    switch (flag->type) {
+    case FLAG_U32:
+    case FLAG_U64:
+    case FLAG_DURATION:
+        return read_ranged(parser, flag, value);
+    case FLAG_TEXT:
         memcpy(field, &value, sizeof value);
         return true;
-    case FORM_SWITCH:
+    case FLAG_SWITCH:
         *(bool *)field = true;
         return true;
-    case FORM_OWN:
-        return flag->read(reading, value);
+    case FLAG_CUSTOM:
+        return flag->read(parser, value);
     }
     return false;
 }
@@ -417,7 +417,7 @@ static const struct flag *find_flag(const char *argument)
     return NULL;
 }
 
-static struct plan preset(void)
+static struct plan default_plan(void)
 {
     struct plan plan = {.program = "build/consens",
                         .fault_every_ms = 2000,
@@ -480,21 +480,21 @@ static const char *find_grpc_conflict(const struct plan *plan)
 }
 
 /* Returns an error message if two options conflict, otherwise NULL. */
-static const char *find_conflict(const struct reading *reading)
+static const char *find_conflict(const struct parser *parser)
 {
-    const struct plan *plan = reading->plan;
-    bool is_plain_http = plan->protocol != PLAN_ZEROMQ;
+    const struct plan *plan = parser->plan;
+    bool uses_http = plan->protocol != PLAN_ZEROMQ;
     if ((plan->endpoint_count > 0) == (plan->local_nodes > 0)) {
         return "give either --endpoints or --local";
     }
     if (plan->endpoint_count > 0 &&
-        is_plain_http != (reading->endpoints_speak == PLAN_HTTP)) {
+        uses_http != (parser->endpoint_protocol == PLAN_HTTP)) {
         return "the endpoints do not speak that --protocol";
     }
     if (plan->local_nodes > 0 && plan->protocol >= PLAN_ETCD) {
         return "--local starts nodes without etcd's API";
     }
-    if (is_plain_http && plan->batch > 1) {
+    if (uses_http && plan->batch > 1) {
         return "--batch requires ZeroMQ";
     }
     if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
@@ -507,7 +507,7 @@ static const char *find_conflict(const struct reading *reading)
         return "--history requires --check";
     }
     if (plan->protocol == PLAN_ZEROMQ &&
-        plan->connections > PLAN_LANES_MAX * plan->threads) {
+        plan->connections > PLAN_SOCKETS_MAX * plan->threads) {
         return "at most 7 --connections per thread are allowed";
     }
     if (plan->threads > plan->clients) {
@@ -518,27 +518,27 @@ static const char *find_conflict(const struct reading *reading)
     return conflict != NULL ? conflict : find_security_conflict(plan);
 }
 
-static bool finish_reading(struct reading *reading)
+static bool finish_parsing(struct parser *parser)
 {
-    struct plan *plan = reading->plan;
-    if (plan->endpoint_count > 0 && !reading->has_protocol) {
-        plan->protocol = reading->endpoints_speak;
+    struct plan *plan = parser->plan;
+    if (plan->endpoint_count > 0 && !parser->has_protocol) {
+        plan->protocol = parser->endpoint_protocol;
     }
     if (plan->connections == 0) {
         uint32_t endpoints =
             plan->local_nodes > 0 ? plan->local_nodes : plan->endpoint_count;
-        uint32_t most = PLAN_LANES_MAX * plan->threads;
+        uint32_t limit = PLAN_SOCKETS_MAX * plan->threads;
         plan->connections = plan->threads > endpoints ? plan->threads : endpoints;
-        plan->connections = plan->connections > most ? most : plan->connections;
+        plan->connections = plan->connections > limit ? limit : plan->connections;
     }
     // A history begins with keys that do not exist.
     if (plan->must_check && !plan->has_prefix) {
         (void)snprintf(plan->prefix, sizeof plan->prefix, "check-%016" PRIx64 "-",
                        entropy_draw_u64());
     }
-    const char *conflict = find_conflict(reading);
+    const char *conflict = find_conflict(parser);
     if (conflict != NULL) {
-        (void)snprintf(reading->error, COMMAND_LINE_ERROR_BYTES, "%s", conflict);
+        (void)snprintf(parser->error, COMMAND_LINE_ERROR_BYTES, "%s", conflict);
     }
     return conflict == NULL;
 }
@@ -548,28 +548,28 @@ bool command_line_read(int argument_count,
                        struct plan *out_plan,
                        char error[COMMAND_LINE_ERROR_BYTES])
 {
-    struct reading reading = {.plan = out_plan, .error = error};
-    *out_plan = preset();
+    struct parser parser = {.plan = out_plan, .error = error};
+    *out_plan = default_plan();
     error[0] = '\0';
     for (int i = 1; i < argument_count; i++) {
         const struct flag *flag = find_flag(arguments[i]);
-        reading.flag = arguments[i];
+        parser.flag = arguments[i];
         if (strcmp(arguments[i], "--help") == 0) {
             return false;
         }
         if (flag == NULL) {
-            return refuse(&reading, "", "unknown option; --help lists them");
+            return refuse(&parser, "", "unknown option; --help lists them");
         }
         if (flag->argument != NULL && i + 1 == argument_count) {
-            return refuse(&reading, "", "its value is missing");
+            return refuse(&parser, "", "its value is missing");
         }
         static char none[] = "";
         char *value = flag->argument == NULL ? none : arguments[++i];
-        if (!read_flag(&reading, flag, value)) {
+        if (!read_flag(&parser, flag, value)) {
             return false;
         }
     }
-    return finish_reading(&reading);
+    return finish_parsing(&parser);
 }
 
 const char *operation_kind_name(enum operation_kind kind)

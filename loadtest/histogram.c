@@ -123,13 +123,13 @@ double histogram_mean(const struct histogram *histogram)
 uint64_t histogram_percentile(const struct histogram *histogram, double percent)
 {
     uint64_t total = histogram_total(histogram);
-    uint64_t wanted = (uint64_t)ceil(percent / 100 * (double)total);
-    uint64_t seen = 0;
+    uint64_t rank = (uint64_t)ceil(percent / 100 * (double)total);
+    uint64_t cumulative = 0;
     uint64_t max = histogram_max(histogram);
-    wanted = wanted == 0 ? 1 : wanted;
+    rank = rank == 0 ? 1 : rank;
     for (uint32_t i = 0; i < histogram->counter_count && total > 0; i++) {
-        seen += atomic_load_explicit(&histogram->counters[i], memory_order_relaxed);
-        if (seen >= wanted) {
+        cumulative += atomic_load_explicit(&histogram->counters[i], memory_order_relaxed);
+        if (cumulative >= rank) {
             uint64_t value = highest_of(histogram, i);
             return value < max ? value : max;
         }

@@ -17,23 +17,23 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { EXIT_DONE = 0, EXIT_VIOLATED = 1, EXIT_USAGE = 2, EXIT_NOTHING = 3 };
+enum { EXIT_DONE = 0, EXIT_VIOLATED = 1, EXIT_USAGE = 2, EXIT_NO_RESPONSES = 3 };
 enum { SAMPLE_MS = 200, PROGRESS_MS = 1000, PROGRESS_FILE_MS = 5000 };
 
 struct session {
     struct plan plan;
     struct cluster cluster;
     struct nemesis nemesis;
-    struct chronicle history;
-    struct usage servers[PLAN_PIDS_MAX];
+    struct history_recorder history;
+    struct process_stats servers[PLAN_PIDS_MAX];
     uint32_t server_count;
     bool is_measuring; // the warm-up is over
     uint64_t measure_ns;
     uint64_t sample_ns;   // when the servers are looked at next
     uint64_t progress_ns; // when the progress line is next
-    uint64_t told_seen;
-    uint64_t told_ns;
-    uint32_t told_moment;
+    uint64_t printed_count;
+    uint64_t printed_ns;
+    uint32_t printed_interval;
 };
 
 static void interrupt(int signal_number)
@@ -53,50 +53,50 @@ static void sample_servers(struct session *session, uint64_t now)
     bool is_first = !session->is_measuring;
     for (uint32_t i = 0; i < session->server_count; i++) {
         if (is_first) {
-            usage_start(&session->servers[i], pid_of(session, i));
+            process_stats_start(&session->servers[i], pid_of(session, i));
         }
-        usage_sample(&session->servers[i], pid_of(session, i));
+        process_stats_sample(&session->servers[i], pid_of(session, i));
     }
     session->is_measuring = true;
     session->sample_ns = now + SAMPLE_MS * NS_PER_MS;
 }
 
 static void
-tell_progress(struct session *session, const struct engine *engine, uint64_t now)
+print_progress(struct session *session, const struct runner *runner, uint64_t now)
 {
     bool is_terminal = isatty(STDERR_FILENO) != 0;
-    uint64_t seen = engine_seen(engine);
-    uint32_t moment = engine_moment_at(engine, now);
-    double seconds = ((double)now - (double)engine_measure_from_ns(engine)) / 1e9;
+    uint64_t completed = runner_completed(runner);
+    uint32_t interval = runner_interval_at(runner, now);
+    double seconds = ((double)now - (double)runner_measure_from_ns(runner)) / 1e9;
     struct histogram *recent = histogram_new(HISTOGRAM_COARSE_BITS);
-    engine_add_moments(engine, session->told_moment, moment, recent);
-    if (session->told_ns > 0) {
-        double rate =
-            (double)(seen - session->told_seen) * 1e9 / (double)(now - session->told_ns);
+    runner_add_intervals(runner, session->printed_interval, interval, recent);
+    if (session->printed_ns > 0) {
+        double rate = (double)(completed - session->printed_count) * 1e9 /
+                      (double)(now - session->printed_ns);
         (void)fprintf(
             stderr,
             "%s%5.0f s  %9.0f operations/s  p50 %8.2f ms  p99 %8.2f ms  %" PRIu64
             " failed%s%s",
             is_terminal ? "\r" : "", seconds, rate,
             (double)histogram_percentile(recent, 50) / 1e6,
-            (double)histogram_percentile(recent, 99) / 1e6, engine_failed(engine),
+            (double)histogram_percentile(recent, 99) / 1e6, runner_failed(runner),
             session->nemesis.is_active ? "  (fault)" : "         ",
             is_terminal ? "" : "\n");
     }
     histogram_destroy(&recent);
-    session->told_seen = seen;
-    session->told_ns = now;
-    session->told_moment = moment;
+    session->printed_count = completed;
+    session->printed_ns = now;
+    session->printed_interval = interval;
     session->progress_ns =
         now + (is_terminal ? PROGRESS_MS : PROGRESS_FILE_MS) * NS_PER_MS;
 }
 
-static void tick(void *context, const struct engine *engine, uint64_t now)
+static void tick(void *context, const struct runner *runner, uint64_t now)
 {
     struct session *session = context;
     uint64_t end_ns =
-        engine_measure_from_ns(engine) + session->plan.duration_ms * NS_PER_MS;
-    session->measure_ns = engine_measure_from_ns(engine);
+        runner_measure_from_ns(runner) + session->plan.duration_ms * NS_PER_MS;
+    session->measure_ns = runner_measure_from_ns(runner);
     (void)cluster_check_nodes(&session->cluster); // the report names them
     if (now >= session->measure_ns && now < end_ns) {
         nemesis_tick(&session->nemesis, now);
@@ -107,7 +107,7 @@ static void tick(void *context, const struct engine *engine, uint64_t now)
         nemesis_stop(&session->nemesis, now);
     }
     if (now >= session->progress_ns && !session->plan.is_quiet) {
-        tell_progress(session, engine, now);
+        print_progress(session, runner, now);
     }
 }
 
@@ -146,11 +146,11 @@ static uint64_t wall_clock_s(void)
     return (uint64_t)now.tv_sec;
 }
 
-static bool preload(const struct engine_run *run)
+static bool preload(const struct runner_setup *setup)
 {
-    const struct plan *plan = run->plan;
+    const struct plan *plan = setup->plan;
     struct worker_counts counts = {0};
-    bool is_loaded = engine_preload(run, &counts);
+    bool is_loaded = runner_preload(setup, &counts);
     if (!is_loaded) {
         (void)fprintf(stderr, "loadtest: could not preload all keys\n");
     }
@@ -165,25 +165,25 @@ static bool preload(const struct engine_run *run)
     return is_loaded;
 }
 
-static enum chronicle_check check_history(struct session *session, char **out_details)
+static enum history_check check_history(struct session *session, char **out_details)
 {
     if (!session->plan.must_check) {
-        return CHRONICLE_UNCHECKED;
+        return HISTORY_UNCHECKED;
     }
     if (!session->plan.is_quiet && isatty(STDERR_FILENO)) {
         (void)fputs("checking the history\n", stderr);
     }
-    return chronicle_judge(&session->history, out_details);
+    return history_recorder_check(&session->history, out_details);
 }
 
-static bool has_failed(enum chronicle_check check)
+static bool has_failed(enum history_check check)
 {
-    return check == CHRONICLE_VIOLATED || check == CHRONICLE_UNDECIDED ||
-           check == CHRONICLE_LOST;
+    return check == HISTORY_VIOLATED || check == HISTORY_UNDECIDED ||
+           check == HISTORY_LOST;
 }
 
 /* After a failed preload there is nothing to report, but its writes can show a violation. */
-static int give_up(struct session *session)
+static int finish_failed_preload(struct session *session)
 {
     char *details = NULL;
     bool is_violated = has_failed(check_history(session, &details));
@@ -191,11 +191,11 @@ static int give_up(struct session *session)
         (void)fputs(details, stderr);
     }
     free(details);
-    return is_violated ? EXIT_VIOLATED : EXIT_NOTHING;
+    return is_violated ? EXIT_VIOLATED : EXIT_NO_RESPONSES;
 }
 
 /* Writes the report in all its forms, and returns the exit code. */
-static int conclude(struct report *report)
+static int write_reports(struct report *report)
 {
     const struct plan *plan = report->plan;
     FILE *text =
@@ -203,38 +203,38 @@ static int conclude(struct report *report)
     report->is_for_terminal = isatty(fileno(text)) != 0;
     report_print_text(text, report);
     bool is_written = write_report(plan->json_path, report, report_print_json);
-    is_written = write_report(plan->html_path, report, report_print_page) && is_written;
-    return has_failed(report->check)               ? EXIT_VIOLATED
-           : report->counts->answered_in_time == 0 ? EXIT_NOTHING
-           : is_written                            ? EXIT_DONE
-                                                   : EXIT_USAGE;
+    is_written = write_report(plan->html_path, report, report_print_html) && is_written;
+    return has_failed(report->check)                ? EXIT_VIOLATED
+           : report->counts->succeeded_in_time == 0 ? EXIT_NO_RESPONSES
+           : is_written                             ? EXIT_DONE
+                                                    : EXIT_USAGE;
 }
 
 static int measure(struct session *session)
 {
     struct plan *plan = &session->plan;
     struct worker_counts counts = {0};
-    struct engine_run run = {.plan = plan,
-                             .history = plan->must_check ? &session->history : NULL,
-                             .context = session,
-                             .tick = tick};
+    struct runner_setup setup = {.plan = plan,
+                                 .history = plan->must_check ? &session->history : NULL,
+                                 .context = session,
+                                 .tick = tick};
     uint64_t started_s = wall_clock_s();
     session->server_count = plan->local_nodes > 0 ? plan->local_nodes : plan->pid_count;
     nemesis_init(&session->nemesis, &session->cluster, plan);
-    if (plan->must_preload && !preload(&run)) {
-        return give_up(session);
+    if (plan->must_preload && !preload(&setup)) {
+        return finish_failed_preload(session);
     }
-    engine_measure(&run, &counts);
+    runner_measure(&setup, &counts);
     nemesis_stop(&session->nemesis, now_ns());
     if (session->nemesis.count > 0 &&
         counts.measured_ns >= plan->duration_ms * NS_PER_MS) {
-        cluster_await_return(&session->cluster);
+        cluster_await_recovery(&session->cluster);
     }
     if (!plan->is_quiet && isatty(STDERR_FILENO)) {
         (void)fputc('\n', stderr);
     }
     char *details = NULL;
-    enum chronicle_check check = check_history(session, &details);
+    enum history_check check = check_history(session, &details);
     struct report report = {.plan = plan,
                             .counts = &counts,
                             .measure_ns = session->measure_ns,
@@ -246,13 +246,13 @@ static int measure(struct session *session)
                             .nodes = session->cluster.nodes,
                             .check = check,
                             .check_details = details};
-    int code = conclude(&report);
+    int code = write_reports(&report);
     free(details);
     worker_counts_fini(&counts);
     return code;
 }
 
-static int carry_out(struct session *session)
+static int run_session(struct session *session)
 {
     struct plan *plan = &session->plan;
     struct error error = {0};
@@ -262,9 +262,9 @@ static int carry_out(struct session *session)
     }
     if (plan->local_nodes > 0 && !cluster_start(&session->cluster, plan)) {
         (void)fprintf(stderr, "loadtest: %s\n", session->cluster.error);
-        return EXIT_NOTHING;
+        return EXIT_NO_RESPONSES;
     }
-    if (plan->must_check && !chronicle_open(&session->history, plan)) {
+    if (plan->must_check && !history_recorder_open(&session->history, plan)) {
         char words[WORDS_BYTES];
         (void)fprintf(stderr, "loadtest: %s: %s\n", session->history.path,
                       words_of(errno, words));
@@ -288,7 +288,7 @@ int main(int argument_count, char **arguments)
     struct sigaction action = {.sa_handler = interrupt};
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGTERM, &action, NULL);
-    int code = carry_out(&session);
+    int code = run_session(&session);
     cluster_stop(&session.cluster);
     security_fini(&session.plan);
     return code;

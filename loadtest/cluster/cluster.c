@@ -27,8 +27,8 @@
 
 enum {
     READY_S = 30,
-    RETURN_S = 15,
-    ASK_MS = 500,
+    RECOVERY_S = 15,
+    PROBE_MS = 500,
     STOP_MS = 5000,
     PATH_BYTES = CLUSTER_PATH_BYTES + 32
 };
@@ -55,18 +55,19 @@ static uint16_t reserve_port(struct cluster *cluster)
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t bytes = sizeof address;
     const int yes = 1;
-    int held = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (held < 0) {
+    int descriptor = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) {
         return 0;
     }
-    cluster->reserved[cluster->reserved_count++] = held;
-    bool is_bound = bind(held, (const struct sockaddr *)&address, bytes) == 0 &&
-                    setsockopt(held, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
-                    getsockname(held, (struct sockaddr *)&address, &bytes) == 0;
+    cluster->reserved[cluster->reserved_count++] = descriptor;
+    bool is_bound =
+        bind(descriptor, (const struct sockaddr *)&address, bytes) == 0 &&
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+        getsockname(descriptor, (struct sockaddr *)&address, &bytes) == 0;
     return is_bound ? ntohs(address.sin_port) : 0;
 }
 
-static bool take_ports(struct cluster *cluster)
+static bool reserve_ports(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
@@ -113,7 +114,7 @@ static bool write_configs(struct cluster *cluster)
 }
 
 /* In the child: becomes the node. Its words go to a file beside its data. */
-static void become_node(const struct cluster *cluster, uint32_t node)
+static void exec_node(const struct cluster *cluster, uint32_t node)
 {
     char config[PATH_BYTES];
     char log[PATH_BYTES];
@@ -144,14 +145,15 @@ bool cluster_restart(struct cluster *cluster, uint32_t node)
         return false;
     }
     if (pid == 0) {
-        become_node(cluster, node);
+        exec_node(cluster, node);
     }
     cluster->nodes[node].pid = pid;
     return true;
 }
 
 /* Sends GET /-/ready on a connected socket, and reads the start of the response. */
-static bool ask_ready(const struct cluster *cluster, int socket, char *out, size_t bytes)
+static bool
+probe_readiness(const struct cluster *cluster, int socket, char *out, size_t bytes)
 {
     static const char request[] = "GET /-/ready HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                                   "Connection: close\r\n\r\n";
@@ -160,11 +162,11 @@ static bool ask_ready(const struct cluster *cluster, int socket, char *out, size
                recv(socket, out, bytes, MSG_WAITALL) > 0;
     }
     SSL *tls = tls_client_new(cluster->tls, socket, "127.0.0.1");
-    bool is_asked = tls_client_shake(tls) == TLS_CLIENT_READY &&
-                    tls_client_send(tls, request, sizeof request - 1) > 0 &&
-                    tls_client_receive(tls, out, bytes) > 0;
+    bool has_response = tls_client_handshake(tls) == TLS_CLIENT_READY &&
+                        tls_client_send(tls, request, sizeof request - 1) > 0 &&
+                        tls_client_receive(tls, out, bytes) > 0;
     SSL_free(tls);
-    return is_asked;
+    return has_response;
 }
 
 static bool is_ready(const struct cluster *cluster, const struct cluster_node *node)
@@ -172,27 +174,27 @@ static bool is_ready(const struct cluster *cluster, const struct cluster_node *n
     const struct sockaddr_in address = {.sin_family = AF_INET,
                                         .sin_port = htons(node->http),
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    const struct timeval patience = {.tv_usec = ASK_MS * 1000L};
-    char answer[16] = {0};
-    int asked = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (asked < 0) {
+    const struct timeval timeout = {.tv_usec = PROBE_MS * 1000L};
+    char response[16] = {0};
+    int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) {
         return false;
     }
-    (void)setsockopt(asked, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    bool is_asked =
-        connect(asked, (const struct sockaddr *)&address, sizeof address) == 0 &&
-        ask_ready(cluster, asked, answer, sizeof answer - 1);
-    (void)close(asked);
-    return is_asked && strncmp(answer + strlen("HTTP/1.1 "), "200", 3) == 0;
+    (void)setsockopt(probe, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+    bool has_response =
+        connect(probe, (const struct sockaddr *)&address, sizeof address) == 0 &&
+        probe_readiness(cluster, probe, response, sizeof response - 1);
+    (void)close(probe);
+    return has_response && strncmp(response + strlen("HTTP/1.1 "), "200", 3) == 0;
 }
 
-static void nap(void)
+static void sleep_briefly(void)
 {
-    const struct timespec moment = {.tv_nsec = (long)(20 * NS_PER_MS)};
-    (void)nanosleep(&moment, NULL);
+    const struct timespec delay = {.tv_nsec = (long)(20 * NS_PER_MS)};
+    (void)nanosleep(&delay, NULL);
 }
 
-static void note_exit(struct cluster *cluster, uint32_t node, int how)
+static void record_exit(struct cluster *cluster, uint32_t node, int status)
 {
     char path[PATH_BYTES];
     char words[160] = "";
@@ -205,8 +207,8 @@ static void note_exit(struct cluster *cluster, uint32_t node, int how)
     }
     words[strcspn(words, "\n")] = '\0';
     (void)fail(cluster, "node n%u exited with %s %d; its log ends: %s", node + 1,
-               WIFSIGNALED(how) ? "signal" : "code",
-               WIFSIGNALED(how) ? WTERMSIG(how) : WEXITSTATUS(how), words);
+               WIFSIGNALED(status) ? "signal" : "code",
+               WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), words);
     memcpy(cluster->nodes[node].failure, cluster->error, CLUSTER_ERROR_BYTES);
     cluster->nodes[node].pid = 0;
 }
@@ -216,9 +218,9 @@ bool cluster_check_nodes(struct cluster *cluster)
     bool has_exit = false;
     for (uint32_t i = 0; i < cluster->count; i++) {
         pid_t pid = cluster->nodes[i].pid;
-        int how = 0;
-        if (pid > 0 && waitpid(pid, &how, WNOHANG) == pid) {
-            note_exit(cluster, i, how);
+        int status = 0;
+        if (pid > 0 && waitpid(pid, &status, WNOHANG) == pid) {
+            record_exit(cluster, i, status);
             has_exit = true;
         }
     }
@@ -236,24 +238,24 @@ static bool wait_until_ready(struct cluster *cluster)
             if (now_ns() > deadline) {
                 return fail(cluster, "node n%u is not ready after %d s", i + 1, READY_S);
             }
-            nap();
+            sleep_briefly();
         }
     }
     return true;
 }
 
-void cluster_await_return(struct cluster *cluster)
+void cluster_await_recovery(struct cluster *cluster)
 {
-    uint64_t deadline = now_ns() + RETURN_S * NS_PER_S;
+    uint64_t deadline = now_ns() + RECOVERY_S * NS_PER_S;
     for (uint32_t i = 0; i < cluster->count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
         while (node->pid > 0 && node->failure[0] == '\0' && !is_ready(cluster, node)) {
             if (cluster_check_nodes(cluster) && now_ns() > deadline) {
                 (void)snprintf(node->failure, sizeof node->failure,
                                "node n%u was not ready %d s after the last fault", i + 1,
-                               RETURN_S);
+                               RECOVERY_S);
             }
-            nap();
+            sleep_briefly();
         }
     }
 }
@@ -282,7 +284,7 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
         return fail(cluster, "%s", error.text);
     }
     cluster->tls = plan->tls;
-    if (!take_ports(cluster)) {
+    if (!reserve_ports(cluster)) {
         return fail(cluster, "no free ports: %s", words_of(errno, words));
     }
     if ((plan->faults & PLAN_PARTITION) != 0) {
@@ -317,10 +319,10 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
 
 void cluster_kill(struct cluster *cluster, uint32_t node)
 {
-    int how = 0;
+    int status = 0;
     if (cluster->nodes[node].pid > 0) {
         (void)kill(cluster->nodes[node].pid, SIGKILL);
-        (void)waitpid(cluster->nodes[node].pid, &how, 0);
+        (void)waitpid(cluster->nodes[node].pid, &status, 0);
         cluster->nodes[node].pid = 0;
     }
 }
@@ -332,10 +334,10 @@ void cluster_pause(const struct cluster *cluster, uint32_t node, bool is_paused)
     }
 }
 
-void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_cut)
+void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_partitioned)
 {
     CHECK(cluster->relay != NULL);
-    relay_isolate(cluster->relay, node, is_cut);
+    relay_isolate(cluster->relay, node, is_partitioned);
 }
 
 static int
@@ -347,17 +349,17 @@ remove_entry(const char *path, const struct stat *status, int kind, struct FTW *
     return remove(path);
 }
 
-static void wait_for_end(struct cluster_node *node)
+static void wait_for_exit(struct cluster_node *node)
 {
-    int how = 0;
+    int status = 0;
     uint64_t deadline = now_ns() + STOP_MS * NS_PER_MS;
-    while (waitpid(node->pid, &how, WNOHANG) == 0) {
+    while (waitpid(node->pid, &status, WNOHANG) == 0) {
         if (now_ns() > deadline) {
             (void)kill(node->pid, SIGKILL);
-            (void)waitpid(node->pid, &how, 0);
+            (void)waitpid(node->pid, &status, 0);
             break;
         }
-        nap();
+        sleep_briefly();
     }
     node->pid = 0;
 }
@@ -372,7 +374,7 @@ void cluster_stop(struct cluster *cluster)
     }
     for (uint32_t i = 0; i < cluster->count; i++) {
         if (cluster->nodes[i].pid > 0) {
-            wait_for_end(&cluster->nodes[i]);
+            wait_for_exit(&cluster->nodes[i]);
         }
     }
     relay_destroy(&cluster->relay);

@@ -43,11 +43,11 @@ void cluster_stop(struct cluster *cluster);
 /* Sets the `failure` of nodes that have exited by themselves. Returns false if it finds one. */
 bool cluster_check_nodes(struct cluster *cluster);
 /* Faults excuse failed requests, and so hide a node that hangs. This notes it as a failure. */
-void cluster_await_return(struct cluster *cluster);
+void cluster_await_recovery(struct cluster *cluster);
 
 void cluster_kill(struct cluster *cluster, uint32_t node);
 bool cluster_restart(struct cluster *cluster, uint32_t node);
 void cluster_pause(const struct cluster *cluster, uint32_t node, bool is_paused);
-void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_cut);
+void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_partitioned);
 
 #endif

@@ -5,19 +5,19 @@
 
 enum { KIND_COUNT = 3 };
 
-struct nemesis_pace nemesis_pace_of(const struct plan *plan)
+struct nemesis_timing nemesis_timing_of(const struct plan *plan)
 {
-    const struct nemesis_pace asked = {plan->fault_every_ms, plan->fault_hold_ms};
+    const struct nemesis_timing requested = {plan->fault_every_ms, plan->fault_hold_ms};
     uint64_t kinds = (uint64_t)__builtin_popcount(plan->faults);
-    uint64_t turn_ms = asked.every_ms + asked.hold_ms;
+    uint64_t cycle_ms = requested.every_ms + requested.hold_ms;
     // The start and the end of each fault may come one tick late.
-    uint64_t late_ms = 2 * kinds * ENGINE_TICK_MS;
-    uint64_t room_ms = plan->duration_ms > late_ms ? plan->duration_ms - late_ms : 0;
-    if (kinds == 0 || asked.every_ms / 2 + (kinds - 1) * turn_ms < room_ms) {
-        return asked;
+    uint64_t late_ms = 2 * kinds * RUNNER_TICK_MS;
+    uint64_t available_ms = plan->duration_ms > late_ms ? plan->duration_ms - late_ms : 0;
+    if (kinds == 0 || requested.every_ms / 2 + (kinds - 1) * cycle_ms < available_ms) {
+        return requested;
     }
-    return (struct nemesis_pace){asked.every_ms * room_ms / (kinds * turn_ms),
-                                 asked.hold_ms * room_ms / (kinds * turn_ms)};
+    return (struct nemesis_timing){requested.every_ms * available_ms / (kinds * cycle_ms),
+                                   requested.hold_ms * available_ms / (kinds * cycle_ms)};
 }
 
 void nemesis_init(struct nemesis *nemesis,
@@ -27,20 +27,20 @@ void nemesis_init(struct nemesis *nemesis,
     *nemesis = (struct nemesis){.cluster = cluster,
                                 .plan = plan,
                                 .chance = chance_from(plan->seed ^ 0xfa17),
-                                .pace = nemesis_pace_of(plan)};
-    nemesis->turn = (uint32_t)chance_below(&nemesis->chance, KIND_COUNT);
+                                .timing = nemesis_timing_of(plan)};
+    nemesis->kind_counter = (uint32_t)chance_below(&nemesis->chance, KIND_COUNT);
 }
 
 static enum plan_fault next_kind(struct nemesis *nemesis)
 {
     enum plan_fault kind = PLAN_KILL;
     do {
-        kind = 1U << (nemesis->turn++ % KIND_COUNT);
+        kind = 1U << (nemesis->kind_counter++ % KIND_COUNT);
     } while ((nemesis->plan->faults & kind) == 0);
     return kind;
 }
 
-static void inflict(struct nemesis *nemesis, uint64_t now_ns)
+static void inject(struct nemesis *nemesis, uint64_t now_ns)
 {
     struct nemesis_fault *fault = &nemesis->faults[nemesis->count++];
     fault->kind = next_kind(nemesis);
@@ -59,10 +59,10 @@ static void inflict(struct nemesis *nemesis, uint64_t now_ns)
         break;
     }
     nemesis->is_active = true;
-    nemesis->next_ns = now_ns + nemesis->pace.hold_ms * NS_PER_MS;
+    nemesis->next_ns = now_ns + nemesis->timing.hold_ms * NS_PER_MS;
 }
 
-static void mend(struct nemesis *nemesis, uint64_t now_ns)
+static void heal(struct nemesis *nemesis, uint64_t now_ns)
 {
     struct nemesis_fault *fault = &nemesis->faults[nemesis->count - 1];
     switch (fault->kind) {
@@ -78,7 +78,7 @@ static void mend(struct nemesis *nemesis, uint64_t now_ns)
     }
     fault->to_ns = now_ns;
     nemesis->is_active = false;
-    nemesis->next_ns = now_ns + nemesis->pace.every_ms * NS_PER_MS;
+    nemesis->next_ns = now_ns + nemesis->timing.every_ms * NS_PER_MS;
 }
 
 void nemesis_tick(struct nemesis *nemesis, uint64_t now_ns)
@@ -87,23 +87,23 @@ void nemesis_tick(struct nemesis *nemesis, uint64_t now_ns)
         return;
     }
     if (nemesis->next_ns == 0) {
-        nemesis->next_ns = now_ns + nemesis->pace.every_ms * NS_PER_MS / 2;
+        nemesis->next_ns = now_ns + nemesis->timing.every_ms * NS_PER_MS / 2;
     }
     if (now_ns < nemesis->next_ns) {
         return;
     }
     if (nemesis->is_active) {
-        mend(nemesis, now_ns);
+        heal(nemesis, now_ns);
     }
     if (now_ns >= nemesis->next_ns && nemesis->count < NEMESIS_FAULTS_MAX) {
-        inflict(nemesis, now_ns);
+        inject(nemesis, now_ns);
     }
 }
 
 void nemesis_stop(struct nemesis *nemesis, uint64_t now_ns)
 {
     if (nemesis->is_active) {
-        mend(nemesis, now_ns);
+        heal(nemesis, now_ns);
     }
 }
 

@@ -19,7 +19,7 @@ struct nemesis_fault {
     uint64_t to_ns; // UINT64_MAX: not yet mended
 };
 
-struct nemesis_pace {
+struct nemesis_timing {
     uint64_t every_ms;
     uint64_t hold_ms;
 };
@@ -28,16 +28,16 @@ struct nemesis {
     struct cluster *cluster;
     const struct plan *plan;
     struct chance chance;
-    struct nemesis_pace pace;
-    uint32_t turn;    // chooses the next kind
-    uint64_t next_ns; // 0: not yet begun
-    bool is_active;   // the last of the faults
+    struct nemesis_timing timing;
+    uint32_t kind_counter; // chooses the next kind
+    uint64_t next_ns;      // 0: not yet begun
+    bool is_active;        // the last of the faults
     struct nemesis_fault faults[NEMESIS_FAULTS_MAX];
     uint32_t count;
 };
 
 /* The plan's times, shortened if the run would otherwise end before each kind has had its turn. */
-struct nemesis_pace nemesis_pace_of(const struct plan *plan);
+struct nemesis_timing nemesis_timing_of(const struct plan *plan);
 
 void nemesis_init(struct nemesis *nemesis,
                   struct cluster *cluster,

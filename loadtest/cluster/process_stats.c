@@ -35,34 +35,34 @@ static bool read_stat(int pid, uint64_t *out_ticks, uint64_t *out_rss_kb)
     return at != NULL;
 }
 
-void usage_start(struct usage *usage, int pid)
+void process_stats_start(struct process_stats *stats, int pid)
 {
     uint64_t rss_kb = 0;
-    memset(usage, 0, sizeof *usage);
-    usage->pid = pid;
-    if (!read_stat(pid, &usage->seen_ticks, &rss_kb)) {
-        usage->seen_ticks = 0;
+    memset(stats, 0, sizeof *stats);
+    stats->pid = pid;
+    if (!read_stat(pid, &stats->sampled_ticks, &rss_kb)) {
+        stats->sampled_ticks = 0;
     }
 }
 
-void usage_sample(struct usage *usage, int pid)
+void process_stats_sample(struct process_stats *stats, int pid)
 {
     uint64_t ticks = 0;
     uint64_t rss_kb = 0;
     if (!read_stat(pid, &ticks, &rss_kb)) {
         return;
     }
-    if (pid != usage->pid) {
-        usage->pid = pid;
-        usage->seen_ticks = 0;
+    if (pid != stats->pid) {
+        stats->pid = pid;
+        stats->sampled_ticks = 0;
     }
-    usage->ticks += ticks > usage->seen_ticks ? ticks - usage->seen_ticks : 0;
-    usage->seen_ticks = ticks;
-    usage->rss_kb = rss_kb;
-    usage->rss_kb_max = rss_kb > usage->rss_kb_max ? rss_kb : usage->rss_kb_max;
+    stats->ticks += ticks > stats->sampled_ticks ? ticks - stats->sampled_ticks : 0;
+    stats->sampled_ticks = ticks;
+    stats->rss_kb = rss_kb;
+    stats->rss_kb_max = rss_kb > stats->rss_kb_max ? rss_kb : stats->rss_kb_max;
 }
 
-double usage_cpu_seconds(const struct usage *usage)
+double process_stats_cpu_seconds(const struct process_stats *stats)
 {
-    return (double)usage->ticks / (double)sysconf(_SC_CLK_TCK);
+    return (double)stats->ticks / (double)sysconf(_SC_CLK_TCK);
 }

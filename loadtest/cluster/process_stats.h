@@ -8,18 +8,18 @@
 
 #include <stdint.h>
 
-struct usage {           // of one server, through restarts
-    int pid;             // as last sampled; 0: none
-    uint64_t seen_ticks; // of that process
-    uint64_t ticks;      // in all since usage_start()
+struct process_stats {      // of one server, through restarts
+    int pid;                // as last sampled; 0: none
+    uint64_t sampled_ticks; // of that process
+    uint64_t ticks;         // in all since process_stats_start()
     uint64_t rss_kb;
     uint64_t rss_kb_max;
 };
 
 /* Begins to count. A process that is not there counts nothing. */
-void usage_start(struct usage *usage, int pid);
+void process_stats_start(struct process_stats *stats, int pid);
 /* The same process, or the one that took its place. */
-void usage_sample(struct usage *usage, int pid);
-double usage_cpu_seconds(const struct usage *usage);
+void process_stats_sample(struct process_stats *stats, int pid);
+double process_stats_cpu_seconds(const struct process_stats *stats);
 
 #endif

@@ -20,6 +20,6 @@ void relay_destroy(struct relay **taken);
 /* Where `from` shall connect to reach `to`. */
 uint16_t relay_port(const struct relay *relay, uint32_t from, uint32_t to);
 /* Cuts a node off from all others, or mends that. */
-void relay_isolate(struct relay *relay, uint32_t node, bool is_cut);
+void relay_isolate(struct relay *relay, uint32_t node, bool is_partitioned);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-enum { STAMP_DIGITS = 16 };
+enum { VALUE_ID_DIGITS = 16 };
 
 const char *driver_result_name(uint32_t result)
 {
@@ -17,7 +17,7 @@ const char *driver_result_name(uint32_t result)
     return result < DRIVER_RESULTS ? names[result - CS_STATUS_COUNT] : "unknown_result";
 }
 
-bool driver_result_is_answer(uint32_t result)
+bool driver_result_is_success(uint32_t result)
 {
     return result < CS_STATUS_COUNT &&
            (status_applied((enum cs_status)result) == CS_APPLIED_YES ||
@@ -34,7 +34,7 @@ bool driver_result_is_unknown(uint32_t result)
 
 bool driver_result_is_refusal(uint32_t result)
 {
-    return !driver_result_is_answer(result) && !driver_result_is_unknown(result) &&
+    return !driver_result_is_success(result) && !driver_result_is_unknown(result) &&
            result != DRIVER_NOT_SENT;
 }
 
@@ -66,24 +66,26 @@ const char *driver_result_text(uint32_t result)
     }
 }
 
-void driver_explain(const struct driver_setup *setup,
-                    uint32_t endpoint,
-                    struct cs_view text)
+void driver_set_cause(const struct driver_setup *setup,
+                      uint32_t endpoint,
+                      struct cs_view text)
 {
     text_copy_printable(text, setup->causes[endpoint].text, DRIVER_CAUSE_BYTES);
 }
 
-void driver_explain_errno(const struct driver_setup *setup, uint32_t endpoint, int error)
+void driver_set_cause_errno(const struct driver_setup *setup,
+                            uint32_t endpoint,
+                            int error)
 {
     char words[WORDS_BYTES];
-    driver_explain(setup, endpoint, view_of_text(words_of(error, words)));
+    driver_set_cause(setup, endpoint, view_of_text(words_of(error, words)));
 }
 
-void driver_put_value(uint8_t *to, uint64_t value, uint32_t value_bytes)
+void driver_write_value(uint8_t *to, uint64_t value, uint32_t value_bytes)
 {
     static const char digits[] = "0123456789abcdef";
     memset(to, '.', value_bytes);
-    for (uint32_t i = 0; i < STAMP_DIGITS && i < value_bytes; i++) {
+    for (uint32_t i = 0; i < VALUE_ID_DIGITS && i < value_bytes; i++) {
         to[i] = (uint8_t)digits[value >> (60 - 4 * i) & 15];
     }
 }
@@ -99,10 +101,10 @@ static int digit_of(uint8_t byte)
 uint64_t driver_read_value(struct cs_view bytes)
 {
     uint64_t value = 0;
-    if (bytes.bytes < STAMP_DIGITS) {
+    if (bytes.bytes < VALUE_ID_DIGITS) {
         return DRIVER_NO_VALUE;
     }
-    for (size_t i = 0; i < STAMP_DIGITS; i++) {
+    for (size_t i = 0; i < VALUE_ID_DIGITS; i++) {
         int digit = digit_of(bytes.data[i]);
         if (digit < 0) {
             return DRIVER_NO_VALUE;
@@ -110,11 +112,11 @@ uint64_t driver_read_value(struct cs_view bytes)
         value = value << 4 | (uint64_t)digit;
     }
     // The filling is all dots if its first byte is one, and each byte equals the next.
-    const uint8_t *filling = bytes.data + STAMP_DIGITS;
-    size_t count = bytes.bytes - STAMP_DIGITS;
-    bool is_filled =
-        count == 0 || (filling[0] == '.' && memcmp(filling, filling + 1, count - 1) == 0);
-    return is_filled ? value : DRIVER_NO_VALUE;
+    const uint8_t *padding = bytes.data + VALUE_ID_DIGITS;
+    size_t count = bytes.bytes - VALUE_ID_DIGITS;
+    bool is_padded =
+        count == 0 || (padding[0] == '.' && memcmp(padding, padding + 1, count - 1) == 0);
+    return is_padded ? value : DRIVER_NO_VALUE;
 }
 
 bool driver_resolve(const struct plan_endpoint *endpoint, struct address *out_address)

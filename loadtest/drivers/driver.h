@@ -82,7 +82,7 @@ extern const struct driver driver_grpc;
 
 const char *driver_result_name(uint32_t result);
 /* Does the result say that the operation was carried out, whatever it found? */
-bool driver_result_is_answer(uint32_t result);
+bool driver_result_is_success(uint32_t result);
 /* May the operation have been applied, or be applied later, though nobody says so? */
 bool driver_result_is_unknown(uint32_t result);
 /* Did the server respond that it has not carried out the operation? */
@@ -93,13 +93,15 @@ bool driver_result_is_outage(uint32_t result);
 const char *driver_result_text(uint32_t result);
 
 /* Notes why an endpoint failed. Bytes other than printable ASCII become question marks. */
-void driver_explain(const struct driver_setup *setup,
-                    uint32_t endpoint,
-                    struct cs_view text);
-void driver_explain_errno(const struct driver_setup *setup, uint32_t endpoint, int error);
+void driver_set_cause(const struct driver_setup *setup,
+                      uint32_t endpoint,
+                      struct cs_view text);
+void driver_set_cause_errno(const struct driver_setup *setup,
+                            uint32_t endpoint,
+                            int error);
 
 /* A value: 16 hexadecimal digits that name it, then filling. And back. */
-void driver_put_value(uint8_t *to, uint64_t value, uint32_t value_bytes);
+void driver_write_value(uint8_t *to, uint64_t value, uint32_t value_bytes);
 uint64_t driver_read_value(struct cs_view bytes);
 
 /* May block on a name server. If it returns false, `out_address` keeps the name. */

@@ -32,14 +32,14 @@ enum {
     WINDOW_BYTES = 16 * 1024 * 1024,
 };
 
-struct lane {
+struct connection {
     struct grpc *grpc;
     nghttp2_session *session; // NULL: closed
     int socket;
     SSL *tls;                       // NULL: plain
     enum tls_client_step handshake; // READY if plain
     uint32_t endpoint;              // of the last connection
-    uint32_t turn;                  // chooses the next one
+    uint32_t next_endpoint;         // chooses the next one
     struct cs_buffer out;
 };
 
@@ -57,9 +57,9 @@ struct stream { // of one client or watcher
 
 struct grpc {
     struct driver_setup setup;
-    struct lane *lanes;
+    struct connection *connections;
     struct pollfd *polled; // by lane
-    uint32_t lane_count;
+    uint32_t connection_count;
     struct stream *streams; // the clients, then the watchers
     uint32_t stream_count;
     uint32_t created_count;
@@ -79,9 +79,9 @@ static void finish(struct grpc *grpc, uint32_t client, uint32_t result)
     grpc->setup.finish(grpc->setup.context, client);
 }
 
-static void explain(const struct lane *lane, struct cs_view cause)
+static void set_cause(const struct connection *connection, struct cs_view cause)
 {
-    driver_explain(&lane->grpc->setup, lane->endpoint, cause);
+    driver_set_cause(&connection->grpc->setup, connection->endpoint, cause);
 }
 
 static void count_event(struct grpc *grpc, uint64_t value)
@@ -95,7 +95,7 @@ static void count_event(struct grpc *grpc, uint64_t value)
     }
 }
 
-static void take_events(struct grpc *grpc, struct stream *watch)
+static void parse_events(struct grpc *grpc, struct stream *watch)
 {
     struct cs_buffer *in = &watch->response;
     size_t at = 0;
@@ -126,16 +126,16 @@ static void take_events(struct grpc *grpc, struct stream *watch)
 /* ---- callbacks of nghttp2; an expired request has no stream ---- */
 
 // NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
-static ssize_t give_request(nghttp2_session *session,
+static ssize_t on_read_body(nghttp2_session *session,
                             int32_t id,
                             uint8_t *out,
                             size_t bytes,
                             uint32_t *flags,
                             nghttp2_data_source *source,
-                            void *lane)
+                            void *connection)
 {
     (void)source;
-    (void)lane;
+    (void)connection;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL) {
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -152,18 +152,18 @@ static ssize_t give_request(nghttp2_session *session,
 }
 
 // NOLINTNEXTLINE(readability-function-size): likewise
-static int take_header(nghttp2_session *session,
-                       const nghttp2_frame *frame,
-                       const uint8_t *name,
-                       size_t name_bytes,
-                       const uint8_t *value,
-                       size_t value_bytes,
-                       uint8_t flags,
-                       void *lane)
+static int on_header(nghttp2_session *session,
+                     const nghttp2_frame *frame,
+                     const uint8_t *name,
+                     size_t name_bytes,
+                     const uint8_t *value,
+                     size_t value_bytes,
+                     uint8_t flags,
+                     void *connection)
 {
     (void)flags;
     if (view_is_text(view_of(name, name_bytes), "grpc-message") && value_bytes > 0) {
-        explain(lane, view_of(value, value_bytes));
+        set_cause(connection, view_of(value, value_bytes));
     }
     if (view_is_text(view_of(name, name_bytes), "grpc-status")) {
         struct stream *stream =
@@ -175,29 +175,30 @@ static int take_header(nghttp2_session *session,
     return 0;
 }
 
-static int take_data(nghttp2_session *session,
-                     uint8_t flags,
-                     int32_t id,
-                     const uint8_t *data,
-                     size_t bytes,
-                     void *lane)
+static int on_data(nghttp2_session *session,
+                   uint8_t flags,
+                   int32_t id,
+                   const uint8_t *data,
+                   size_t bytes,
+                   void *connection)
 {
     (void)flags;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream != NULL && stream->response.bytes < WINDOW_BYTES) {
         buffer_append(&stream->response, data, bytes);
         if (stream->is_watch) {
-            take_events(((struct lane *)lane)->grpc, stream);
+            parse_events(((struct connection *)connection)->grpc, stream);
         }
     }
     return 0;
 }
 
 /* gRPC's codes do not tell whether a failed write was applied. */
-static int end_stream(nghttp2_session *session, int32_t id, uint32_t code, void *context)
+static int
+on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, void *context)
 {
     (void)code;
-    struct grpc *grpc = ((struct lane *)context)->grpc;
+    struct grpc *grpc = ((struct connection *)context)->grpc;
     struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
     if (stream == NULL || stream->is_watch) {
         grpc->has_lost_watch |= stream != NULL;
@@ -219,61 +220,64 @@ static int end_stream(nghttp2_session *session, int32_t id, uint32_t code, void 
 
 /* ---- connections ---- */
 
-static void start_session(struct lane *lane)
+static void start_session(struct connection *connection)
 {
     const nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
                                            WINDOW_BYTES};
     nghttp2_session_callbacks *callbacks = NULL;
     CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
-    nghttp2_session_callbacks_set_on_header_callback(callbacks, take_header);
-    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, take_data);
-    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, end_stream);
-    CHECK(nghttp2_session_client_new(&lane->session, callbacks, lane) == 0);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
+    CHECK(nghttp2_session_client_new(&connection->session, callbacks, connection) == 0);
     nghttp2_session_callbacks_del(callbacks);
-    CHECK(nghttp2_submit_settings(lane->session, 0, &window, 1) == 0);
-    CHECK(nghttp2_session_set_local_window_size(lane->session, 0, 0, WINDOW_BYTES) == 0);
+    CHECK(nghttp2_submit_settings(connection->session, 0, &window, 1) == 0);
+    CHECK(nghttp2_session_set_local_window_size(connection->session, 0, 0,
+                                                WINDOW_BYTES) == 0);
 }
 
 /* It does not wait: poll() tells when the socket can be written. */
-static bool open_lane(struct lane *lane, const struct plan *plan)
+static bool open_connection(struct connection *connection, const struct plan *plan)
 {
     const int one = 1;
     struct address address = {0};
     struct sockaddr_storage to;
-    lane->endpoint = lane->turn++ % plan->endpoint_count;
-    const struct plan_endpoint *endpoint = &plan->endpoints[lane->endpoint];
+    connection->endpoint = connection->next_endpoint++ % plan->endpoint_count;
+    const struct plan_endpoint *endpoint = &plan->endpoints[connection->endpoint];
     if (!driver_resolve(endpoint, &address)) {
-        explain(lane, view_of_text("no such host"));
+        set_cause(connection, view_of_text("no such host"));
         return false;
     }
     socklen_t bytes = address_to_socket(&address, &to);
-    lane->socket = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (lane->socket < 0) {
+    connection->socket =
+        socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (connection->socket < 0) {
         return false;
     }
-    (void)setsockopt(lane->socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-    (void)connect(lane->socket, (const struct sockaddr *)&to, bytes); // send() will tell
+    (void)setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    (void)connect(connection->socket, (const struct sockaddr *)&to,
+                  bytes); // send() will tell
     if (plan->tls != NULL) {
         static const uint8_t protocols[] = {2, 'h', '2'};
-        lane->tls = tls_client_new(plan->tls, lane->socket, endpoint->host);
-        CHECK(SSL_set_alpn_protos(lane->tls, protocols, sizeof protocols) == 0);
-        lane->handshake = TLS_CLIENT_WANTS_OUT;
+        connection->tls = tls_client_new(plan->tls, connection->socket, endpoint->host);
+        CHECK(SSL_set_alpn_protos(connection->tls, protocols, sizeof protocols) == 0);
+        connection->handshake = TLS_CLIENT_WANTS_WRITE;
     }
-    start_session(lane);
+    start_session(connection);
     return true;
 }
 
-static void close_lane(struct lane *lane)
+static void close_connection(struct connection *connection)
 {
-    struct grpc *grpc = lane->grpc;
-    nghttp2_session_del(lane->session);
-    lane->session = NULL;
-    lane->out.bytes = 0;
-    SSL_free(lane->tls);
-    lane->tls = NULL;
-    (void)close(lane->socket);
-    for (uint32_t i = (uint32_t)(lane - grpc->lanes); i < grpc->stream_count;
-         i += grpc->lane_count) {
+    struct grpc *grpc = connection->grpc;
+    nghttp2_session_del(connection->session);
+    connection->session = NULL;
+    connection->out.bytes = 0;
+    SSL_free(connection->tls);
+    connection->tls = NULL;
+    (void)close(connection->socket);
+    for (uint32_t i = (uint32_t)(connection - grpc->connections); i < grpc->stream_count;
+         i += grpc->connection_count) {
         if (grpc->streams[i].is_watch) {
             grpc->has_lost_watch = true;
         } else if (grpc->streams[i].id != 0) {
@@ -283,64 +287,67 @@ static void close_lane(struct lane *lane)
 }
 
 /* After a call on the socket has failed. */
-static bool can_retry(const struct lane *lane)
+static bool can_retry(const struct connection *connection)
 {
     if (errno == EAGAIN || errno == EINTR) {
         return true;
     }
-    driver_explain_errno(&lane->grpc->setup, lane->endpoint, errno);
+    driver_set_cause_errno(&connection->grpc->setup, connection->endpoint, errno);
     return false;
 }
 
 /* These three return false if the connection is lost. */
-static bool send_frames(struct lane *lane)
+static bool send_frames(struct connection *connection)
 {
     const uint8_t *frames = NULL;
     ssize_t bytes = 0;
-    while ((bytes = nghttp2_session_mem_send(lane->session, &frames)) > 0) {
-        buffer_append(&lane->out, frames, (size_t)bytes);
+    while ((bytes = nghttp2_session_mem_send(connection->session, &frames)) > 0) {
+        buffer_append(&connection->out, frames, (size_t)bytes);
     }
-    if (bytes < 0 || lane->out.bytes == 0) {
+    if (bytes < 0 || connection->out.bytes == 0) {
         return bytes == 0;
     }
-    bytes = lane->tls != NULL
-                ? tls_client_send(lane->tls, lane->out.data, lane->out.bytes)
-                : send(lane->socket, lane->out.data, lane->out.bytes, MSG_NOSIGNAL);
+    bytes = connection->tls != NULL
+                ? tls_client_send(connection->tls, connection->out.data,
+                                  connection->out.bytes)
+                : send(connection->socket, connection->out.data, connection->out.bytes,
+                       MSG_NOSIGNAL);
     if (bytes > 0) {
-        lane->out.bytes -= (size_t)bytes;
-        memmove(lane->out.data, lane->out.data + bytes, lane->out.bytes);
+        connection->out.bytes -= (size_t)bytes;
+        memmove(connection->out.data, connection->out.data + bytes,
+                connection->out.bytes);
     }
-    return bytes >= 0 || can_retry(lane);
+    return bytes >= 0 || can_retry(connection);
 }
 
-static bool receive_frames(struct lane *lane)
+static bool receive_frames(struct connection *connection)
 {
     uint8_t frames[READ_BYTES];
     do { // poll() does not report the records that OpenSSL has read ahead
-        ssize_t bytes = lane->tls != NULL
-                            ? tls_client_receive(lane->tls, frames, sizeof frames)
-                            : recv(lane->socket, frames, sizeof frames, 0);
+        ssize_t bytes = connection->tls != NULL
+                            ? tls_client_receive(connection->tls, frames, sizeof frames)
+                            : recv(connection->socket, frames, sizeof frames, 0);
         if (bytes < 0) {
-            return can_retry(lane);
+            return can_retry(connection);
         }
         if (bytes == 0 ||
-            nghttp2_session_mem_recv(lane->session, frames, (size_t)bytes) < 0) {
+            nghttp2_session_mem_recv(connection->session, frames, (size_t)bytes) < 0) {
             return false;
         }
-    } while (lane->tls != NULL && SSL_has_pending(lane->tls) == 1);
+    } while (connection->tls != NULL && SSL_has_pending(connection->tls) == 1);
     return true;
 }
 
-static bool serve_lane(struct lane *lane, int events)
+static bool serve_connection(struct connection *connection, int events)
 {
-    if (lane->handshake != TLS_CLIENT_READY) {
-        lane->handshake = tls_client_shake(lane->tls);
-        if (lane->handshake == TLS_CLIENT_FAILED) {
-            explain(lane, view_of_text("no TLS connection could be made"));
+    if (connection->handshake != TLS_CLIENT_READY) {
+        connection->handshake = tls_client_handshake(connection->tls);
+        if (connection->handshake == TLS_CLIENT_FAILED) {
+            set_cause(connection, view_of_text("no TLS connection could be made"));
         }
-        return lane->handshake != TLS_CLIENT_FAILED;
+        return connection->handshake != TLS_CLIENT_FAILED;
     }
-    return events == POLLOUT || receive_frames(lane);
+    return events == POLLOUT || receive_frames(connection);
 }
 
 /* ---- the driver ---- */
@@ -357,9 +364,9 @@ static nghttp2_nv header_of(const char *name, const char *value)
 static bool start_stream(struct grpc *grpc, uint32_t index)
 {
     const struct plan *plan = grpc->setup.plan;
-    struct lane *lane = &grpc->lanes[index % grpc->lane_count];
+    struct connection *connection = &grpc->connections[index % grpc->connection_count];
     struct stream *stream = &grpc->streams[index];
-    if (lane->session == NULL && !open_lane(lane, plan)) {
+    if (connection->session == NULL && !open_connection(connection, plan)) {
         return false;
     }
     stream->is_watch = index >= grpc->setup.client_count;
@@ -374,7 +381,7 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
                                     &grpc->value, &stream->request);
     const uint32_t length = htonl((uint32_t)(stream->request.bytes - PREFIX_BYTES));
     memcpy(stream->request.data + 1, &length, sizeof length);
-    const char *authority = plan->endpoints[lane->endpoint].authority;
+    const char *authority = plan->endpoints[connection->endpoint].authority;
     const nghttp2_nv headers[] = {header_of(":method", "POST"),
                                   header_of(":scheme", plan->is_https ? "https" : "http"),
                                   header_of(":path", path),
@@ -383,11 +390,11 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
                                   header_of("te", "trailers"),
                                   header_of("token", plan->token)};
     size_t count = sizeof headers / sizeof *headers - (plan->token[0] == '\0' ? 1 : 0);
-    const nghttp2_data_provider body = {.read_callback = give_request};
+    const nghttp2_data_provider body = {.read_callback = on_read_body};
     stream->id =
-        nghttp2_submit_request(lane->session, NULL, headers, count, &body, stream);
+        nghttp2_submit_request(connection->session, NULL, headers, count, &body, stream);
     if (stream->id < 0) { // the connection has run out of ids
-        close_lane(lane);
+        close_connection(connection);
     }
     return true;
 }
@@ -395,15 +402,17 @@ static bool start_stream(struct grpc *grpc, uint32_t index)
 static void grpc_start(void *state, uint32_t client)
 {
     struct grpc *grpc = state;
-    struct lane *lane = &grpc->lanes[client % grpc->lane_count];
+    struct connection *connection = &grpc->connections[client % grpc->connection_count];
     if (grpc->setup.clients[client].operations->kind == OPERATION_CONNECT &&
-        lane->session != NULL) {
-        close_lane(lane);
+        connection->session != NULL) {
+        close_connection(connection);
     }
     bool is_sent = !grpc->has_lost_watch && start_stream(grpc, client);
-    grpc->setup.clients[client].endpoint = lane->endpoint;
-    if (grpc->has_lost_watch && grpc->setup.causes[lane->endpoint].text[0] == '\0') {
-        explain(lane, view_of_text("one of the watches was refused or has ended"));
+    grpc->setup.clients[client].endpoint = connection->endpoint;
+    if (grpc->has_lost_watch &&
+        grpc->setup.causes[connection->endpoint].text[0] == '\0') {
+        set_cause(connection,
+                  view_of_text("one of the watches was refused or has ended"));
     }
     if (!is_sent) {
         finish(grpc, client, DRIVER_NOT_SENT);
@@ -414,24 +423,27 @@ static void grpc_wait(void *state, uint64_t until_ns)
 {
     struct grpc *grpc = state;
     struct pollfd *polled = grpc->polled;
-    for (uint32_t i = 0; i < grpc->lane_count; i++) {
-        struct lane *lane = &grpc->lanes[i];
-        if (lane->session != NULL && lane->handshake == TLS_CLIENT_READY &&
-            !send_frames(lane)) {
-            close_lane(lane);
+    for (uint32_t i = 0; i < grpc->connection_count; i++) {
+        struct connection *connection = &grpc->connections[i];
+        if (connection->session != NULL && connection->handshake == TLS_CLIENT_READY &&
+            !send_frames(connection)) {
+            close_connection(connection);
         }
-        bool wants_out = lane->out.bytes > 0 || lane->handshake == TLS_CLIENT_WANTS_OUT;
-        polled[i] = (struct pollfd){.fd = lane->session == NULL ? -1 : lane->socket,
-                                    .events = wants_out ? POLLIN | POLLOUT : POLLIN};
+        bool wants_write =
+            connection->out.bytes > 0 || connection->handshake == TLS_CLIENT_WANTS_WRITE;
+        polled[i] =
+            (struct pollfd){.fd = connection->session == NULL ? -1 : connection->socket,
+                            .events = wants_write ? POLLIN | POLLOUT : POLLIN};
     }
     uint64_t now = now_ns();
     uint64_t left_ns = until_ns > now ? until_ns - now : 0;
     const struct timespec left = {.tv_sec = (time_t)(left_ns / NS_PER_S),
                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
-    (void)ppoll(polled, grpc->lane_count, &left, NULL);
-    for (uint32_t i = 0; i < grpc->lane_count; i++) {
-        if (polled[i].revents != 0 && !serve_lane(&grpc->lanes[i], polled[i].revents)) {
-            close_lane(&grpc->lanes[i]);
+    (void)ppoll(polled, grpc->connection_count, &left, NULL);
+    for (uint32_t i = 0; i < grpc->connection_count; i++) {
+        if (polled[i].revents != 0 &&
+            !serve_connection(&grpc->connections[i], polled[i].revents)) {
+            close_connection(&grpc->connections[i]);
         }
     }
 }
@@ -460,14 +472,14 @@ static void *grpc_open(const struct driver_setup *setup)
     grpc->stream_count = setup->client_count + plan->watchers;
     grpc->streams = calloc(grpc->stream_count, sizeof *grpc->streams);
     CHECK(grpc->streams != NULL);
-    grpc->lane_count = (plan->connections + plan->threads - 1) / plan->threads;
-    grpc->lanes = calloc(grpc->lane_count, sizeof *grpc->lanes);
-    grpc->polled = calloc(grpc->lane_count, sizeof *grpc->polled);
-    CHECK(grpc->lanes != NULL);
+    grpc->connection_count = (plan->connections + plan->threads - 1) / plan->threads;
+    grpc->connections = calloc(grpc->connection_count, sizeof *grpc->connections);
+    grpc->polled = calloc(grpc->connection_count, sizeof *grpc->polled);
+    CHECK(grpc->connections != NULL);
     CHECK(grpc->polled != NULL);
-    for (uint32_t i = 0; i < grpc->lane_count; i++) {
-        grpc->lanes[i].grpc = grpc;
-        grpc->lanes[i].turn = setup->thread + i * plan->threads;
+    for (uint32_t i = 0; i < grpc->connection_count; i++) {
+        grpc->connections[i].grpc = grpc;
+        grpc->connections[i].next_endpoint = setup->thread + i * plan->threads;
     }
     start_watchers(grpc);
     return grpc;
@@ -476,7 +488,7 @@ static void *grpc_open(const struct driver_setup *setup)
 static void grpc_expire(void *state, uint32_t client)
 {
     struct grpc *grpc = state;
-    nghttp2_session *session = grpc->lanes[client % grpc->lane_count].session;
+    nghttp2_session *session = grpc->connections[client % grpc->connection_count].session;
     int32_t id = grpc->streams[client].id;
     grpc->streams[client].id = 0;
     (void)nghttp2_session_set_stream_user_data(session, id, NULL);
@@ -486,11 +498,11 @@ static void grpc_expire(void *state, uint32_t client)
 static void grpc_close(void *state)
 {
     struct grpc *grpc = state;
-    for (uint32_t i = 0; i < grpc->lane_count; i++) {
-        if (grpc->lanes[i].session != NULL) {
-            close_lane(&grpc->lanes[i]);
+    for (uint32_t i = 0; i < grpc->connection_count; i++) {
+        if (grpc->connections[i].session != NULL) {
+            close_connection(&grpc->connections[i]);
         }
-        buffer_fini(&grpc->lanes[i].out);
+        buffer_fini(&grpc->connections[i].out);
     }
     for (uint32_t i = 0; i < grpc->stream_count; i++) {
         buffer_fini(&grpc->streams[i].request);
@@ -498,7 +510,7 @@ static void grpc_close(void *state)
     }
     buffer_fini(&grpc->value);
     free(grpc->streams);
-    free(grpc->lanes);
+    free(grpc->connections);
     free(grpc->polled);
     free(grpc);
 }

@@ -24,8 +24,8 @@ struct connection {
     int socket; // CLOSED
     SSL *tls;   // NULL: plain, or TCP is still connecting
     bool is_connected;
-    bool is_waiting; // a request is under way
-    bool wants_out;  // epoll also tells when it can be written
+    bool is_in_flight; // a request is under way
+    bool wants_write;  // epoll also tells when it can be written
     uint32_t endpoint;
     struct cs_buffer out;
     size_t out_at;
@@ -34,7 +34,7 @@ struct connection {
 
 struct http {
     struct driver_setup setup;
-    const struct http_tongue *tongue;
+    const struct http_codec *codec;
     struct address addresses[PLAN_ENDPOINTS_MAX];
     struct connection *connections; // by client
     int epoll;
@@ -58,7 +58,7 @@ static void *http_open(const struct driver_setup *setup)
     CHECK(http != NULL);
     http->setup = *setup;
     CHECK(plan->endpoint_count > 0);
-    http->tongue = plan->protocol == PLAN_ETCD ? &http_etcd : &http_consens;
+    http->codec = plan->protocol == PLAN_ETCD ? &http_etcd : &http_consens;
     http->connections = calloc(setup->client_count, sizeof *http->connections);
     CHECK(http->connections != NULL);
     http->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -79,16 +79,18 @@ static void *http_open(const struct driver_setup *setup)
     return http;
 }
 
-static void
-watch(struct http *http, struct connection *connection, int how, bool wants_out)
+static void update_epoll(struct http *http,
+                         struct connection *connection,
+                         int action,
+                         bool wants_write)
 {
-    uint32_t events = EPOLLIN | (wants_out ? EPOLLOUT : 0U);
+    uint32_t events = EPOLLIN | (wants_write ? EPOLLOUT : 0U);
     struct epoll_event event = {.events = events, .data = {.ptr = connection}};
-    CHECK(epoll_ctl(http->epoll, how, connection->socket, &event) == 0);
-    connection->wants_out = wants_out;
+    CHECK(epoll_ctl(http->epoll, action, connection->socket, &event) == 0);
+    connection->wants_write = wants_write;
 }
 
-static void drop(struct http *http, struct connection *connection)
+static void close_connection(struct http *http, struct connection *connection)
 {
     SSL_free(connection->tls);
     connection->tls = NULL;
@@ -101,20 +103,20 @@ static void drop(struct http *http, struct connection *connection)
 
 static void finish(struct http *http, struct connection *connection)
 {
-    connection->is_waiting = false;
+    connection->is_in_flight = false;
     http->setup.finish(http->setup.context, (uint32_t)(connection - http->connections));
 }
 
 static void fail(struct http *http, struct connection *connection, uint32_t result)
 {
-    drop(http, connection);
-    if (connection->is_waiting) {
+    close_connection(http, connection);
+    if (connection->is_in_flight) {
         http->setup.clients[connection - http->connections].operations->result = result;
         finish(http, connection);
     }
 }
 
-static void push_out(struct http *http, struct connection *connection)
+static void send_request(struct http *http, struct connection *connection)
 {
     size_t left = connection->out.bytes - connection->out_at;
     const uint8_t *from = connection->out.data + connection->out_at;
@@ -126,9 +128,9 @@ static void push_out(struct http *http, struct connection *connection)
         return;
     }
     connection->out_at += sent > 0 ? (size_t)sent : 0;
-    bool wants_out = connection->out_at < connection->out.bytes;
-    if (wants_out != connection->wants_out) {
-        watch(http, connection, EPOLL_CTL_MOD, wants_out);
+    bool wants_write = connection->out_at < connection->out.bytes;
+    if (wants_write != connection->wants_write) {
+        update_epoll(http, connection, EPOLL_CTL_MOD, wants_write);
     }
 }
 
@@ -150,7 +152,7 @@ static bool open_connection(struct http *http, struct connection *connection)
     if (result != 0 && errno != EINPROGRESS) {
         return false; // fail() closes it
     }
-    watch(http, connection, EPOLL_CTL_ADD, true);
+    update_epoll(http, connection, EPOLL_CTL_ADD, true);
     return true;
 }
 
@@ -170,59 +172,60 @@ static void http_start(void *state, uint32_t client)
 {
     struct http *http = state;
     struct connection *connection = &http->connections[client];
-    connection->is_waiting = true;
+    connection->is_in_flight = true;
     http->setup.clients[client].endpoint = connection->endpoint;
     connection->out.bytes = 0;
     connection->out_at = 0;
     connection->in.bytes = 0;
-    http->tongue->put(&connection->out, http->setup.clients[client].operations,
-                      http->setup.plan->prefix,
-                      http->setup.plan->endpoints[connection->endpoint].authority);
+    http->codec->pack_request(
+        &connection->out, http->setup.clients[client].operations,
+        http->setup.plan->prefix,
+        http->setup.plan->endpoints[connection->endpoint].authority);
     if (http->authorization[0] != '\0') {
         insert_header(&connection->out, view_of_text(http->authorization));
     }
     if (connection->socket == CLOSED && !open_connection(http, connection)) {
-        driver_explain_errno(&http->setup, connection->endpoint, errno);
+        driver_set_cause_errno(&http->setup, connection->endpoint, errno);
         fail(http, connection, DRIVER_NOT_SENT);
         return;
     }
     if (connection->is_connected) {
-        push_out(http, connection);
+        send_request(http, connection);
     }
 }
 
 /* Returns true once the TLS handshake is complete. */
-static bool shake_hands(struct http *http, struct connection *connection)
+static bool continue_handshake(struct http *http, struct connection *connection)
 {
     const struct plan *plan = http->setup.plan;
     if (connection->tls == NULL) {
         connection->tls = tls_client_new(plan->tls, connection->socket,
                                          plan->endpoints[connection->endpoint].host);
     }
-    enum tls_client_step step = tls_client_shake(connection->tls);
+    enum tls_client_step step = tls_client_handshake(connection->tls);
     if (step == TLS_CLIENT_FAILED) {
-        driver_explain(&http->setup, connection->endpoint,
-                       view_of_text("the TLS handshake failed"));
+        driver_set_cause(&http->setup, connection->endpoint,
+                         view_of_text("the TLS handshake failed"));
         fail(http, connection, DRIVER_NOT_SENT);
     } else if (step != TLS_CLIENT_READY) {
-        watch(http, connection, EPOLL_CTL_MOD, step == TLS_CLIENT_WANTS_OUT);
+        update_epoll(http, connection, EPOLL_CTL_MOD, step == TLS_CLIENT_WANTS_WRITE);
     }
     return step == TLS_CLIENT_READY;
 }
 
-static void settle_connect(struct http *http, struct connection *connection)
+static void finish_connect(struct http *http, struct connection *connection)
 {
     int error = 0;
     socklen_t bytes = sizeof error;
     (void)getsockopt(connection->socket, SOL_SOCKET, SO_ERROR, &error, &bytes);
     if (error != 0) {
-        driver_explain_errno(&http->setup, connection->endpoint, error);
+        driver_set_cause_errno(&http->setup, connection->endpoint, error);
         fail(http, connection, DRIVER_NOT_SENT);
         return;
     }
-    if (http->setup.plan->tls == NULL || shake_hands(http, connection)) {
+    if (http->setup.plan->tls == NULL || continue_handshake(http, connection)) {
         connection->is_connected = true;
-        push_out(http, connection);
+        send_request(http, connection);
     }
 }
 
@@ -230,61 +233,64 @@ static void settle_connect(struct http *http, struct connection *connection)
  * too, because epoll does not report them. */
 static ssize_t receive(struct connection *connection)
 {
-    size_t had = connection->in.bytes;
-    ssize_t got = 0;
+    size_t old_bytes = connection->in.bytes;
+    ssize_t received = 0;
     do {
         uint8_t *to = buffer_extend(&connection->in, READ_BYTES);
-        got = connection->tls != NULL
-                  ? tls_client_receive(connection->tls, to, READ_BYTES)
-                  : recv(connection->socket, to, READ_BYTES, 0);
-        connection->in.bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
-    } while (got > 0 && connection->tls != NULL && SSL_has_pending(connection->tls) == 1);
-    return connection->in.bytes > had ? (ssize_t)(connection->in.bytes - had) : got;
+        received = connection->tls != NULL
+                       ? tls_client_receive(connection->tls, to, READ_BYTES)
+                       : recv(connection->socket, to, READ_BYTES, 0);
+        connection->in.bytes -= READ_BYTES - (received > 0 ? (size_t)received : 0);
+    } while (received > 0 && connection->tls != NULL &&
+             SSL_has_pending(connection->tls) == 1);
+    return connection->in.bytes > old_bytes ? (ssize_t)(connection->in.bytes - old_bytes)
+                                            : received;
 }
 
-static void take_in(struct http *http, struct connection *connection)
+static void receive_response(struct http *http, struct connection *connection)
 {
-    struct http_answer answer;
-    ssize_t got = receive(connection);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
+    struct http_response response;
+    ssize_t received = receive(connection);
+    if (received < 0 && (errno == EAGAIN || errno == EINTR)) {
         return;
     }
-    if (got <= 0 || !connection->is_waiting) {
+    if (received <= 0 || !connection->is_in_flight) {
         fail(http, connection, DRIVER_DISCONNECTED);
         return;
     }
-    switch (http_read(connection->in.data, connection->in.bytes, &answer)) {
-    case HTTP_MORE:
+    switch (http_parse_response(connection->in.data, connection->in.bytes, &response)) {
+    case HTTP_INCOMPLETE:
         return;
     case HTTP_GARBLED:
         fail(http, connection, DRIVER_GARBLED);
         return;
-    case HTTP_WHOLE:
+    case HTTP_COMPLETE:
         break;
     }
-    http->tongue->take(&answer,
-                       http->setup.clients[connection - http->connections].operations);
+    http->codec->unpack_response(
+        &response, http->setup.clients[connection - http->connections].operations);
     connection->in.bytes = 0;
-    if (answer.must_close) {
-        drop(http, connection);
+    if (response.must_close) {
+        close_connection(http, connection);
     }
     finish(http, connection);
 }
 
-static void handle(struct http *http, struct connection *connection, uint32_t events)
+static void
+handle_events(struct http *http, struct connection *connection, uint32_t events)
 {
     if (connection->socket == CLOSED) {
         return; // closed by an event before this one
     }
     if (!connection->is_connected) {
-        settle_connect(http, connection);
+        finish_connect(http, connection);
         return;
     }
     if ((events & EPOLLOUT) != 0) {
-        push_out(http, connection);
+        send_request(http, connection);
     }
     if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0 && connection->socket != CLOSED) {
-        take_in(http, connection);
+        receive_response(http, connection);
     }
 }
 
@@ -298,7 +304,7 @@ static void http_wait(void *state, uint64_t until_ns)
                                   .tv_nsec = (long)(left_ns % NS_PER_S)};
     int count = epoll_pwait2(http->epoll, events, EVENTS_MAX, &left, NULL);
     for (int i = 0; i < count; i++) {
-        handle(http, events[i].data.ptr, events[i].events);
+        handle_events(http, events[i].data.ptr, events[i].events);
     }
 }
 
@@ -306,15 +312,15 @@ static void http_wait(void *state, uint64_t until_ns)
 static void http_expire(void *state, uint32_t client)
 {
     struct http *http = state;
-    http->connections[client].is_waiting = false;
-    drop(http, &http->connections[client]);
+    http->connections[client].is_in_flight = false;
+    close_connection(http, &http->connections[client]);
 }
 
 static void http_close(void *state)
 {
     struct http *http = state;
     for (uint32_t i = 0; i < http->setup.client_count; i++) {
-        drop(http, &http->connections[i]);
+        close_connection(http, &http->connections[i]);
         buffer_fini(&http->connections[i].out);
         buffer_fini(&http->connections[i].in);
     }

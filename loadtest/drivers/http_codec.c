@@ -11,12 +11,12 @@ struct head {
     bool is_chunked;
 };
 
-void http_put_text(struct cs_buffer *out, const char *text)
+void http_append_text(struct cs_buffer *out, const char *text)
 {
     buffer_append(out, text, strlen(text));
 }
 
-void http_put_number(struct cs_buffer *out, uint64_t number)
+void http_append_number(struct cs_buffer *out, uint64_t number)
 {
     char digits[20];
     size_t at = sizeof digits;
@@ -58,18 +58,19 @@ static uint64_t find_number(struct cs_view view)
     return number;
 }
 
-static void take_field(struct cs_view line, struct http_answer *answer, struct head *head)
+static void
+parse_header(struct cs_view line, struct http_response *response, struct head *head)
 {
     if (starts_with(line, "content-length:")) {
         head->content_bytes = find_number(line);
     } else if (starts_with(line, "etag:")) {
-        answer->etag = find_number(line);
+        response->etag = find_number(line);
     } else if (starts_with(line, "consens-revision:")) {
-        answer->revision = find_number(line);
+        response->revision = find_number(line);
     } else if (starts_with(line, "transfer-encoding: chunked")) {
         head->is_chunked = true;
     } else if (starts_with(line, "connection: close")) {
-        answer->must_close = true;
+        response->must_close = true;
     }
 }
 
@@ -87,27 +88,28 @@ static size_t find_end_of_head(const uint8_t *input, size_t bytes)
     return 0;
 }
 
-static bool take_head(struct cs_view bytes, struct http_answer *answer, struct head *head)
+static bool
+parse_head(struct cs_view bytes, struct http_response *response, struct head *head)
 {
     const char prefix[] = "HTTP/1.";
     if (!starts_with(bytes, prefix) || bytes.bytes < sizeof "HTTP/1.1 200") {
         return false;
     }
-    answer->status = (int)find_number(view_of(bytes.data + sizeof prefix, 4));
+    response->status = (int)find_number(view_of(bytes.data + sizeof prefix, 4));
     size_t at = 0;
     while (at < bytes.bytes) {
         const uint8_t *line = bytes.data + at;
         const uint8_t *end = memchr(line, '\n', bytes.bytes - at);
         size_t line_bytes = end == NULL ? bytes.bytes - at : (size_t)(end - line);
-        take_field(view_of(line, line_bytes), answer, head);
+        parse_header(view_of(line, line_bytes), response, head);
         at += line_bytes + 1;
     }
-    return answer->status >= 100 && answer->status < 600;
+    return response->status >= 100 && response->status < 600;
 }
 
 /* Moves the chunks together. */
-static enum http_progress
-join_chunks(uint8_t *body, size_t bytes, struct http_answer *answer)
+static enum http_parse_result
+join_chunks(uint8_t *body, size_t bytes, struct http_response *response)
 {
     size_t at = 0;
     size_t joined = 0;
@@ -118,7 +120,7 @@ join_chunks(uint8_t *body, size_t bytes, struct http_answer *answer)
         for (uint64_t size = 1; size > 0;) {
             const uint8_t *end = memchr(body + at, '\n', bytes - at);
             if (end == NULL) {
-                return HTTP_MORE;
+                return HTTP_INCOMPLETE;
             }
             if (!isxdigit(body[at])) {
                 return HTTP_GARBLED;
@@ -129,7 +131,7 @@ join_chunks(uint8_t *body, size_t bytes, struct http_answer *answer)
                 return HTTP_GARBLED;
             }
             if (bytes - at < size + 2) {
-                return HTTP_MORE;
+                return HTTP_INCOMPLETE;
             }
             if (pass == 1) {
                 memmove(body + joined, body + at, size);
@@ -138,35 +140,36 @@ join_chunks(uint8_t *body, size_t bytes, struct http_answer *answer)
             at += size + 2;
         }
     }
-    answer->body = view_of(body, joined);
-    answer->bytes += at;
-    return HTTP_WHOLE;
+    response->body = view_of(body, joined);
+    response->bytes += at;
+    return HTTP_COMPLETE;
 }
 
-enum http_progress http_read(uint8_t *input, size_t bytes, struct http_answer *out_answer)
+enum http_parse_result
+http_parse_response(uint8_t *input, size_t bytes, struct http_response *out_response)
 {
     struct head head = {0};
-    *out_answer = (struct http_answer){.revision = UINT64_MAX};
+    *out_response = (struct http_response){.revision = UINT64_MAX};
     size_t head_bytes = find_end_of_head(input, bytes);
     if (head_bytes == 0) {
-        return bytes > HTTP_HEAD_BYTES_MAX ? HTTP_GARBLED : HTTP_MORE;
+        return bytes > HTTP_HEAD_BYTES_MAX ? HTTP_GARBLED : HTTP_INCOMPLETE;
     }
-    if (!take_head(view_of(input, head_bytes), out_answer, &head)) {
+    if (!parse_head(view_of(input, head_bytes), out_response, &head)) {
         return HTTP_GARBLED;
     }
-    out_answer->bytes = head_bytes;
+    out_response->bytes = head_bytes;
     if (head.is_chunked) {
-        return join_chunks(input + head_bytes, bytes - head_bytes, out_answer);
+        return join_chunks(input + head_bytes, bytes - head_bytes, out_response);
     }
     if (head.content_bytes > HTTP_BODY_BYTES_MAX) {
         return HTTP_GARBLED;
     }
     if (bytes - head_bytes < head.content_bytes) {
-        return HTTP_MORE;
+        return HTTP_INCOMPLETE;
     }
-    out_answer->body = view_of(input + head_bytes, (size_t)head.content_bytes);
-    out_answer->bytes += (size_t)head.content_bytes;
-    return HTTP_WHOLE;
+    out_response->body = view_of(input + head_bytes, (size_t)head.content_bytes);
+    out_response->bytes += (size_t)head.content_bytes;
+    return HTTP_COMPLETE;
 }
 
 uint32_t http_result_of(int status)
@@ -196,44 +199,44 @@ uint32_t http_result_of(int status)
  * -----------------------------------------------------------------------------
  */
 
-static void put_request(struct cs_buffer *out,
-                        const struct driver_operation *operation,
-                        const char *prefix,
-                        const char *authority)
+static void pack_request(struct cs_buffer *out,
+                         const struct driver_operation *operation,
+                         const char *prefix,
+                         const char *authority)
 {
     static const char *const methods[] = {"PUT /", "GET /", "GET /", "DELETE /", "PUT /"};
     char key[MESSAGE_KEY_BYTES_MAX];
-    size_t key_bytes = message_print_key(key, prefix, operation->key);
-    http_put_text(out, methods[operation->kind]);
+    size_t key_bytes = message_format_key(key, prefix, operation->key);
+    http_append_text(out, methods[operation->kind]);
     buffer_append(out, key, key_bytes);
-    http_put_text(out, operation->kind == OPERATION_LOCAL ? "?consistency=local" : "");
-    http_put_text(out, " HTTP/1.1\r\nHost: ");
-    http_put_text(out, authority);
-    http_put_text(out, "\r\n");
+    http_append_text(out, operation->kind == OPERATION_LOCAL ? "?consistency=local" : "");
+    http_append_text(out, " HTTP/1.1\r\nHost: ");
+    http_append_text(out, authority);
+    http_append_text(out, "\r\n");
     if (operation->kind == OPERATION_CAS && operation->condition_revision == 0) {
-        http_put_text(out, "If-None-Match: *\r\n");
+        http_append_text(out, "If-None-Match: *\r\n");
     } else if (operation->kind == OPERATION_CAS) {
-        http_put_text(out, "If-Match: \"");
-        http_put_number(out, operation->condition_revision);
-        http_put_text(out, "\"\r\n");
+        http_append_text(out, "If-Match: \"");
+        http_append_number(out, operation->condition_revision);
+        http_append_text(out, "\"\r\n");
     }
     bool has_value = operation->kind == OPERATION_PUT || operation->kind == OPERATION_CAS;
     if (has_value) {
-        http_put_text(out, "Content-Length: ");
-        http_put_number(out, operation->value_bytes);
-        http_put_text(out, "\r\n");
+        http_append_text(out, "Content-Length: ");
+        http_append_number(out, operation->value_bytes);
+        http_append_text(out, "\r\n");
     }
-    http_put_text(out, "\r\n");
+    http_append_text(out, "\r\n");
     if (has_value) {
-        driver_put_value(buffer_extend(out, operation->value_bytes), operation->value,
-                         operation->value_bytes);
+        driver_write_value(buffer_extend(out, operation->value_bytes), operation->value,
+                           operation->value_bytes);
     }
 }
 
-static uint32_t result_of(const struct http_answer *answer, enum operation_kind kind)
+static uint32_t result_of(const struct http_response *response, enum operation_kind kind)
 {
     bool is_put = kind == OPERATION_PUT || kind == OPERATION_CAS;
-    switch (answer->status) {
+    switch (response->status) {
     case 200:
         return is_put ? CS_UPDATED : kind == OPERATION_DELETE ? CS_DELETED : CS_OK;
     case 201:
@@ -243,20 +246,21 @@ static uint32_t result_of(const struct http_answer *answer, enum operation_kind 
     case 412:
         return kind == OPERATION_CAS ? CS_PRECONDITION : DRIVER_GARBLED;
     default:
-        return http_result_of(answer->status);
+        return http_result_of(response->status);
     }
 }
 
-static void take_answer(const struct http_answer *answer,
-                        struct driver_operation *operation)
+static void unpack_response(const struct http_response *response,
+                            struct driver_operation *operation)
 {
-    operation->result = result_of(answer, operation->kind);
-    operation->revision = answer->revision;
-    operation->item_revision = answer->etag;
+    operation->result = result_of(response, operation->kind);
+    operation->revision = response->revision;
+    operation->item_revision = response->etag;
     operation->version = UINT64_MAX;
     if (operation->result == CS_OK) {
-        operation->value = driver_read_value(answer->body);
+        operation->value = driver_read_value(response->body);
     }
 }
 
-const struct http_tongue http_consens = {.put = put_request, .take = take_answer};
+const struct http_codec http_consens = {.pack_request = pack_request,
+                                        .unpack_response = unpack_response};

@@ -13,26 +13,26 @@ enum { MESSAGE_KEY_BYTES_MAX = PLAN_PREFIX_BYTES + 20 };
 
 /* PREFIX and the number, eight digits at least; answers the bytes. */
 size_t
-message_print_key(char out_key[MESSAGE_KEY_BYTES_MAX], const char *prefix, uint64_t key);
+message_format_key(char out_key[MESSAGE_KEY_BYTES_MAX], const char *prefix, uint64_t key);
 
 /* Appends. The head of a batch comes before its requests. */
-void message_put_batch(struct cs_buffer *out, uint32_t count);
-void message_put_request(struct cs_buffer *out,
-                         uint64_t id,
-                         const struct driver_operation *operation,
-                         const char *prefix);
+void message_pack_batch(struct cs_buffer *out, uint32_t count);
+void message_pack_request(struct cs_buffer *out,
+                          uint64_t id,
+                          const struct driver_operation *operation,
+                          const char *prefix);
 
-struct message_answers {
+struct message_responses {
     struct cs_view bytes;
     size_t at;
     uint32_t count;
 };
 
 /* False: not an answer of the protocol. */
-bool message_open(struct cs_view bytes, struct message_answers *out_answers);
-/* The next one; of `out_answer` only what the answer tells is set. */
-bool message_take(struct message_answers *answers,
-                  uint64_t *out_id,
-                  struct driver_operation *out_answer);
+bool message_open(struct cs_view bytes, struct message_responses *out_responses);
+/* The next one; of `out_response` only what the answer tells is set. */
+bool message_unpack_response(struct message_responses *responses,
+                             uint64_t *out_id,
+                             struct driver_operation *out_response);
 
 #endif

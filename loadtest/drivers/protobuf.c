@@ -33,13 +33,13 @@ const char *protobuf_pack_request(const char *prefix,
                                   struct cs_buffer *out)
 {
     char text[MESSAGE_KEY_BYTES_MAX];
-    size_t bytes = message_print_key(text, prefix, operation->key);
+    size_t bytes = message_format_key(text, prefix, operation->key);
     ProtobufCBinaryData key = message_bytes(view_of(text, bytes));
     if (operation->kind == OPERATION_PUT) {
         Pb__PutRequest put = PB__PUT_REQUEST__INIT;
         scratch->bytes = 0;
-        driver_put_value(buffer_extend(scratch, operation->value_bytes), operation->value,
-                         operation->value_bytes);
+        driver_write_value(buffer_extend(scratch, operation->value_bytes),
+                           operation->value, operation->value_bytes);
         put.key = key;
         put.value = message_bytes(view_of_buffer(scratch));
         message_pack(out, &put.base);

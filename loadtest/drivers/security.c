@@ -22,7 +22,7 @@ enum {
 static bool open_tls(struct plan *plan, const char *ca_file, struct error *out_error)
 {
     (void)signal(SIGPIPE, SIG_IGN); // OpenSSL writes without MSG_NOSIGNAL
-    plan->tls = tls_client_trust(ca_file, out_error);
+    plan->tls = tls_client_context_new(ca_file, out_error);
     if (plan->tls == NULL || plan->certificate_file == NULL) {
         return plan->tls != NULL;
     }

@@ -12,7 +12,7 @@
 
 enum { HOST_BYTES = 256 };
 
-SSL_CTX *tls_client_trust(const char *ca_file, struct error *out_error)
+SSL_CTX *tls_client_context_new(const char *ca_file, struct error *out_error)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     CHECK(context != NULL);
@@ -53,13 +53,13 @@ SSL *tls_client_new(SSL_CTX *context, int socket, const char *host)
 }
 
 /* A closed connection has no reason. It is only counted, like one without TLS. */
-static void explain_once(const SSL *connection)
+static void print_first_failure(const SSL *connection)
 {
-    static atomic_bool is_explained;
+    static atomic_bool is_printed;
     long result = SSL_get_verify_result(connection);
     const char *reason = result != X509_V_OK ? X509_verify_cert_error_string(result)
                                              : ERR_reason_error_string(ERR_peek_error());
-    if (reason != NULL && !atomic_exchange(&is_explained, true)) {
+    if (reason != NULL && !atomic_exchange(&is_printed, true)) {
         (void)fprintf(
             stderr, "loadtest: a TLS handshake failed: %s%s\n", reason,
             result != X509_V_OK
@@ -68,16 +68,17 @@ static void explain_once(const SSL *connection)
     }
 }
 
-enum tls_client_step tls_client_shake(SSL *connection)
+enum tls_client_step tls_client_handshake(SSL *connection)
 {
     int error = SSL_get_error(connection, SSL_do_handshake(connection));
     if (error == SSL_ERROR_NONE) {
         return TLS_CLIENT_READY;
     }
     if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) {
-        return error == SSL_ERROR_WANT_READ ? TLS_CLIENT_WANTS_IN : TLS_CLIENT_WANTS_OUT;
+        return error == SSL_ERROR_WANT_READ ? TLS_CLIENT_WANTS_READ
+                                            : TLS_CLIENT_WANTS_WRITE;
     }
-    explain_once(connection);
+    print_first_failure(connection);
     ERR_clear_error();
     return TLS_CLIENT_FAILED;
 }
@@ -100,7 +101,7 @@ ssize_t tls_client_send(SSL *connection, const void *data, size_t bytes)
 
 ssize_t tls_client_receive(SSL *connection, void *out, size_t bytes)
 {
-    size_t got = 0;
-    return SSL_read_ex(connection, out, bytes, &got) == 1 ? (ssize_t)got
-                                                          : fail(connection);
+    size_t received = 0;
+    return SSL_read_ex(connection, out, bytes, &received) == 1 ? (ssize_t)received
+                                                               : fail(connection);
 }

@@ -22,15 +22,16 @@
 
 enum { RECONNECT_MS = 50 };
 
-_Static_assert(2 * PLAN_LANES_MAX + 1 <= POLL_SET_MAX, "a lane, its monitor, the timer");
+_Static_assert(2 * PLAN_SOCKETS_MAX + 1 <= POLL_SET_MAX,
+               "a lane, its monitor, the timer");
 
-struct lane {
+struct connection {
     struct polled_socket socket;
     struct polled_socket monitor; // tells when the connection breaks
     uint32_t endpoint;
     bool has_handshake;
     uint64_t opened_ns;
-    uint64_t heard_ns; // last answer, or when it was opened
+    uint64_t last_response_ns; // last answer, or when it was opened
 };
 
 struct zeromq {
@@ -38,60 +39,62 @@ struct zeromq {
     void *context;
     struct poll_set set;
     struct address addresses[PLAN_ENDPOINTS_MAX];
-    struct lane lanes[PLAN_LANES_MAX];
-    uint32_t lane_count;
+    struct connection connections[PLAN_SOCKETS_MAX];
+    uint32_t connection_count;
     int timer;
-    uint32_t *turns; // by client
-    bool *is_under_way;
+    uint32_t *sequences; // by client
+    bool *is_in_flight;
     struct cs_buffer bytes;
 };
 
-static struct lane *lane_of(struct zeromq *zeromq, uint32_t client)
+static struct connection *connection_of(struct zeromq *zeromq, uint32_t client)
 {
-    return &zeromq->lanes[client % zeromq->lane_count];
+    return &zeromq->connections[client % zeromq->connection_count];
 }
 
-static void connect_lane(struct zeromq *zeromq, struct lane *lane)
+static void connect_connection(struct zeromq *zeromq, struct connection *connection)
 {
     const int zero = 0;
     const int reconnect_ms = RECONNECT_MS;
-    const int is_ipv6 = address_is_ipv6(&zeromq->addresses[lane->endpoint]);
+    const int is_ipv6 = address_is_ipv6(&zeromq->addresses[connection->endpoint]);
     char address[ADDRESS_NAMED_TEXT_BYTES];
-    address_format("tcp://", &zeromq->addresses[lane->endpoint], address, sizeof address);
-    lane->socket.handle = zmq_socket(zeromq->context, ZMQ_DEALER);
-    CHECK(lane->socket.handle != NULL);
-    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_IPV6, &is_ipv6, sizeof is_ipv6);
-    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_LINGER, &zero, sizeof zero);
-    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_SNDHWM, &zero, sizeof zero);
-    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_RCVHWM, &zero, sizeof zero);
-    (void)zmq_setsockopt(polled_use(&lane->socket), ZMQ_RECONNECT_IVL, &reconnect_ms,
-                         sizeof reconnect_ms);
-    credential_apply(&zeromq->setup.plan->curve, 0, polled_use(&lane->socket));
+    address_format("tcp://", &zeromq->addresses[connection->endpoint], address,
+                   sizeof address);
+    connection->socket.handle = zmq_socket(zeromq->context, ZMQ_DEALER);
+    CHECK(connection->socket.handle != NULL);
+    (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_IPV6, &is_ipv6,
+                         sizeof is_ipv6);
+    (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_LINGER, &zero, sizeof zero);
+    (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_SNDHWM, &zero, sizeof zero);
+    (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_RCVHWM, &zero, sizeof zero);
+    (void)zmq_setsockopt(polled_use(&connection->socket), ZMQ_RECONNECT_IVL,
+                         &reconnect_ms, sizeof reconnect_ms);
+    credential_apply(&zeromq->setup.plan->curve, 0, polled_use(&connection->socket));
     char monitor[48];
     (void)snprintf(monitor, sizeof monitor, "inproc://monitor-%p",
-                   polled_use(&lane->socket));
+                   polled_use(&connection->socket));
     const int events = ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED |
                        ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
-    CHECK(zmq_socket_monitor(polled_use(&lane->socket), monitor, events) == 0);
-    lane->monitor.handle = zmq_socket(zeromq->context, ZMQ_PAIR);
-    CHECK(lane->monitor.handle != NULL);
-    CHECK(zmq_connect(polled_use(&lane->monitor), monitor) == 0);
-    CHECK(zmq_connect(polled_use(&lane->socket), address) ==
+    CHECK(zmq_socket_monitor(polled_use(&connection->socket), monitor, events) == 0);
+    connection->monitor.handle = zmq_socket(zeromq->context, ZMQ_PAIR);
+    CHECK(connection->monitor.handle != NULL);
+    CHECK(zmq_connect(polled_use(&connection->monitor), monitor) == 0);
+    CHECK(zmq_connect(polled_use(&connection->socket), address) ==
           0); // command_line.c has checked the address
-    lane->has_handshake = false;
-    lane->opened_ns = now_ns();
-    lane->heard_ns = lane->opened_ns;
+    connection->has_handshake = false;
+    connection->opened_ns = now_ns();
+    connection->last_response_ns = connection->opened_ns;
 }
 
 /* Anew after each reconnection: a set only grows. */
 static void make_poll_set(struct zeromq *zeromq)
 {
     poll_set_close(&zeromq->set);
-    for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        (void)poll_set_add_socket(&zeromq->set, &zeromq->lanes[i].socket);
+    for (uint32_t i = 0; i < zeromq->connection_count; i++) {
+        (void)poll_set_add_socket(&zeromq->set, &zeromq->connections[i].socket);
     }
-    for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        (void)poll_set_add_socket(&zeromq->set, &zeromq->lanes[i].monitor);
+    for (uint32_t i = 0; i < zeromq->connection_count; i++) {
+        (void)poll_set_add_socket(&zeromq->set, &zeromq->connections[i].monitor);
     }
     (void)poll_set_add_descriptor(&zeromq->set, zeromq->timer);
 }
@@ -104,22 +107,23 @@ static void *zeromq_open(const struct driver_setup *setup)
     CHECK(setup->plan->endpoint_count > 0);
     zeromq->context = zmq_ctx_new();
     CHECK(zeromq->context != NULL);
-    zeromq->turns = calloc(setup->client_count, sizeof *zeromq->turns);
-    zeromq->is_under_way = calloc(setup->client_count, sizeof *zeromq->is_under_way);
-    CHECK(zeromq->turns != NULL);
-    CHECK(zeromq->is_under_way != NULL);
+    zeromq->sequences = calloc(setup->client_count, sizeof *zeromq->sequences);
+    zeromq->is_in_flight = calloc(setup->client_count, sizeof *zeromq->is_in_flight);
+    CHECK(zeromq->sequences != NULL);
+    CHECK(zeromq->is_in_flight != NULL);
     for (uint32_t i = 0; i < setup->plan->endpoint_count; i++) {
         // libzmq keeps trying a name that is not known yet.
         (void)driver_resolve(&setup->plan->endpoints[i], &zeromq->addresses[i]);
     }
     uint32_t wanted =
         (setup->plan->connections + setup->plan->threads - 1) / setup->plan->threads;
-    CHECK(wanted <= PLAN_LANES_MAX); // command_line.c
-    zeromq->lane_count = wanted > setup->client_count ? setup->client_count : wanted;
-    for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        zeromq->lanes[i].endpoint =
+    CHECK(wanted <= PLAN_SOCKETS_MAX); // command_line.c
+    zeromq->connection_count =
+        wanted > setup->client_count ? setup->client_count : wanted;
+    for (uint32_t i = 0; i < zeromq->connection_count; i++) {
+        zeromq->connections[i].endpoint =
             (setup->thread + i * setup->plan->threads) % setup->plan->endpoint_count;
-        connect_lane(zeromq, &zeromq->lanes[i]);
+        connect_connection(zeromq, &zeromq->connections[i]);
     }
     zeromq->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     CHECK(zeromq->timer >= 0);
@@ -131,21 +135,21 @@ static void zeromq_start(void *state, uint32_t client)
 {
     struct zeromq *zeromq = state;
     const struct plan *plan = zeromq->setup.plan;
-    struct lane *lane = lane_of(zeromq, client);
-    uint64_t id = (uint64_t)++zeromq->turns[client] << 32 | (uint64_t)client << 16;
+    struct connection *connection = connection_of(zeromq, client);
+    uint64_t id = (uint64_t)++zeromq->sequences[client] << 32 | (uint64_t)client << 16;
     zeromq->bytes.bytes = 0;
     if (plan->batch > 1) {
-        message_put_batch(&zeromq->bytes, plan->batch);
+        message_pack_batch(&zeromq->bytes, plan->batch);
     }
     for (uint32_t i = 0; i < plan->batch; i++) {
-        message_put_request(&zeromq->bytes, id | i,
-                            &zeromq->setup.clients[client].operations[i], plan->prefix);
+        message_pack_request(&zeromq->bytes, id | i,
+                             &zeromq->setup.clients[client].operations[i], plan->prefix);
     }
-    zeromq->is_under_way[client] = true;
-    zeromq->setup.clients[client].endpoint = lane->endpoint;
+    zeromq->is_in_flight[client] = true;
+    zeromq->setup.clients[client].endpoint = connection->endpoint;
     // Cannot fail but by interruption: there is no high-water mark.
-    while (zmq_send(polled_use(&lane->socket), zeromq->bytes.data, zeromq->bytes.bytes,
-                    0) < 0 &&
+    while (zmq_send(polled_use(&connection->socket), zeromq->bytes.data,
+                    zeromq->bytes.bytes, 0) < 0 &&
            zmq_errno() == EINTR) {
     }
 }
@@ -158,9 +162,10 @@ static void set_timer(const struct zeromq *zeromq, uint64_t until_ns)
 }
 
 /* libzmq does not reliably tell a missing token from a port of another protocol. */
-static const char *explain_disconnection(const struct plan *plan, const struct lane *lane)
+static const char *disconnection_cause(const struct plan *plan,
+                                       const struct connection *connection)
 {
-    if (lane->has_handshake) {
+    if (connection->has_handshake) {
         return driver_result_text(DRIVER_DISCONNECTED);
     }
     return plan->token[0] == '\0'
@@ -171,25 +176,25 @@ static const char *explain_disconnection(const struct plan *plan, const struct l
 }
 
 /* A refused connection is tried again by itself: no hurry to leave it. */
-static bool has_broken(const struct zeromq *zeromq, struct lane *lane)
+static bool has_broken(const struct zeromq *zeromq, struct connection *connection)
 {
     uint8_t event[64];
     const char *cause = NULL;
-    bool is_new = now_ns() - lane->opened_ns < RECONNECT_MS * NS_PER_MS;
-    while (cause == NULL &&
-           zmq_recv(polled_use(&lane->monitor), event, sizeof event, ZMQ_DONTWAIT) >= 0) {
+    bool is_new = now_ns() - connection->opened_ns < RECONNECT_MS * NS_PER_MS;
+    while (cause == NULL && zmq_recv(polled_use(&connection->monitor), event,
+                                     sizeof event, ZMQ_DONTWAIT) >= 0) {
         uint16_t kind = 0; // of the first of two frames; the other is an address
         memcpy(&kind, event, sizeof kind);
         if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-            lane->has_handshake = true;
+            connection->has_handshake = true;
         } else if (kind == ZMQ_EVENT_DISCONNECTED) {
-            cause = explain_disconnection(zeromq->setup.plan, lane);
+            cause = disconnection_cause(zeromq->setup.plan, connection);
         } else if (kind == ZMQ_EVENT_CONNECT_RETRIED && !is_new) {
             cause = "no connection could be made; check the host and the port";
         }
     }
     if (cause != NULL) {
-        driver_explain(&zeromq->setup, lane->endpoint, view_of_text(cause));
+        driver_set_cause(&zeromq->setup, connection->endpoint, view_of_text(cause));
     }
     return cause != NULL;
 }
@@ -198,23 +203,23 @@ static bool has_broken(const struct zeromq *zeromq, struct lane *lane)
 static uint32_t client_of(const struct zeromq *zeromq, uint64_t id)
 {
     uint32_t client = (uint32_t)(id >> 16 & 0xffff);
-    bool is_known = client < zeromq->setup.client_count && zeromq->is_under_way[client] &&
-                    zeromq->turns[client] == (uint32_t)(id >> 32);
+    bool is_known = client < zeromq->setup.client_count && zeromq->is_in_flight[client] &&
+                    zeromq->sequences[client] == (uint32_t)(id >> 32);
     return is_known ? client : UINT32_MAX;
 }
 
 /* What is no answer, or a late one, is passed over. */
 static void receive(struct zeromq *zeromq, struct cs_view bytes)
 {
-    struct message_answers answers;
+    struct message_responses responses;
     struct driver_operation first = {0};
     uint64_t id = 0;
-    if (!message_open(bytes, &answers)) {
+    if (!message_open(bytes, &responses)) {
         return; // its operations time out
     }
-    struct message_answers probe = answers;
+    struct message_responses probe = responses;
     uint32_t client =
-        message_take(&probe, &id, &first) ? client_of(zeromq, id) : UINT32_MAX;
+        message_unpack_response(&probe, &id, &first) ? client_of(zeromq, id) : UINT32_MAX;
     if (client == UINT32_MAX) {
         return;
     }
@@ -222,45 +227,48 @@ static void receive(struct zeromq *zeromq, struct cs_view bytes)
     struct driver_operation *operations = zeromq->setup.clients[client].operations;
     for (uint32_t i = 0; i < batch; i++) {
         uint64_t part = 0;
-        if (answers.count != batch || !message_take(&answers, &part, &operations[i]) ||
+        if (responses.count != batch ||
+            !message_unpack_response(&responses, &part, &operations[i]) ||
             part != (id | i)) {
             operations[i].result = DRIVER_GARBLED;
         }
     }
-    zeromq->is_under_way[client] = false;
+    zeromq->is_in_flight[client] = false;
     zeromq->setup.finish(zeromq->setup.context, client);
 }
 
-static void receive_all(struct zeromq *zeromq, struct lane *lane)
+static void receive_all(struct zeromq *zeromq, struct connection *connection)
 {
     zmq_msg_t message;
     (void)zmq_msg_init(&message);
     uint64_t now = now_ns();
-    while (zmq_msg_recv(&message, polled_use(&lane->socket), ZMQ_DONTWAIT) >= 0) {
-        lane->heard_ns = now;
+    while (zmq_msg_recv(&message, polled_use(&connection->socket), ZMQ_DONTWAIT) >= 0) {
+        connection->last_response_ns = now;
         receive(zeromq, view_of(zmq_msg_data(&message), zmq_msg_size(&message)));
     }
-    polled_note_empty(&lane->socket);
+    polled_note_empty(&connection->socket);
     (void)zmq_msg_close(&message);
 }
 
-static void close_lane(struct lane *lane)
+static void close_connection(struct connection *connection)
 {
-    (void)zmq_socket_monitor(polled_use(&lane->socket), NULL, 0);
-    (void)zmq_close(polled_use(&lane->monitor));
-    (void)zmq_close(polled_use(&lane->socket));
+    (void)zmq_socket_monitor(polled_use(&connection->socket), NULL, 0);
+    (void)zmq_close(polled_use(&connection->monitor));
+    (void)zmq_close(polled_use(&connection->socket));
 }
 
-static void reopen_lane(struct zeromq *zeromq, struct lane *lane)
+static void reopen_connection(struct zeromq *zeromq, struct connection *connection)
 {
-    uint32_t index = (uint32_t)(lane - zeromq->lanes);
-    close_lane(lane);
-    lane->endpoint = (lane->endpoint + 1) % zeromq->setup.plan->endpoint_count;
-    connect_lane(zeromq, lane);
+    uint32_t index = (uint32_t)(connection - zeromq->connections);
+    close_connection(connection);
+    connection->endpoint =
+        (connection->endpoint + 1) % zeromq->setup.plan->endpoint_count;
+    connect_connection(zeromq, connection);
     make_poll_set(zeromq);
-    for (uint32_t i = index; i < zeromq->setup.client_count; i += zeromq->lane_count) {
-        if (zeromq->is_under_way[i]) {
-            zeromq->is_under_way[i] = false;
+    for (uint32_t i = index; i < zeromq->setup.client_count;
+         i += zeromq->connection_count) {
+        if (zeromq->is_in_flight[i]) {
+            zeromq->is_in_flight[i] = false;
             for (uint32_t j = 0; j < zeromq->setup.plan->batch; j++) {
                 zeromq->setup.clients[i].operations[j].result = DRIVER_DISCONNECTED;
             }
@@ -280,15 +288,15 @@ static void zeromq_wait(void *state, uint64_t until_ns)
         set_timer(zeromq, until_ns);
     }
     poll_set_wait(&zeromq->set, left_ms);
-    for (uint32_t i = 0; i < zeromq->lane_count; i++) {
+    for (uint32_t i = 0; i < zeromq->connection_count; i++) {
         if (poll_set_is_ready(&zeromq->set, i)) {
-            receive_all(zeromq, &zeromq->lanes[i]);
+            receive_all(zeromq, &zeromq->connections[i]);
         }
     }
-    for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        if (poll_set_is_ready(&zeromq->set, zeromq->lane_count + i) &&
-            has_broken(zeromq, &zeromq->lanes[i])) {
-            reopen_lane(zeromq, &zeromq->lanes[i]);
+    for (uint32_t i = 0; i < zeromq->connection_count; i++) {
+        if (poll_set_is_ready(&zeromq->set, zeromq->connection_count + i) &&
+            has_broken(zeromq, &zeromq->connections[i])) {
+            reopen_connection(zeromq, &zeromq->connections[i]);
             return; // the set is another one: what else is ready comes with the next wait
         }
     }
@@ -297,25 +305,26 @@ static void zeromq_wait(void *state, uint64_t until_ns)
 static void zeromq_expire(void *state, uint32_t client)
 {
     struct zeromq *zeromq = state;
-    struct lane *lane = lane_of(zeromq, client);
-    zeromq->is_under_way[client] = false;
-    if (now_ns() - lane->heard_ns >= zeromq->setup.plan->timeout_ms * NS_PER_MS) {
-        reopen_lane(zeromq, lane);
+    struct connection *connection = connection_of(zeromq, client);
+    zeromq->is_in_flight[client] = false;
+    if (now_ns() - connection->last_response_ns >=
+        zeromq->setup.plan->timeout_ms * NS_PER_MS) {
+        reopen_connection(zeromq, connection);
     }
 }
 
 static void zeromq_close(void *state)
 {
     struct zeromq *zeromq = state;
-    for (uint32_t i = 0; i < zeromq->lane_count; i++) {
-        close_lane(&zeromq->lanes[i]);
+    for (uint32_t i = 0; i < zeromq->connection_count; i++) {
+        close_connection(&zeromq->connections[i]);
     }
     poll_set_close(&zeromq->set);
     (void)zmq_ctx_term(zeromq->context);
     (void)close(zeromq->timer);
     buffer_fini(&zeromq->bytes);
-    free(zeromq->turns);
-    free(zeromq->is_under_way);
+    free(zeromq->sequences);
+    free(zeromq->is_in_flight);
     free(zeromq);
 }
 

@@ -13,16 +13,16 @@
 
 enum {
     ENDS_MAX = 128, // two for each connection; a node of etcd accepts about ten
-    PIECES_MAX = 256,
-    PIECE_BYTES = 16384,
+    CHUNKS_MAX = 256,
+    CHUNK_BYTES = 16384,
     DELAY_US_MAX = 999999,
 };
 
-struct piece {
+struct chunk {
     uint64_t due_ns;
     int to;        // the index of an end
     ssize_t bytes; // 0 or less: the other end has closed
-    char data[PIECE_BYTES];
+    char data[CHUNK_BYTES];
 };
 
 /* The ends i and i ^ 1 form one connection. All pieces wait equally long, so one queue keeps
@@ -30,7 +30,7 @@ struct piece {
 struct relay {
     int sockets[ENDS_MAX];              // -1: free
     struct pollfd polled[ENDS_MAX + 1]; // the ends that are still read, then the listener
-    struct piece pieces[PIECES_MAX];
+    struct chunk chunks[CHUNKS_MAX];
     uint64_t received;
     uint64_t delivered;
 };
@@ -44,26 +44,26 @@ static void accept_connection(struct relay *relay, int port)
     if (end == ENDS_MAX) {
         program_fail("cannot accept", "too many connections");
     }
-    const int near = accept(relay->polled[ENDS_MAX].fd, NULL, NULL);
-    if (near < 0) {
+    const int client = accept(relay->polled[ENDS_MAX].fd, NULL, NULL);
+    if (client < 0) {
         program_fail_errno("cannot accept");
     }
-    const int far = loopback_connect(port);
-    if (far < 0) {
-        (void)close(near);
+    const int server = loopback_connect(port);
+    if (server < 0) {
+        (void)close(client);
         return;
     }
-    relay->sockets[end] = relay->polled[end].fd = near;
-    relay->sockets[end + 1] = relay->polled[end + 1].fd = far;
+    relay->sockets[end] = relay->polled[end].fd = client;
+    relay->sockets[end + 1] = relay->polled[end + 1].fd = server;
 }
 
-static void receive_piece(struct relay *relay, int end, uint64_t due_ns)
+static void receive_chunk(struct relay *relay, int end, uint64_t due_ns)
 {
-    struct piece *piece = &relay->pieces[relay->received++ % PIECES_MAX];
-    piece->due_ns = due_ns;
-    piece->to = end ^ 1;
-    piece->bytes = recv(relay->sockets[end], piece->data, sizeof piece->data, 0);
-    if (piece->bytes <= 0) { // no later piece may refer to this connection
+    struct chunk *chunk = &relay->chunks[relay->received++ % CHUNKS_MAX];
+    chunk->due_ns = due_ns;
+    chunk->to = end ^ 1;
+    chunk->bytes = recv(relay->sockets[end], chunk->data, sizeof chunk->data, 0);
+    if (chunk->bytes <= 0) { // no later piece may refer to this connection
         relay->polled[end].fd = relay->polled[end ^ 1].fd = -1;
     }
 }
@@ -72,24 +72,24 @@ static void receive_piece(struct relay *relay, int end, uint64_t due_ns)
 static long deliver_due(struct relay *relay)
 {
     for (; relay->delivered < relay->received; relay->delivered++) {
-        const struct piece *piece = &relay->pieces[relay->delivered % PIECES_MAX];
+        const struct chunk *chunk = &relay->chunks[relay->delivered % CHUNKS_MAX];
         const uint64_t now_ns = stats_now_ns();
-        if (piece->due_ns > now_ns) {
-            return (long)(piece->due_ns - now_ns);
+        if (chunk->due_ns > now_ns) {
+            return (long)(chunk->due_ns - now_ns);
         }
-        if (piece->bytes > 0) { // after a failure, the next read ends the connection
-            (void)send(relay->sockets[piece->to], piece->data, (size_t)piece->bytes,
+        if (chunk->bytes > 0) { // after a failure, the next read ends the connection
+            (void)send(relay->sockets[chunk->to], chunk->data, (size_t)chunk->bytes,
                        MSG_NOSIGNAL);
         } else {
-            (void)close(relay->sockets[piece->to]);
-            (void)close(relay->sockets[piece->to ^ 1]);
-            relay->sockets[piece->to] = relay->sockets[piece->to ^ 1] = -1;
+            (void)close(relay->sockets[chunk->to]);
+            (void)close(relay->sockets[chunk->to ^ 1]);
+            relay->sockets[chunk->to] = relay->sockets[chunk->to ^ 1] = -1;
         }
     }
     return 0;
 }
 
-static void carry(struct relay *relay, int port, int delay_us)
+static void forward(struct relay *relay, int port, int delay_us)
 {
     const struct timespec wait = {.tv_nsec = deliver_due(relay)};
     if (ppoll(relay->polled, ENDS_MAX + 1, wait.tv_nsec > 0 ? &wait : NULL, NULL) < 0) {
@@ -98,8 +98,8 @@ static void carry(struct relay *relay, int port, int delay_us)
     const uint64_t due_ns = stats_now_ns() + (uint64_t)delay_us * 1000;
     for (int end = 0; end < ENDS_MAX; end++) {
         if (relay->polled[end].fd >= 0 && relay->polled[end].revents != 0 &&
-            relay->received - relay->delivered < PIECES_MAX) {
-            receive_piece(relay, end, due_ns);
+            relay->received - relay->delivered < CHUNKS_MAX) {
+            receive_chunk(relay, end, due_ns);
         }
     }
     if (relay->polled[ENDS_MAX].revents != 0) {
@@ -133,6 +133,6 @@ int main(int argc, char **argv)
     relay.polled[ENDS_MAX] =
         (struct pollfd){.fd = loopback_listen(from), .events = POLLIN};
     for (;;) {
-        carry(&relay, to, delay_us);
+        forward(&relay, to, delay_us);
     }
 }

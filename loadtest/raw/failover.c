@@ -35,7 +35,7 @@ struct run {
     uint64_t killed_ns; // 0: not yet
     uint64_t sent_count;
     uint64_t
-        regained_ns; // of the first write both sent and acknowledged after the kill; or 0
+        recovered_ns; // of the first write both sent and acknowledged after the kill; or 0
 };
 
 static void probe_close(struct probe *probe)
@@ -107,7 +107,7 @@ static void send_put(struct run *run)
 
 /* True once head and body are there; then *out_status is the code, 0 if it is not HTTP.
  * */
-static bool is_reply_whole(struct probe *probe, int *out_status)
+static bool is_reply_complete(struct probe *probe, int *out_status)
 {
     static const char length_name[] = "Content-Length:";
     probe->reply[probe->reply_bytes] = '\0';
@@ -138,14 +138,14 @@ static void receive_reply(struct run *run, struct probe *probe)
         return;
     }
     probe->reply_bytes += (size_t)bytes;
-    if (!is_reply_whole(probe, &status)) {
+    if (!is_reply_complete(probe, &status)) {
         return;
     }
     if (status >= 200 && status < 300) {
         run->acked_count++;
         if (run->killed_ns != 0 && probe->sent_ns >= run->killed_ns &&
-            run->regained_ns == 0) {
-            run->regained_ns = now_ns;
+            run->recovered_ns == 0) {
+            run->recovered_ns = now_ns;
         }
     }
     probe->sent_ns = 0;
@@ -160,7 +160,7 @@ static void receive_reply(struct run *run, struct probe *probe)
 static void receive_until(struct run *run, uint64_t until_ns)
 {
     uint64_t now_ns = stats_now_ns();
-    while (now_ns < until_ns && run->regained_ns == 0) {
+    while (now_ns < until_ns && run->recovered_ns == 0) {
         struct pollfd items[PROBES_MAX];
         for (int i = 0; i < PROBES_MAX; i++) {
             items[i] = (struct pollfd){.fd = run->probes[i].socket, .events = POLLIN};
@@ -178,7 +178,7 @@ static void receive_until(struct run *run, uint64_t until_ns)
 static void measure(struct run *run, pid_t leader, uint64_t every_ns)
 {
     uint64_t next_ns = stats_now_ns();
-    while (run->regained_ns == 0 && !program_must_stop()) {
+    while (run->recovered_ns == 0 && !program_must_stop()) {
         if (run->killed_ns == 0 && run->acked_count >= WARM_UP_ACKS) {
             run->killed_ns = stats_now_ns();
             if (kill(leader, SIGKILL) != 0) {
@@ -217,12 +217,12 @@ int main(int argc, char **argv)
     for (int i = 0; i < PROBES_MAX; i++) {
         probe_close(&run.probes[i]);
     }
-    if (run.regained_ns == 0) {
+    if (run.recovered_ns == 0) {
         program_fail("no failover", run.killed_ns == 0
                                         ? "writes did not flow before the kill"
                                         : "no write was acknowledged after the kill");
     }
     (void)printf("kill_to_ack_us=%" PRIu64 "\n",
-                 (run.regained_ns - run.killed_ns) / 1000u);
+                 (run.recovered_ns - run.killed_ns) / 1000u);
     return 0;
 }

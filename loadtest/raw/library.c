@@ -27,7 +27,7 @@ struct run {
     consens_future_t *futures[CONSENS_IN_FLIGHT_MAX]; // a ring
     uint64_t sent_ns[CONSENS_IN_FLIGHT_MAX];
     consens_request_t *requests[KEY_COUNT];
-    uint64_t took_ns[SAMPLES_MAX];
+    uint64_t elapsed_ns[SAMPLES_MAX];
     size_t sample_count;
 };
 
@@ -55,7 +55,7 @@ static void finish_call(struct run *run, uint64_t number)
     }
     consens_future_destroy(&run->futures[index]);
     if (number % SAMPLE_EVERY == 0 && run->sample_count < SAMPLES_MAX) {
-        run->took_ns[run->sample_count++] = stats_now_ns() - run->sent_ns[index];
+        run->elapsed_ns[run->sample_count++] = stats_now_ns() - run->sent_ns[index];
     }
 }
 
@@ -117,16 +117,16 @@ int main(int argc, char **argv)
     (void)call(&run, KEY_COUNT);
     make_requests(&run, is_put);
 
-    const uint64_t begun_ns = stats_now_ns();
+    const uint64_t started_ns = stats_now_ns();
     const struct itimerval timer = {
         .it_value = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000L}};
     program_stop_after(0); // only the handlers: its alarm takes whole seconds
     (void)setitimer(ITIMER_REAL, &timer, NULL);
     const uint64_t count = call(&run, UINT64_MAX);
-    const double took_s = (double)(stats_now_ns() - begun_ns) / 1e9;
-    qsort(run.took_ns, run.sample_count, sizeof run.took_ns[0], stats_compare);
+    const double elapsed_s = (double)(stats_now_ns() - started_ns) / 1e9;
+    qsort(run.elapsed_ns, run.sample_count, sizeof run.elapsed_ns[0], stats_compare);
     (void)printf("calls=%" PRIu64 " rate=%.0f p50_us=%" PRIu64 "\n", KEY_COUNT + count,
-                 (double)count / took_s, run.took_ns[run.sample_count / 2] / 1000);
+                 (double)count / elapsed_s, run.elapsed_ns[run.sample_count / 2] / 1000);
     consens_client_destroy(&run.client);
     return 0;
 }

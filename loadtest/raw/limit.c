@@ -30,9 +30,9 @@ struct message {
 };
 
 struct node {
-    int inside;  // its end of the connection that brings its requests
-    int outside; // the end of the leader or the client
-    int log;     // -1 for gets
+    int server_socket; // its end of the connection that brings its requests
+    int client_socket; // the end of the leader or the client
+    int log;           // -1 for gets
     pid_t pid;
 };
 
@@ -82,7 +82,7 @@ static void await_quorum(const struct node *nodes, uint64_t number)
 {
     struct pollfd followers[FOLLOWERS];
     for (int i = 0; i < FOLLOWERS; i++) {
-        followers[i] = (struct pollfd){.fd = nodes[i].outside, .events = POLLIN};
+        followers[i] = (struct pollfd){.fd = nodes[i].client_socket, .events = POLLIN};
     }
     for (bool has_quorum = false; !has_quorum;) {
         if (poll(followers, FOLLOWERS, -1) < 0) {
@@ -100,9 +100,9 @@ static void serve_request(const struct node *nodes, int index)
 {
     const struct node *node = &nodes[index];
     const bool is_put = node->log >= 0;
-    const uint64_t number = receive_number(node->inside);
+    const uint64_t number = receive_number(node->server_socket);
     for (int i = 0; index == LEADER && i < (is_put ? FOLLOWERS : 1); i++) {
-        send_number(nodes[i].outside, number);
+        send_number(nodes[i].client_socket, number);
     }
     if (is_put) {
         write_synced(node->log, BLOCK_BYTES, number % LOG_BLOCKS);
@@ -110,16 +110,16 @@ static void serve_request(const struct node *nodes, int index)
     if (index == LEADER) {
         await_quorum(nodes, number);
     }
-    send_number(node->inside, number);
+    send_number(node->server_socket, number);
 }
 
 static void start_node(struct node *nodes, int index)
 {
     struct node *node = &nodes[index];
     const int listener = loopback_listen(0);
-    node->outside = loopback_connect(loopback_port(listener));
-    node->inside = node->outside < 0 ? -1 : accept(listener, NULL, NULL);
-    node->pid = node->inside < 0 ? -1 : fork();
+    node->client_socket = loopback_connect(loopback_port(listener));
+    node->server_socket = node->client_socket < 0 ? -1 : accept(listener, NULL, NULL);
+    node->pid = node->server_socket < 0 ? -1 : fork();
     if (node->pid < 0) {
         program_fail_errno("cannot start a node");
     }
@@ -129,7 +129,7 @@ static void start_node(struct node *nodes, int index)
             serve_request(nodes, index);
         }
     }
-    (void)close(node->inside); // so that the death of a node ends the run
+    (void)close(node->server_socket); // so that the death of a node ends the run
     (void)close(listener);
 }
 
@@ -137,14 +137,14 @@ static double measure_rate(int leader, int ms)
 {
     static uint64_t number;
     const uint64_t first = number;
-    const uint64_t begun_ns = stats_now_ns();
-    uint64_t took_ns = 0;
+    const uint64_t started_ns = stats_now_ns();
+    uint64_t elapsed_ns = 0;
     do {
         send_number(leader, ++number);
         (void)receive_number(leader);
-        took_ns = stats_now_ns() - begun_ns;
-    } while (took_ns < (uint64_t)ms * 1000000);
-    return (double)(number - first) * 1e9 / (double)took_ns;
+        elapsed_ns = stats_now_ns() - started_ns;
+    } while (elapsed_ns < (uint64_t)ms * 1000000);
+    return (double)(number - first) * 1e9 / (double)elapsed_ns;
 }
 
 int main(int argc, char **argv)
@@ -166,8 +166,8 @@ int main(int argc, char **argv)
         nodes[i].log = is_put ? open_log() : -1;
         start_node(nodes, i);
     }
-    (void)measure_rate(nodes[LEADER].outside, WARMUP_MS);
-    (void)printf("rate=%.0f\n", measure_rate(nodes[LEADER].outside, ms));
+    (void)measure_rate(nodes[LEADER].client_socket, WARMUP_MS);
+    (void)printf("rate=%.0f\n", measure_rate(nodes[LEADER].client_socket, ms));
     for (int i = LEADER; i >= 0; i--) {
         (void)kill(nodes[i].pid, SIGKILL);
         (void)waitpid(nodes[i].pid, NULL, 0);

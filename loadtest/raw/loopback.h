@@ -24,12 +24,13 @@ static inline struct sockaddr_in loopback_address(int port)
 static inline int loopback_socket(void)
 {
     const int yes = 1;
-    const int made = socket(AF_INET, SOCK_STREAM, 0);
-    if (made < 0 || setsockopt(made, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) != 0 ||
-        setsockopt(made, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0) {
+    const int descriptor = socket(AF_INET, SOCK_STREAM, 0);
+    if (descriptor < 0 ||
+        setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes) != 0 ||
+        setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0) {
         program_fail_errno("cannot create a socket");
     }
-    return made;
+    return descriptor;
 }
 
 /* Port 0 takes a free one. */
@@ -56,12 +57,12 @@ static inline int loopback_port(int listener)
 static inline int loopback_connect(int port)
 {
     const struct sockaddr_in address = loopback_address(port);
-    const int made = loopback_socket();
-    if (connect(made, (const struct sockaddr *)&address, sizeof address) != 0) {
-        (void)close(made);
+    const int descriptor = loopback_socket();
+    if (connect(descriptor, (const struct sockaddr *)&address, sizeof address) != 0) {
+        (void)close(descriptor);
         return -1;
     }
-    return made;
+    return descriptor;
 }
 
 #endif

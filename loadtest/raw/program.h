@@ -25,17 +25,17 @@ struct program_flag {
     const char **text;
 };
 
-static volatile sig_atomic_t program_stop_asked;
+static volatile sig_atomic_t program_stop_requested;
 
-static inline void program_ask_stop(int signal_number)
+static inline void program_request_stop(int signal_number)
 {
     (void)signal_number;
-    program_stop_asked = 1;
+    program_stop_requested = 1;
 }
 
 static inline bool program_must_stop(void)
 {
-    return program_stop_asked != 0;
+    return program_stop_requested != 0;
 }
 
 /* No SA_RESTART: a blocking call returns EINTR and its loop looks at program_must_stop().
@@ -43,7 +43,7 @@ static inline bool program_must_stop(void)
 static inline void program_stop_after(int seconds)
 {
     struct sigaction action = {0};
-    action.sa_handler = program_ask_stop;
+    action.sa_handler = program_request_stop;
     (void)sigaction(SIGTERM, &action, NULL);
     (void)sigaction(SIGINT, &action, NULL);
     (void)sigaction(SIGALRM, &action, NULL);
@@ -53,21 +53,21 @@ static inline void program_stop_after(int seconds)
 }
 
 /* Prints "sentence: reason" and ends the process. */
-static inline void program_fail(const char *sentence, const char *reason)
+static inline void program_fail(const char *message, const char *reason)
     __attribute__((noreturn));
 
-static inline void program_fail(const char *sentence, const char *reason)
+static inline void program_fail(const char *message, const char *reason)
 {
-    (void)fprintf(stderr, "%s: %s\n", sentence, reason);
+    (void)fprintf(stderr, "%s: %s\n", message, reason);
     _exit(1);
 }
 
 /* The same, the reason being errno. */
-static inline void program_fail_errno(const char *sentence) __attribute__((noreturn));
+static inline void program_fail_errno(const char *message) __attribute__((noreturn));
 
-static inline void program_fail_errno(const char *sentence)
+static inline void program_fail_errno(const char *message)
 {
-    perror(sentence);
+    perror(message);
     _exit(1);
 }
 

@@ -25,19 +25,19 @@
 #include <zmq.h>
 
 enum {
-    WATCHES_OF_CLIENT = 2000,
+    WATCHES_PER_CLIENT = 2000,
     CLIENTS_MAX = 32,
     STREAMS_MAX = 1000,
     EVENTS_MAX = 64,
     TEXT_BYTES = 4096,
     TIME_DIGITS = 20,
     KEYS_UNWATCHED = 10000,
-    UNANSWERED_MAX = 4000, // then PUTs wait, and their latency says so
-    PATIENCE_NS = 1000 * 1000 * 1000,
+    IN_FLIGHT_MAX = 4000, // then PUTs wait, and their latency says so
+    NS_PER_S = 1000 * 1000 * 1000,
 };
 
 struct sample {
-    uint64_t *took_ns;
+    uint64_t *elapsed_ns;
     size_t count;
 };
 
@@ -56,7 +56,7 @@ struct run {
     uint64_t put_count; // in all
     uint64_t key_count;
     uint64_t sent;
-    uint64_t begun_ns; // 0: not all of them watch yet
+    uint64_t started_ns; // 0: not all of them watch yet
     uint64_t end_ns;
     int poll; // epoll: the clients, then the streams
     int synced;
@@ -64,7 +64,7 @@ struct run {
     int client_count;
     void *clients[CLIENTS_MAX];
     struct stream streams[STREAMS_MAX];
-    struct sample answers;
+    struct sample responses;
     struct sample watches;
     struct sample lines; // of the streams
     struct cs_buffer packed;
@@ -93,7 +93,7 @@ static void send_request(struct run *run, void *socket, struct request *request)
     (void)zmq_send(socket, run->packed.data, run->packed.bytes, 0);
 }
 
-static void listen_to(const struct run *run, int descriptor, int index)
+static void add_to_epoll(const struct run *run, int descriptor, int index)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.u32 = (uint32_t)index};
     if (epoll_ctl(run->poll, EPOLL_CTL_ADD, descriptor, &event) != 0) {
@@ -105,7 +105,7 @@ static void begin_watches(struct run *run, void *context, const char *endpoint)
 {
     for (int i = 0; i < run->watch_count; i++) {
         char prefix[32];
-        if (i % WATCHES_OF_CLIENT == 0) {
+        if (i % WATCHES_PER_CLIENT == 0) {
             run->clients[run->client_count++] = connect_dealer(context, endpoint);
         }
         (void)snprintf(prefix, sizeof prefix, "watch-%d/", i);
@@ -134,16 +134,16 @@ static void begin_streams(struct run *run)
             send(stream->socket, stream->text, (size_t)bytes, MSG_NOSIGNAL) != bytes) {
             program_fail_errno("cannot watch over HTTP");
         }
-        listen_to(run, stream->socket, CLIENTS_MAX + i);
+        add_to_epoll(run, stream->socket, CLIENTS_MAX + i);
     }
 }
 
 static void send_due_puts(struct run *run)
 {
     const uint64_t now_ns = stats_now_ns();
-    uint64_t due = (now_ns - run->begun_ns) * run->rate / 1000000000u;
+    uint64_t due = (now_ns - run->started_ns) * run->rate / 1000000000u;
     due = due < run->put_count ? due : run->put_count;
-    while (run->sent < due && run->sent - run->answers.count < UNANSWERED_MAX) {
+    while (run->sent < due && run->sent - run->responses.count < IN_FLIGHT_MAX) {
         char key[32];
         char value[TIME_DIGITS + 1];
         const uint64_t watcher = run->sent * 7919 % run->key_count;
@@ -162,10 +162,10 @@ static void send_due_puts(struct run *run)
 
 static void add(struct sample *sample, uint64_t sent_ns)
 {
-    sample->took_ns[sample->count++] = stats_now_ns() - sent_ns;
+    sample->elapsed_ns[sample->count++] = stats_now_ns() - sent_ns;
 }
 
-static void take_changes(struct run *run, const struct response *reply)
+static void record_changes(struct run *run, const struct response *reply)
 {
     struct cs_view rest = reply->result.value;
     struct response_item item;
@@ -178,7 +178,7 @@ static void take_changes(struct run *run, const struct response *reply)
     }
 }
 
-static void take_messages(struct run *run, void *socket)
+static void receive_messages(struct run *run, void *socket)
 {
     uint8_t bytes[TEXT_BYTES];
     int count = 0;
@@ -189,18 +189,18 @@ static void take_messages(struct run *run, void *socket)
             program_fail("no answer can be read", "it is malformed");
         }
         if (reply.event == WATCH_EVENT_CHANGES) {
-            take_changes(run, &reply);
+            record_changes(run, &reply);
         } else if (reply.event == WATCH_EVENT_SYNC) {
-            run->synced += run->begun_ns == 0 ? 1 : 0;
+            run->synced += run->started_ns == 0 ? 1 : 0;
         } else if (socket == run->writer && reply.applied == CS_APPLIED_YES) {
-            add(&run->answers, reply.id);
+            add(&run->responses, reply.id);
         } else {
             program_fail("a request failed", status_word(reply.result.status));
         }
     }
 }
 
-static void take_line(struct run *run, struct stream *stream, const char *line)
+static void parse_line(struct run *run, struct stream *stream, const char *line)
 {
     static const char value[] = "\"value\":\"";
     const char *at = strstr(line, value);
@@ -213,7 +213,7 @@ static void take_line(struct run *run, struct stream *stream, const char *line)
     }
 }
 
-static void take_lines(struct run *run, struct stream *stream)
+static void receive_lines(struct run *run, struct stream *stream)
 {
     const ssize_t count = recv(stream->socket, stream->text + stream->bytes,
                                TEXT_BYTES - 1 - stream->bytes, MSG_DONTWAIT);
@@ -226,41 +226,41 @@ static void take_lines(struct run *run, struct stream *stream)
     char *end = NULL;
     while ((end = strchr(line, '\n')) != NULL) {
         *end = '\0';
-        take_line(run, stream, line);
+        parse_line(run, stream, line);
         line = end + 1;
     }
     stream->bytes -= (size_t)(line - stream->text);
     memmove(stream->text, line, stream->bytes);
 }
 
-static void listen_to_clients(struct run *run)
+static void add_clients_to_epoll(struct run *run)
 {
     for (int i = 0; i < run->client_count; i++) {
         int descriptor = -1;
         size_t bytes = sizeof descriptor;
         (void)zmq_getsockopt(run->clients[i], ZMQ_FD, &descriptor, &bytes);
-        listen_to(run, descriptor, i);
-        take_messages(run, run->clients[i]); // the descriptor tells only of later ones
+        add_to_epoll(run, descriptor, i);
+        receive_messages(run, run->clients[i]); // the descriptor tells only of later ones
     }
 }
 
-static void take_events(struct run *run)
+static void poll_watchers(struct run *run)
 {
     struct epoll_event events[EVENTS_MAX];
     const int count = epoll_wait(run->poll, events, EVENTS_MAX, 100);
     for (int i = 0; i < count; i++) {
         const uint32_t index = events[i].data.u32;
         if (index < CLIENTS_MAX) {
-            take_messages(run, run->clients[index]);
+            receive_messages(run, run->clients[index]);
         } else {
-            take_lines(run, &run->streams[index - CLIENTS_MAX]);
+            receive_lines(run, &run->streams[index - CLIENTS_MAX]);
         }
     }
 }
 
 /* ---- the run ---- */
 
-static bool is_all_told(const struct run *run)
+static bool has_all_events(const struct run *run)
 {
     return run->watch_count + run->stream_count == 0 ||
            run->watches.count + run->lines.count >= run->put_count;
@@ -274,11 +274,11 @@ static bool has_time(const struct run *run)
 static void *write_all(void *context)
 {
     struct run *run = context;
-    while (has_time(run) && run->answers.count < run->put_count) {
+    while (has_time(run) && run->responses.count < run->put_count) {
         zmq_pollitem_t item = {.socket = run->writer, .events = ZMQ_POLLIN};
         send_due_puts(run);
         (void)zmq_poll(&item, 1, 1);
-        take_messages(run, run->writer);
+        receive_messages(run, run->writer);
     }
     return NULL;
 }
@@ -287,16 +287,16 @@ static void measure(struct run *run, int seconds)
 {
     pthread_t writer;
     while (!program_must_stop() && run->synced < run->watch_count + run->stream_count) {
-        take_events(run);
+        poll_watchers(run);
     }
-    run->begun_ns = stats_now_ns();
+    run->started_ns = stats_now_ns();
     run->end_ns =
-        run->begun_ns + (uint64_t)seconds * 1000000000u + (uint64_t)5 * PATIENCE_NS;
+        run->started_ns + (uint64_t)seconds * 1000000000u + (uint64_t)5 * NS_PER_S;
     if (pthread_create(&writer, NULL, write_all, run) != 0) {
         program_fail("cannot write", "no thread");
     }
-    while (has_time(run) && !is_all_told(run)) {
-        take_events(run);
+    while (has_time(run) && !has_all_events(run)) {
+        poll_watchers(run);
     }
     (void)pthread_join(writer, NULL);
 }
@@ -319,7 +319,7 @@ int main(int argc, char **argv)
         {NULL, NULL, NULL, NULL},
     };
     program_read_flags(argc, argv, flags);
-    if (run.watch_count > WATCHES_OF_CLIENT * CLIENTS_MAX ||
+    if (run.watch_count > WATCHES_PER_CLIENT * CLIENTS_MAX ||
         run.stream_count > STREAMS_MAX) {
         program_usage(argv[0], flags);
     }
@@ -328,18 +328,18 @@ int main(int argc, char **argv)
     run.put_count = (uint64_t)rate * (uint64_t)seconds;
     run.key_count = (uint64_t)run.watch_count + (uint64_t)run.stream_count;
     run.key_count = run.key_count == 0 ? KEYS_UNWATCHED : run.key_count;
-    run.answers.took_ns = malloc(run.put_count * sizeof(uint64_t));
-    run.watches.took_ns = malloc(2 * run.put_count * sizeof(uint64_t));
-    run.lines.took_ns = malloc(2 * run.put_count * sizeof(uint64_t));
+    run.responses.elapsed_ns = malloc(run.put_count * sizeof(uint64_t));
+    run.watches.elapsed_ns = malloc(2 * run.put_count * sizeof(uint64_t));
+    run.lines.elapsed_ns = malloc(2 * run.put_count * sizeof(uint64_t));
     run.poll = epoll_create1(EPOLL_CLOEXEC);
     run.writer = connect_dealer(zmq_ctx_new(), endpoint);
     begin_watches(&run, zmq_ctx_new(), endpoint);
-    listen_to_clients(&run);
+    add_clients_to_epoll(&run);
     begin_streams(&run);
     measure(&run, seconds);
-    const bool is_whole = run.answers.count == run.put_count && is_all_told(&run);
-    stats_print("put", run.answers.took_ns, run.answers.count);
-    stats_print("watch", run.watches.took_ns, run.watches.count);
-    stats_print("stream", run.lines.took_ns, run.lines.count);
-    return is_whole ? 0 : 1;
+    const bool is_complete = run.responses.count == run.put_count && has_all_events(&run);
+    stats_print("put", run.responses.elapsed_ns, run.responses.count);
+    stats_print("watch", run.watches.elapsed_ns, run.watches.count);
+    stats_print("stream", run.lines.elapsed_ns, run.lines.count);
+    return is_complete ? 0 : 1;
 }

@@ -23,7 +23,7 @@ static double per_measured_second(const struct report *report, double amount)
 
 double report_throughput(const struct report *report)
 {
-    return per_measured_second(report, (double)report->counts->answered_in_time);
+    return per_measured_second(report, (double)report->counts->succeeded_in_time);
 }
 
 static double to_us(uint64_t ns)
@@ -83,7 +83,7 @@ static void print_results(FILE *out, const struct worker_counts *counts)
         uint64_t count = atomic_load(&counts->results[i]);
         if (count > 0) {
             (void)fprintf(out, "%s %s %" PRIu64,
-                          driver_result_is_answer(i) ? "" : "  FAILED",
+                          driver_result_is_success(i) ? "" : "  FAILED",
                           driver_result_name(i), count);
         }
     }
@@ -127,19 +127,20 @@ static void print_plan(FILE *out, const struct plan *plan)
 }
 
 /* Processor time of all servers for an operation, in microseconds. */
-static double cpu_us_each(const struct report *report)
+static double cpu_us_per_operation(const struct report *report)
 {
     double seconds = 0;
     for (uint32_t i = 0; i < report->server_count; i++) {
-        seconds += usage_cpu_seconds(&report->servers[i]);
+        seconds += process_stats_cpu_seconds(&report->servers[i]);
     }
-    uint64_t count = report->counts->answered_in_time;
+    uint64_t count = report->counts->succeeded_in_time;
     return count == 0 ? 0 : seconds * 1e6 / (double)count;
 }
 
 static double cpu_percent(const struct report *report, uint32_t server)
 {
-    return per_measured_second(report, 100 * usage_cpu_seconds(&report->servers[server]));
+    return per_measured_second(report,
+                               100 * process_stats_cpu_seconds(&report->servers[server]));
 }
 
 static void print_servers(FILE *out, const struct report *report)
@@ -152,7 +153,7 @@ static void print_servers(FILE *out, const struct report *report)
     }
     if (report->server_count > 0) {
         (void)fprintf(out, "  all servers: %.1f us of CPU per operation\n",
-                      cpu_us_each(report));
+                      cpu_us_per_operation(report));
     }
 }
 
@@ -166,7 +167,7 @@ static double fault_second(const struct report *report, uint64_t at_ns)
 /* A put is only answered once every watcher has its event. */
 static uint64_t count_events(const struct report *report)
 {
-    return report->counts->answered_in_time * report->plan->watchers;
+    return report->counts->succeeded_in_time * report->plan->watchers;
 }
 
 /* A local cluster is deleted with its keys. */
@@ -242,9 +243,9 @@ static void put_verdict(FILE *out, const struct report *report)
     struct verdict verdict;
     verdict_init(&verdict, report);
     (void)fprintf(out, "\"verdict\":{\"linearizable\":%s,\"check\":\"%s\",\"reason\":",
-                  report->check == CHRONICLE_PASSED     ? "true"
-                  : report->check == CHRONICLE_VIOLATED ? "false"
-                                                        : "null",
+                  report->check == HISTORY_PASSED     ? "true"
+                  : report->check == HISTORY_VIOLATED ? "false"
+                                                      : "null",
                   verdict.check);
     put_string(out, verdict.reason);
     (void)fprintf(out, ",\"ran_as_asked\":%s,\"warnings\":[",
@@ -330,7 +331,7 @@ static void put_latencies(FILE *out, const struct worker_counts *counts)
     (void)fputs("},", out);
     put_latency(out, "refusals", counts->refusals);
     (void)fprintf(out, ",\"completed_with_warmup\":%" PRIu64 ",\"results\":{",
-                  atomic_load(&counts->seen));
+                  atomic_load(&counts->completed));
     const char *comma = "";
     for (uint32_t i = 0; i < DRIVER_RESULTS; i++) {
         uint64_t count = atomic_load(&counts->results[i]);
@@ -343,30 +344,31 @@ static void put_latencies(FILE *out, const struct worker_counts *counts)
 }
 
 /* [second, operations/s, p50, p99, max in us, failed] of each moment, at its middle. */
-static void put_moments(FILE *out, const struct worker_counts *counts)
+static void put_intervals(FILE *out, const struct worker_counts *counts)
 {
     (void)fputs(",\"moments\":[", out);
-    for (uint32_t i = 0; i < counts->moment_count; i++) {
-        uint64_t from_ns = i * counts->moment_ns;
+    for (uint32_t i = 0; i < counts->interval_count; i++) {
+        uint64_t from_ns = i * counts->interval_ns;
         if (from_ns >= counts->measured_ns) {
             break;
         }
         uint64_t left_ns = counts->measured_ns - from_ns; // of the last one less
-        uint64_t long_ns = left_ns < counts->moment_ns ? left_ns : counts->moment_ns;
-        double seconds = (double)long_ns / (double)NS_PER_S;
-        const struct histogram *latency = counts->moments[i].latency;
+        uint64_t length_ns =
+            left_ns < counts->interval_ns ? left_ns : counts->interval_ns;
+        double seconds = (double)length_ns / (double)NS_PER_S;
+        const struct histogram *latency = counts->intervals[i].latency;
         (void)fprintf(out, "%s[%.3f,%.1f,%.1f,%.1f,%.1f,%" PRIu64 "]", i > 0 ? "," : "",
                       (double)from_ns / (double)NS_PER_S + seconds / 2,
                       (double)histogram_total(latency) / seconds,
                       to_us(histogram_percentile(latency, 50)),
                       to_us(histogram_percentile(latency, 99)),
                       to_us(histogram_max(latency)),
-                      atomic_load(&counts->moments[i].failed));
+                      atomic_load(&counts->intervals[i].failed));
     }
     (void)fputs("]", out);
 }
 
-static void put_surroundings(FILE *out, const struct report *report)
+static void put_faults_and_servers(FILE *out, const struct report *report)
 {
     (void)fputs(",\"faults\":[", out);
     for (uint32_t i = 0; i < report->fault_count; i++) {
@@ -383,7 +385,7 @@ static void put_surroundings(FILE *out, const struct report *report)
                       (double)report->servers[i].rss_kb / 1024,
                       (double)report->servers[i].rss_kb_max / 1024);
     }
-    (void)fprintf(out, "],\"server_cpu_us\":%.2f", cpu_us_each(report));
+    (void)fprintf(out, "],\"server_cpu_us\":%.2f", cpu_us_per_operation(report));
 }
 
 void report_print_json(FILE *out, const struct report *report)
@@ -400,8 +402,8 @@ void report_print_json(FILE *out, const struct report *report)
                   (double)counts->unsent_wait_ns / 1e6);
     (void)fprintf(out, ",\"events\":%" PRIu64, count_events(report));
     put_latencies(out, counts);
-    put_moments(out, counts);
-    put_surroundings(out, report);
+    put_intervals(out, counts);
+    put_faults_and_servers(out, report);
     (void)fprintf(
         out, ",\"leaves_keys\":%s,\"prefix\":", leaves_keys(report) ? "true" : "false");
     put_string(out, report->plan->prefix);
@@ -422,12 +424,12 @@ __asm__(".section .rodata\n"
         ".previous\n");
 extern const char report_page[];
 
-void report_print_page(FILE *out, const struct report *report)
+void report_print_html(FILE *out, const struct report *report)
 {
-    static const char mark[] = "@REPORT@";
-    const char *at = strstr(report_page, mark);
+    static const char placeholder[] = "@REPORT@";
+    const char *at = strstr(report_page, placeholder);
     CHECK(at != NULL);
     (void)fwrite(report_page, 1, (size_t)(at - report_page), out);
     report_print_json(out, report);
-    (void)fputs(at + strlen(mark), out);
+    (void)fputs(at + strlen(placeholder), out);
 }

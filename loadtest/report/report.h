@@ -19,10 +19,10 @@ struct report {
     uint64_t started_s;  // wall clock
     const struct nemesis_fault *faults;
     uint32_t fault_count;
-    const struct usage *servers;
+    const struct process_stats *servers;
     uint32_t server_count;
     const struct cluster_node *nodes; // of a local cluster
-    enum chronicle_check check;
+    enum history_check check;
     const char *check_details; // the checker's lines; NULL: none
     bool is_for_terminal;      // latencies have units; scripts get microseconds
 };
@@ -32,6 +32,6 @@ double report_throughput(const struct report *report);
 void report_print_text(FILE *out, const struct report *report);
 void report_print_json(FILE *out, const struct report *report);
 /* One file that needs no other: loadtest/report/page.html with the JSON in it. */
-void report_print_page(FILE *out, const struct report *report);
+void report_print_html(FILE *out, const struct report *report);
 
 #endif

@@ -22,29 +22,29 @@ static void warn(struct verdict *verdict, const char *kind, const char *format, 
     va_end(arguments);
 }
 
-static void state_check(struct verdict *verdict, const struct report *report)
+static void describe_check(struct verdict *verdict, const struct report *report)
 {
     static const struct {
         const char *check;
         const char *answer;
         const char *reason;
     } rows[] = {
-        [CHRONICLE_UNCHECKED] = {"not_checked", "not checked", "the run had no --check"},
-        [CHRONICLE_PASSED] = {"passed", "yes", "the history passed the check"},
-        [CHRONICLE_VIOLATED] = {"violated", "NO",
-                                "no order of the operations explains their responses"},
-        [CHRONICLE_UNDECIDED] = {"undecided", "UNDECIDED",
-                                 "the search ran out of steps; use more --keys or fewer "
-                                 "--clients"},
-        [CHRONICLE_LOST] = {"undecided", "UNDECIDED",
-                            "the history could not be written or read back"},
-        [CHRONICLE_EMPTY] = {"not_checked", "not checked",
-                             "the history has no successful operation"},
+        [HISTORY_UNCHECKED] = {"not_checked", "not checked", "the run had no --check"},
+        [HISTORY_PASSED] = {"passed", "yes", "the history passed the check"},
+        [HISTORY_VIOLATED] = {"violated", "NO",
+                              "no order of the operations explains their responses"},
+        [HISTORY_UNDECIDED] = {"undecided", "UNDECIDED",
+                               "the search ran out of steps; use more --keys or fewer "
+                               "--clients"},
+        [HISTORY_LOST] = {"undecided", "UNDECIDED",
+                          "the history could not be written or read back"},
+        [HISTORY_EMPTY] = {"not_checked", "not checked",
+                           "the history has no successful operation"},
     };
     const struct plan *plan = report->plan;
     bool omits_reads = plan->must_check && plan->mix[OPERATION_LOCAL] > 0;
     bool may_have_old_keys =
-        report->check == CHRONICLE_VIOLATED && plan->has_prefix && plan->local_nodes == 0;
+        report->check == HISTORY_VIOLATED && plan->has_prefix && plan->local_nodes == 0;
     verdict->check = rows[report->check].check;
     verdict->answer = rows[report->check].answer;
     (void)snprintf(
@@ -57,15 +57,15 @@ static void state_check(struct verdict *verdict, const struct report *report)
 static void warn_of_last_outage(struct verdict *verdict, const struct report *report)
 {
     const struct worker_counts *counts = report->counts;
-    uint64_t excused_ms =
-        nemesis_pace_of(report->plan).hold_ms + report->plan->timeout_ms;
-    uint32_t end = counts->moment_count;
-    while (end > 0 && histogram_total(counts->moments[end - 1].latency) == 0) {
+    uint64_t tolerated_ms =
+        nemesis_timing_of(report->plan).hold_ms + report->plan->timeout_ms;
+    uint32_t end = counts->interval_count;
+    while (end > 0 && histogram_total(counts->intervals[end - 1].latency) == 0) {
         end--;
     }
-    uint64_t served_ns = end * counts->moment_ns;
+    uint64_t served_ns = end * counts->interval_ns;
     if (worker_counts_failed(counts) > 0 &&
-        served_ns + excused_ms * NS_PER_MS < counts->measured_ns) {
+        served_ns + tolerated_ms * NS_PER_MS < counts->measured_ns) {
         warn(verdict, "no_success", "no operation succeeded in the last %.1f s",
              (double)(counts->measured_ns - served_ns) / (double)NS_PER_S);
     }
@@ -86,11 +86,11 @@ static void warn_of_load(struct verdict *verdict, const struct report *report)
              "oldest for %.0f ms: the rate was not reached",
              counts->unsent, (double)counts->unsent_wait_ns / (double)NS_PER_MS);
     }
-    if (counts->answered_in_time == 0) {
+    if (counts->succeeded_in_time == 0) {
         warn(verdict, "no_success", "no operation succeeded during the measurement");
         return;
     }
-    if (report->check == CHRONICLE_EMPTY) {
+    if (report->check == HISTORY_EMPTY) {
         warn(verdict, "no_success", "no operation that --check covers succeeded");
     }
     warn_of_last_outage(verdict, report);
@@ -111,10 +111,10 @@ warn_of_endpoint(struct verdict *verdict, const struct report *report, uint32_t 
     const char *host = report->plan->endpoints[index].host;
     unsigned port = report->plan->endpoints[index].port;
     bool has_faults = report->fault_count > 0;
-    if (counts->ended == 0 && cause == NULL) {
+    if (counts->completed == 0 && cause == NULL) {
         warn(verdict, "endpoint_unused",
              "%s:%u got no request; raise --clients or --connections", host, port);
-    } else if (counts->answered == 0) {
+    } else if (counts->succeeded == 0) {
         warn(verdict, "endpoint_silent",
              "%s:%u served nothing during the measurement%s%s", host, port,
              cause == NULL ? "" : ": ", cause == NULL ? "" : cause);
@@ -131,7 +131,7 @@ warn_of_endpoint(struct verdict *verdict, const struct report *report, uint32_t 
 static void warn_of_faults(struct verdict *verdict, const struct report *report)
 {
     const struct plan *plan = report->plan;
-    const struct nemesis_pace pace = nemesis_pace_of(plan);
+    const struct nemesis_timing timing = nemesis_timing_of(plan);
     uint32_t missing = plan->faults;
     for (uint32_t i = 0; i < report->fault_count; i++) {
         missing &= ~(uint32_t)report->faults[i].kind;
@@ -149,11 +149,11 @@ static void warn_of_faults(struct verdict *verdict, const struct report *report)
         warn(verdict, "fault_missing", "the faults ended at their limit of %d",
              NEMESIS_FAULTS_MAX);
     }
-    if (pace.every_ms < plan->fault_every_ms) {
+    if (timing.every_ms < plan->fault_every_ms) {
         warn(verdict, "faults_shortened",
              "to fit each kind into --duration, --fault-hold was cut to %" PRIu64
              " ms and --fault-every to %" PRIu64 " ms",
-             pace.hold_ms, pace.every_ms);
+             timing.hold_ms, timing.every_ms);
     }
 }
 
@@ -173,7 +173,7 @@ static void warn_of_servers(struct verdict *verdict, const struct report *report
 void verdict_init(struct verdict *verdict, const struct report *report)
 {
     verdict->warning_count = 0;
-    state_check(verdict, report);
+    describe_check(verdict, report);
     warn_of_load(verdict, report);
     warn_of_servers(verdict, report);
     for (uint32_t i = 0; i < report->plan->endpoint_count; i++) {

@@ -12,7 +12,7 @@
 
 enum { FIELD_BYTES = 32, BUFFER_BYTES = 1 << 20 };
 
-bool chronicle_open(struct chronicle *history, const struct plan *plan)
+bool history_recorder_open(struct history_recorder *history, const struct plan *plan)
 {
     history->prefix = plan->prefix;
     history->is_temporary = plan->history_path == NULL;
@@ -34,28 +34,28 @@ bool chronicle_open(struct chronicle *history, const struct plan *plan)
     return true;
 }
 
-static const char *print_number(char out[FIELD_BYTES], bool is_told, uint64_t number)
+static const char *format_number(char out[FIELD_BYTES], bool is_known, uint64_t number)
 {
-    if (!is_told || number == UINT64_MAX) {
+    if (!is_known || number == UINT64_MAX) {
         return "-";
     }
     (void)snprintf(out, FIELD_BYTES, "%" PRIu64, number);
     return out;
 }
 
-static const char *print_value(char out[FIELD_BYTES],
-                               const struct driver_operation *operation)
+static const char *format_value(char out[FIELD_BYTES],
+                                const struct driver_operation *operation)
 {
     bool is_found = operation->kind == OPERATION_GET && operation->result == CS_OK;
     bool is_put = operation->kind == OPERATION_PUT || operation->kind == OPERATION_CAS;
     if (is_found && operation->value == DRIVER_NO_VALUE) {
         return "?";
     }
-    return print_number(out, is_found || is_put, operation->value);
+    return format_number(out, is_found || is_put, operation->value);
 }
 
-static const char *print_condition(char out[FIELD_BYTES],
-                                   const struct driver_operation *operation)
+static const char *format_condition(char out[FIELD_BYTES],
+                                    const struct driver_operation *operation)
 {
     if (operation->kind != OPERATION_CAS) {
         return "-";
@@ -67,7 +67,7 @@ static const char *print_condition(char out[FIELD_BYTES],
     return out;
 }
 
-static const char *name_outcome(const struct driver_operation *operation)
+static const char *outcome_name(const struct driver_operation *operation)
 {
     switch (operation->result) {
     case CS_OK:
@@ -87,9 +87,9 @@ static const char *name_outcome(const struct driver_operation *operation)
     }
 }
 
-void chronicle_add(struct chronicle *history,
-                   const struct driver_operation *operation,
-                   const struct chronicle_moment *moment)
+void history_recorder_add(struct history_recorder *history,
+                          const struct driver_operation *operation,
+                          const struct history_call *call)
 {
     static const char *const kinds[] = {"put", "get", "get", "delete", "put"};
     char key[MESSAGE_KEY_BYTES_MAX];
@@ -97,43 +97,44 @@ void chronicle_add(struct chronicle *history,
     if (operation->kind == OPERATION_LOCAL) {
         return;
     }
-    size_t key_bytes = message_print_key(key, history->prefix, operation->key);
-    bool is_answer = driver_result_is_answer(operation->result);
+    size_t key_bytes = message_format_key(key, history->prefix, operation->key);
+    bool is_success = driver_result_is_success(operation->result);
     bool is_unknown = driver_result_is_unknown(operation->result);
-    bool has_revision =
-        is_answer && operation->result != CS_DELETED && operation->result != CS_NOT_FOUND;
+    bool has_revision = is_success && operation->result != CS_DELETED &&
+                        operation->result != CS_NOT_FOUND;
     bool has_version = has_revision && operation->version != UINT64_MAX;
-    if (is_answer) {
-        atomic_store_explicit(&history->has_answer, true, memory_order_relaxed);
+    if (is_success) {
+        atomic_store_explicit(&history->has_success, true, memory_order_relaxed);
     }
     (void)fprintf(
         history->file, "%" PRIu32 " %" PRIu64 " %s %s %.*s %s %s %s %s %s%s%s\n",
-        moment->client, moment->invoked_ns,
-        print_number(fields[0], !is_unknown, moment->returned_ns), kinds[operation->kind],
-        (int)key_bytes, key, print_value(fields[1], operation),
-        print_condition(fields[2], operation), name_outcome(operation),
-        print_number(fields[3], has_revision, operation->item_revision),
-        print_number(fields[4], is_answer, operation->revision), has_version ? " " : "",
-        has_version ? print_number(fields[5], true, operation->version) : "");
+        call->client, call->invoked_ns,
+        format_number(fields[0], !is_unknown, call->returned_ns), kinds[operation->kind],
+        (int)key_bytes, key, format_value(fields[1], operation),
+        format_condition(fields[2], operation), outcome_name(operation),
+        format_number(fields[3], has_revision, operation->item_revision),
+        format_number(fields[4], is_success, operation->revision), has_version ? " " : "",
+        has_version ? format_number(fields[5], true, operation->version) : "");
 }
 
-static enum chronicle_check judge(struct chronicle *history, FILE *out)
+static enum history_check close_and_check(struct history_recorder *history, FILE *out)
 {
-    const struct judge_ways ways = {true, true, JUDGE_STEPS_DEFAULT};
+    const struct judge_ways options = {true, true, JUDGE_STEPS_DEFAULT};
     bool is_written = ferror(history->file) == 0;
     is_written = fclose(history->file) == 0 && is_written;
     history->file = NULL;
     if (!is_written) {
         (void)fprintf(stderr, "loadtest: %s: the history could not be written\n",
                       history->path);
-        return CHRONICLE_LOST;
+        return HISTORY_LOST;
     }
     struct stat status;
-    if (history->has_answer && stat(history->path, &status) == 0 && status.st_size == 0) {
-        return CHRONICLE_LOST; // as with /dev/null; the checker would pass it
+    if (history->has_success && stat(history->path, &status) == 0 &&
+        status.st_size == 0) {
+        return HISTORY_LOST; // as with /dev/null; the checker would pass it
     }
     enum judge_verdict verdict =
-        history->has_answer ? judge_file(out, history->path, &ways) : JUDGE_GOOD;
+        history->has_success ? judge_file(out, history->path, &options) : JUDGE_GOOD;
     if (verdict == JUDGE_GOOD && history->is_temporary) {
         (void)unlink(history->path);
     } else {
@@ -141,23 +142,24 @@ static enum chronicle_check judge(struct chronicle *history, FILE *out)
     }
     switch (verdict) {
     case JUDGE_GOOD:
-        return history->has_answer ? CHRONICLE_PASSED : CHRONICLE_EMPTY;
+        return history->has_success ? HISTORY_PASSED : HISTORY_EMPTY;
     case JUDGE_VIOLATED:
-        return CHRONICLE_VIOLATED;
+        return HISTORY_VIOLATED;
     case JUDGE_UNDECIDED:
-        return CHRONICLE_UNDECIDED;
+        return HISTORY_UNDECIDED;
     case JUDGE_UNREAD:
         break;
     }
-    return CHRONICLE_LOST;
+    return HISTORY_LOST;
 }
 
-enum chronicle_check chronicle_judge(struct chronicle *history, char **out_details)
+enum history_check history_recorder_check(struct history_recorder *history,
+                                          char **out_details)
 {
     size_t bytes = 0;
     FILE *out = open_memstream(out_details, &bytes);
     CHECK(out != NULL);
-    enum chronicle_check check = judge(history, out);
+    enum history_check check = close_and_check(history, out);
     CHECK(fclose(out) == 0);
     return check;
 }

@@ -7,7 +7,7 @@
 
 enum { PRELOAD_MS_MAX = 60 * 1000 };
 
-struct engine {
+struct runner {
     struct worker *workers;
     uint32_t count;
     uint64_t measure_ns;
@@ -16,9 +16,9 @@ struct engine {
 
 static void add_endpoint(struct worker_endpoint *into, const struct worker_endpoint *from)
 {
-    into->ended += from->ended;
-    into->answered += from->answered;
-    worker_endpoint_note(into, from->failure);
+    into->completed += from->completed;
+    into->succeeded += from->succeeded;
+    worker_endpoint_record_failure(into, from->failure);
     into->failed += from->failed;
     into->failed_by_outage += from->failed_by_outage;
 }
@@ -32,9 +32,9 @@ static void add_counts(struct worker_counts *into, const struct worker_counts *f
         }
     }
     histogram_merge(into->refusals, from->refusals);
-    for (uint32_t i = 0; i < from->moment_count; i++) {
-        histogram_merge(into->moments[i].latency, from->moments[i].latency);
-        into->moments[i].failed += from->moments[i].failed;
+    for (uint32_t i = 0; i < from->interval_count; i++) {
+        histogram_merge(into->intervals[i].latency, from->intervals[i].latency);
+        into->intervals[i].failed += from->intervals[i].failed;
     }
     for (uint32_t i = 0; i < DRIVER_RESULTS; i++) {
         into->results[i] += from->results[i];
@@ -45,154 +45,155 @@ static void add_counts(struct worker_counts *into, const struct worker_counts *f
             into->causes[i] = from->causes[i];
         }
     }
-    into->answered_in_time += from->answered_in_time;
+    into->succeeded_in_time += from->succeeded_in_time;
     into->unsent += from->unsent;
     if (from->unsent_wait_ns > into->unsent_wait_ns) {
         into->unsent_wait_ns = from->unsent_wait_ns;
     }
-    into->seen += from->seen;
+    into->completed += from->completed;
 }
 
-static void engine_init(struct engine *engine, const struct engine_run *run)
+static void runner_init(struct runner *runner, const struct runner_setup *setup)
 {
-    engine->count = run->plan->threads;
-    engine->workers = calloc(engine->count, sizeof *engine->workers);
-    CHECK(engine->workers != NULL);
-    for (uint32_t i = 0; i < engine->count; i++) {
-        worker_init(&engine->workers[i], run->plan, run->history, i);
+    runner->count = setup->plan->threads;
+    runner->workers = calloc(runner->count, sizeof *runner->workers);
+    CHECK(runner->workers != NULL);
+    for (uint32_t i = 0; i < runner->count; i++) {
+        worker_init(&runner->workers[i], setup->plan, setup->history, i);
     }
 }
 
-static void engine_fini(struct engine *engine)
+static void runner_fini(struct runner *runner)
 {
-    for (uint32_t i = 0; i < engine->count; i++) {
-        worker_fini(&engine->workers[i]);
+    for (uint32_t i = 0; i < runner->count; i++) {
+        worker_fini(&runner->workers[i]);
     }
-    free(engine->workers);
+    free(runner->workers);
 }
 
-static void nap(void)
+static void sleep_one_tick(void)
 {
-    const struct timespec tick = {.tv_nsec = (long)(ENGINE_TICK_MS * NS_PER_MS)};
+    const struct timespec tick = {.tv_nsec = (long)(RUNNER_TICK_MS * NS_PER_MS)};
     (void)nanosleep(&tick, NULL);
 }
 
-static void carry_out(struct engine *engine, const struct engine_run *run)
+static void run_workers(struct runner *runner, const struct runner_setup *setup)
 {
-    for (uint32_t i = 0; i < engine->count; i++) {
-        struct worker *worker = &engine->workers[i];
-        worker->end_ns = engine->end_ns;
-        worker->measure_ns = engine->measure_ns;
+    for (uint32_t i = 0; i < runner->count; i++) {
+        struct worker *worker = &runner->workers[i];
+        worker->end_ns = runner->end_ns;
+        worker->measure_ns = runner->measure_ns;
         CHECK(pthread_create(&worker->thread, NULL, worker_run, worker) == 0);
     }
-    for (uint32_t running = engine->count; running > 0;) {
-        nap();
-        if (run->tick != NULL) {
-            run->tick(run->context, engine, now_ns());
+    for (uint32_t running = runner->count; running > 0;) {
+        sleep_one_tick();
+        if (setup->tick != NULL) {
+            setup->tick(setup->context, runner, now_ns());
         }
         running = 0;
-        for (uint32_t i = 0; i < engine->count; i++) {
-            running += atomic_load(&engine->workers[i].is_done) ? 0U : 1U;
+        for (uint32_t i = 0; i < runner->count; i++) {
+            running += atomic_load(&runner->workers[i].is_done) ? 0U : 1U;
         }
     }
-    for (uint32_t i = 0; i < engine->count; i++) {
-        CHECK(pthread_join(engine->workers[i].thread, NULL) == 0);
+    for (uint32_t i = 0; i < runner->count; i++) {
+        CHECK(pthread_join(runner->workers[i].thread, NULL) == 0);
     }
 }
 
-bool engine_preload(const struct engine_run *run, struct worker_counts *out_counts)
+bool runner_preload(const struct runner_setup *setup, struct worker_counts *out_counts)
 {
-    struct engine engine = {0};
-    struct engine_run quiet = *run;
+    struct runner runner = {0};
+    struct runner_setup quiet = *setup;
     quiet.tick = NULL;
-    worker_counts_init(out_counts, run->plan);
-    engine_init(&engine, run);
-    engine.end_ns = now_ns() + PRELOAD_MS_MAX * NS_PER_MS;
-    engine.measure_ns = 0;
-    for (uint32_t i = 0; i < engine.count; i++) {
-        struct worker *worker = &engine.workers[i];
+    worker_counts_init(out_counts, setup->plan);
+    runner_init(&runner, setup);
+    runner.end_ns = now_ns() + PRELOAD_MS_MAX * NS_PER_MS;
+    runner.measure_ns = 0;
+    for (uint32_t i = 0; i < runner.count; i++) {
+        struct worker *worker = &runner.workers[i];
         worker->is_preload = true;
-        worker->preload_next = run->plan->key_count * i / engine.count;
-        worker->preload_end = run->plan->key_count * (i + 1) / engine.count;
+        worker->preload_next = setup->plan->key_count * i / runner.count;
+        worker->preload_end = setup->plan->key_count * (i + 1) / runner.count;
     }
-    carry_out(&engine, &quiet);
-    for (uint32_t i = 0; i < engine.count; i++) {
-        add_counts(out_counts, &engine.workers[i].counts);
+    run_workers(&runner, &quiet);
+    for (uint32_t i = 0; i < runner.count; i++) {
+        add_counts(out_counts, &runner.workers[i].counts);
     }
-    engine_fini(&engine);
+    runner_fini(&runner);
     return worker_counts_failed(out_counts) == 0 &&
-           out_counts->seen >= run->plan->key_count;
+           out_counts->completed >= setup->plan->key_count;
 }
 
-void engine_measure(const struct engine_run *run, struct worker_counts *out_counts)
+void runner_measure(const struct runner_setup *setup, struct worker_counts *out_counts)
 {
-    const struct plan *plan = run->plan;
-    struct engine engine = {0};
+    const struct plan *plan = setup->plan;
+    struct runner runner = {0};
     worker_counts_init(out_counts, plan);
-    engine_init(&engine, run);
+    runner_init(&runner, setup);
     uint64_t start_ns =
-        now_ns() + ENGINE_TICK_MS * NS_PER_MS; // the threads are there by then
-    engine.measure_ns = start_ns + plan->warmup_ms * NS_PER_MS;
-    engine.end_ns = engine.measure_ns + plan->duration_ms * NS_PER_MS;
-    for (uint32_t i = 0; i < engine.count; i++) {
-        engine.workers[i].schedule = (struct schedule){.start_ns = start_ns,
+        now_ns() + RUNNER_TICK_MS * NS_PER_MS; // the threads are there by then
+    runner.measure_ns = start_ns + plan->warmup_ms * NS_PER_MS;
+    runner.end_ns = runner.measure_ns + plan->duration_ms * NS_PER_MS;
+    for (uint32_t i = 0; i < runner.count; i++) {
+        runner.workers[i].schedule = (struct schedule){.start_ns = start_ns,
                                                        .rate = plan->rate,
                                                        .batch = plan->batch,
-                                                       .threads = engine.count,
+                                                       .threads = runner.count,
                                                        .thread = i};
     }
-    carry_out(&engine, run);
-    uint64_t stopped_ns = engine.measure_ns;
-    for (uint32_t i = 0; i < engine.count; i++) {
-        const struct worker *worker = &engine.workers[i];
+    run_workers(&runner, setup);
+    uint64_t stopped_ns = runner.measure_ns;
+    for (uint32_t i = 0; i < runner.count; i++) {
+        const struct worker *worker = &runner.workers[i];
         add_counts(out_counts, &worker->counts);
         stopped_ns = worker->stopped_ns > stopped_ns ? worker->stopped_ns : stopped_ns;
     }
-    out_counts->measured_ns = stopped_ns - engine.measure_ns;
-    engine_fini(&engine);
+    out_counts->measured_ns = stopped_ns - runner.measure_ns;
+    runner_fini(&runner);
 }
 
-uint64_t engine_measure_from_ns(const struct engine *engine)
+uint64_t runner_measure_from_ns(const struct runner *runner)
 {
-    return engine->measure_ns;
+    return runner->measure_ns;
 }
 
-uint64_t engine_seen(const struct engine *engine)
+uint64_t runner_completed(const struct runner *runner)
 {
-    uint64_t seen = 0;
-    for (uint32_t i = 0; i < engine->count; i++) {
-        seen += atomic_load(&engine->workers[i].counts.seen);
+    uint64_t completed = 0;
+    for (uint32_t i = 0; i < runner->count; i++) {
+        completed += atomic_load(&runner->workers[i].counts.completed);
     }
-    return seen;
+    return completed;
 }
 
-uint64_t engine_failed(const struct engine *engine)
+uint64_t runner_failed(const struct runner *runner)
 {
     uint64_t failed = 0;
-    for (uint32_t i = 0; i < engine->count; i++) {
-        failed += worker_counts_failed(&engine->workers[i].counts);
+    for (uint32_t i = 0; i < runner->count; i++) {
+        failed += worker_counts_failed(&runner->workers[i].counts);
     }
     return failed;
 }
 
-uint32_t engine_moment_at(const struct engine *engine, uint64_t now_ns)
+uint32_t runner_interval_at(const struct runner *runner, uint64_t now_ns)
 {
-    const struct worker_counts *counts = &engine->workers[0].counts;
-    if (now_ns < engine->measure_ns) {
+    const struct worker_counts *counts = &runner->workers[0].counts;
+    if (now_ns < runner->measure_ns) {
         return 0;
     }
-    uint64_t moment = (now_ns - engine->measure_ns) / counts->moment_ns;
-    return moment < counts->moment_count ? (uint32_t)moment : counts->moment_count;
+    uint64_t interval = (now_ns - runner->measure_ns) / counts->interval_ns;
+    return interval < counts->interval_count ? (uint32_t)interval
+                                             : counts->interval_count;
 }
 
-void engine_add_moments(const struct engine *engine,
-                        uint32_t from,
-                        uint32_t to,
-                        struct histogram *into)
+void runner_add_intervals(const struct runner *runner,
+                          uint32_t from,
+                          uint32_t to,
+                          struct histogram *into)
 {
-    for (uint32_t i = 0; i < engine->count; i++) {
-        for (uint32_t moment = from; moment < to; moment++) {
-            histogram_merge(into, engine->workers[i].counts.moments[moment].latency);
+    for (uint32_t i = 0; i < runner->count; i++) {
+        for (uint32_t interval = from; interval < to; interval++) {
+            histogram_merge(into, runner->workers[i].counts.intervals[interval].latency);
         }
     }
 }

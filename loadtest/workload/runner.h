@@ -8,31 +8,31 @@
 
 #include "loadtest/workload/worker.h"
 
-enum { ENGINE_TICK_MS = 50 };
+enum { RUNNER_TICK_MS = 50 };
 
-struct engine; // a run in progress
+struct runner; // a run in progress
 
-struct engine_run {
+struct runner_setup {
     const struct plan *plan;
-    struct chronicle *history; // NULL: none is kept
+    struct history_recorder *history; // NULL: none is kept
     void *context;
-    void (*tick)(void *context, const struct engine *engine, uint64_t now_ns);
+    void (*tick)(void *context, const struct runner *runner, uint64_t now_ns);
 };
 
 /* Writes every key once. Returns false if a write failed or 60 s passed. */
-bool engine_preload(const struct engine_run *run, struct worker_counts *out_counts);
+bool runner_preload(const struct runner_setup *setup, struct worker_counts *out_counts);
 /* The measured run. After either, out_counts is to be given to worker_counts_fini(). */
-void engine_measure(const struct engine_run *run, struct worker_counts *out_counts);
+void runner_measure(const struct runner_setup *setup, struct worker_counts *out_counts);
 
 /* Of a run in progress. */
-uint64_t engine_measure_from_ns(const struct engine *engine); // the warm-up's end
-uint64_t engine_seen(const struct engine *engine);
-uint64_t engine_failed(const struct engine *engine);
+uint64_t runner_measure_from_ns(const struct runner *runner); // the warm-up's end
+uint64_t runner_completed(const struct runner *runner);
+uint64_t runner_failed(const struct runner *runner);
 /* Latencies of the measured moments from..to - 1, added to `into` (coarse). */
-void engine_add_moments(const struct engine *engine,
-                        uint32_t from,
-                        uint32_t to,
-                        struct histogram *into);
-uint32_t engine_moment_at(const struct engine *engine, uint64_t now_ns);
+void runner_add_intervals(const struct runner *runner,
+                          uint32_t from,
+                          uint32_t to,
+                          struct histogram *into);
+uint32_t runner_interval_at(const struct runner *runner, uint64_t now_ns);
 
 #endif

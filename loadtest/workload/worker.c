@@ -8,7 +8,7 @@ enum {
     SCAN_MS = 10,      // resolution of timeouts
     PAUSE_MS = 10,     // closed loop: after a failure, to avoid a retry storm
     WAIT_MS_MAX = 100, // latest time to notice an interruption
-    MOMENT_MS_MIN = 100,
+    INTERVAL_MS_MIN = 100,
     BURST_MAX =
         64, // open loop: messages between two waits, so that responses are read in time
 };
@@ -27,18 +27,19 @@ static bool was_interrupted(void)
 
 void worker_counts_init(struct worker_counts *counts, const struct plan *plan)
 {
-    uint64_t moment_ms =
-        (plan->duration_ms + WORKER_MOMENTS_MAX - 1) / WORKER_MOMENTS_MAX;
-    moment_ms = moment_ms < MOMENT_MS_MIN ? MOMENT_MS_MIN : moment_ms;
-    counts->moment_ns = moment_ms * NS_PER_MS;
-    counts->moment_count = (uint32_t)((plan->duration_ms + moment_ms - 1) / moment_ms);
+    uint64_t interval_ms =
+        (plan->duration_ms + WORKER_INTERVALS_MAX - 1) / WORKER_INTERVALS_MAX;
+    interval_ms = interval_ms < INTERVAL_MS_MIN ? INTERVAL_MS_MIN : interval_ms;
+    counts->interval_ns = interval_ms * NS_PER_MS;
+    counts->interval_count =
+        (uint32_t)((plan->duration_ms + interval_ms - 1) / interval_ms);
     counts->all = histogram_new(HISTOGRAM_FINE_BITS);
     counts->refusals = histogram_new(HISTOGRAM_FINE_BITS);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         counts->latency[i] = plan->mix[i] > 0 ? histogram_new(HISTOGRAM_FINE_BITS) : NULL;
     }
-    for (uint32_t i = 0; i < counts->moment_count; i++) {
-        counts->moments[i].latency = histogram_new(HISTOGRAM_COARSE_BITS);
+    for (uint32_t i = 0; i < counts->interval_count; i++) {
+        counts->intervals[i].latency = histogram_new(HISTOGRAM_COARSE_BITS);
     }
 }
 
@@ -49,8 +50,8 @@ void worker_counts_fini(struct worker_counts *counts)
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         histogram_destroy(&counts->latency[i]);
     }
-    for (uint32_t i = 0; i < counts->moment_count; i++) {
-        histogram_destroy(&counts->moments[i].latency);
+    for (uint32_t i = 0; i < counts->interval_count; i++) {
+        histogram_destroy(&counts->intervals[i].latency);
     }
 }
 
@@ -58,12 +59,12 @@ uint64_t worker_counts_failed(const struct worker_counts *counts)
 {
     uint64_t failed = 0;
     for (uint32_t i = 0; i < DRIVER_RESULTS; i++) {
-        failed += driver_result_is_answer(i) ? 0 : atomic_load(&counts->results[i]);
+        failed += driver_result_is_success(i) ? 0 : atomic_load(&counts->results[i]);
     }
     return failed;
 }
 
-static bool is_lasting(uint32_t failure)
+static bool is_persistent(uint32_t failure)
 {
     return failure != CS_OK && !driver_result_is_outage(failure);
 }
@@ -71,16 +72,16 @@ static bool is_lasting(uint32_t failure)
 const char *worker_counts_cause(const struct worker_counts *counts, uint32_t endpoint)
 {
     uint32_t failure = counts->endpoints[endpoint].failure;
-    if (counts->causes[endpoint].text[0] != '\0' && !is_lasting(failure)) {
+    if (counts->causes[endpoint].text[0] != '\0' && !is_persistent(failure)) {
         return counts->causes[endpoint].text;
     }
     return failure == CS_OK ? NULL : driver_result_text(failure);
 }
 
-void worker_endpoint_note(struct worker_endpoint *endpoint, uint32_t result)
+void worker_endpoint_record_failure(struct worker_endpoint *endpoint, uint32_t result)
 {
     if (endpoint->failure == CS_OK ||
-        (is_lasting(result) && !is_lasting(endpoint->failure))) {
+        (is_persistent(result) && !is_persistent(endpoint->failure))) {
         endpoint->failure = result;
     }
 }
@@ -102,7 +103,7 @@ static uint32_t pop_idle(struct worker *worker)
 
 void worker_init(struct worker *worker,
                  const struct plan *plan,
-                 struct chronicle *history,
+                 struct history_recorder *history,
                  uint32_t index)
 {
     uint32_t threads = plan->threads;
@@ -190,8 +191,8 @@ static void draw_operation(struct worker *worker, struct driver_operation *opera
     }
     if (operation->kind == OPERATION_PUT || operation->kind == OPERATION_CAS) {
         // Unique in the run: a read then names its write. Preloading counts as thread 64 + n.
-        uint64_t who = worker->index + (worker->is_preload ? PLAN_THREADS_MAX : 0U);
-        operation->value = who << 48 | ++worker->value_count;
+        uint64_t writer = worker->index + (worker->is_preload ? PLAN_THREADS_MAX : 0U);
+        operation->value = writer << 48 | ++worker->value_count;
     }
     if (operation->kind == OPERATION_CAS) {
         operation->condition_revision = worker->revisions[operation->key];
@@ -282,13 +283,13 @@ static void count_at_endpoint(struct worker *worker,
                               uint64_t now)
 {
     struct worker_endpoint *endpoint = &worker->counts.endpoints[client->endpoint];
-    endpoint->ended += count;
-    if (driver_result_is_answer(result)) {
-        endpoint->answered += now >= worker->measure_ns ? count : 0;
-    } else if (!worker->is_cut) {
+    endpoint->completed += count;
+    if (driver_result_is_success(result)) {
+        endpoint->succeeded += now >= worker->measure_ns ? count : 0;
+    } else if (!worker->is_aborted) {
         endpoint->failed += count;
         endpoint->failed_by_outage += driver_result_is_outage(result) ? count : 0;
-        worker_endpoint_note(endpoint, result);
+        worker_endpoint_record_failure(endpoint, result);
     }
 }
 
@@ -300,28 +301,28 @@ static void count_results(struct worker *worker,
                           uint64_t now)
 {
     struct worker_counts *counts = &worker->counts;
-    bool is_answer = driver_result_is_answer(operation->result);
+    bool is_success = driver_result_is_success(operation->result);
     bool is_in_time = now >= worker->measure_ns && now < worker->end_ns;
-    if (worker->is_cut) {
+    if (worker->is_aborted) {
         return;
     }
-    add(&counts->seen, count);
-    counts->answered_in_time += is_answer && is_in_time ? count : 0;
+    add(&counts->completed, count);
+    counts->succeeded_in_time += is_success && is_in_time ? count : 0;
     // An open loop measures the operations that are due in the period, however late they end.
     if (is_open_loop(worker) ? client->due_ns < worker->measure_ns : !is_in_time) {
         return;
     }
-    uint64_t moment = (now - worker->measure_ns) / counts->moment_ns;
-    struct worker_moment *at =
-        moment < counts->moment_count ? &counts->moments[moment] : NULL;
+    uint64_t interval = (now - worker->measure_ns) / counts->interval_ns;
+    struct worker_interval *at =
+        interval < counts->interval_count ? &counts->intervals[interval] : NULL;
     add(&counts->results[operation->result], count);
     if (driver_result_is_refusal(operation->result)) {
         histogram_add(counts->refusals, now - client->started_ns, count);
     }
-    if (!is_answer && at != NULL) {
+    if (!is_success && at != NULL) {
         add(&at->failed, count);
     }
-    if (!is_answer || worker->is_preload) {
+    if (!is_success || worker->is_preload) {
         return;
     }
     histogram_add(counts->latency[operation->kind], now - client->due_ns, count);
@@ -330,25 +331,25 @@ static void count_results(struct worker *worker,
     }
 }
 
-static void note_revision(struct worker *worker, const struct driver_operation *operation)
+static void remember_revision(struct worker *worker,
+                              const struct driver_operation *operation)
 {
-    if (worker->revisions != NULL && driver_result_is_answer(operation->result)) {
+    if (worker->revisions != NULL && driver_result_is_success(operation->result)) {
         worker->revisions[operation->key] =
             operation->result == CS_DELETED ? 0 : operation->item_revision;
     }
 }
 
-static void note(struct worker *worker,
-                 uint32_t index,
-                 const struct driver_operation *operation,
-                 uint64_t now)
+static void record_history(struct worker *worker,
+                           uint32_t index,
+                           const struct driver_operation *operation,
+                           uint64_t now)
 {
     if (worker->history != NULL) {
-        const struct chronicle_moment moment = {.client = worker->first_client + index,
-                                                .invoked_ns =
-                                                    worker->clients[index].started_ns,
-                                                .returned_ns = now};
-        chronicle_add(worker->history, operation, &moment);
+        const struct history_call call = {.client = worker->first_client + index,
+                                          .invoked_ns = worker->clients[index].started_ns,
+                                          .returned_ns = now};
+        history_recorder_add(worker->history, operation, &call);
     }
 }
 
@@ -365,13 +366,13 @@ static void finish(void *context, uint32_t index)
         const struct driver_operation *operation = &client->operations[i];
         if (i + 1 == batch || operation[1].kind != operation->kind ||
             operation[1].result != operation->result) {
-            has_failed = has_failed || !driver_result_is_answer(operation->result);
+            has_failed = has_failed || !driver_result_is_success(operation->result);
             count_results(worker, client, operation, i + 1 - counted, now);
             count_at_endpoint(worker, client, operation->result, i + 1 - counted, now);
             counted = i + 1;
         }
-        note_revision(worker, operation);
-        note(worker, index, operation, now);
+        remember_revision(worker, operation);
+        record_history(worker, index, operation, now);
     }
     client->is_busy = false;
     client->idle_until_ns =
@@ -411,7 +412,7 @@ static void drain(struct worker *worker)
         worker->driver->wait(worker->state, now_ns() + SCAN_MS * NS_PER_MS);
         expire_late(worker, now_ns());
     }
-    worker->is_cut = was_interrupted(); // the history still has it, as unanswered
+    worker->is_aborted = was_interrupted(); // the history still has it, as unanswered
     for (uint32_t i = 0; i < worker->client_count; i++) {
         if (worker->clients[i].is_busy) {
             expire(worker, i);

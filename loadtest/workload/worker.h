@@ -16,16 +16,16 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-enum { WORKER_MOMENTS_MAX = 300 };
+enum { WORKER_INTERVALS_MAX = 300 };
 
-struct worker_moment {         // one interval of the measurement
+struct worker_interval {       // one interval of the measurement
     struct histogram *latency; // coarse, in nanoseconds
     _Atomic uint64_t failed;
 };
 
 struct worker_endpoint {       // counts operations
-    uint64_t ended;            // in any way and at any time
-    uint64_t answered;         // after the warm-up
+    uint64_t completed;        // in any way and at any time
+    uint64_t succeeded;        // after the warm-up
     uint64_t failed;           // at any time
     uint64_t failed_by_outage; // of those
     uint32_t failure;          // the most telling result among them; CS_OK: none
@@ -35,15 +35,15 @@ struct worker_counts {                          // of one thread, or of all toge
     struct histogram *latency[OPERATION_KINDS]; // of responses; NULL: not in the mix
     struct histogram *all;
     struct histogram *refusals; // their latency from the time of sending
-    struct worker_moment moments[WORKER_MOMENTS_MAX];
-    uint32_t moment_count;
-    uint64_t moment_ns;
+    struct worker_interval intervals[WORKER_INTERVALS_MAX];
+    uint32_t interval_count;
+    uint64_t interval_ns;
     _Atomic uint64_t results[DRIVER_RESULTS];
     uint64_t measured_ns; // of all together: less than planned if the run was interrupted
-    uint64_t answered_in_time; // during the measurement: the throughput
-    uint64_t unsent;           // open loop: due before the end and not sent by then
-    uint64_t unsent_wait_ns;   // of the oldest
-    _Atomic uint64_t seen;     // answered or failed, warm-up included
+    uint64_t succeeded_in_time; // during the measurement: the throughput
+    uint64_t unsent;            // open loop: due before the end and not sent by then
+    uint64_t unsent_wait_ns;    // of the oldest
+    _Atomic uint64_t completed; // answered or failed, warm-up included
     struct worker_endpoint endpoints[PLAN_ENDPOINTS_MAX];
     struct driver_cause causes[PLAN_ENDPOINTS_MAX];
 };
@@ -51,7 +51,7 @@ struct worker_counts {                          // of one thread, or of all toge
 struct worker {
     const struct plan *plan;
     const struct driver *driver;
-    struct chronicle *history; // NULL: none
+    struct history_recorder *history; // NULL: none
     pthread_t thread;
     _Atomic int is_done;
     uint32_t index;
@@ -77,7 +77,7 @@ struct worker {
     uint64_t end_ns;
     uint64_t stopped_ns; // when it stopped sending: end_ns, or earlier if interrupted
     uint64_t scan_ns;    // when time-outs are looked for next
-    bool is_cut;         // interrupted: operations in flight are not counted
+    bool is_aborted;     // interrupted: operations in flight are not counted
     struct schedule schedule;
     uint64_t sent; // messages, of the schedule
     struct worker_counts counts;
@@ -85,7 +85,7 @@ struct worker {
 
 void worker_init(struct worker *worker,
                  const struct plan *plan,
-                 struct chronicle *history,
+                 struct history_recorder *history,
                  uint32_t index);
 void worker_fini(struct worker *worker);
 /* As a thread's function: `argument` is the worker. */
@@ -97,7 +97,7 @@ uint64_t worker_counts_failed(const struct worker_counts *counts);
 /* Why the endpoint failed, or NULL if it never did. */
 const char *worker_counts_cause(const struct worker_counts *counts, uint32_t endpoint);
 /* Keeps the first failure, unless an outage explains that but not `result`. */
-void worker_endpoint_note(struct worker_endpoint *endpoint, uint32_t result);
+void worker_endpoint_record_failure(struct worker_endpoint *endpoint, uint32_t result);
 
 /* From any thread or signal handler: ends the run at once. */
 void worker_interrupt_all(void);

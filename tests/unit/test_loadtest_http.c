@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 /* On the heap and no byte longer: a sanitizer sees who reads past it. */
-static enum http_progress
-read_text(const char *text, size_t bytes, struct http_answer *out)
+static enum http_parse_result
+read_text(const char *text, size_t bytes, struct http_response *out)
 {
     static uint8_t *copy; // the answer's body points into it until the next call
     free(copy);
@@ -20,17 +20,17 @@ read_text(const char *text, size_t bytes, struct http_answer *out)
     assert_non_null(copy);
     memcpy(copy, text, bytes);
     copy[bytes] = 'X';
-    return http_read(copy, bytes, out);
+    return http_parse_response(copy, bytes, out);
 }
 
 static void check_whole_only(const char *text, const char *body)
 {
-    struct http_answer answer;
+    struct http_response answer;
     size_t bytes = strlen(text);
     for (size_t cut = 0; cut < bytes; cut++) {
-        assert_int_equal(read_text(text, cut, &answer), HTTP_MORE);
+        assert_int_equal(read_text(text, cut, &answer), HTTP_INCOMPLETE);
     }
-    assert_int_equal(read_text(text, bytes, &answer), HTTP_WHOLE);
+    assert_int_equal(read_text(text, bytes, &answer), HTTP_COMPLETE);
     assert_int_equal(answer.bytes, bytes);
     assert_int_equal(answer.body.bytes, strlen(body));
     assert_memory_equal(answer.body.data, body, strlen(body));
@@ -49,11 +49,11 @@ static void an_answer_counts_when_it_is_whole(void **state)
 static void labels_are_read_whatever_their_case(void **state)
 {
     (void)state;
-    struct http_answer answer;
+    struct http_response answer;
     const char text[] = "HTTP/1.1 412 Precondition Failed\r\netag: \"17\"\r\n"
                         "CONSENS-REVISION: 99\r\nConnection: close\r\n"
                         "content-length: 0\r\n\r\n";
-    assert_int_equal(read_text(text, sizeof text - 1, &answer), HTTP_WHOLE);
+    assert_int_equal(read_text(text, sizeof text - 1, &answer), HTTP_COMPLETE);
     assert_int_equal(answer.status, 412);
     assert_int_equal(answer.etag, 17);
     assert_int_equal(answer.revision, 99);
@@ -72,23 +72,24 @@ static void nonsense_is_garbled(void **state)
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\r\n\r\n",
         "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n",
     };
-    struct http_answer answer;
+    struct http_response answer;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         assert_int_equal(read_text(texts[i], strlen(texts[i]), &answer), HTTP_GARBLED);
     }
     struct cs_buffer endless = {0};
     memset(buffer_extend(&endless, HTTP_HEAD_BYTES_MAX + 1), 'a',
            HTTP_HEAD_BYTES_MAX + 1);
-    assert_int_equal(http_read(endless.data, endless.bytes, &answer), HTTP_GARBLED);
+    assert_int_equal(http_parse_response(endless.data, endless.bytes, &answer),
+                     HTTP_GARBLED);
     buffer_fini(&endless);
 }
 
-static void check_request(const struct http_tongue *tongue,
+static void check_request(const struct http_codec *tongue,
                           const struct driver_operation *operation,
                           const char *expected)
 {
     struct cs_buffer bytes = {0};
-    tongue->put(&bytes, operation, "k-", "loadtest");
+    tongue->pack_request(&bytes, operation, "k-", "loadtest");
     assert_int_equal(bytes.bytes, strlen(expected));
     assert_memory_equal(bytes.data, expected, bytes.bytes);
     buffer_fini(&bytes);
@@ -125,21 +126,21 @@ static void requests_are_these_bytes(void **state)
                   "Content-Length: 16\r\n\r\n0000000000000000");
 }
 
-static uint32_t result_of(const struct http_tongue *tongue,
+static uint32_t result_of(const struct http_codec *tongue,
                           enum operation_kind kind,
                           int status,
                           const char *body)
 {
     struct driver_operation operation = {.kind = kind};
-    const struct http_answer answer = {.status = status, .body = view_of_text(body)};
-    tongue->take(&answer, &operation);
+    const struct http_response answer = {.status = status, .body = view_of_text(body)};
+    tongue->unpack_response(&answer, &operation);
     return operation.result;
 }
 
 static void answers_mean_what_the_server_means(void **state)
 {
     (void)state;
-    const struct http_tongue *consens = &http_consens;
+    const struct http_codec *consens = &http_consens;
     assert_int_equal(result_of(consens, OPERATION_PUT, 201, "created\n"), CS_CREATED);
     assert_int_equal(result_of(consens, OPERATION_PUT, 200, "updated\n"), CS_UPDATED);
     assert_int_equal(result_of(consens, OPERATION_DELETE, 200, ""), CS_DELETED);
@@ -151,9 +152,9 @@ static void answers_mean_what_the_server_means(void **state)
     assert_true(driver_result_is_unknown(CS_UNKNOWN));
     assert_true(driver_result_is_unknown(DRIVER_DISCONNECTED));
     assert_false(driver_result_is_unknown(DRIVER_UNAVAILABLE));
-    assert_false(driver_result_is_answer(DRIVER_UNAVAILABLE));
+    assert_false(driver_result_is_success(DRIVER_UNAVAILABLE));
 
-    const struct http_tongue *etcd = &http_etcd;
+    const struct http_codec *etcd = &http_etcd;
     const char head[] = "{\"header\":{\"revision\":\"2\"}}";
     assert_int_equal(result_of(etcd, OPERATION_PUT, 200, head), CS_UPDATED);
     assert_int_equal(result_of(etcd, OPERATION_GET, 200, head), CS_NOT_FOUND);

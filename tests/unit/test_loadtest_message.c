@@ -18,7 +18,7 @@ static void check_request(const struct driver_operation *operation, struct reque
     struct cs_buffer bytes = {0};
     struct client_message message;
     const char *reason = "";
-    message_put_request(&bytes, UINT64_MAX - 5, operation, "k-");
+    message_pack_request(&bytes, UINT64_MAX - 5, operation, "k-");
     assert_true(client_message_open(view_of_buffer(&bytes), NULL, &message, &reason));
     *out = *client_message_take(&message);
     assert_true(out->ticket == UINT64_MAX - 5);
@@ -71,9 +71,9 @@ static void batches_are_what_the_server_takes(void **state)
     struct client_message message;
     const char *reason = "";
     const struct driver_operation operation = {.kind = OPERATION_GET, .key = 1};
-    message_put_batch(&bytes, 3);
+    message_pack_batch(&bytes, 3);
     for (uint64_t i = 0; i < 3; i++) {
-        message_put_request(&bytes, i, &operation, "k");
+        message_pack_request(&bytes, i, &operation, "k");
     }
     assert_true(client_message_open(view_of_buffer(&bytes), NULL, &message, &reason));
     assert_true(message.is_batch);
@@ -84,7 +84,7 @@ static void batches_are_what_the_server_takes(void **state)
 static void put_answer(struct cs_buffer *out, uint64_t id, enum cs_status status)
 {
     uint8_t value[20];
-    driver_put_value(value, 77, sizeof value);
+    driver_write_value(value, 77, sizeof value);
     struct response reply = {.result.status = status,
                              .revision = 9,
                              .result.item_revision = 8,
@@ -112,13 +112,13 @@ static void every_answer_of_the_server_is_read(void **state)
     for (uint32_t i = 0; i < CS_STATUS_COUNT; i++) {
         put_answer(&bytes, 1000 + i, (enum cs_status)i);
     }
-    struct message_answers answers;
+    struct message_responses answers;
     assert_true(message_open(view_of_buffer(&bytes), &answers));
     assert_int_equal(answers.count, CS_STATUS_COUNT);
     for (uint32_t i = 0; i < CS_STATUS_COUNT; i++) {
         struct driver_operation operation = {.kind = OPERATION_GET};
         uint64_t id = 0;
-        assert_true(message_take(&answers, &id, &operation));
+        assert_true(message_unpack_response(&answers, &id, &operation));
         assert_int_equal(id, 1000 + i);
         assert_int_equal(operation.result, i);
         assert_int_equal(operation.revision, 9);
@@ -136,11 +136,11 @@ static void an_answer_cut_anywhere_is_none(void **state)
     struct cs_buffer bytes = {0};
     put_answer(&bytes, 3, CS_NO_QUORUM);
     for (size_t cut = 0; cut < bytes.bytes; cut++) {
-        struct message_answers answers;
+        struct message_responses answers;
         struct driver_operation operation = {.kind = OPERATION_GET};
         uint64_t id = 0;
         assert_false(message_open(view_of(bytes.data, cut), &answers) &&
-                     message_take(&answers, &id, &operation));
+                     message_unpack_response(&answers, &id, &operation));
     }
     buffer_fini(&bytes);
 }
@@ -149,7 +149,7 @@ static void a_value_that_nobody_wrote_is_seen(void **state)
 {
     (void)state;
     uint8_t value[100];
-    driver_put_value(value, 123456789, sizeof value);
+    driver_write_value(value, 123456789, sizeof value);
     assert_true(driver_read_value(view_of(value, sizeof value)) == 123456789);
     for (size_t i = 0; i < sizeof value; i++) {
         uint8_t was = value[i];

@@ -41,9 +41,9 @@ void cluster_pause(const struct cluster *cluster, uint32_t node, bool is_paused)
     set_fault(cluster, node, PLAN_PAUSE, is_paused);
 }
 
-void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_cut)
+void cluster_isolate(struct cluster *cluster, uint32_t node, bool is_partitioned)
 {
-    set_fault(cluster, node, PLAN_PARTITION, is_cut);
+    set_fault(cluster, node, PLAN_PARTITION, is_partitioned);
 }
 
 static uint32_t run(const struct plan *plan)
@@ -52,8 +52,8 @@ static uint32_t run(const struct plan *plan)
     static struct nemesis nemesis;
     seen_kinds = 0;
     nemesis_init(&nemesis, &cluster, plan);
-    for (uint64_t ms = ENGINE_TICK_MS - 1; ms < plan->duration_ms;
-         ms += ENGINE_TICK_MS + 1) {
+    for (uint64_t ms = RUNNER_TICK_MS - 1; ms < plan->duration_ms;
+         ms += RUNNER_TICK_MS + 1) {
         nemesis_tick(&nemesis, ms * NS_PER_MS);
     }
     nemesis_stop(&nemesis, plan->duration_ms * NS_PER_MS);
@@ -80,12 +80,12 @@ static void times_stay_as_given_if_each_kind_can_begin(void **state)
                         .fault_every_ms = 2000,
                         .fault_hold_ms = 60000,
                         .duration_ms = 10000};
-    assert_int_equal(nemesis_pace_of(&plan).hold_ms, 60000);
+    assert_int_equal(nemesis_timing_of(&plan).hold_ms, 60000);
     plan.faults = ALL_KINDS;
-    assert_in_range(nemesis_pace_of(&plan).hold_ms, 3000, 3333);
+    assert_in_range(nemesis_timing_of(&plan).hold_ms, 3000, 3333);
     plan.fault_hold_ms = 1000;
-    assert_int_equal(nemesis_pace_of(&plan).hold_ms, 1000);
-    assert_int_equal(nemesis_pace_of(&plan).every_ms, 2000);
+    assert_int_equal(nemesis_timing_of(&plan).hold_ms, 1000);
+    assert_int_equal(nemesis_timing_of(&plan).every_ms, 2000);
 }
 
 int main(void)

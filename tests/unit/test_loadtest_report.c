@@ -35,14 +35,14 @@ static void count(struct worker_counts *counts, uint64_t measured_ms)
     for (uint64_t i = 1; i <= 100; i++) {
         histogram_add(counts->latency[OPERATION_PUT], i * NS_PER_MS, 1);
         histogram_add(counts->all, i * NS_PER_MS, 1);
-        histogram_add(counts->moments[i / 20].latency, i * NS_PER_MS, 1);
+        histogram_add(counts->intervals[i / 20].latency, i * NS_PER_MS, 1);
     }
     histogram_add(counts->refusals, 2000, 3);
-    counts->seen = 120;
+    counts->completed = 120;
     counts->results[CS_CREATED] = 100;
     counts->results[DRIVER_TIMED_OUT] = 10;
-    counts->moments[2].failed = 10;
-    counts->answered_in_time = 100;
+    counts->intervals[2].failed = 10;
+    counts->succeeded_in_time = 100;
     counts->measured_ns = measured_ms * NS_PER_MS;
     counts->unsent = 390;
     counts->unsent_wait_ns = 780 * NS_PER_MS;
@@ -55,7 +55,7 @@ static char *print_after(uint64_t measured_ms,
                                                .node = 1,
                                                .from_ns = 5 * NS_PER_S + 250 * NS_PER_MS,
                                                .to_ns = 5 * NS_PER_S + 750 * NS_PER_MS};
-    static const struct usage server = {.rss_kb = 2048, .rss_kb_max = 4096};
+    static const struct process_stats server = {.rss_kb = 2048, .rss_kb_max = 4096};
     struct worker_counts counts;
     count(&counts, measured_ms);
     const struct report report = {.plan = &the_plan,
@@ -140,7 +140,7 @@ static void json_says_the_same(void **state)
 static void the_page_is_whole_and_alone(void **state)
 {
     (void)state;
-    char *page = print(report_print_page);
+    char *page = print(report_print_html);
     char *json = print(report_print_json);
     must_have(page, json);
     must_have(page, "</html>");

@@ -30,8 +30,8 @@ static int set_up(void **state)
     memset(&counts, 0, sizeof counts);
     worker_counts_init(&counts, &plan);
     counts.measured_ns = plan.duration_ms * NS_PER_MS;
-    counts.answered_in_time = 2;
-    counts.endpoints[0] = (struct worker_endpoint){.ended = 1, .answered = 1};
+    counts.succeeded_in_time = 2;
+    counts.endpoints[0] = (struct worker_endpoint){.completed = 1, .succeeded = 1};
     counts.endpoints[1] = counts.endpoints[0];
     histogram_add(counts.latency[OPERATION_PUT], 2535456800, 2);
     report = (struct report){.plan = &plan, .counts = &counts, .faults = &one_kill};
@@ -81,12 +81,12 @@ static void reports_begin_with_the_result_of_the_check(void **state)
 {
     (void)state;
     static const char *const heads[][2] = {
-        [CHRONICLE_UNCHECKED] = {"not checked", "null,\"check\":\"not_checked\""},
-        [CHRONICLE_PASSED] = {"yes", "true,\"check\":\"passed\""},
-        [CHRONICLE_VIOLATED] = {"NO", "false,\"check\":\"violated\""},
-        [CHRONICLE_UNDECIDED] = {"UNDECIDED", "null,\"check\":\"undecided\""},
-        [CHRONICLE_LOST] = {"UNDECIDED", "null,\"check\":\"undecided\""},
-        [CHRONICLE_EMPTY] = {"not checked", "null,\"check\":\"not_checked\""},
+        [HISTORY_UNCHECKED] = {"not checked", "null,\"check\":\"not_checked\""},
+        [HISTORY_PASSED] = {"yes", "true,\"check\":\"passed\""},
+        [HISTORY_VIOLATED] = {"NO", "false,\"check\":\"violated\""},
+        [HISTORY_UNDECIDED] = {"UNDECIDED", "null,\"check\":\"undecided\""},
+        [HISTORY_LOST] = {"UNDECIDED", "null,\"check\":\"undecided\""},
+        [HISTORY_EMPTY] = {"not checked", "null,\"check\":\"not_checked\""},
     };
     for (uint32_t i = 0; i < sizeof heads / sizeof *heads; i++) {
         report.check = i;
@@ -135,13 +135,13 @@ static void injected_faults_excuse_only_outages(void **state)
     (void)state;
     struct worker_endpoint *endpoint = &counts.endpoints[0];
     endpoint->failed = endpoint->failed_by_outage = 8;
-    worker_endpoint_note(endpoint, CS_NO_LEADER);
+    worker_endpoint_record_failure(endpoint, CS_NO_LEADER);
     expect_warning("endpoint_failed",
                    "a:1 failed 8 operations in the whole run, for example: no leader");
     report.fault_count = 1;
     expect_no_warning();
     endpoint->failed++;
-    worker_endpoint_note(endpoint, CS_DISK_FULL);
+    worker_endpoint_record_failure(endpoint, CS_DISK_FULL);
     expect_warning("endpoint_failed", "the disk is full");
 }
 
@@ -150,9 +150,9 @@ static void an_outage_that_outlasts_its_fault_is_named(void **state)
     (void)state;
     report.fault_count = 1;
     counts.results[CS_NO_LEADER] = 1;
-    histogram_add(counts.moments[9].latency, 1, 1);
+    histogram_add(counts.intervals[9].latency, 1, 1);
     expect_warning("no_success", "in the last 9.0 s");
-    histogram_add(counts.moments[80].latency, 1, 1);
+    histogram_add(counts.intervals[80].latency, 1, 1);
     expect_no_warning();
 }
 
@@ -169,7 +169,7 @@ static void a_fault_that_did_not_occur_is_named(void **state)
 static void a_process_that_was_not_found_is_named(void **state)
 {
     (void)state;
-    static const struct usage unseen = {0};
+    static const struct process_stats unseen = {0};
     plan.pids[0] = 77;
     report.servers = &unseen;
     report.server_count = 1;

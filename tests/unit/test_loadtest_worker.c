@@ -195,7 +195,7 @@ static void under_overload_each_due_operation_is_served_refused_or_unsent(void *
     the_fake.is_overloaded = false;
     const struct worker_counts *counts = &worker.counts;
     uint64_t served = histogram_total(counts->latency[OPERATION_PUT]);
-    assert_true(counts->answered_in_time > 0);
+    assert_true(counts->succeeded_in_time > 0);
     assert_true(served > 0);
     assert_int_equal(histogram_total(counts->refusals), served);
     assert_int_equal(worker_counts_failed(counts), served);
@@ -236,7 +236,7 @@ static void what_an_interruption_cuts_has_not_failed(void **state)
     the_fake.cut_at_started = 10 * CLIENTS;
     run(&worker, &plan, false, 0);
     assert_int_equal(worker_counts_failed(&worker.counts), 0);
-    assert_int_equal(worker.counts.answered_in_time, 9 * CLIENTS);
+    assert_int_equal(worker.counts.succeeded_in_time, 9 * CLIENTS);
     assert_int_equal(atomic_load(&worker.counts.results[CS_UPDATED]), 9 * CLIENTS);
     assert_int_equal(worker.counts.unsent, 0);
     assert_true(worker.stopped_ns >= worker.measure_ns);
