@@ -32,7 +32,7 @@ double chance_fraction(struct chance *chance)
     return ((double)(chance_draw(chance) >> 11) + 0.5) / 9007199254740992.0; // 2^53
 }
 
-/* The integral of x^-exponent, zero at 1; and its inverse. */
+/* The integral of x^-exponent, which is 0 at x = 1. inverse() is its inverse function. */
 static double integral(const struct zipf *zipf, double x)
 {
     double power = 1 - zipf->exponent;

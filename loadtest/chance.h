@@ -1,5 +1,5 @@
 /*
- * chance.h - numbers from a seed, uniform and by Zipf's law.
+ * chance.h - seeded pseudorandom numbers, with a uniform or a Zipf distribution.
  *
  * Source: Hörmann & Derflinger, "Rejection-inversion to generate variates from monotone
  * discrete distributions" (1996): exact for any exponent above 0, no table.
@@ -17,22 +17,22 @@ struct chance {
 
 struct chance chance_from(uint64_t seed);
 uint64_t chance_draw(struct chance *chance);
-/* 0 .. bound - 1; bound > 0. */
+/* Returns a number from 0 to bound - 1. `bound` must be positive. */
 uint64_t chance_below(struct chance *chance, uint64_t bound);
-/* In (0, 1). */
+/* Returns a number in the open interval (0, 1). */
 double chance_fraction(struct chance *chance);
 
 struct zipf { // rank k of 1..count has probability proportional to k^-exponent
     uint64_t count;
     double exponent;
-    double first; // the integral's ends, as the paper calls them H(x1) - 1 and H(n)
+    double first; // the bounds of the integral: H(x1) - 1 and H(n) in the paper
     double last;
-    double shortcut; // s: no need to look at the density
+    double shortcut; // s in the paper: a sample this close to its rank is accepted
 };
 
-/* count >= 1, exponent > 0. */
+/* Requires count >= 1 and exponent > 0. */
 struct zipf zipf_over(uint64_t count, double exponent);
-/* 0 is the most frequent. */
+/* Returns a number from 0 to count - 1, of which 0 is the most frequent. */
 uint64_t zipf_draw(const struct zipf *zipf, struct chance *chance);
 
 #endif

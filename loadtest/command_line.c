@@ -49,7 +49,7 @@ static bool read_duration(const char *text, uint64_t *out_ms)
     return duration_parse_ms(view_of_text(text), out_ms);
 }
 
-/* The next of a list separated by commas; false at its end or if an item is too long. */
+/* Takes the next item of a comma-separated list. Returns false if it is empty or too long. */
 static bool next_item(const char **list, char out_item[ITEM_BYTES_MAX])
 {
     size_t bytes = strcspn(*list, ",");
@@ -98,8 +98,8 @@ static bool read_endpoint(struct parser *parser, const char *text)
     memcpy(endpoint->host, host, (size_t)(colon - host));
     endpoint->host[colon - host] = '\0';
     endpoint->port = (uint16_t)port;
-    bool is_default_port =
-        port == (is_https ? 443 : 80); // HAProxy compares the whole field
+    // The authority omits a default port, because HAProxy compares the whole field.
+    bool is_default_port = port == (is_https ? 443 : 80);
     (void)snprintf(endpoint->authority, sizeof endpoint->authority,
                    is_default_port ? "%.*s" : "%.*s:%u", (int)(colon - host), host,
                    (unsigned)endpoint->port);
@@ -261,7 +261,7 @@ struct flag {
     const char *argument; // NULL: none
     const char *help;
     enum flag_type type;
-    size_t offset; // in struct plan, of all but OWN
+    size_t offset; // in struct plan; unused for FLAG_CUSTOM
     uint64_t min;
     uint64_t max;
     bool (*read)(struct parser *parser, const char *value);
@@ -531,7 +531,7 @@ static bool finish_parsing(struct parser *parser)
         plan->connections = plan->threads > endpoints ? plan->threads : endpoints;
         plan->connections = plan->connections > limit ? limit : plan->connections;
     }
-    // A history begins with keys that do not exist.
+    // The checker assumes that no key exists at the start, so the prefix must be new.
     if (plan->must_check && !plan->has_prefix) {
         (void)snprintf(plan->prefix, sizeof plan->prefix, "check-%016" PRIx64 "-",
                        entropy_draw_u64());

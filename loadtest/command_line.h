@@ -12,7 +12,7 @@
 
 enum { COMMAND_LINE_ERROR_BYTES = 240 };
 
-/* False: `error` is a sentence, empty if --help was asked for. */
+/* Returns false with a message in `error`, or with an empty `error` for --help. */
 bool command_line_read(int argument_count,
                        char **arguments,
                        struct plan *out_plan,

@@ -13,7 +13,7 @@ static uint32_t counter_count(uint32_t bits)
 struct histogram *histogram_new(uint32_t bits)
 {
     CHECK(bits >= 2);
-    CHECK(bits <= 16); // more would be megabytes
+    CHECK(bits <= 16); // more would take megabytes
     uint32_t count = counter_count(bits);
     struct histogram *histogram =
         calloc(1, sizeof *histogram + count * sizeof histogram->counters[0]);
@@ -47,7 +47,7 @@ static uint32_t index_of(const struct histogram *histogram, uint64_t value)
                                             : histogram->counter_count - 1;
 }
 
-/* The largest value that index_of() answers `index` for. */
+/* Returns the largest value that index_of() maps to `index`. */
 static uint64_t highest_of(const struct histogram *histogram, uint32_t index)
 {
     uint32_t half = 1U << (histogram->bits - 1);
@@ -59,7 +59,7 @@ static uint64_t highest_of(const struct histogram *histogram, uint32_t index)
     return ((head + 1) << shift) - 1;
 }
 
-/* One writer: no need for a locked instruction. */
+/* Only one thread writes a counter, so it needs no atomic read-modify-write. */
 static void add_u64(_Atomic uint64_t *counter, uint64_t amount)
 {
     atomic_store_explicit(counter,

@@ -1,12 +1,12 @@
 /*
- * histogram.h - counts of values, log-linear: every value is kept to a relative precision
- * of 2^-(bits - 1), whatever its size. bits 11: three significant digits.
+ * histogram.h - a log-linear histogram. It records values of any size with a relative precision
+ * of 2^-(bits - 1), so 11 bits give three significant digits.
  *
  * Values below 2^bits have a counter each; above, each doubling has 2^(bits - 1) of them.
- * What is above the largest value counts as that.
+ * Values beyond the range go to the last counter.
  *
  * Source: the layout of G. Tene's HdrHistogram.
- * Thread: one writes; others may read meanwhile and see a state a moment old.
+ * Thread: one writes; others may read meanwhile and see slightly stale counts.
  */
 #ifndef CONSENS_LOADTEST_HISTOGRAM_H
 #define CONSENS_LOADTEST_HISTOGRAM_H
@@ -16,7 +16,7 @@
 
 enum {
     HISTOGRAM_FINE_BITS = 11,
-    HISTOGRAM_COARSE_BITS = 7, // 1.6 %: for each moment of a time line
+    HISTOGRAM_COARSE_BITS = 7, // 1.6 %, for each interval of the timeline
     HISTOGRAM_VALUE_BITS = 37, // in nanoseconds: 137 seconds
 };
 
@@ -33,15 +33,15 @@ struct histogram *histogram_new(uint32_t bits);
 void histogram_destroy(struct histogram **histogram);
 
 void histogram_add(struct histogram *histogram, uint64_t value, uint32_t count);
-/* Both have the same bits. */
+/* Both histograms must have the same precision. */
 void histogram_merge(struct histogram *into, const struct histogram *from);
 
 uint64_t histogram_total(const struct histogram *histogram);
 uint64_t histogram_max(const struct histogram *histogram);
 double histogram_mean(const struct histogram *histogram);
 /*
- * The smallest value that at least `percent` of the values do not pass, rounded up within
- * the precision, never above the largest value; 0 if there is none.
+ * Returns the smallest value that is greater than or equal to `percent` of the values, or 0 if
+ * there are none. It is rounded up within the precision, but never exceeds the maximum.
  */
 uint64_t histogram_percentile(const struct histogram *histogram, double percent);
 

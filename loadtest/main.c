@@ -1,5 +1,5 @@
 /*
- * loadtest: how fast a store is, how late its answers come, and whether they are right.
+ * loadtest: measures a store's throughput and latency, and checks its linearizability.
  */
 #include "loadtest/cluster/cluster.h"
 #include "loadtest/cluster/nemesis.h"
@@ -29,8 +29,8 @@ struct session {
     uint32_t server_count;
     bool is_measuring; // the warm-up is over
     uint64_t measure_ns;
-    uint64_t sample_ns;   // when the servers are looked at next
-    uint64_t progress_ns; // when the progress line is next
+    uint64_t sample_ns;   // when the next sample of the servers is due
+    uint64_t progress_ns; // when the next progress line is due
     uint64_t printed_count;
     uint64_t printed_ns;
     uint32_t printed_interval;
@@ -97,7 +97,7 @@ static void tick(void *context, const struct runner *runner, uint64_t now)
     uint64_t end_ns =
         runner_measure_from_ns(runner) + session->plan.duration_ms * NS_PER_MS;
     session->measure_ns = runner_measure_from_ns(runner);
-    (void)cluster_check_nodes(&session->cluster); // the report names them
+    (void)cluster_check_nodes(&session->cluster); // the report lists failed nodes
     if (now >= session->measure_ns && now < end_ns) {
         nemesis_tick(&session->nemesis, now);
         if (now >= session->sample_ns) {
@@ -116,7 +116,7 @@ static bool is_stdout(const char *path)
     return path != NULL && strcmp(path, "-") == 0;
 }
 
-/* True: written, or not asked for. */
+/* Returns false if the file cannot be written. A NULL path writes nothing. */
 static bool write_report(const char *path,
                          const struct report *report,
                          void (*print)(FILE *out, const struct report *report))

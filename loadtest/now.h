@@ -1,5 +1,5 @@
 /*
- * now.h - the one clock of the measuring programs.
+ * now.h - the monotonic clock for all measurements of the load generator.
  *
  * Thread: any.
  */

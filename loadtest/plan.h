@@ -1,5 +1,5 @@
 /*
- * plan.h - what one run shall do: the command line, read and checked.
+ * plan.h - the validated settings of one run, from the command line.
  *
  * Thread: written by the main thread before the others start, then read by all.
  */
@@ -57,11 +57,11 @@ struct plan {
     struct plan_endpoint endpoints[PLAN_ENDPOINTS_MAX];
     uint32_t endpoint_count; // 0: a local cluster is started first
     uint32_t local_nodes;
-    const char *program; // consens, of a local cluster
-    uint32_t faults;     // enum plan_fault, or-ed
+    const char *program; // the consens binary for a local cluster
+    uint32_t faults;     // a bit mask of enum plan_fault
     uint64_t fault_every_ms;
     uint64_t fault_hold_ms;
-    int pids[PLAN_PIDS_MAX]; // servers whose processor and memory are reported
+    int pids[PLAN_PIDS_MAX]; // servers whose CPU time and memory are reported
     uint32_t pid_count;
 
     bool is_https;          // of the endpoints
@@ -75,17 +75,17 @@ struct plan {
     struct client_credential curve; // the first key is used
     SSL_CTX *tls;                   // NULL: HTTP is plain
 
-    uint32_t clients; // each has one message under way
-    uint32_t batch;   // operations of a message
+    uint32_t clients; // each has one message in flight
+    uint32_t batch;   // operations per message
     uint32_t threads;
-    uint32_t connections; // ZeroMQ, gRPC: shared by the clients; HTTP: one a client
+    uint32_t connections; // ZeroMQ, gRPC: shared by the clients; HTTP: one per client
     uint32_t watchers;    // gRPC: streams on those connections that watch the prefix
-    uint64_t rate;        // operations a second, at fixed moments; 0: closed loop
+    uint64_t rate;        // open loop: operations per second; 0: closed loop
     uint64_t warmup_ms;
     uint64_t duration_ms;
     uint64_t timeout_ms;
 
-    uint32_t mix[OPERATION_KINDS]; // shares
+    uint32_t mix[OPERATION_KINDS]; // relative weights
     uint32_t mix_sum;
     uint32_t value_bytes_min;
     uint32_t value_bytes_max;

@@ -1,4 +1,4 @@
-"""Fresh clusters of consens, etcd and Redis on loopback, and what /proc says about their processes."""
+"""Fresh clusters of consens, etcd and Redis on loopback, and the statistics of their processes from /proc."""
 import contextlib
 import json
 import os
@@ -114,7 +114,7 @@ class Cluster:
         raise NotImplementedError
 
     def ballot(self) -> str:
-        """Changes with every election."""
+        """Returns a value that changes with every election."""
         raise NotImplementedError
 
     def spawn(self, node: int, *command: object, **environment: str) -> None:
@@ -135,7 +135,7 @@ class Cluster:
         del self.processes[node]
 
     def endpoint(self, protocol: str, node: int) -> str:
-        """For a protocol of the load generator."""
+        """The node's endpoint for that protocol of the load generator."""
         if protocol == "zeromq":
             return f"tcp://127.0.0.1:{self.ports[node] + CLIENT_STEP}"
         return url((self.ports if protocol == "http" else self.etcd_ports)[node])

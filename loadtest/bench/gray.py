@@ -13,7 +13,7 @@ from clusters import OUT, Failure
 
 SCRIPT = Path(__file__).with_name("gray_trial.py")
 FOLDER = OUT / "gray"
-LAG_MAX_S = 0.5  # of the client's own timer; beyond it, a gap may be the machine's
+LAG_MAX_S = 0.5  # of the client's own timer; beyond it, the machine may have caused a gap
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ class Store:
 
 
 def measure_trials(plan: Plan, stores: dict[str, Store], runs: int) -> list[str]:
-    """Returns the problems. The stores take turns, so that they meet the same load of the machine."""
+    """Returns the problems. The stores take turns, so that they run under the same background load."""
     FOLDER.mkdir(exist_ok=True)
     trials = [Trial(fault, store, number) for number in range(runs) for fault in plan.faults for store in plan.stores]
     if not plan.is_resumed:

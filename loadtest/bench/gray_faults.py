@@ -1,6 +1,6 @@
 """A cluster with a network namespace for each node, and the gray failures that it can suffer.
 
-This process routes between the nodes, so a firewall rule can strike their links and spare the clients."""
+This process routes between the nodes, so a firewall rule can break their links without affecting the clients."""
 import contextlib
 import ctypes
 import fcntl
@@ -14,7 +14,7 @@ from typing import Callable, Iterator
 from clusters import Etcd, Failure, run, wait_for
 
 FAULT_S = 12  # longer than a lease's TTL
-LOSS_S = 20  # random losses need longer to strike
+LOSS_S = 20  # random losses need longer to have an effect
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 CHAINS = {"peers": "forward", "power": "prerouting", "clients": "output"}
@@ -131,7 +131,7 @@ def flap(cluster: Routed) -> None:
 
 def blip(cluster: Routed) -> None:
     cut(2.5, *cluster.one_link())
-    sleep(6)  # a renewal that was lost takes so long to cost its lease
+    sleep(6)  # the time until a lost renewal lets its lease expire
 
 
 def stall_then_power_off(cluster: Routed) -> None:

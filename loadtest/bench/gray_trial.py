@@ -37,7 +37,7 @@ def longest_gap(times: list[float], first: float, last: float) -> float:
 
 
 class Clients:
-    """Their event loop has a thread of its own, so that a fault may block."""
+    """The clients' event loop has a thread of its own, so that a fault may block."""
 
     def __init__(self, cluster: Routed) -> None:
         self.cluster = cluster
@@ -116,7 +116,7 @@ class Clients:
 
 
 def start_etcdctl(stack: contextlib.ExitStack, cluster: Routed, lease: int, node: int) -> subprocess.Popen[bytes]:
-    """It knows all nodes, and would take any. It reaches only this one at first, so that all runs start alike."""
+    """etcdctl may pick any node. At first it can reach only this one, so that all runs start alike."""
     drop("clients", f"meta skgid {FIRST_GROUP + lease} ip daddr != {cluster.host(node)}")
     endpoints = ",".join(url(cluster.etcd_ports[each], cluster.host(each)) for each in cluster.nodes)
     output = cluster.directory / f"holder{lease}"

@@ -71,11 +71,11 @@ class Bench:
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
     missing: list[str] = field(default_factory=list)  # runs that a published table would need
-    warmups_s: dict[str, float] = field(default_factory=dict)  # by row: all systems get that of the slowest
+    warmups_s: dict[str, float] = field(default_factory=dict)  # by row: all use the slowest system's warm-up
     tally: Tally = field(default_factory=Tally)
 
     def alternate(self, *systems: str) -> Iterator[str]:
-        """The runs of a figure that is no rate, such as the time of a failover."""
+        """The runs of a figure that is not a rate, such as the time of a failover."""
         for number in range(self.runs):
             for system in order(systems, number):
                 print(f"  run {number + 1} of {self.runs}: {system}", file=sys.stderr)
@@ -106,7 +106,7 @@ class Bench:
                 "written_bytes": outcome.written_bytes, "election": int(outcome.has_election)}
 
     def record(self, row: str, system: str, figures: Figures) -> None:
-        """After an election, the load may no longer meet the leader."""
+        """After an election, the load may no longer go to the leader."""
         self.require(not figures.get("election"), f"{row}, {system}: there was an election")
         self.add(row, system, **figures)
 
@@ -419,13 +419,13 @@ def threads(bench: Bench) -> None:
 
 
 def count_cores(bench: Bench, row: str) -> None:
-    """With so many cores, and perfect scaling, etcd would serve as much as the busiest thread of consens allows."""
+    """The cores that etcd would need, with perfect scaling, to match the limit of the busiest thread of consens."""
     for etcd_us, busiest_us in zip(bench.samples[f"{row}.leader_us"]["etcd"], bench.samples[f"{row}.busiest_us"][OURS]):
         bench.add(row, OURS, cores=etcd_us / busiest_us)
 
 
 def scale(bench: Bench) -> None:
-    """The larger size runs once. etcd is spared its ten million keys, for which it needs 8 GB."""
+    """The larger size runs once. etcd skips the ten million keys, for which it needs 8 GB."""
     def start(system: str) -> Cluster:
         return Etcd(1, retention="1h") if system == "etcd" else Consens(bench.builds[OURS], 1, has_etcd_api=True)
 
@@ -444,7 +444,7 @@ def scale(bench: Bench) -> None:
 
 
 def warm_free_memory() -> None:
-    """A virtual machine may return free pages to its host, which makes their next use ten times dearer."""
+    """A virtual machine may return free pages to its host, which makes their next use ten times slower."""
     with mmap.mmap(-1, WARM_BYTES, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS) as memory:
         memory.madvise(mmap.MADV_HUGEPAGE)
         memory[::mmap.PAGESIZE] = bytes(WARM_BYTES // mmap.PAGESIZE)

@@ -70,7 +70,7 @@ class Traffic:
         self.before, self.begun = self.read(), time.monotonic()
 
     def read(self) -> dict[str, int]:
-        """By connection."""
+        """The byte counts, by connection."""
         weights = {"bytes_sent": 1, "bytes_received": 1, "segs_out": HEADER_BYTES, "segs_in": HEADER_BYTES}
         return {" ".join(line.split()[2:4]): sum(weights.get(name, 0) * int(count)
                                                  for name, count in re.findall(r"(\w+):(\d+)", line))

@@ -83,10 +83,10 @@ def find_warmup_s(cluster: Cluster, workload: Workload) -> float:
 
 
 def preload(cluster: Cluster, workload: Workload) -> Outcome:
-    """Writes every key once, and then runs the workload for a moment."""
+    """Writes every key once, and then runs the workload briefly."""
     return generate(cluster, workload, 0.1, "--preload", warmup_s=0)
 
 
 def write_keys(cluster: Cluster, workload: Workload) -> None:
-    """The same with only puts, for a workload that may finish nothing in a moment."""
+    """Preloads with only puts, for a workload that may complete no request in a short run."""
     generate(cluster, replace(workload, mix="put", clients=16, connections=1, watchers=0), 0.3, "--preload", warmup_s=0)

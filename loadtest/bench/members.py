@@ -11,12 +11,12 @@ from typing import Iterator
 from clusters import CLIENT_STEP, ENVIRONMENT, Consens, Failure, fetch, run, url, wait_for
 from load import BUILD
 
-STEP_WRITES = 40  # that must succeed after a step, so that its pause has ended
+STEP_WRITES = 40  # writes that must succeed after a step, so that its pause has ended
 SYNC_EVERY_S = 0.002
 
 
 class Changing(Consens):
-    """Starts as one node. New nodes join through the youngest member."""
+    """Starts as one node. New nodes join through the newest member."""
 
     def __init__(self, build: Path) -> None:
         super().__init__(build, 8)

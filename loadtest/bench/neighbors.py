@@ -17,7 +17,7 @@ from clusters import PATIENCE_S, Failure
 from multiplex import Connection, connect, receive
 from objects import Client, end_of, field, parse, put_step
 
-PERIOD_S = 0.01  # of the innocent client
+PERIOD_S = 0.01  # of the light client
 LEASES, TTL_S = 20, 3
 CONTENDERS = range(1001, 3001)  # the ids of their leases
 Steps = AsyncIterator[bool]
@@ -53,7 +53,7 @@ async def call_http(port: int, request: str, body: object) -> bool:
 
 
 async def find(stream: asyncio.StreamReader, text: bytes, count: int = 1) -> bool:
-    """Reads until the text has occurred so often."""
+    """Reads until the text has occurred the given number of times."""
     tail = b""
     while count > 0 and (data := await stream.read(1 << 20)):
         count -= (tail + data).count(text)
@@ -144,7 +144,7 @@ async def contend(uses_service: bool, _: str, node: Node, prefix: bytes) -> Step
         return
     calls = [own.call("v3lockpb.Lock/Lock", field(1, prefix[:-1]) + field(2, lease)) for own, lease in owners]
     is_held = True
-    for _, call in zip(range(100), asyncio.as_completed(calls)):  # so many get the lock in turn
+    for _, call in zip(range(100), asyncio.as_completed(calls)):  # 100 contenders get the lock in turn
         held = await call
         is_held &= bool(held and await owners[0][0].call("v3lockpb.Lock/Unlock", field(1, bytes(parse(held)[2][0]))))
     yield is_held
@@ -178,7 +178,7 @@ LOADS = {
 }
 
 
-# ---- the innocent client ----
+# ---- the light client ----
 
 async def probe(node: Node, front: str, pipe: Any, seconds: float) -> dict[str, float]:
     """Starts the load. A request that is open after `seconds` and another TTL counts with its time so far."""
@@ -218,7 +218,7 @@ async def probe(node: Node, front: str, pipe: Any, seconds: float) -> dict[str, 
 
 
 def measure(name: str, node: Node, seconds: float) -> dict[str, float]:
-    """The load has a process of its own, so that it does not delay the innocent client."""
+    """The load has a process of its own, so that it does not delay the light client."""
     async def run_load() -> None:
         async for outcome in load.steps(load.front, node, prefix):
             far.send(outcome)

@@ -1,4 +1,4 @@
-"""What kube-apiserver asks of a store, over etcd's gRPC API. The few messages are encoded here."""
+"""The requests of kube-apiserver, over etcd's gRPC API. The few messages are encoded here."""
 import collections
 import os
 import queue
@@ -120,7 +120,7 @@ class Client:
             is_last = count == len(items)
 
     def watch(self, pool: ThreadPoolExecutor, prefix: bytes, count: int) -> Any:
-        """Returns a future that ends with so many events, each with its previous value."""
+        """Returns a future that completes after the given number of events, each with its previous value."""
         def follow() -> None:
             left = count
             try:
@@ -136,7 +136,7 @@ class Client:
         requests: queue.SimpleQueue[Any] = queue.SimpleQueue()
         requests.put(field(1, field(1, prefix) + field(2, end_of(prefix)) + field(6, 1)))
         stream = self.channel.stream_stream("/etcdserverpb.Watch/Watch")(iter(requests.get, None), timeout=TIMEOUT_S)
-        next(stream)  # it is created
+        next(stream)  # the response that confirms the watch
         return pool.submit(follow)
 
     def update(self, items: list[tuple[bytes, int]], size: int) -> None:

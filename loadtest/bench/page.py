@@ -1,5 +1,5 @@
 """Replaces the findings, tables and conditions of loadtest/results.md, and the rows of README.md.
-Those without samples stay."""
+Parts without samples stay unchanged."""
 import itertools
 import re
 import sys
@@ -10,7 +10,7 @@ from tables import Samples, short
 
 Conditions = set[tuple[str, str, str]]  # machine, method, and the title of a table, perhaps with " (rounds)"
 
-# By the table that has their figures. They name no winner, so they hold for any figures.
+# The findings, by the table that has their figures. They name no winner, so they hold for any figures.
 FINDINGS = {
     "etcd's API":
         "Three nodes serve {grpc_put.rate} puts a second over gRPC with 1,024 in flight (etcd: {grpc_put.rate etcd}).",

@@ -15,7 +15,7 @@ BARS = {"grpc_put_64": "put over gRPC, 64 in flight",
 
 
 class Drawing:
-    """Grows downwards."""
+    """An SVG drawing. Each new part is added below the previous one."""
 
     def __init__(self) -> None:
         self.parts: list[str] = []

@@ -13,7 +13,7 @@ from waits import PAUSE_MS
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
 Bounds = tuple[Optional[float], Optional[float]]  # at the leader and at a follower
 WORK_TRIPS = 0.25  # a call also computes and syncs, so it takes a little longer than its whole round trips
-RATE_KEPT = 0.95  # of the last release's, at least
+RATE_KEPT = 0.95  # the minimum ratio to the last release's rate
 
 
 @dataclass(frozen=True)
@@ -23,7 +23,7 @@ class Row:
     at_least: Optional[float] = None  # the target
     at_most: Optional[float] = None
     aim: Optional[float] = None  # a goal beyond the target: at least this for a rate, otherwise at most
-    slack: float = 0  # by which a value may exceed an upper bound
+    slack: float = 0  # the amount by which a value may exceed an upper bound
     is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
     over: str = ""  # another figure: the row shows the ratio of the two medians
     ordered: tuple[str, ...] = ()  # another target: the median of the first system is at most that of the second
@@ -36,7 +36,7 @@ class Detail(Row):
 @dataclass(frozen=True)
 class Table:
     title: str
-    groups: str  # that measure its rows, separated by spaces
+    groups: str  # the groups that measure its rows, separated by spaces
     systems: tuple[str, ...]
     rows: tuple[Row, ...]
     has_ratios: bool = True

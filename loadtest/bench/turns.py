@@ -1,7 +1,7 @@
 """Compares systems in paired turns, because a virtual machine's speed changes more than the systems differ.
 
-A turn is a short load on one system, and a round gives each system one turn. Turns of one round meet nearly the same
-machine, so their ratio is steadier than either figure."""
+A turn is a short load on one system, and a round gives each system one turn. Turns of one round run under nearly the same
+conditions, so their ratio is steadier than either figure."""
 import math
 import os
 import time
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Callable, Generic, Sequence, TypeVar
 
 STEAL_MAX = 0.05  # of the cores' time in a turn. The kernel counts in steps of 10 ms, so it cannot be much lower
-ROUNDS_PER_REPEAT = 3  # bounds the time on a host that always steals
+ROUNDS_PER_REPEAT = 3  # bounds the time on a host with constant steal time
 
 T = TypeVar("T")
 
@@ -49,7 +49,7 @@ def order(systems: Sequence[str], number: int) -> list[str]:
 
 def take_turns(systems: Sequence[str], turn: Callable[[str], T], count: int, tally: Tally,
                clocks: Callable[[], tuple[float, float]] = read_clocks) -> list[dict[str, T]]:
-    """Returns `count` rounds. A stolen turn takes its whole round with it, or the others would lose their partner.
+    """Returns `count` rounds. Steal time in one turn drops the whole round, so that the turns stay paired.
     Only steal time decides which rounds stay, never a result."""
     def play(number: int) -> Round[T]:
         played: Round[T] = Round({}, 0)

@@ -13,11 +13,11 @@ from multiplex import Connection, connect, receive
 from objects import field, parse
 
 TRIP_MS, SYNC_MS = 40, 20
-PAUSE_MS = 25  # the put then meets the seal, which consens writes after 20 ms
+PAUSE_MS = 25  # the put then coincides with the seal, which consens writes after 20 ms
 REPEATS = 5
-SYNC_REPEATS = 15  # more, because some of etcd's calls meet the periodic commit of its database
+SYNC_REPEATS = 15  # more, because some of etcd's calls wait for the periodic commit of its database
 CLIENTS_PER_NODE = 4
-QUEUING_TRIPS = 8  # after so many, a second contender waits for the lock in any store
+QUEUING_TRIPS = 8  # after this many round trips, a second contender waits for the lock in any store
 KEY = field(1, b"key")
 
 numbers = itertools.count(1)

@@ -81,7 +81,7 @@ static bool reserve_ports(struct cluster *cluster)
     return true;
 }
 
-/* One file a node: with a relay each sees the others at ports of its own. */
+/* Each node gets its own file, because a relay gives each node different ports for its peers. */
 static bool write_configs(struct cluster *cluster)
 {
     bool is_written = true;
@@ -113,7 +113,7 @@ static bool write_configs(struct cluster *cluster)
     return is_written;
 }
 
-/* In the child: becomes the node. Its words go to a file beside its data. */
+/* Runs in the child process. The node's output goes to a log file beside its data. */
 static void exec_node(const struct cluster *cluster, uint32_t node)
 {
     char config[PATH_BYTES];
@@ -127,7 +127,7 @@ static void exec_node(const struct cluster *cluster, uint32_t node)
         (void)dup2(output, STDOUT_FILENO);
         (void)dup2(output, STDERR_FILENO);
     }
-    // Ctrl-C is for the load test, which then stops its nodes.
+    // A separate process group keeps Ctrl-C from the node. The load test stops it later.
     (void)setpgid(0, 0);
     (void)execl(cluster->program, cluster->program, "server", "--config", config,
                 "--node", name, (char *)NULL);
@@ -232,7 +232,7 @@ static bool wait_until_ready(struct cluster *cluster)
     uint64_t deadline = now_ns() + READY_S * NS_PER_S;
     for (uint32_t i = 0; i < cluster->count; i++) {
         while (!is_ready(cluster, &cluster->nodes[i])) {
-            if (!cluster_check_nodes(cluster)) { // it forms only with all its nodes
+            if (!cluster_check_nodes(cluster)) { // a new cluster needs all its nodes
                 return false;
             }
             if (now_ns() > deadline) {
@@ -262,8 +262,8 @@ void cluster_await_recovery(struct cluster *cluster)
 
 bool cluster_start(struct cluster *cluster, struct plan *plan)
 {
-    const char *parent =
-        getenv("TMPDIR"); // NOLINT(concurrency-mt-unsafe): one thread yet
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet
+    const char *parent = getenv("TMPDIR");
     char words[WORDS_BYTES];
     memset(cluster, 0, sizeof *cluster);
     cluster->count = plan->local_nodes;

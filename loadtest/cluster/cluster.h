@@ -1,6 +1,6 @@
 /*
- * cluster.h - nodes of consens on loopback for the time of a run: free ports, data in a
- * directory of its own that goes with them.
+ * cluster.h - the local cluster of --local: consens nodes on free loopback ports. Their data is
+ * in a temporary directory, which cluster_stop() deletes.
  *
  * Thread: main.
  */
@@ -19,8 +19,7 @@ struct cluster_node {
     uint16_t http;
     uint16_t peer;
     uint16_t client;
-    char failure
-        [CLUSTER_ERROR_BYTES]; // "": it has never exited by itself, nor failed to start
+    char failure[CLUSTER_ERROR_BYTES]; // why it exited, hung or did not start; or ""
 };
 
 struct cluster {
@@ -35,14 +34,19 @@ struct cluster {
     char error[CLUSTER_ERROR_BYTES];
 };
 
-/* Starts the plan's local nodes, waits until they are ready and names them in the plan's
- * endpoints. False: `error` says why. Either way cluster_stop(). */
+/*
+ * Starts the local nodes, waits until they are ready, and makes them the plan's endpoints. On
+ * failure it returns false and sets `error`. Call cluster_stop() in both cases.
+ */
 bool cluster_start(struct cluster *cluster, struct plan *plan);
 void cluster_stop(struct cluster *cluster);
 
 /* Sets the `failure` of nodes that have exited by themselves. Returns false if it finds one. */
 bool cluster_check_nodes(struct cluster *cluster);
-/* Faults excuse failed requests, and so hide a node that hangs. This notes it as a failure. */
+/*
+ * Waits for the nodes after the last fault, and sets the `failure` of any that is not ready. A
+ * hung node would otherwise go unnoticed, because failed requests are expected under faults.
+ */
 void cluster_await_recovery(struct cluster *cluster);
 
 void cluster_kill(struct cluster *cluster, uint32_t node);

@@ -1,6 +1,6 @@
 /*
- * nemesis.h - faults of a local cluster while it is under load, one node at a time: killed
- * and started again, paused and resumed, cut off from the others and mended. The kinds take turns.
+ * nemesis.h - injects faults into a local cluster under load. It kills, pauses or partitions one
+ * node at a time, and then heals the fault. The kinds of fault rotate.
  *
  * Thread: main.
  */
@@ -16,7 +16,7 @@ struct nemesis_fault {
     enum plan_fault kind;
     uint32_t node;
     uint64_t from_ns;
-    uint64_t to_ns; // UINT64_MAX: not yet mended
+    uint64_t to_ns; // UINT64_MAX: not healed yet
 };
 
 struct nemesis_timing {
@@ -30,21 +30,21 @@ struct nemesis {
     struct chance chance;
     struct nemesis_timing timing;
     uint32_t kind_counter; // chooses the next kind
-    uint64_t next_ns;      // 0: not yet begun
-    bool is_active;        // the last of the faults
+    uint64_t next_ns;      // the next injection or healing; 0 before the first tick
+    bool is_active;        // the last fault is not healed yet
     struct nemesis_fault faults[NEMESIS_FAULTS_MAX];
     uint32_t count;
 };
 
-/* The plan's times, shortened if the run would otherwise end before each kind has had its turn. */
+/* Returns the plan's times, shortened if the run would otherwise miss a kind of fault. */
 struct nemesis_timing nemesis_timing_of(const struct plan *plan);
 
 void nemesis_init(struct nemesis *nemesis,
                   struct cluster *cluster,
                   const struct plan *plan);
-/* Does what is due. */
+/* Injects or heals a fault if that is due. */
 void nemesis_tick(struct nemesis *nemesis, uint64_t now_ns);
-/* Mends what is still broken. */
+/* Heals the active fault, if there is one. */
 void nemesis_stop(struct nemesis *nemesis, uint64_t now_ns);
 
 const char *nemesis_fault_name(enum plan_fault kind);

@@ -6,7 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Fields 14, 15 and 24 of /proc/PID/stat, counted after the name, which may hold anything. */
+/*
+ * Reads fields 14, 15 and 24 of /proc/PID/stat. It counts from the last parenthesis, because the
+ * process name may contain spaces and parentheses.
+ */
 static bool read_stat(int pid, uint64_t *out_ticks, uint64_t *out_rss_kb)
 {
     enum { FIELD_USER = 12, FIELD_SYSTEM = 13, FIELD_RSS = 22, TEXT_BYTES = 1024 };

@@ -1,5 +1,5 @@
 /*
- * process_stats.h - processor time and memory of server processes, read from /proc.
+ * process_stats.h - CPU time and memory of server processes, read from /proc.
  *
  * Thread: main.
  */
@@ -8,17 +8,17 @@
 
 #include <stdint.h>
 
-struct process_stats {      // of one server, through restarts
+struct process_stats {      // of one server, across restarts
     int pid;                // as last sampled; 0: none
-    uint64_t sampled_ticks; // of that process
-    uint64_t ticks;         // in all since process_stats_start()
+    uint64_t sampled_ticks; // the CPU time of that process at the last sample
+    uint64_t ticks;         // the total CPU time since process_stats_start()
     uint64_t rss_kb;
     uint64_t rss_kb_max;
 };
 
-/* Begins to count. A process that is not there counts nothing. */
+/* Starts counting from now. The figures stay 0 if the process does not exist. */
 void process_stats_start(struct process_stats *stats, int pid);
-/* The same process, or the one that took its place. */
+/* Adds the CPU time since the last sample. A new `pid` means that the server has restarted. */
 void process_stats_sample(struct process_stats *stats, int pid);
 double process_stats_cpu_seconds(const struct process_stats *stats);
 

@@ -20,11 +20,11 @@ enum {
     LINKS_MAX = PLAN_NODES_MAX * PLAN_NODES_MAX,
     CONNECTIONS_MAX = 2 * LINKS_MAX,
     BUFFER_BYTES = 64 * 1024,
-    WAIT_MS = 20, // a cut or mended link is seen so late
+    WAIT_MS = 20, // the longest delay until a partition or its healing takes effect
 };
 
 struct link {
-    int listener; // -1: a node to itself
+    int listener; // -1 for the link from a node to itself
     uint16_t port;
     uint16_t target;
     _Atomic int is_partitioned;
@@ -36,10 +36,10 @@ struct buffer { // bytes read from one end and not yet written to the other
     char bytes[BUFFER_BYTES];
 };
 
-struct connection {           // a connection and its continuation
-    struct link *link;        // NULL: free
-    int ends[2];              // who connected, the node
-    struct buffer buffers[2]; // by the end that it comes from
+struct connection {    // an accepted socket, paired with a socket to the target node
+    struct link *link; // NULL: free
+    int ends[2];       // the connecting node, then the target node
+    struct buffer buffers[2]; // indexed by the end that was read
 };
 
 struct relay {
@@ -93,7 +93,7 @@ static short wanted_events(const struct connection *connection, int end)
                    (out->from < out->to ? POLLOUT : 0));
 }
 
-struct poll_items { // what is waited for: the listeners, then two ends of each pipe
+struct poll_items { // passed to poll() as one array
     struct pollfd listeners[LINKS_MAX];
     struct pollfd ends[CONNECTIONS_MAX][2];
 };
@@ -118,7 +118,7 @@ static void prepare_poll(struct relay *relay, struct poll_items *poll_items)
     }
 }
 
-/* Small pieces leave at once: else each waits 40 ms for the acknowledgement of the last. */
+/* Disables Nagle's algorithm too, or small writes would wait 40 ms for a delayed ACK. */
 static void configure_socket(int end)
 {
     int yes = 1;
@@ -126,7 +126,7 @@ static void configure_socket(int end)
     (void)setsockopt(end, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
 }
 
-/* What comes from `end` goes to the other. False: one of them is closed. */
+/* Forwards bytes from `end` to the other end. Returns false if either is closed. */
 static bool
 forward(struct connection *connection, int end, short events, short other_events)
 {
@@ -200,7 +200,7 @@ static void close_connection(struct connection *connection)
 static void *relay_run(void *argument)
 {
     struct relay *relay = argument;
-    static struct poll_items poll_items; // one relay a process
+    static struct poll_items poll_items; // a process has only one relay
     while (!atomic_load(&relay->must_stop)) {
         prepare_poll(relay, &poll_items);
         (void)poll((struct pollfd *)&poll_items,

@@ -1,7 +1,7 @@
 /*
- * relay.h - carries the nodes' connections to each other, so that they can be cut: one
- * listener for each ordered pair. What is cut is silent, not closed, as a network that
- * loses every packet; what was under way arrives when it is mended.
+ * relay.h - a TCP proxy between the nodes that simulates partitions. It has one listener for each
+ * ordered pair of nodes. A partitioned link stays open but forwards nothing, like a network that
+ * drops every packet. The bytes in flight arrive when it is healed.
  *
  * Thread: its own; the functions here from main.
  */
@@ -13,13 +13,13 @@
 
 struct relay;
 
-/* NULL: errno says why. `ports`: of the nodes' real listeners on 127.0.0.1. */
+/* `ports` are the nodes' peer ports on 127.0.0.1. Returns NULL and sets errno on failure. */
 struct relay *relay_new(const uint16_t *ports, uint32_t node_count);
 void relay_destroy(struct relay **taken);
 
-/* Where `from` shall connect to reach `to`. */
+/* Returns the port to which node `from` must connect to reach node `to`. */
 uint16_t relay_port(const struct relay *relay, uint32_t from, uint32_t to);
-/* Cuts a node off from all others, or mends that. */
+/* Partitions a node from all others, or heals that partition. */
 void relay_isolate(struct relay *relay, uint32_t node, bool is_partitioned);
 
 #endif

@@ -111,7 +111,7 @@ uint64_t driver_read_value(struct cs_view bytes)
         }
         value = value << 4 | (uint64_t)digit;
     }
-    // The filling is all dots if its first byte is one, and each byte equals the next.
+    // The padding is all dots if its first byte is a dot, and each byte equals the next.
     const uint8_t *padding = bytes.data + VALUE_ID_DIGITS;
     size_t count = bytes.bytes - VALUE_ID_DIGITS;
     bool is_padded =

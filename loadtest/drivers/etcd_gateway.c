@@ -1,6 +1,7 @@
 /*
- * etcd_gateway.c - etcd's JSON gateway: keys and values in base64, numbers as strings. Measured
- * only: its answers do not tell whether a put created its key.
+ * etcd_gateway.c - the codec for etcd's JSON gateway, which has keys and values in base64 and
+ * numbers as strings. It does not support --check, because the response to a put does not say
+ * whether the key was created.
  */
 #include "loadtest/drivers/http.h"
 

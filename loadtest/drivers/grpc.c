@@ -58,7 +58,7 @@ struct stream { // of one client or watcher
 struct grpc {
     struct driver_setup setup;
     struct connection *connections;
-    struct pollfd *polled; // by lane
+    struct pollfd *polled; // by connection
     uint32_t connection_count;
     struct stream *streams; // the clients, then the watchers
     uint32_t stream_count;
@@ -236,7 +236,7 @@ static void start_session(struct connection *connection)
                                                 WINDOW_BYTES) == 0);
 }
 
-/* It does not wait: poll() tells when the socket can be written. */
+/* Starts a non-blocking connect. poll() reports the socket as writable when it completes. */
 static bool open_connection(struct connection *connection, const struct plan *plan)
 {
     const int one = 1;
@@ -255,8 +255,8 @@ static bool open_connection(struct connection *connection, const struct plan *pl
         return false;
     }
     (void)setsockopt(connection->socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-    (void)connect(connection->socket, (const struct sockaddr *)&to,
-                  bytes); // send() will tell
+    // The first send reports a failure to connect.
+    (void)connect(connection->socket, (const struct sockaddr *)&to, bytes);
     if (plan->tls != NULL) {
         static const uint8_t protocols[] = {2, 'h', '2'};
         connection->tls = tls_client_new(plan->tls, connection->socket, endpoint->host);
@@ -286,7 +286,7 @@ static void close_connection(struct connection *connection)
     }
 }
 
-/* After a call on the socket has failed. */
+/* Call this after a failed send or receive. It records the cause of a permanent error. */
 static bool can_retry(const struct connection *connection)
 {
     if (errno == EAGAIN || errno == EINTR) {

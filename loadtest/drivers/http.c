@@ -1,6 +1,6 @@
 /*
- * http.c - the driver for HTTP: a connection a client, all of a thread's behind one epoll.
- * A connection that breaks is made anew, to the next endpoint, when its client sends again.
+ * http.c - the driver for HTTP/1.1. Each client has its own connection, and each thread one epoll
+ * instance. After a connection breaks, the client's next request goes to the next endpoint.
  */
 #include "loadtest/drivers/http.h"
 
@@ -21,11 +21,11 @@
 enum { EVENTS_MAX = 256, READ_BYTES = 16 * 1024, CLOSED = -1 };
 
 struct connection {
-    int socket; // CLOSED
+    int socket; // or CLOSED
     SSL *tls;   // NULL: plain, or TCP is still connecting
     bool is_connected;
-    bool is_in_flight; // a request is under way
-    bool wants_write;  // epoll also tells when it can be written
+    bool is_in_flight; // a request awaits its response
+    bool wants_write;  // EPOLLOUT is registered
     uint32_t endpoint;
     struct cs_buffer out;
     size_t out_at;
@@ -95,7 +95,7 @@ static void close_connection(struct http *http, struct connection *connection)
     SSL_free(connection->tls);
     connection->tls = NULL;
     if (connection->socket != CLOSED) {
-        (void)close(connection->socket); // leaves the epoll with it
+        (void)close(connection->socket); // also removes it from epoll
     }
     connection->socket = CLOSED;
     connection->endpoint = (connection->endpoint + 1) % http->setup.plan->endpoint_count;
@@ -134,7 +134,7 @@ static void send_request(struct http *http, struct connection *connection)
     }
 }
 
-/* Only begun: epoll tells when it is there. */
+/* Starts a non-blocking connect. epoll reports the socket as writable when it completes. */
 static bool open_connection(struct http *http, struct connection *connection)
 {
     const int one = 1;
@@ -280,7 +280,7 @@ static void
 handle_events(struct http *http, struct connection *connection, uint32_t events)
 {
     if (connection->socket == CLOSED) {
-        return; // closed by an event before this one
+        return; // an earlier event has closed it
     }
     if (!connection->is_connected) {
         finish_connect(http, connection);
@@ -308,7 +308,7 @@ static void http_wait(void *state, uint64_t until_ns)
     }
 }
 
-/* A late answer would be taken for the next one's: the connection goes. */
+/* Closes the connection, or a late response would be mistaken for that of the next request. */
 static void http_expire(void *state, uint32_t client)
 {
     struct http *http = state;

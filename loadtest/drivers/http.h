@@ -1,6 +1,6 @@
 /*
- * http.h - what the HTTP driver and the two tongues spoken over it share: requests as
- * bytes, answers taken apart.
+ * http.h - the parser of HTTP responses, and the HTTP driver's two codecs: one for the API of
+ * consens, and one for etcd's JSON gateway.
  *
  * Thread: any.
  */
@@ -15,14 +15,14 @@ struct http_response {
     int status;
     bool must_close;
     uint64_t etag;       // 0: none
-    uint64_t revision;   // UINT64_MAX: not told
-    struct cs_view body; // valid as long as the input
-    size_t bytes;        // of the whole answer
+    uint64_t revision;   // UINT64_MAX: unknown
+    struct cs_view body; // points into the input
+    size_t bytes;        // of the whole response
 };
 
 enum http_parse_result { HTTP_INCOMPLETE, HTTP_COMPLETE, HTTP_GARBLED };
 
-/* `input` may end anywhere. A chunked body is put together in place. */
+/* `input` may be incomplete. A chunked body is reassembled in place. */
 enum http_parse_result
 http_parse_response(uint8_t *input, size_t bytes, struct http_response *out_response);
 
@@ -32,7 +32,7 @@ struct http_codec {
                          const struct driver_operation *operation,
                          const char *prefix,
                          const char *authority);
-    /* Sets what the answer tells. */
+    /* Stores the response's result in the operation. */
     void (*unpack_response)(const struct http_response *response,
                             struct driver_operation *operation);
 };
@@ -42,7 +42,7 @@ extern const struct http_codec http_etcd;
 
 void http_append_text(struct cs_buffer *out, const char *text);
 void http_append_number(struct cs_buffer *out, uint64_t number);
-/* Of what neither tongue explains by itself. */
+/* Maps an error status that both APIs share to an enum driver_result. */
 uint32_t http_result_of(int status);
 
 #endif

@@ -27,10 +27,7 @@ void http_append_number(struct cs_buffer *out, uint64_t number)
     buffer_append(out, digits + at, sizeof digits - at);
 }
 
-/*
- * ---- answers
- * -----------------------------------------------------------------------------
- */
+/* ---- responses --------------------------------------------------------------------- */
 
 /* Ignores case. Most headers begin alike, so the last byte is compared first. */
 static inline bool starts_with(struct cs_view view, const char *text)
@@ -41,7 +38,7 @@ static inline bool starts_with(struct cs_view view, const char *text)
            strncasecmp((const char *)view.data, text, bytes) == 0;
 }
 
-/* The first number in the text; UINT64_MAX: none. */
+/* Returns the first number in the text, or UINT64_MAX if there is none. */
 static uint64_t find_number(struct cs_view view)
 {
     size_t at = 0;
@@ -74,7 +71,7 @@ parse_header(struct cs_view line, struct http_response *response, struct head *h
     }
 }
 
-/* The bytes of the head with its empty line; 0: not all is there. */
+/* Returns the length of the head including its empty line, or 0 if it is incomplete. */
 static size_t find_end_of_head(const uint8_t *input, size_t bytes)
 {
     const uint8_t *at = input;
@@ -107,13 +104,13 @@ parse_head(struct cs_view bytes, struct http_response *response, struct head *he
     return response->status >= 100 && response->status < 600;
 }
 
-/* Moves the chunks together. */
+/* Reassembles a chunked body in place. */
 static enum http_parse_result
 join_chunks(uint8_t *body, size_t bytes, struct http_response *response)
 {
     size_t at = 0;
     size_t joined = 0;
-    // First only a look: what is not whole stays as it is.
+    // The first pass only validates, because an incomplete body is parsed again later.
     for (int pass = 0; pass < 2; pass++) {
         at = 0;
         joined = 0;
@@ -181,7 +178,7 @@ uint32_t http_result_of(int status)
         return CS_FORBIDDEN;
     case 429:
         return CS_OVERLOADED;
-    case 503: // its body says which of the reasons it was; all mean the same to a client
+    case 503: // not applied, whichever reason the body gives
         return DRIVER_UNAVAILABLE;
     case 504:
         return CS_UNKNOWN;
@@ -194,10 +191,7 @@ uint32_t http_result_of(int status)
     }
 }
 
-/*
- * ---- consens
- * -----------------------------------------------------------------------------
- */
+/* ---- the codec for consens --------------------------------------------------------- */
 
 static void pack_request(struct cs_buffer *out,
                          const struct driver_operation *operation,

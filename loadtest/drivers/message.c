@@ -1,10 +1,10 @@
 /*
- * message.c - requests out, answers in.
+ * message.c - packs msgpack requests and unpacks their responses.
  *
  *   request  94|95|93|94 cf<id> a.<op> c4 <key> [c4|c5|c6 <value>] [81 <option>]
- *   answer   98 id code revision item_revision created_revision version value|nil info|nil
+ *   response 98 id code revision item_revision created_revision version value|nil info|nil
  *
- * Written by hand instead of packed: the load shares its processors with the servers.
+ * Requests bypass the general packer to save CPU time, which the load shares with the servers.
  */
 #include "loadtest/drivers/message.h"
 

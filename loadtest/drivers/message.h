@@ -11,11 +11,11 @@
 
 enum { MESSAGE_KEY_BYTES_MAX = PLAN_PREFIX_BYTES + 20 };
 
-/* PREFIX and the number, eight digits at least; answers the bytes. */
+/* Writes the prefix and at least eight digits, without a NUL. Returns the length. */
 size_t
 message_format_key(char out_key[MESSAGE_KEY_BYTES_MAX], const char *prefix, uint64_t key);
 
-/* Appends. The head of a batch comes before its requests. */
+/* These two append to `out`. The header of a batch must precede its requests. */
 void message_pack_batch(struct cs_buffer *out, uint32_t count);
 void message_pack_request(struct cs_buffer *out,
                           uint64_t id,
@@ -28,9 +28,9 @@ struct message_responses {
     uint32_t count;
 };
 
-/* False: not an answer of the protocol. */
+/* Starts reading a response or a batch of them. Returns false if it is malformed. */
 bool message_open(struct cs_view bytes, struct message_responses *out_responses);
-/* The next one; of `out_response` only what the answer tells is set. */
+/* Reads the next response into the operation's result fields. Returns false if it is malformed. */
 bool message_unpack_response(struct message_responses *responses,
                              uint64_t *out_id,
                              struct driver_operation *out_response);

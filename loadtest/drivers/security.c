@@ -42,7 +42,7 @@ static void set_token(struct plan *plan, const struct token *token)
     memcpy(plan->curve.keys[0].server_key, token->server_key, CURVE_KEY_BYTES);
 }
 
-/* ---- a given cluster --------------------------------------------------------------- */
+/* ---- an existing cluster ----------------------------------------------------------- */
 
 static bool read_token_file(const char *path,
                             char out[ENVIRONMENT_TEXT_BYTES],

@@ -1,5 +1,5 @@
 /*
- * security.h - turns the token and the CA file of a plan into what its drivers need.
+ * security.h - loads a plan's token and certificates, and prepares TLS and CURVE for the drivers.
  *
  * Thread: main, before the others start.
  */

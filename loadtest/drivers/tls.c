@@ -16,13 +16,13 @@ SSL_CTX *tls_client_context_new(const char *ca_file, struct error *out_error)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     CHECK(context != NULL);
-    // The system's first choice may take ten times as long, which outlasts the warm-up.
+    // The system's preferred group may take ten times as long, which outlasts the warm-up.
     char groups[] = "X25519:P-256:P-384";
     (void)SSL_CTX_set1_groups_list(context, groups);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN); // as Go's clients
+    (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN); // as Go's clients do
     (void)SSL_CTX_set_read_ahead(context, 1); // one system call for a record, not two
     if ((ca_file != NULL ? SSL_CTX_load_verify_file(context, ca_file)
                          : SSL_CTX_set_default_verify_paths(context)) != 1) {
@@ -52,7 +52,7 @@ SSL *tls_client_new(SSL_CTX *context, int socket, const char *host)
     return connection;
 }
 
-/* A closed connection has no reason. It is only counted, like one without TLS. */
+/* OpenSSL gives no reason for a closed connection. That is only counted, as it is without TLS. */
 static void print_first_failure(const SSL *connection)
 {
     static atomic_bool is_printed;

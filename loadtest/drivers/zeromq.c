@@ -1,11 +1,11 @@
 /*
- * zeromq.c - the driver for the client port. Clients share the lanes of their thread, a
- * DEALER each, to the endpoints in turn. Messages under way are told apart by their ids:
+ * zeromq.c - the driver for the client port. The clients of a thread share its connections, which
+ * are DEALER sockets spread over the endpoints. The request id matches a response to its request:
  *
- *   id  turn (of the client, 32 bits) | client (16) | place in the batch (16)
+ *   id  the client's sequence number (32 bits) | client (16) | index in the batch (16)
  *
- * A lane whose connection breaks, or that has answered nothing for a whole time-out, is
- * closed and the next endpoint is tried; what was under way on it is lost.
+ * A connection that breaks, or that gets no response for a whole timeout, is replaced by one to
+ * the next endpoint. Its requests in flight fail with an unknown outcome.
  */
 #include "loadtest/drivers/driver.h"
 
@@ -22,16 +22,15 @@
 
 enum { RECONNECT_MS = 50 };
 
-_Static_assert(2 * PLAN_SOCKETS_MAX + 1 <= POLL_SET_MAX,
-               "a lane, its monitor, the timer");
+_Static_assert(2 * PLAN_SOCKETS_MAX + 1 <= POLL_SET_MAX, "sockets, monitors, a timer");
 
 struct connection {
     struct polled_socket socket;
-    struct polled_socket monitor; // tells when the connection breaks
+    struct polled_socket monitor; // reports handshakes and disconnections
     uint32_t endpoint;
     bool has_handshake;
     uint64_t opened_ns;
-    uint64_t last_response_ns; // last answer, or when it was opened
+    uint64_t last_response_ns; // opened_ns until the first response
 };
 
 struct zeromq {
@@ -79,14 +78,14 @@ static void connect_connection(struct zeromq *zeromq, struct connection *connect
     connection->monitor.handle = zmq_socket(zeromq->context, ZMQ_PAIR);
     CHECK(connection->monitor.handle != NULL);
     CHECK(zmq_connect(polled_use(&connection->monitor), monitor) == 0);
-    CHECK(zmq_connect(polled_use(&connection->socket), address) ==
-          0); // command_line.c has checked the address
+    // command_line.c has validated the address.
+    CHECK(zmq_connect(polled_use(&connection->socket), address) == 0);
     connection->has_handshake = false;
     connection->opened_ns = now_ns();
     connection->last_response_ns = connection->opened_ns;
 }
 
-/* Anew after each reconnection: a set only grows. */
+/* Rebuilds the poll set after each reconnection, because a socket cannot be removed from it. */
 static void make_poll_set(struct zeromq *zeromq)
 {
     poll_set_close(&zeromq->set);
@@ -117,7 +116,7 @@ static void *zeromq_open(const struct driver_setup *setup)
     }
     uint32_t wanted =
         (setup->plan->connections + setup->plan->threads - 1) / setup->plan->threads;
-    CHECK(wanted <= PLAN_SOCKETS_MAX); // command_line.c
+    CHECK(wanted <= PLAN_SOCKETS_MAX); // command_line.c enforces this
     zeromq->connection_count =
         wanted > setup->client_count ? setup->client_count : wanted;
     for (uint32_t i = 0; i < zeromq->connection_count; i++) {
@@ -147,7 +146,7 @@ static void zeromq_start(void *state, uint32_t client)
     }
     zeromq->is_in_flight[client] = true;
     zeromq->setup.clients[client].endpoint = connection->endpoint;
-    // Cannot fail but by interruption: there is no high-water mark.
+    // Only a signal can make this fail, because the socket has no high-water mark.
     while (zmq_send(polled_use(&connection->socket), zeromq->bytes.data,
                     zeromq->bytes.bytes, 0) < 0 &&
            zmq_errno() == EINTR) {
@@ -175,7 +174,7 @@ static const char *disconnection_cause(const struct plan *plan,
                  "or this is not its secure client port";
 }
 
-/* A refused connection is tried again by itself: no hurry to leave it. */
+/* libzmq retries a refused connection, so a refusal counts only after RECONNECT_MS. */
 static bool has_broken(const struct zeromq *zeromq, struct connection *connection)
 {
     uint8_t event[64];
@@ -183,7 +182,7 @@ static bool has_broken(const struct zeromq *zeromq, struct connection *connectio
     bool is_new = now_ns() - connection->opened_ns < RECONNECT_MS * NS_PER_MS;
     while (cause == NULL && zmq_recv(polled_use(&connection->monitor), event,
                                      sizeof event, ZMQ_DONTWAIT) >= 0) {
-        uint16_t kind = 0; // of the first of two frames; the other is an address
+        uint16_t kind = 0; // in the event's first frame; the second holds an address
         memcpy(&kind, event, sizeof kind);
         if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             connection->has_handshake = true;
@@ -199,7 +198,7 @@ static bool has_broken(const struct zeromq *zeromq, struct connection *connectio
     return cause != NULL;
 }
 
-/* The client whose message the answers are of; UINT32_MAX: of none that is under way. */
+/* Returns the client that awaits this request id, or UINT32_MAX if none does. */
 static uint32_t client_of(const struct zeromq *zeromq, uint64_t id)
 {
     uint32_t client = (uint32_t)(id >> 16 & 0xffff);
@@ -208,7 +207,7 @@ static uint32_t client_of(const struct zeromq *zeromq, uint64_t id)
     return is_known ? client : UINT32_MAX;
 }
 
-/* What is no answer, or a late one, is passed over. */
+/* Completes a client's message. Ignores malformed and late responses. */
 static void receive(struct zeromq *zeromq, struct cs_view bytes)
 {
     struct message_responses responses;
@@ -297,7 +296,7 @@ static void zeromq_wait(void *state, uint64_t until_ns)
         if (poll_set_is_ready(&zeromq->set, zeromq->connection_count + i) &&
             has_broken(zeromq, &zeromq->connections[i])) {
             reopen_connection(zeromq, &zeromq->connections[i]);
-            return; // the set is another one: what else is ready comes with the next wait
+            return; // the poll set was rebuilt; the next wait reports the other events
         }
     }
 }

@@ -25,7 +25,7 @@ struct chunk {
     char data[CHUNK_BYTES];
 };
 
-/* The ends i and i ^ 1 form one connection. All pieces wait equally long, so one queue keeps
+/* The ends i and i ^ 1 form one connection. All chunks wait equally long, so one queue keeps
  * them in the order in which they are due. */
 struct relay {
     int sockets[ENDS_MAX];              // -1: free
@@ -63,12 +63,12 @@ static void receive_chunk(struct relay *relay, int end, uint64_t due_ns)
     chunk->due_ns = due_ns;
     chunk->to = end ^ 1;
     chunk->bytes = recv(relay->sockets[end], chunk->data, sizeof chunk->data, 0);
-    if (chunk->bytes <= 0) { // no later piece may refer to this connection
+    if (chunk->bytes <= 0) { // no later chunk may refer to this connection
         relay->polled[end].fd = relay->polled[end ^ 1].fd = -1;
     }
 }
 
-/* Returns the nanoseconds until the next piece is due, or 0 if none is left. */
+/* Returns the nanoseconds until the next chunk is due, or 0 if none is left. */
 static long deliver_due(struct relay *relay)
 {
     for (; relay->delivered < relay->received; relay->delivered++) {

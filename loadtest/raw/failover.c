@@ -1,5 +1,5 @@
 /*
- * failover: kill -9 of the leader, and how long until a write is acknowledged again.
+ * failover: measures the time from a kill -9 of the leader to the next acknowledged write.
  *
  * Sends one PUT every --every milliseconds to the survivors in turn, each on an idle
  * connection or a new one, so that a request stuck behind the dead leader holds nothing
@@ -22,7 +22,7 @@ enum { PROBES_MAX = 256, REPLY_BYTES_MAX = 4096, SURVIVOR_COUNT = 2, WARM_UP_ACK
 /* One connection; at most one PUT is in flight on it. */
 struct probe {
     int socket;       // -1: not connected
-    int survivor;     // index of the node it leads to
+    int survivor;     // the index of its node
     uint64_t sent_ns; // 0: idle
     char reply[REPLY_BYTES_MAX + 1];
     size_t reply_bytes; // <= REPLY_BYTES_MAX
@@ -34,8 +34,7 @@ struct run {
     uint64_t acked_count;
     uint64_t killed_ns; // 0: not yet
     uint64_t sent_count;
-    uint64_t
-        recovered_ns; // of the first write both sent and acknowledged after the kill; or 0
+    uint64_t recovered_ns; // the first ack of a write sent after the kill; or 0
 };
 
 static void probe_close(struct probe *probe)
@@ -64,7 +63,7 @@ static bool probe_connect(struct probe *probe, int port)
     return true;
 }
 
-/* An idle connection to `survivor`, or a new one, or NULL if all are in use. */
+/* Returns an idle or a new connection to `survivor`, or NULL if none is available. */
 static struct probe *find_idle(struct run *run, int survivor)
 {
     struct probe *unused = NULL;
@@ -105,8 +104,7 @@ static void send_put(struct run *run)
     }
 }
 
-/* True once head and body are there; then *out_status is the code, 0 if it is not HTTP.
- * */
+/* True once the head and the body have arrived. Sets the status code, or 0 if it is not HTTP. */
 static bool is_reply_complete(struct probe *probe, int *out_status)
 {
     static const char length_name[] = "Content-Length:";
@@ -155,8 +153,7 @@ static void receive_reply(struct run *run, struct probe *probe)
     }
 }
 
-/* Handles what arrives until `until_ns`, or until a write is acknowledged after the kill.
- * */
+/* Receives replies until `until_ns`, or until a write is acknowledged after the kill. */
 static void receive_until(struct run *run, uint64_t until_ns)
 {
     uint64_t now_ns = stats_now_ns();

@@ -120,7 +120,7 @@ int main(int argc, char **argv)
     const uint64_t started_ns = stats_now_ns();
     const struct itimerval timer = {
         .it_value = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000L}};
-    program_stop_after(0); // only the handlers: its alarm takes whole seconds
+    program_stop_after(0); // only installs the handlers: alarm() is too coarse
     (void)setitimer(ITIMER_REAL, &timer, NULL);
     const uint64_t count = call(&run, UINT64_MAX);
     const double elapsed_s = (double)(stats_now_ns() - started_ns) / 1e9;

@@ -1,5 +1,5 @@
 /*
- * limit: the rate that this machine allows a client who sends one request at a time.
+ * limit: the rate that this machine allows a client that sends one request at a time.
  *
  * A client, a leader and two followers are one process each, and talk over loopback TCP. They do
  * only the work that no store can avoid, so they parse nothing and keep no state. A put is
@@ -30,8 +30,8 @@ struct message {
 };
 
 struct node {
-    int server_socket; // its end of the connection that brings its requests
-    int client_socket; // the end of the leader or the client
+    int server_socket; // the node receives its requests here
+    int client_socket; // the other end, used by the leader or the client
     int log;           // -1 for gets
     pid_t pid;
 };
@@ -71,7 +71,7 @@ static int open_log(void)
     if (log < 0 || unlink(name) != 0) {
         program_fail_errno("cannot create a log");
     }
-    (void)fcntl(log, F_SETFL, O_DIRECT); // where the file system has it
+    (void)fcntl(log, F_SETFL, O_DIRECT); // if the file system supports it
     memset(blocks, 'x', sizeof blocks);
     write_synced(log, sizeof blocks, 0);
     return log;

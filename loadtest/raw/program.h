@@ -1,6 +1,6 @@
 /*
- * program.h - what every measuring program does alike: flags, giving up, and a run that
- * ends at SIGTERM, at SIGINT or after --seconds, whichever comes first.
+ * program.h - helpers that the programs of this folder share: flags, fatal errors, and stopping
+ * at SIGTERM, at SIGINT or after a time limit.
  *
  * Thread: the main thread; program_must_stop() from any.
  */
@@ -38,8 +38,7 @@ static inline bool program_must_stop(void)
     return program_stop_requested != 0;
 }
 
-/* No SA_RESTART: a blocking call returns EINTR and its loop looks at program_must_stop().
- * */
+/* Omits SA_RESTART, so that a blocking call returns and its loop checks program_must_stop(). */
 static inline void program_stop_after(int seconds)
 {
     struct sigaction action = {0};
@@ -52,7 +51,7 @@ static inline void program_stop_after(int seconds)
     (void)alarm((unsigned)seconds);
 }
 
-/* Prints "sentence: reason" and ends the process. */
+/* Prints "message: reason" and exits with code 1. */
 static inline void program_fail(const char *message, const char *reason)
     __attribute__((noreturn));
 
@@ -62,7 +61,7 @@ static inline void program_fail(const char *message, const char *reason)
     _exit(1);
 }
 
-/* The same, the reason being errno. */
+/* Like program_fail(), with errno as the reason. */
 static inline void program_fail_errno(const char *message) __attribute__((noreturn));
 
 static inline void program_fail_errno(const char *message)

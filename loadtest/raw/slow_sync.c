@@ -1,5 +1,5 @@
 /*
- * slow_sync MS PROGRAM [ARGUMENT]...: becomes the program, and delays each of its syncs, like a
+ * slow_sync MS PROGRAM [ARGUMENT]...: executes the program, and delays each of its syncs, like a
  * slow disk.
  *
  * A seccomp filter holds the calls, because LD_PRELOAD does not reach those of Go. It needs
@@ -18,7 +18,7 @@
 #include <sys/uio.h>
 
 enum {
-    SYNCS_MAX = 4, // that are delayed at the same time; more wait for their turn
+    SYNCS_MAX = 4, // syncs delayed concurrently; further ones queue
     // SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, which older headers lack. Without it, each signal
     // of Go's scheduler would restart the delay.
     WAIT_KILLABLE = 1 << 5,

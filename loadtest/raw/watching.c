@@ -1,15 +1,15 @@
 /*
- * watching: how long after a PUT its watcher learns of it, while thousands watch one node.
+ * watching: measures the delay from a PUT to its watch event, with thousands of watchers.
  *
  * Opens --watches over ZeroMQ (at --endpoint) and --streams over HTTP (at --port), each of a
  * prefix of its own. Then sends --rate PUTs a second for --seconds, each below another of these
- * prefixes. Values are the time of sending.
+ * prefixes. Each value is its time of sending.
  *
  * The writer has a thread and a ZeroMQ context of its own, as another client would. Otherwise its
  * latency would include the time that this program needs for the watchers.
  *
- * Without watchers it measures the PUTs alone. Prints the latency of the answers, of the ZeroMQ
- * watchers and of the HTTP streams; exits 1 if a PUT fails or a change is not told.
+ * Without watchers it measures the PUTs alone. Prints the latency of the PUTs, of the ZeroMQ
+ * watchers and of the HTTP streams; exits 1 if a PUT fails or an event is missing.
  */
 #include "program.h"
 #include "stats.h"
@@ -32,7 +32,7 @@ enum {
     TEXT_BYTES = 4096,
     TIME_DIGITS = 20,
     KEYS_UNWATCHED = 10000,
-    IN_FLIGHT_MAX = 4000, // then PUTs wait, and their latency says so
+    IN_FLIGHT_MAX = 4000, // further PUTs wait until responses arrive
     NS_PER_S = 1000 * 1000 * 1000,
 };
 
@@ -53,10 +53,10 @@ struct run {
     int stream_count;
     int port;
     uint64_t rate;
-    uint64_t put_count; // in all
+    uint64_t put_count; // for the whole run
     uint64_t key_count;
     uint64_t sent;
-    uint64_t started_ns; // 0: not all of them watch yet
+    uint64_t started_ns; // 0 until all watches are established
     uint64_t end_ns;
     int poll; // epoll: the clients, then the streams
     int synced;
@@ -70,7 +70,7 @@ struct run {
     struct cs_buffer packed;
 };
 
-/* ---- asking ---- */
+/* ---- requests ---------------------------------------------------------------------- */
 
 static void *connect_dealer(void *context, const char *endpoint)
 {
@@ -158,7 +158,7 @@ static void send_due_puts(struct run *run)
     }
 }
 
-/* ---- being told ---- */
+/* ---- responses and events ---------------------------------------------------------- */
 
 static void add(struct sample *sample, uint64_t sent_ns)
 {
@@ -240,7 +240,7 @@ static void add_clients_to_epoll(struct run *run)
         size_t bytes = sizeof descriptor;
         (void)zmq_getsockopt(run->clients[i], ZMQ_FD, &descriptor, &bytes);
         add_to_epoll(run, descriptor, i);
-        receive_messages(run, run->clients[i]); // the descriptor tells only of later ones
+        receive_messages(run, run->clients[i]); // ZMQ_FD is edge-triggered
     }
 }
 
@@ -258,7 +258,7 @@ static void poll_watchers(struct run *run)
     }
 }
 
-/* ---- the run ---- */
+/* ---- the run ----------------------------------------------------------------------- */
 
 static bool has_all_events(const struct run *run)
 {

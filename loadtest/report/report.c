@@ -31,10 +31,7 @@ static double to_us(uint64_t ns)
     return (double)ns / 1e3;
 }
 
-/*
- * ---- text
- * --------------------------------------------------------------------------------
- */
+/* ---- text -------------------------------------------------------------------------- */
 
 static void print_verdict(FILE *out, const struct report *report)
 {
@@ -126,7 +123,7 @@ static void print_plan(FILE *out, const struct plan *plan)
                   plan->seed);
 }
 
-/* Processor time of all servers for an operation, in microseconds. */
+/* Sums the CPU time of all servers. */
 static double cpu_us_per_operation(const struct report *report)
 {
     double seconds = 0;
@@ -164,7 +161,7 @@ static double fault_second(const struct report *report, uint64_t at_ns)
                : ((double)at_ns - (double)report->measure_ns) / (double)NS_PER_S;
 }
 
-/* A put is only answered once every watcher has its event. */
+/* A put counts as successful only when every watcher has received its event. */
 static uint64_t count_events(const struct report *report)
 {
     return report->counts->succeeded_in_time * report->plan->watchers;
@@ -218,12 +215,9 @@ void report_print_text(FILE *out, const struct report *report)
     }
 }
 
-/*
- * ---- JSON
- * --------------------------------------------------------------------------------
- */
+/* ---- JSON -------------------------------------------------------------------------- */
 
-/* Safe inside a script element too. */
+/* Also escapes '<', so that the JSON is safe inside a script element. */
 static void put_string(FILE *out, const char *text)
 {
     (void)fputc('"', out);
@@ -288,7 +282,7 @@ static void put_plan(FILE *out, const struct report *report)
     (void)fputs("}", out);
 }
 
-/* Along the curve: each step halves what is left above it. */
+/* Prints [percentile, latency] points, four for each halving of the tail, to suit a log axis. */
 static void put_curve(FILE *out, const struct histogram *latency)
 {
     double left = 100;
@@ -343,7 +337,10 @@ static void put_latencies(FILE *out, const struct worker_counts *counts)
     (void)fputs("}", out);
 }
 
-/* [second, operations/s, p50, p99, max in us, failed] of each moment, at its middle. */
+/*
+ * Prints the timeline, whose JSON key is "moments". Each interval is [its midpoint in seconds,
+ * operations/s, p50, p99, max in us, failed].
+ */
 static void put_intervals(FILE *out, const struct worker_counts *counts)
 {
     (void)fputs(",\"moments\":[", out);
@@ -352,7 +349,7 @@ static void put_intervals(FILE *out, const struct worker_counts *counts)
         if (from_ns >= counts->measured_ns) {
             break;
         }
-        uint64_t left_ns = counts->measured_ns - from_ns; // of the last one less
+        uint64_t left_ns = counts->measured_ns - from_ns; // may end the interval early
         uint64_t length_ns =
             left_ns < counts->interval_ns ? left_ns : counts->interval_ns;
         double seconds = (double)length_ns / (double)NS_PER_S;
@@ -410,12 +407,9 @@ void report_print_json(FILE *out, const struct report *report)
     (void)fputs("}\n", out);
 }
 
-/*
- * ---- the page
- * --------------------------------------------------------------------------------
- */
+/* ---- HTML -------------------------------------------------------------------------- */
 
-// The file as it is: a page is read and mended as a page.
+// The assembler embeds the template, so that it can be edited as an ordinary HTML file.
 __asm__(".section .rodata\n"
         ".global report_page\n"
         "report_page:\n"

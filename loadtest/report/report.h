@@ -1,5 +1,5 @@
 /*
- * report.h - what a run found, as text, as JSON and as a page. Each begins with the verdict.
+ * report.h - prints the results of a run as text, JSON or HTML. Each begins with the verdict.
  *
  * Thread: main.
  */
@@ -15,7 +15,7 @@
 struct report {
     const struct plan *plan;
     const struct worker_counts *counts;
-    uint64_t measure_ns; // when the warm-up ended: times of faults count from there
+    uint64_t measure_ns; // the end of the warm-up; fault times are relative to it
     uint64_t started_s;  // wall clock
     const struct nemesis_fault *faults;
     uint32_t fault_count;
@@ -23,7 +23,7 @@ struct report {
     uint32_t server_count;
     const struct cluster_node *nodes; // of a local cluster
     enum history_check check;
-    const char *check_details; // the checker's lines; NULL: none
+    const char *check_details; // the checker's output; NULL: none
     bool is_for_terminal;      // latencies have units; scripts get microseconds
 };
 
@@ -31,7 +31,7 @@ double report_throughput(const struct report *report);
 
 void report_print_text(FILE *out, const struct report *report);
 void report_print_json(FILE *out, const struct report *report);
-/* One file that needs no other: loadtest/report/page.html with the JSON in it. */
+/* Prints a self-contained page: page.html with the JSON report embedded. */
 void report_print_html(FILE *out, const struct report *report);
 
 #endif

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
-enum { JITTER_MS = 10 }; // an operation that is due so close to the end may miss it
+enum { JITTER_MS = 10 }; // an operation due this close to the end may stay unsent
 
 static void warn(struct verdict *verdict, const char *kind, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -53,7 +53,7 @@ static void describe_check(struct verdict *verdict, const struct report *report)
         omits_reads ? "; local reads are never checked" : "");
 }
 
-/* An injected fault excuses failures, but not an outage that never ends. */
+/* Failures are expected during an injected fault, but the cluster must recover afterwards. */
 static void warn_of_last_outage(struct verdict *verdict, const struct report *report)
 {
     const struct worker_counts *counts = report->counts;

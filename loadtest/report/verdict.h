@@ -1,6 +1,6 @@
 /*
- * verdict.h - the head of every report: whether the history was checked and passed, and one
- * warning for each thing that did not take place as asked.
+ * verdict.h - the summary that opens every report: the result of the linearizability check, and a
+ * warning for each way in which the run differed from its plan.
  *
  * Thread: main.
  */
@@ -17,7 +17,7 @@ enum {
 };
 
 struct verdict_warning {
-    const char *kind; // for scripts; README.md lists them
+    const char *kind; // for scripts; loadtest/README.md lists them
     char text[VERDICT_TEXT_BYTES];
 };
 

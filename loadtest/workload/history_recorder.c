@@ -17,7 +17,7 @@ bool history_recorder_open(struct history_recorder *history, const struct plan *
     history->prefix = plan->prefix;
     history->is_temporary = plan->history_path == NULL;
     if (history->is_temporary) {
-        // NOLINTNEXTLINE(concurrency-mt-unsafe): the threads are not there yet
+        // NOLINTNEXTLINE(concurrency-mt-unsafe): the workers have not started yet
         const char *directory = getenv("TMPDIR");
         (void)snprintf(history->path, sizeof history->path, "%s/loadtest-history.XXXXXX",
                        directory == NULL ? "/tmp" : directory);

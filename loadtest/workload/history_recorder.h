@@ -1,5 +1,6 @@
 /*
- * history_recorder.h - what clients asked and were told, written as tests/lincheck/lines.h reads it.
+ * history_recorder.h - records each operation and its result in the format of
+ * tests/lincheck/lines.h, and checks that this history is linearizable.
  *
  * Thread: history_recorder_add() from any.
  */
@@ -28,22 +29,24 @@ struct history_recorder {
     atomic_bool has_success;
 };
 
-/* False: errno says why. */
+/* Returns false and sets errno if the file cannot be created. */
 bool history_recorder_open(struct history_recorder *history, const struct plan *plan);
 
 struct history_call {
-    uint32_t client; // of all threads
+    uint32_t client; // unique across threads
     uint64_t invoked_ns;
     uint64_t returned_ns;
 };
 
-/* Local reads are left out: they promise nothing that could be judged. */
+/* Omits local reads, which may be stale and so need not be linearizable. */
 void history_recorder_add(struct history_recorder *history,
                           const struct driver_operation *operation,
                           const struct history_call *call);
 
-/* Closes and checks the history. A temporary file stays only if it needs a look. The caller frees
- * `out_details`, the checker's lines. */
+/*
+ * Closes and checks the history. A temporary file is deleted unless the check fails or is
+ * undecided. The caller frees `out_details`, the checker's output.
+ */
 enum history_check history_recorder_check(struct history_recorder *history,
                                           char **out_details);
 

@@ -130,8 +130,8 @@ void runner_measure(const struct runner_setup *setup, struct worker_counts *out_
     struct runner runner = {0};
     worker_counts_init(out_counts, plan);
     runner_init(&runner, setup);
-    uint64_t start_ns =
-        now_ns() + RUNNER_TICK_MS * NS_PER_MS; // the threads are there by then
+    // The schedule begins one tick from now, which gives the threads time to start.
+    uint64_t start_ns = now_ns() + RUNNER_TICK_MS * NS_PER_MS;
     runner.measure_ns = start_ns + plan->warmup_ms * NS_PER_MS;
     runner.end_ns = runner.measure_ns + plan->duration_ms * NS_PER_MS;
     for (uint32_t i = 0; i < runner.count; i++) {

@@ -14,21 +14,24 @@ struct runner; // a run in progress
 
 struct runner_setup {
     const struct plan *plan;
-    struct history_recorder *history; // NULL: none is kept
+    struct history_recorder *history; // NULL without --check
     void *context;
     void (*tick)(void *context, const struct runner *runner, uint64_t now_ns);
 };
 
 /* Writes every key once. Returns false if a write failed or 60 s passed. */
 bool runner_preload(const struct runner_setup *setup, struct worker_counts *out_counts);
-/* The measured run. After either, out_counts is to be given to worker_counts_fini(). */
+/*
+ * Runs the warm-up and the measurement. After this function or runner_preload(), the caller frees
+ * `out_counts` with worker_counts_fini().
+ */
 void runner_measure(const struct runner_setup *setup, struct worker_counts *out_counts);
 
-/* Of a run in progress. */
+/* The tick can call these while the workers run. */
 uint64_t runner_measure_from_ns(const struct runner *runner); // the warm-up's end
 uint64_t runner_completed(const struct runner *runner);
 uint64_t runner_failed(const struct runner *runner);
-/* Latencies of the measured moments from..to - 1, added to `into` (coarse). */
+/* Adds the latencies of the intervals from..to - 1 to `into`, a coarse histogram. */
 void runner_add_intervals(const struct runner *runner,
                           uint32_t from,
                           uint32_t to,

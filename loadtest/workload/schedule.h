@@ -1,7 +1,7 @@
 /*
- * schedule.h - an open loop's due moments. They follow from the start and the rate alone,
- * never from what was answered: a stall of the server delays no later moment, and shows in
- * the latency of all that was due meanwhile (G. Tene's "coordinated omission").
+ * schedule.h - the send times of an open loop. They depend only on the start and the rate, never
+ * on responses. A stall of the server therefore shows in the latency of every message that was
+ * due during it, which avoids coordinated omission (G. Tene).
  *
  * Thread: any.
  */
@@ -10,16 +10,16 @@
 
 #include "loadtest/now.h"
 
-// Threads take turns: message i of all is message i / threads of thread i % threads.
+// Round robin: global message i is message i / threads of thread i % threads.
 struct schedule {
     uint64_t start_ns;
-    uint64_t rate;  // operations a second, of all threads
-    uint64_t batch; // operations of a message
+    uint64_t rate;  // operations per second, of all threads
+    uint64_t batch; // operations per message
     uint64_t threads;
     uint64_t thread;
 };
 
-/* When this thread's message `index` is due; no error adds up. */
+/* Returns when this thread's message `index` is due. Rounding errors do not accumulate. */
 static inline uint64_t schedule_due_ns(const struct schedule *schedule, uint64_t index)
 {
     uint64_t operation = (index * schedule->threads + schedule->thread) * schedule->batch;
@@ -27,7 +27,7 @@ static inline uint64_t schedule_due_ns(const struct schedule *schedule, uint64_t
            operation % schedule->rate * NS_PER_S / schedule->rate;
 }
 
-/* How many messages of this thread are due before `end_ns`. */
+/* Counts this thread's messages that are due before `end_ns`. */
 static inline uint64_t schedule_count_before(const struct schedule *schedule,
                                              uint64_t end_ns)
 {

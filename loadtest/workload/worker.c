@@ -7,10 +7,9 @@
 enum {
     SCAN_MS = 10,      // resolution of timeouts
     PAUSE_MS = 10,     // closed loop: after a failure, to avoid a retry storm
-    WAIT_MS_MAX = 100, // latest time to notice an interruption
+    WAIT_MS_MAX = 100, // bounds the delay in noticing an interruption
     INTERVAL_MS_MIN = 100,
-    BURST_MAX =
-        64, // open loop: messages between two waits, so that responses are read in time
+    BURST_MAX = 64, // open loop: sends between two waits, so responses are read in time
 };
 
 static _Atomic int is_interrupted;
@@ -190,7 +189,7 @@ static void draw_operation(struct worker *worker, struct driver_operation *opera
             (uint32_t)chance_below(&worker->chance, (uint64_t)spread + 1);
     }
     if (operation->kind == OPERATION_PUT || operation->kind == OPERATION_CAS) {
-        // Unique in the run: a read then names its write. Preloading counts as thread 64 + n.
+        // A unique id matches a read to its write. Preloading uses separate writer numbers.
         uint64_t writer = worker->index + (worker->is_preload ? PLAN_THREADS_MAX : 0U);
         operation->value = writer << 48 | ++worker->value_count;
     }
@@ -268,7 +267,7 @@ static uint64_t next_wake(const struct worker *worker, uint64_t now)
 
 /* ---- completion -------------------------------------------------------------------- */
 
-/* One writer: no need for a locked instruction. */
+/* Only one thread writes a counter, so it needs no atomic read-modify-write. */
 static void add(_Atomic uint64_t *counter, uint32_t count)
 {
     atomic_store_explicit(counter,
@@ -353,7 +352,7 @@ static void record_history(struct worker *worker,
     }
 }
 
-/* The driver calls it: the message of `index` is answered, or never will be. */
+/* The driver calls this when the message of client `index` has completed or failed. */
 static void finish(void *context, uint32_t index)
 {
     struct worker *worker = context;
@@ -386,7 +385,7 @@ static void expire(struct worker *worker, uint32_t index)
         worker->clients[index].operations[i].result = DRIVER_TIMED_OUT;
     }
     finish(worker, index);
-    worker->driver->expire(worker->state, index); // may finish others
+    worker->driver->expire(worker->state, index); // may finish other clients' messages
 }
 
 static void expire_late(struct worker *worker, uint64_t now)
@@ -412,7 +411,7 @@ static void drain(struct worker *worker)
         worker->driver->wait(worker->state, now_ns() + SCAN_MS * NS_PER_MS);
         expire_late(worker, now_ns());
     }
-    worker->is_aborted = was_interrupted(); // the history still has it, as unanswered
+    worker->is_aborted = was_interrupted(); // the history records them as unknown
     for (uint32_t i = 0; i < worker->client_count; i++) {
         if (worker->clients[i].is_busy) {
             expire(worker, i);
