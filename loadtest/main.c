@@ -1,13 +1,13 @@
 /*
  * loadtest: measures a store's throughput and latency, and checks its linearizability.
  */
+#include "fs/files.h"
 #include "loadtest/cluster/cluster.h"
 #include "loadtest/cluster/nemesis.h"
 #include "loadtest/command_line.h"
 #include "loadtest/drivers/security.h"
 #include "loadtest/now.h"
 #include "loadtest/report/report.h"
-#include "loadtest/words.h"
 #include "loadtest/workload/runner.h"
 
 #include <errno.h>
@@ -133,8 +133,7 @@ static bool write_report(const char *path,
         is_written = (is_standard || fclose(file) == 0) && is_written;
     }
     if (!is_written) {
-        char words[WORDS_BYTES];
-        (void)fprintf(stderr, "loadtest: %s: %s\n", path, words_of(errno, words));
+        (void)fprintf(stderr, "loadtest: %s: %s\n", path, files_strerror(errno).text);
     }
     return is_written;
 }
@@ -265,9 +264,8 @@ static int run_session(struct session *session)
         return EXIT_NO_RESPONSES;
     }
     if (plan->must_check && !history_recorder_open(&session->history, plan)) {
-        char words[WORDS_BYTES];
         (void)fprintf(stderr, "loadtest: %s: %s\n", session->history.path,
-                      words_of(errno, words));
+                      files_strerror(errno).text);
         return EXIT_USAGE;
     }
     return measure(session);

@@ -3,10 +3,10 @@
 #include "loadtest/cluster/cluster.h"
 
 #include "base/check.h"
+#include "fs/files.h"
 #include "loadtest/drivers/security.h"
 #include "loadtest/drivers/tls.h"
 #include "loadtest/now.h"
-#include "loadtest/words.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -138,9 +138,8 @@ bool cluster_restart(struct cluster *cluster, uint32_t node)
 {
     pid_t pid = fork();
     if (pid < 0) {
-        char words[WORDS_BYTES];
         (void)fail(cluster, "cannot start node n%u: %s", node + 1,
-                   words_of(errno, words));
+                   files_strerror(errno).text);
         memcpy(cluster->nodes[node].failure, cluster->error, CLUSTER_ERROR_BYTES);
         return false;
     }
@@ -197,18 +196,18 @@ static void sleep_briefly(void)
 static void record_exit(struct cluster *cluster, uint32_t node, int status)
 {
     char path[PATH_BYTES];
-    char words[160] = "";
+    char last_line[160] = "";
     (void)snprintf(path, sizeof path, "%s/n%u.log", cluster->directory, node + 1);
     FILE *log = fopen(path, "r");
-    while (log != NULL && fgets(words, sizeof words, log) != NULL) {
+    while (log != NULL && fgets(last_line, sizeof last_line, log) != NULL) {
     }
     if (log != NULL) {
         (void)fclose(log);
     }
-    words[strcspn(words, "\n")] = '\0';
+    last_line[strcspn(last_line, "\n")] = '\0';
     (void)fail(cluster, "node n%u exited with %s %d; its log ends: %s", node + 1,
                WIFSIGNALED(status) ? "signal" : "code",
-               WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), words);
+               WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), last_line);
     memcpy(cluster->nodes[node].failure, cluster->error, CLUSTER_ERROR_BYTES);
     cluster->nodes[node].pid = 0;
 }
@@ -264,7 +263,6 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
 {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs yet
     const char *parent = getenv("TMPDIR");
-    char words[WORDS_BYTES];
     memset(cluster, 0, sizeof *cluster);
     cluster->count = plan->local_nodes;
     cluster->program = plan->program;
@@ -272,12 +270,12 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
                    parent == NULL ? "/tmp" : parent);
     if (access(plan->program, X_OK) != 0) {
         return fail(cluster, "%s: %s; give the path of consens with --program",
-                    plan->program, words_of(errno, words));
+                    plan->program, files_strerror(errno).text);
     }
     if (mkdtemp(cluster->directory) == NULL) {
         cluster->directory[0] = '\0';
         return fail(cluster, "cannot create the data directory: %s",
-                    words_of(errno, words));
+                    files_strerror(errno).text);
     }
     struct error error = {0};
     if (plan->is_secure && !security_create(plan, cluster->directory, &error)) {
@@ -285,7 +283,7 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
     }
     cluster->tls = plan->tls;
     if (!reserve_ports(cluster)) {
-        return fail(cluster, "no free ports: %s", words_of(errno, words));
+        return fail(cluster, "no free ports: %s", files_strerror(errno).text);
     }
     if ((plan->faults & PLAN_PARTITION) != 0) {
         uint16_t peers[PLAN_NODES_MAX];
@@ -295,12 +293,12 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
         cluster->relay = relay_new(peers, cluster->count);
         if (cluster->relay == NULL) {
             return fail(cluster, "cannot start the relay between the nodes: %s",
-                        words_of(errno, words));
+                        files_strerror(errno).text);
         }
     }
     if (!write_configs(cluster)) {
         return fail(cluster, "cannot write the configuration: %s",
-                    words_of(errno, words));
+                    files_strerror(errno).text);
     }
     for (uint32_t i = 0; i < cluster->count; i++) {
         if (!cluster_restart(cluster, i)) {

@@ -1,7 +1,7 @@
 #include "loadtest/drivers/driver.h"
 
 #include "base/text.h"
-#include "loadtest/words.h"
+#include "fs/files.h"
 
 #include <stdio.h>
 
@@ -77,8 +77,7 @@ void driver_set_cause_errno(const struct driver_setup *setup,
                             uint32_t endpoint,
                             int error)
 {
-    char words[WORDS_BYTES];
-    driver_set_cause(setup, endpoint, view_of_text(words_of(error, words)));
+    driver_set_cause(setup, endpoint, view_of_text(files_strerror(error).text));
 }
 
 void driver_write_value(uint8_t *to, uint64_t value, uint32_t value_bytes)

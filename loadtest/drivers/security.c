@@ -4,8 +4,8 @@
 #include "client/client.h"
 #include "config/environment.h"
 #include "crypto/authority.h"
+#include "fs/files.h"
 #include "loadtest/drivers/tls.h"
-#include "loadtest/words.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -50,9 +50,8 @@ static bool read_token_file(const char *path,
 {
     FILE *file = fopen(path, "r");
     if (file == NULL) { // the name is not shown: it may be a token
-        char words[WORDS_BYTES];
         return error_set(out_error, "cannot read --token-file: %s",
-                         words_of(errno, words));
+                         files_strerror(errno).text);
     }
     out[fread(out, 1, ENVIRONMENT_TEXT_BYTES - 1, file)] = '\0';
     (void)fclose(file);
@@ -125,11 +124,10 @@ bool security_load(struct plan *plan, struct error *out_error)
 
 static bool write_file(const char *path, struct cs_view bytes, struct error *out_error)
 {
-    char words[WORDS_BYTES];
     int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     bool is_written =
         (file >= 0 && write(file, bytes.data, bytes.bytes) == (ssize_t)bytes.bytes) ||
-        error_set(out_error, "%s: %s", path, words_of(errno, words));
+        error_set(out_error, "%s: %s", path, files_strerror(errno).text);
     if (file >= 0) {
         (void)close(file);
     }
