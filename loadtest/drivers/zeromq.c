@@ -51,7 +51,7 @@ static struct connection *connection_of(struct zeromq *zeromq, uint32_t client)
     return &zeromq->connections[client % zeromq->connection_count];
 }
 
-static void connect_connection(struct zeromq *zeromq, struct connection *connection)
+static void open_connection(struct zeromq *zeromq, struct connection *connection)
 {
     const int zero = 0;
     const int reconnect_ms = RECONNECT_MS;
@@ -122,7 +122,7 @@ static void *zeromq_open(const struct driver_setup *setup)
     for (uint32_t i = 0; i < zeromq->connection_count; i++) {
         zeromq->connections[i].endpoint =
             (setup->thread + i * setup->plan->threads) % setup->plan->endpoint_count;
-        connect_connection(zeromq, &zeromq->connections[i]);
+        open_connection(zeromq, &zeromq->connections[i]);
     }
     zeromq->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
     CHECK(zeromq->timer >= 0);
@@ -262,7 +262,7 @@ static void reopen_connection(struct zeromq *zeromq, struct connection *connecti
     close_connection(connection);
     connection->endpoint =
         (connection->endpoint + 1) % zeromq->setup.plan->endpoint_count;
-    connect_connection(zeromq, connection);
+    open_connection(zeromq, connection);
     make_poll_set(zeromq);
     for (uint32_t i = index; i < zeromq->setup.client_count;
          i += zeromq->connection_count) {
