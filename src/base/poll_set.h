@@ -34,8 +34,8 @@ static inline void polled_note_empty(struct polled_socket *socket)
     socket->may_hide_input = errno != EAGAIN;
 }
 
-// Sized for the engine: three routers, two connection monitors, ZAP, log, snapshots, wake-up, and
-// seven for peers.
+// Enough for the engine: three routers, two connection monitors, ZAP, log, snapshots, passwords,
+// wake-up, and two for peers.
 enum { POLL_SET_MAX = 16 };
 
 struct poll_set { // starts zeroed

@@ -12,8 +12,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-enum { ENDPOINT_BYTES = 64 };
-
 static void *open_socket(void *zmq_context, int type)
 {
     void *socket = zmq_socket(zmq_context, type);
@@ -81,79 +79,6 @@ bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
         }
     }
     return true;
-}
-
-/*
- * libzmq closes sockets asynchronously, so the name is unbound immediately: after a restart within
- * the process another owner may have the same address.
- */
-bool socket_pair_open(struct socket_pair *pair,
-                      void *zmq_context,
-                      const char *name,
-                      const void *owner)
-{
-    char endpoint[ENDPOINT_BYTES];
-    (void)snprintf(endpoint, sizeof endpoint, "inproc://%s-%p", name, owner);
-    pair->near = open_socket(zmq_context, ZMQ_PAIR);
-    pair->far = open_socket(zmq_context, ZMQ_PAIR);
-    return pair->near != NULL && pair->far != NULL &&
-           zmq_bind(pair->near, endpoint) == 0 && zmq_connect(pair->far, endpoint) == 0 &&
-           zmq_unbind(pair->near, endpoint) == 0;
-}
-
-void socket_pair_close(struct socket_pair *pair)
-{
-    CHECK(pair->near == NULL || zmq_close(pair->near) == 0);
-    CHECK(pair->far == NULL || zmq_close(pair->far) == 0);
-    *pair = (struct socket_pair){0};
-}
-
-void socket_pair_send(void *socket, const struct cs_view *parts, size_t count)
-{
-    size_t bytes = 0;
-    for (size_t i = 0; i < count; i++) {
-        bytes += parts[i].bytes;
-    }
-    zmq_msg_t message;
-    CHECK(zmq_msg_init_size(&message, bytes) == 0);
-    uint8_t *at = zmq_msg_data(&message);
-    for (size_t i = 0; i < count; i++) {
-        if (parts[i].bytes > 0) {
-            memcpy(at, parts[i].data, parts[i].bytes);
-            at += parts[i].bytes;
-        }
-    }
-    TSAN_HAND_OVER(zmq_msg_data(&message));
-    int sent = -1;
-    do {
-        sent = zmq_msg_send(&message, socket, ZMQ_DONTWAIT);
-    } while (sent < 0 && errno == EINTR);
-    CHECK(sent >= 0); // cannot fail: inproc, both ends are open, no high-water mark
-}
-
-bool socket_pair_receive(void *socket,
-                         zmq_msg_t *message,
-                         int flags,
-                         struct cs_view *out_bytes)
-{
-    int bytes = -1;
-    do {
-        bytes = zmq_msg_recv(message, socket, flags);
-    } while (bytes < 0 && errno == EINTR);
-    if (bytes < 0) {
-        CHECK(errno == EAGAIN);
-        return false;
-    }
-    TSAN_TAKE_OVER(zmq_msg_data(message));
-    *out_bytes = view_of(zmq_msg_data(message), zmq_msg_size(message));
-    return true;
-}
-
-void socket_pair_take(struct cs_view *rest, void *out, size_t bytes)
-{
-    CHECK(bytes <= rest->bytes);
-    memcpy(out, rest->data, bytes);
-    *rest = view_of(rest->data + bytes, rest->bytes - bytes);
 }
 
 void bind_error_format(const char *what,

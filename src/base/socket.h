@@ -51,34 +51,6 @@ void socket_dealer_close(void *socket, int poll);
 /* Sends without a copy and without blocking. Takes the buffer's memory, even if it fails. */
 bool socket_send_buffer(void *socket, struct cs_buffer *buffer);
 
-/* Two connected in-process sockets, one for each of two threads. */
-struct socket_pair {
-    void *near;
-    void *far;
-};
-
-/* `name` and `owner` form the address. Returns false if out of sockets; close the pair anyway. */
-bool socket_pair_open(struct socket_pair *pair,
-                      void *zmq_context,
-                      const char *name,
-                      const void *owner);
-void socket_pair_close(struct socket_pair *pair);
-
-/* Sends the concatenated parts as one message on a socket of a pair. Never blocks or fails. */
-void socket_pair_send(void *socket, const struct cs_view *parts, size_t count);
-
-/*
- * Receives into `message`, which then owns the bytes of `out_bytes`. `flags` is 0 or ZMQ_DONTWAIT.
- * Returns false if no message is pending.
- */
-bool socket_pair_receive(void *socket,
-                         zmq_msg_t *message,
-                         int flags,
-                         struct cs_view *out_bytes);
-
-/* Moves the next part of a received message, of `bytes`, from `rest` to `out`. */
-void socket_pair_take(struct cs_view *rest, void *out, size_t bytes);
-
 /* Explains an error of zmq_bind(). `what` names the endpoint's setting ("peer", "client"). */
 void bind_error_format(const char *what,
                        const char *endpoint,

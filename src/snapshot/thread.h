@@ -7,16 +7,15 @@
 #ifndef CONSENS_SNAPSHOT_THREAD_H
 #define CONSENS_SNAPSHOT_THREAD_H
 
-#include "base/poll_set.h"
 #include "snapshot/worker.h"
 
 struct snapshot_thread;
 
-/* Returns NULL if out of sockets or threads. `files` must outlive the thread. */
-struct snapshot_thread *
-snapshot_thread_start(void *zmq_context, const struct files *files, uint32_t newest_type);
-/* The ZeroMQ socket to poll for notices. */
-struct polled_socket *snapshot_thread_socket(struct snapshot_thread *thread);
+/* Returns NULL if out of descriptors or threads. `files` must outlive the thread. */
+struct snapshot_thread *snapshot_thread_start(const struct files *files,
+                                              uint32_t newest_type);
+/* For poll_set_add_signal(). After a signal, receive all notices: only the first signals. */
+int snapshot_thread_descriptor(const struct snapshot_thread *thread);
 /* Copies the order and its data. Never blocks: the engine limits the orders in flight. */
 void snapshot_thread_order(struct snapshot_thread *thread,
                            const struct snapshot_order *order);

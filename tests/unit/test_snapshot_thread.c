@@ -1,6 +1,5 @@
 // also under: tsan
 /* The keeper's thread: notices come in the order of their orders. */
-#include "base/socket.h"
 #include "snapshot/thread.h"
 
 #include "unit/support/shared_disk.h"
@@ -12,6 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <zmq.h>
 
 #include <cmocka.h>
@@ -24,7 +24,6 @@ static const struct snapshot_plan PLAN = {.seed = 5,
                                           .bytes_max = 9000};
 
 struct rig {
-    void *zmq_context;
     struct snapshot_rig *snapshots;
     struct shared_disk disk;
     struct files files;
@@ -43,8 +42,7 @@ static int set_up(void **state)
     rig->records = rig_make_chunk(rig->snapshots, &seed, &PLAN);
     shared_disk_init(&rig->disk, rig->snapshots->disk);
     rig->files = shared_disk_files(&rig->disk);
-    rig->zmq_context = zmq_ctx_new();
-    rig->thread = snapshot_thread_start(rig->zmq_context, &rig->files, RIG_TYPES);
+    rig->thread = snapshot_thread_start(&rig->files, RIG_TYPES);
     assert_non_null(rig->thread);
     *state = rig;
     return 0;
@@ -55,7 +53,6 @@ static int tear_down(void **state)
     struct rig *rig = *state;
     void *snapshots = rig->snapshots;
     snapshot_thread_stop(&rig->thread);
-    assert_int_equal(zmq_ctx_term(rig->zmq_context), 0);
     shared_disk_fini(&rig->disk);
     assert_int_equal(snapshot_rig_tear_down(&snapshots), 0);
     free(rig);
@@ -74,7 +71,7 @@ static void give(struct rig *rig, uint32_t kind, struct cs_view data)
 static void receive(struct rig *rig, uint32_t kind, struct snapshot_notice *out_notice)
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
-    zmq_pollitem_t item = {.socket = polled_use(snapshot_thread_socket(rig->thread)),
+    zmq_pollitem_t item = {.fd = snapshot_thread_descriptor(rig->thread),
                            .events = ZMQ_POLLIN};
     while (!snapshot_thread_receive(rig->thread, out_notice)) {
         assert_true(clock_now_ms() < deadline_ms);
@@ -128,32 +125,21 @@ static void another_thread_can_start_at_once(void **state)
     struct snapshot_notice notice;
     for (int i = 0; i < STARTS; i++) {
         snapshot_thread_stop(&rig->thread);
-        rig->thread = snapshot_thread_start(rig->zmq_context, &rig->files, RIG_TYPES);
+        rig->thread = snapshot_thread_start(&rig->files, RIG_TYPES);
         assert_non_null(rig->thread);
     }
     give(rig, ORDER_READ, view_of(NULL, 0));
     receive(rig, NOTICE_BYTES, &notice);
 }
 
-/* The same without the race: libzmq has not closed the first pair yet. */
-static void the_name_of_a_pair_is_free_while_it_is_open(void **state)
+static void without_descriptors_there_is_no_thread(void **state)
 {
     struct rig *rig = *state;
-    struct socket_pair pairs[2] = {0};
-    assert_true(socket_pair_open(&pairs[0], rig->zmq_context, "twice", rig));
-    bool is_open = socket_pair_open(&pairs[1], rig->zmq_context, "twice", rig);
-    socket_pair_close(&pairs[0]);
-    socket_pair_close(&pairs[1]);
-    assert_true(is_open);
-}
-
-static void without_sockets_there_is_no_thread(void **state)
-{
-    struct rig *rig = *state;
-    void *full = zmq_ctx_new();
-    assert_int_equal(zmq_ctx_set(full, ZMQ_MAX_SOCKETS, 1), 0);
-    assert_null(snapshot_thread_start(full, &rig->files, RIG_TYPES));
-    assert_int_equal(zmq_ctx_term(full), 0);
+    struct rlimit limit;
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max}), 0);
+    assert_null(snapshot_thread_start(&rig->files, RIG_TYPES));
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     struct snapshot_thread *none = NULL;
     snapshot_thread_stop(&none);
 }
@@ -166,8 +152,7 @@ int main(void)
         TEST(notices_come_in_the_order_of_their_orders),
         TEST(an_unfinished_file_is_removed_at_the_end),
         TEST(another_thread_can_start_at_once),
-        TEST(the_name_of_a_pair_is_free_while_it_is_open),
-        TEST(without_sockets_there_is_no_thread),
+        TEST(without_descriptors_there_is_no_thread),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -527,8 +527,8 @@ static void fill_poll_set(struct engine *engine)
     (void)poll_set_add_signal(&input->set, engine->wake_fd);
     input->log =
         poll_set_add_signal(&input->set, wal_thread_descriptor(engine->wal_thread));
-    input->snapshot_thread =
-        poll_set_add_socket(&input->set, snapshot_thread_socket(engine->snapshot_thread));
+    input->snapshot_thread = poll_set_add_signal(
+        &input->set, snapshot_thread_descriptor(engine->snapshot_thread));
     input->passwords =
         poll_set_add_descriptor(&input->set, passwords_descriptor(engine->passwords));
     routers_add_to_poll_set(engine);

@@ -504,8 +504,7 @@ boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
-    engine->snapshot_thread =
-        snapshot_thread_start(zmq_context, &engine->files, KV_RECORD_NEWEST);
+    engine->snapshot_thread = snapshot_thread_start(&engine->files, KV_RECORD_NEWEST);
     engine->wal_thread =
         wal_thread_start(&engine->wal, &engine->files, &engine->wal_settings,
                          engine->settings->log_interval_ms);
