@@ -1,27 +1,19 @@
 /* A note makes a decision of one start known to later starts, so every change is synced. */
 #include "datadir/notes.h"
 
-#include "wal/segment.h"
+#include "base/extremes.h"
 #include "wal/small_file.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 int note_read(const struct files *files, const char *name, struct error *out)
 {
+    struct cs_buffer page = {0};
+    int error = small_file_read(files, name, FILES_ALIGN_BYTES, &page);
     *out = (struct error){0};
-    int handle = files->open_file(files->context, name, false);
-    if (handle < 0) {
-        return -handle;
-    }
-    uint8_t *page = segment_alloc(FILES_ALIGN_BYTES);
-    int64_t got = files->read_at(files->context, handle, page, FILES_ALIGN_BYTES, 0);
-    (void)snprintf(out->text, sizeof out->text, "%.*s", got > 0 ? (int)got : 0,
-                   (char *)page);
-    free(page);
-    (void)files->close_file(files->context, handle);
-    return got < 0 ? (int)-got : 0;
+    (void)store_view(out->text, view_of(page.data, smaller(page.bytes, ERROR_BYTES - 1)));
+    buffer_fini(&page);
+    return error;
 }
 
 int note_write(const struct files *files, const char *name, const char *text)

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/timestamp.h"
 #include "datadir/notes.h"
 #include "node/starting/directory.h"
 #include "node/starting/restore.h"
@@ -14,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { RETRY_MS = 60 * 1000, TIME_BYTES = 32, NATIVE_VALUE_BYTES = 1024 * 1024 };
+enum { RETRY_MS = 60 * 1000, NATIVE_VALUE_BYTES = 1024 * 1024 };
 
 /* ---- the backup ---- */
 
@@ -61,30 +62,19 @@ static bool read_backup(const struct settings *settings,
     return code == ENGINE_EXIT_OK;
 }
 
-static void format_time(time_t seconds, char out[TIME_BYTES])
-{
-    struct tm fields;
-    out[0] = '\0';
-    if (gmtime_r(&seconds, &fields) != NULL) {
-        (void)strftime(out, TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &fields);
-    }
-}
-
 /* A backup holds no wall time. Its file may have been copied long after it was saved. */
 static void describe_backup(const char *path,
                             uint64_t revision,
-                            char out_modified[TIME_BYTES],
+                            struct timestamp *out_modified,
                             struct error *out)
 {
     struct stat status;
-    char now[TIME_BYTES];
-    format_time((time_t)(clock_wall_us() / 1000000), now);
-    (void)snprintf(out_modified, TIME_BYTES, "unknown");
-    if (stat(path, &status) == 0) {
-        format_time(status.st_mtime, out_modified);
-    }
+    *out_modified = stat(path, &status) == 0
+                        ? timestamp_format((uint64_t)status.st_mtime, 0)
+                        : (struct timestamp){"unknown"};
     (void)error_set(out, "at %s from the backup %s (revision %llu, file modified %s)",
-                    now, path, (unsigned long long)revision, out_modified);
+                    timestamp_format(clock_wall_us() / 1000000, 0).text, path,
+                    (unsigned long long)revision, out_modified->text);
 }
 
 /* ---- the directory ---- */
@@ -115,8 +105,8 @@ static enum engine_exit write_backup(const struct settings *settings,
     uint64_t revision = kv_revision(backup->kv);
     struct noted_backup noted = {.backup = backup};
     struct datadir_change change = {FATE_DROP, fill_stage, .context = &noted};
-    char modified[TIME_BYTES];
-    describe_backup(path, revision, modified, &noted.note);
+    struct timestamp modified;
+    describe_backup(path, revision, &modified, &noted.note);
     restore_prepare(backup->kv, &backup->head, "", jump);
     // The preallocated log goes first, because the backup may need its space.
     enum engine_exit code = directory_drop(files, settings->data_directory, out_error);
@@ -130,7 +120,7 @@ static enum engine_exit write_backup(const struct settings *settings,
             "meaning=\"all founders were empty, so server/restore took effect. Writes "
             "after the backup are lost\"",
             path, (unsigned long long)revision,
-            (unsigned long long)kv_item_count(backup->kv), modified);
+            (unsigned long long)kv_item_count(backup->kv), modified.text);
     }
     return code;
 }
