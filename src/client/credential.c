@@ -1,8 +1,9 @@
-#define _GNU_SOURCE // explicit_bzero(), memmem(), GNU's strerror_r()
+#define _GNU_SOURCE // explicit_bzero(), memmem()
 
 #include "client/credential.h"
 
 #include "base/check.h"
+#include "base/plain_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,24 +25,6 @@ static const char KEYLESS_MISMATCH[] =
 static const char CA_MISMATCH[] =
     "the node has none of the server keys in the CA file; the file is outdated or "
     "belongs to another cluster (\"consens ca\" prints the current one)";
-
-/* Reads at most CA_FILE_BYTES_MAX. Returns 0 or an errno. */
-static int read_file(const char *path, int flags, struct cs_buffer *out)
-{
-    int descriptor = open(path, O_RDONLY | O_CLOEXEC | flags);
-    if (descriptor < 0) {
-        return errno;
-    }
-    uint8_t chunk[4096];
-    int error = 0;
-    for (ssize_t got = 1; got != 0 && error == 0 && out->bytes < CA_FILE_BYTES_MAX;) {
-        got = read(descriptor, chunk, sizeof chunk);
-        error = got < 0 && errno != EINTR ? errno : 0;
-        buffer_append(out, chunk, got > 0 ? (size_t)got : 0);
-    }
-    (void)close(descriptor);
-    return error;
-}
 
 void credential_trust(struct client_credential *credential,
                       const struct server_keys *trusted)
@@ -67,7 +50,7 @@ static void reload_ca_file(struct client_credential *credential)
 {
     struct cs_buffer text = {0};
     // Without O_NONBLOCK, a pipe that has no writer would stop the I/O thread.
-    if (read_file(credential->file, O_NONBLOCK, &text) == 0) {
+    if (files_load(credential->file, O_NONBLOCK, CA_FILE_BYTES_MAX, &text) == 0) {
         take_server_keys(credential, view_of_buffer(&text));
     }
     buffer_fini(&text);
@@ -88,7 +71,8 @@ static bool load_ca_file(struct client_credential *credential,
                          struct error *out_error)
 {
     struct cs_buffer text = {0};
-    int error = set_file(credential, path) ? read_file(path, 0, &text) : ENAMETOOLONG;
+    int error = set_file(credential, path) ? files_load(path, 0, CA_FILE_BYTES_MAX, &text)
+                                           : ENAMETOOLONG;
     credential->mismatch = KEYLESS_MISMATCH;
     take_server_keys(credential, view_of_buffer(&text));
     bool is_utf16 = token_is_utf16(view_of_buffer(&text));
@@ -98,9 +82,8 @@ static bool load_ca_file(struct client_credential *credential,
     buffer_fini(&text);
     credential->reload = reload_ca_file;
     if (error != 0) {
-        char reason[128];
         return error_set(out_error, "cannot read the CA file %s: %s", path,
-                         strerror_r(error, reason, sizeof reason));
+                         files_strerror(error).text);
     }
     if (is_utf16) {
         return error_set(out_error, "the CA file %s is UTF-16; save it as UTF-8", path);

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/plain_files.h"
 #include "base/plural.h"
 #include "base/text.h"
 #include "config/lines.h"
@@ -11,7 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
-enum { INDENT_SPACES = 4, READ_BYTES = 4096, ERRNO_BYTES = 128 };
+enum { INDENT_SPACES = 4 };
 
 // The characters that zconfig allows in a name, except the slash, which no key contains.
 static const char NAME_LETTERS[] = TEXT_ALPHANUMERIC "$-_@.&+";
@@ -297,38 +298,17 @@ zpl_parse(const char *file, const char *text, size_t text_bytes, struct error *o
     return zpl;
 }
 
-// Stops soon after ZPL_FILE_BYTES_MAX, when the file is known to be too large.
-static bool read_all(FILE *stream, struct cs_buffer *out_text)
-{
-    while (out_text->bytes <= ZPL_FILE_BYTES_MAX) {
-        char bytes[READ_BYTES];
-        size_t count = fread(bytes, 1, sizeof bytes, stream);
-        if (count == 0) {
-            return ferror(stream) == 0;
-        }
-        buffer_append(out_text, bytes, count);
-    }
-    return true;
-}
-
 struct zpl *zpl_load(const char *file, struct error *out_error)
 {
     struct cs_buffer text = {0};
-    errno = 0;
-    FILE *stream = fopen(file, "re");
-    bool is_read = stream != NULL && read_all(stream, &text);
-    int reason = errno;
-    if (stream != NULL) {
-        (void)fclose(stream);
-    }
+    int reason = files_load(file, 0, ZPL_FILE_BYTES_MAX + 1, &text);
     struct zpl *zpl = NULL;
-    if (!is_read) {
-        char cause[ERRNO_BYTES] = "";
-        (void)strerror_r(reason, cause, sizeof cause);
+    if (reason != 0) {
         (void)error_set(out_error,
                         "%s: the configuration file cannot be read (%s); check the path "
                         "and its permissions%s",
-                        file, cause, reason == EACCES ? ", or try sudo" : "");
+                        file, files_strerror(reason).text,
+                        reason == EACCES ? ", or try sudo" : "");
     } else if (text.bytes > ZPL_FILE_BYTES_MAX) {
         (void)error_set(out_error,
                         "%s: the configuration file is larger than %d bytes; is it the "

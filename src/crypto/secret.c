@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/hex.h"
+#include "base/plain_files.h"
 #include "base/text.h"
 #include "config/lines.h"
 
@@ -14,7 +15,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { FILE_BYTES_MAX = 4096, LABEL_BYTES = 128, REASON_BYTES = 128 };
+enum { FILE_BYTES_MAX = 4096, LABEL_BYTES = 128 };
 
 #define HOW_TO_MAKE "\"consens init\" or \"openssl rand -hex 32\" makes one"
 
@@ -83,10 +84,9 @@ bool secrets_parse(const char *file,
 
 static bool explain_unreadable(const char *file, int number, struct error *out_error)
 {
-    char reason[REASON_BYTES] = "";
-    (void)strerror_r(number, reason, sizeof reason);
     return error_set(
-        out_error, "cannot read the secret file %s: %s; %s", file, reason,
+        out_error, "cannot read the secret file %s: %s; %s", file,
+        files_strerror(number).text,
         number == EACCES
             ? "it must belong to the node's user, so run commands with sudo"
             : "copy it there from another node, or correct cluster/secret or "

@@ -28,17 +28,6 @@
 #include <time.h>
 #include <unistd.h>
 
-struct files_message files_strerror(int error)
-{
-    struct files_message message = {0};
-    // GNU's strerror_r() returns the buffer or a constant string.
-    const char *text = strerror_r(error, message.text, sizeof message.text);
-    if (text != message.text) {
-        (void)snprintf(message.text, sizeof message.text, "%s", text);
-    }
-    return message;
-}
-
 int files_write_error(int64_t written, size_t bytes)
 {
     if (written < 0) {
@@ -74,10 +63,7 @@ static int open_file(void *context, const char *name, bool is_new)
     int flags = O_CLOEXEC | (disk->is_direct ? O_DIRECT : 0);
     flags |= disk->is_read_only ? O_RDONLY : O_RDWR;
     flags |= is_new ? O_CREAT | O_EXCL : 0;
-    int handle = -1;
-    do {
-        handle = openat(disk->directory, name, flags, FILE_MODE);
-    } while (handle < 0 && errno == EINTR);
+    int handle = (int)TEMP_FAILURE_RETRY(openat(disk->directory, name, flags, FILE_MODE));
     TSAN_TAKE_OVER(TSAN_DESCRIPTORS);
     if (handle >= 0 && is_new) {
         owner_pass_on(disk->directory, handle);
@@ -92,10 +78,9 @@ static int close_file(void *context, int handle)
     return close(handle) == 0 || errno == EINTR ? 0 : -errno;
 }
 
-static int64_t
-read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
+int64_t
+files_pread(int handle, void *data, size_t bytes, uint64_t offset, size_t align_bytes)
 {
-    (void)context;
     size_t done = 0;
     while (done < bytes) {
         ssize_t got =
@@ -108,11 +93,18 @@ read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
         }
         done += got < 0 ? 0 : (size_t)got;
         // A direct read that ends within a page has reached the end of the file.
-        if (done % FILES_ALIGN_BYTES != 0) {
+        if (done % align_bytes != 0) {
             break;
         }
     }
     return (int64_t)done;
+}
+
+static int64_t
+read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
+{
+    (void)context;
+    return files_pread(handle, data, bytes, offset, FILES_ALIGN_BYTES);
 }
 
 static int64_t
@@ -121,10 +113,8 @@ write_with_flags(int handle, const void *data, size_t bytes, uint64_t offset, in
     struct iovec vector = {.iov_len = bytes};
     // A cast would warn: iov_base is not const, although a write changes no data.
     memcpy(&vector.iov_base, &data, sizeof data);
-    ssize_t written = -1;
-    do {
-        written = pwritev2(handle, &vector, 1, (off_t)offset, flags);
-    } while (written < 0 && errno == EINTR);
+    ssize_t written =
+        TEMP_FAILURE_RETRY(pwritev2(handle, &vector, 1, (off_t)offset, flags));
     return written < 0 ? -errno : written;
 }
 
@@ -139,11 +129,8 @@ static int sync_file(void *context, int handle)
 {
     syncs_announce();
     delay_sync(disk_of(context));
-    int result = -1;
-    do {
-        result = fdatasync(handle); // also syncs a changed size
-    } while (result != 0 && errno == EINTR);
-    return result == 0 ? 0 : -errno;
+    // This also syncs a changed size.
+    return TEMP_FAILURE_RETRY(fdatasync(handle)) == 0 ? 0 : -errno;
 }
 
 static int64_t
@@ -165,10 +152,7 @@ static int allocate(void *context, int handle, uint64_t bytes)
     if (!disk_of(context)->file_system.can_allocate) {
         return -EOPNOTSUPP;
     }
-    int result = -1;
-    do {
-        result = fallocate(handle, 0, 0, (off_t)bytes);
-    } while (result != 0 && errno == EINTR);
+    long result = TEMP_FAILURE_RETRY(fallocate(handle, 0, 0, (off_t)bytes));
     if (result != 0 && (errno == EPERM || errno == ENOSYS)) {
         return -EOPNOTSUPP; // a system call filter
     }
@@ -194,11 +178,7 @@ static int shrink(void *context, int handle, uint64_t bytes)
     if (!is_only_user(handle)) {
         return -EBUSY;
     }
-    int result = -1;
-    do {
-        result = ftruncate(handle, (off_t)bytes);
-    } while (result != 0 && errno == EINTR);
-    return result == 0 ? 0 : -errno;
+    return TEMP_FAILURE_RETRY(ftruncate(handle, (off_t)bytes)) == 0 ? 0 : -errno;
 }
 
 static int64_t size_of(void *context, int handle)
@@ -263,11 +243,7 @@ static int remove_file(void *context, const char *name)
 static int sync_directory(void *context)
 {
     syncs_announce();
-    int result = -1;
-    do {
-        result = fsync(disk_of(context)->directory);
-    } while (result != 0 && errno == EINTR);
-    return result == 0 ? 0 : -errno;
+    return TEMP_FAILURE_RETRY(fsync(disk_of(context)->directory)) == 0 ? 0 : -errno;
 }
 
 static int list_names(DIR *stream, const struct files_listing *listing)

@@ -12,6 +12,7 @@
 #define CONSENS_FS_FILES_H
 
 #include "base/fault_switch.h"
+#include "base/plain_files.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,12 +40,12 @@ struct files_identity { // of a file or the directory
     bool lacks_space;
 };
 
-struct files_message {
-    char text[128];
-};
-
-/* A thread-safe strerror(). */
-struct files_message files_strerror(int error);
+/*
+ * Repeats pread() until it has `bytes` or the file ends, and returns the count or a negated errno.
+ * `align_bytes` is FILES_ALIGN_BYTES if the handle may use direct I/O, and otherwise 1.
+ */
+int64_t
+files_pread(int handle, void *data, size_t bytes, uint64_t offset, size_t align_bytes);
 
 /*
  * The errno for the result `written` of write_at or write_through; 0 if all `bytes` were written. A

@@ -1,6 +1,7 @@
 #include "net/listen.h"
 
 #include "base/check.h"
+#include "base/plain_files.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
@@ -16,7 +17,6 @@
 
 enum {
     HOST_BYTES = 64,
-    REASON_BYTES = 128,
     BACKLOG = 4096,
 };
 
@@ -88,7 +88,6 @@ static bool explain(int error,
                     struct names names,
                     struct error *out_error)
 {
-    char reason[REASON_BYTES] = "";
     const char *setting = names.of_port;
     switch (error) {
     case EADDRINUSE:
@@ -106,8 +105,8 @@ static bool explain(int error,
                          "%s is not an address of this machine: set %s to one that is",
                          host, names.of_host);
     default:
-        (void)strerror_r(error, reason, sizeof(reason));
-        return error_set(out_error, "cannot serve HTTP at %s: %s", address, reason);
+        return error_set(out_error, "cannot serve HTTP at %s: %s", address,
+                         files_strerror(error).text);
     }
 }
 
@@ -188,12 +187,9 @@ int listen_open_unix(const char *path, const char *setting, struct error *out_er
         listen(descriptor, BACKLOG) == 0) {
         return descriptor;
     }
-    char reason[REASON_BYTES] = "another process or file has that name";
-    if (errno != EADDRINUSE) {
-        (void)strerror_r(errno, reason, sizeof reason);
-    }
     (void)error_set(out_error, "cannot listen on the socket %s (%s): %s", path, setting,
-                    reason);
+                    errno == EADDRINUSE ? "another process or file has that name"
+                                        : files_strerror(errno).text);
     if (descriptor >= 0) {
         (void)close(descriptor);
     }

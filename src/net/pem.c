@@ -1,6 +1,7 @@
 #include "net/pem.h"
 
 #include "base/check.h"
+#include "base/plain_files.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -12,7 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { REASON_BYTES = 128, DAY_S = 24 * 60 * 60, DER_SEQUENCE = 0x30 };
+enum { DAY_S = 24 * 60 * 60, DER_SEQUENCE = 0x30 };
 
 /* ---- files ------------------------------------------------------------------------- */
 
@@ -77,12 +78,9 @@ static bool reject(const struct pem_file *file, const char *why, struct error *o
 static BIO *open_content(const struct pem_file *file, struct error *out_error)
 {
     if (file->error != 0) {
-        char reason[REASON_BYTES] = "it is not a regular file";
-        if (file->error != ESPIPE) {
-            (void)strerror_r(file->error, reason, sizeof reason);
-        }
         (void)error_set(out_error, "cannot read %s (%s): %s", file->path, file->setting,
-                        reason);
+                        file->error == ESPIPE ? "it is not a regular file"
+                                              : files_strerror(file->error).text);
         return NULL;
     }
     if (file->content.bytes == 0) {

@@ -39,25 +39,13 @@ static int64_t
 read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
 {
     struct snapshot_file *file = context;
-    size_t done = 0;
     if (file->progress != NULL && file->progress->is_on) {
         int64_t total = size_of(context, handle);
         progress_bar_show(file->progress, file->step, file->read_bytes,
                           total > 0 ? (uint64_t)total : 0);
         file->read_bytes += bytes;
     }
-    while (done < bytes) {
-        ssize_t got =
-            pread(handle, (uint8_t *)data + done, bytes - done, (off_t)(offset + done));
-        if (got < 0 && errno != EINTR) {
-            return -errno;
-        }
-        if (got == 0) {
-            break;
-        }
-        done += got < 0 ? 0 : (size_t)got;
-    }
-    return (int64_t)done;
+    return files_pread(handle, data, bytes, offset, 1);
 }
 
 void snapshot_file_init(struct snapshot_file *file, const char *path)

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/plain_files.h"
 #include "base/size.h"
 #include "base/text.h"
 #include "config/variables.h"
@@ -14,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NUMBER_BYTES = 32, CAUSE_BYTES = 128 };
+enum { NUMBER_BYTES = 32 };
 
 static const char PREFIX[] = "ETCD_";
 static const char DIGITS[] = "0123456789";
@@ -387,27 +388,20 @@ static void drop_others(char *const *variables, struct as_etcd_raw_settings *raw
     }
 }
 
-static const char *describe(int reason, char cause[CAUSE_BYTES])
-{
-    (void)strerror_r(reason, cause, CAUSE_BYTES);
-    return cause;
-}
-
 static bool
 read_file(const char *path, struct as_etcd_raw_settings *raw, struct error *out_error)
 {
-    char cause[CAUSE_BYTES] = "";
     FILE *file = fopen(path, "re");
     if (file == NULL) {
         return error_set(out_error, "cannot open the config-file %.1000s: %s", path,
-                         describe(errno, cause));
+                         files_strerror(errno).text);
     }
     char *text = alloc_bytes(AS_ETCD_FILE_BYTES + 1);
     size_t bytes = fread(text, 1, AS_ETCD_FILE_BYTES + 1, file);
     struct error why = {0};
     bool is_good = false;
     if (ferror(file)) {
-        (void)error_set(&why, " cannot be read: %s", describe(errno, cause));
+        (void)error_set(&why, " cannot be read: %s", files_strerror(errno).text);
     } else if (bytes > AS_ETCD_FILE_BYTES) {
         (void)error_set(&why, " has more than %d bytes", AS_ETCD_FILE_BYTES);
     } else {

@@ -33,19 +33,13 @@ static bool fail_at(struct bolt *bolt, uint64_t page, const char *defect)
 /* Uses pread() instead of a mapping, so a file that shrinks is an error and not a signal. */
 bool bolt_read(struct bolt *bolt, uint64_t offset, uint8_t *out, size_t bytes)
 {
-    for (size_t done = 0; done < bytes;) {
-        ssize_t count =
-            pread(bolt->descriptor, out + done, bytes - done, (off_t)(offset + done));
-        if (count == 0) {
-            return bolt_fail(bolt, "is truncated: it ends before byte %llu",
-                             (unsigned long long)offset + bytes);
-        }
-        if (count < 0 && errno != EINTR) {
-            return bolt_fail(bolt, "cannot be read: %s", files_strerror(errno).text);
-        }
-        done += count > 0 ? (size_t)count : 0;
+    int64_t got = files_pread(bolt->descriptor, out, bytes, offset, 1);
+    if (got < 0) {
+        return bolt_fail(bolt, "cannot be read: %s", files_strerror((int)-got).text);
     }
-    return true;
+    return (size_t)got == bytes ||
+           bolt_fail(bolt, "is truncated: it ends before byte %llu",
+                     (unsigned long long)offset + bytes);
 }
 
 /* ---- the meta pages ---- */
