@@ -134,7 +134,7 @@ static void add_from_snapshot(struct reading *reading)
             add(reading, &member);
         }
         while (field.number <= LEARNERS &&
-               message_take_varint(&field.bytes, &member.id)) {
+               varint_take(&field.bytes, VARINT_64_BYTES, &member.id)) {
             add(reading, &member);
         }
     }

@@ -3,27 +3,13 @@
 
 enum { WIRE_NUMBER = 0, WIRE_BYTES = 2 }; // etcd's messages have no other kind
 
-bool message_take_varint(struct cs_view *rest, uint64_t *out_value)
-{
-    *out_value = 0;
-    for (unsigned shift = 0; shift < 64 && rest->bytes > 0; shift += 7) {
-        uint8_t byte = rest->data[0];
-        *rest = view_of(rest->data + 1, rest->bytes - 1);
-        *out_value |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool message_take(struct cs_view *rest, struct message_field *out_field)
 {
     struct cs_view after = *rest;
     uint64_t tag = 0;
     uint64_t value = 0;
-    if (!message_take_varint(&after, &tag) || !message_take_varint(&after, &value) ||
-        tag >> 3 == 0) {
+    if (!varint_take(&after, VARINT_64_BYTES, &tag) ||
+        !varint_take(&after, VARINT_64_BYTES, &value) || tag >> 3 == 0) {
         return false;
     }
     bool has_bytes = (tag & 7) == WIRE_BYTES;

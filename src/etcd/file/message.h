@@ -6,7 +6,7 @@
 #ifndef CONSENS_ETCD_FILE_MESSAGE_H
 #define CONSENS_ETCD_FILE_MESSAGE_H
 
-#include "base/bytes.h"
+#include "base/varint.h"
 
 struct message_field { // all zero if it is absent
     uint64_t number;
@@ -15,7 +15,6 @@ struct message_field { // all zero if it is absent
     bool has_bytes;
 };
 
-bool message_take_varint(struct cs_view *rest, uint64_t *out_value);
 /* False: `rest` is empty, or it is malformed and stays unchanged. */
 bool message_take(struct cs_view *rest, struct message_field *out_field);
 

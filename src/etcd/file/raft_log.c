@@ -287,7 +287,7 @@ static bool is_length_confirmed(const struct segment *segment)
     struct cs_view rest = view_of_buffer(&segment->frame);
     uint64_t value = 0;
     for (int i = 0; i < 6; i++) { // three tags; the type, the CRC, and the data's size
-        if (!message_take_varint(&rest, &value)) {
+        if (!varint_take(&rest, VARINT_64_BYTES, &value)) {
             return false;
         }
     }

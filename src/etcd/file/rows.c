@@ -5,6 +5,7 @@
  */
 #include "etcd/file/rows.h"
 
+#include "base/varint.h"
 #include "etcd/file/layout.h"
 #include "etcd/file/message.h"
 
@@ -186,14 +187,10 @@ void etcd_pack_revision(uint8_t *out, uint64_t revision, uint64_t number)
 
 static size_t put_varint(uint8_t *out, size_t at, uint64_t number)
 {
-    do {
-        if (out != NULL) {
-            out[at] = (uint8_t)((number & 0x7f) | (number > 0x7f ? 0x80 : 0));
-        }
-        at++;
-        number >>= 7;
-    } while (number != 0);
-    return at;
+    if (out != NULL) {
+        (void)varint_store(out + at, number);
+    }
+    return at + varint_bytes(number);
 }
 
 static size_t put_head(uint8_t *out, size_t at, uint64_t field, size_t bytes)

@@ -6,6 +6,7 @@
 #include "etcd/proto/chunked_pack.h"
 
 #include "base/check.h"
+#include "base/varint.h"
 #include "etcd/proto/json.h"
 
 /* ---- protobuf ---- */
@@ -33,20 +34,13 @@ static struct chunked_pack_gap *take_gap(struct gaps *gaps,
 /* The size of a field that holds a message of this size. */
 static uint64_t field_bytes(uint64_t bytes)
 {
-    uint64_t head_bytes = 2;
-    for (uint64_t rest = bytes >> 7; rest > 0; rest >>= 7) {
-        head_bytes++;
-    }
-    return head_bytes + bytes;
+    return 1 + varint_bytes(bytes) + bytes;
 }
 
 static void put_field_head(struct cs_buffer *out, unsigned field, uint64_t bytes)
 {
     *buffer_extend(out, 1) = (uint8_t)(field << 3 | LENGTH_DELIMITED);
-    for (; bytes > 0x7f; bytes >>= 7) {
-        *buffer_extend(out, 1) = (uint8_t)(bytes | 0x80);
-    }
-    *buffer_extend(out, 1) = (uint8_t)bytes;
+    (void)varint_store(buffer_extend(out, varint_bytes(bytes)), bytes);
 }
 
 /* The part of a txn that protobuf-c can pack. The lengths of its steps must include their gaps. */

@@ -4,6 +4,7 @@
  */
 #include "etcd/proto/fast_pack.h"
 
+#include "base/varint.h"
 #include "etcd/proto/message.h"
 
 enum {
@@ -15,11 +16,7 @@ enum {
 static inline uint8_t *put_field(uint8_t *to, unsigned tag, uint64_t value)
 {
     *to++ = (uint8_t)tag;
-    for (; value >= 0x80; value >>= 7) {
-        *to++ = (uint8_t)(value | 0x80);
-    }
-    *to++ = (uint8_t)value;
-    return to;
+    return varint_store(to, value);
 }
 
 static inline uint8_t *put_number(uint8_t *to, unsigned field, int64_t value)
@@ -42,7 +39,7 @@ static uint8_t *put_bytes(uint8_t *to, unsigned field, ProtobufCBinaryData bytes
 /* The size of a tag and a varint. Protobuf omits a field that is 0. */
 static inline size_t measure_number(int64_t value)
 {
-    return value == 0 ? 0 : 2 + (size_t)(63 - __builtin_clzll((uint64_t)value)) / 7;
+    return value == 0 ? 0 : 1 + varint_bytes((uint64_t)value);
 }
 
 static inline size_t measure_pair(const Pb__KeyValue *pair)

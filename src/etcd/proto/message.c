@@ -4,28 +4,15 @@
  */
 #include "etcd/proto/message.h"
 
+#include "base/varint.h"
 #include "etcd/proto/fast_pack.h"
 
 enum wire_type { WIRE_VARINT = 0, WIRE_64_BITS = 1, WIRE_BYTES = 2, WIRE_32_BITS = 5 };
-enum { VARINT_32_BYTES = 5, VARINT_64_BYTES = 10 };
 
 struct level { // a message that is being scanned
     const ProtobufCMessageDescriptor *type;
     struct cs_view rest;
 };
-
-static bool take_varint(struct cs_view *rest, size_t bytes_max, uint64_t *out_value)
-{
-    *out_value = 0;
-    for (size_t i = 0; i < rest->bytes && i < bytes_max; i++) {
-        *out_value |= (uint64_t)(rest->data[i] & 0x7f) << (7 * i);
-        if (rest->data[i] < 0x80) {
-            *rest = view_of(rest->data + i + 1, rest->bytes - i - 1);
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Takes one field off the level. out_inner->type is NULL unless the field is a message. */
 static bool take_field(struct level *level, struct level *out_inner)
@@ -34,12 +21,12 @@ static bool take_field(struct level *level, struct level *out_inner)
     uint64_t tag = 0;
     uint64_t bytes = 0;
     *out_inner = (struct level){0};
-    if (!take_varint(rest, VARINT_32_BYTES, &tag) || tag >> 3 == 0) {
+    if (!varint_take(rest, VARINT_32_BYTES, &tag) || tag >> 3 == 0) {
         return false;
     }
     switch (tag & 7) {
     case WIRE_VARINT:
-        return take_varint(rest, VARINT_64_BYTES, &bytes);
+        return varint_take(rest, VARINT_64_BYTES, &bytes);
     case WIRE_64_BITS:
         bytes = 8;
         break;
@@ -52,7 +39,7 @@ static bool take_field(struct level *level, struct level *out_inner)
         if (field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE) {
             out_inner->type = field->descriptor;
         }
-        if (!take_varint(rest, VARINT_32_BYTES, &bytes)) {
+        if (!varint_take(rest, VARINT_32_BYTES, &bytes)) {
             return false;
         }
         // protobuf-c would cut a name or a password short at a zero byte.
@@ -151,8 +138,8 @@ bool message_borrow_put(struct cs_view bytes, Pb__PutRequest *out)
     *out = (Pb__PutRequest)PB__PUT_REQUEST__INIT;
     for (unsigned i = 0; i < 2 && bytes.bytes > 0; i++) {
         uint64_t number = 0;
-        if (!take_varint(&bytes, 1, &number) || number != ((i + 1) << 3 | WIRE_BYTES) ||
-            !take_varint(&bytes, VARINT_32_BYTES, &number) || number > bytes.bytes) {
+        if (!varint_take(&bytes, 1, &number) || number != ((i + 1) << 3 | WIRE_BYTES) ||
+            !varint_take(&bytes, VARINT_32_BYTES, &number) || number > bytes.bytes) {
             return false;
         }
         *fields[i] = message_bytes(view_of(bytes.data, (size_t)number));
