@@ -37,7 +37,7 @@
 
 #include <stdlib.h>
 
-enum { DIGEST_AT_BYTES = 16, DIGESTED_FROM_BYTES = 32, ENTRY_BYTES = 24 };
+enum { ENTRY_BYTES = 24 };
 
 static const uint8_t MAGIC[8] = {'C', 'N', 'S', 'S', 'S', 'N', 'A', 'P'};
 
@@ -48,18 +48,10 @@ size_t snapshot_disk_bytes(size_t bytes)
 
 /* ---- header ------------------------------------------------------------------------ */
 
-static struct cs_digest digest_of(const uint8_t *page, uint32_t version)
-{
-    size_t bytes = SNAPSHOT_HEAD_BYTES - DIGESTED_FROM_BYTES;
-    return digest_128(page + DIGESTED_FROM_BYTES, bytes, version);
-}
-
 void snapshot_pack_head(uint8_t *page, struct snapshot_head *head)
 {
     memset(page, 0, SNAPSHOT_HEAD_BYTES);
-    memcpy(page, MAGIC, sizeof MAGIC);
-    store_u32(page + sizeof MAGIC, SNAPSHOT_FORMAT_VERSION);
-    uint8_t *at = page + DIGESTED_FROM_BYTES;
+    uint8_t *at = page + SEAL_BODY_AT;
     field_put_id(&at, head->cluster_id);
     field_put_u64(&at, head->slot);
     field_put_chain(&at, head->chain);
@@ -72,18 +64,15 @@ void snapshot_pack_head(uint8_t *page, struct snapshot_head *head)
     field_put_u64(&at, head->record_count);
     field_put_u32(&at, head->newest_type);
     field_put_u32(&at, head->level);
-    head->digest = digest_of(page, SNAPSHOT_FORMAT_VERSION);
-    at = page + DIGEST_AT_BYTES;
-    field_put_digest(&at, head->digest);
+    head->digest = seal_pack(page, MAGIC, SNAPSHOT_FORMAT_VERSION);
 }
 
 enum wal_status snapshot_unpack_head(const uint8_t *page, struct snapshot_head *out_head)
 {
-    uint32_t version = load_u32(page + sizeof MAGIC);
-    const uint8_t *at = page + DIGEST_AT_BYTES;
+    uint32_t version = load_u32(page + SEAL_VERSION_AT);
+    const uint8_t *at = page + SEAL_DIGEST_AT;
     *out_head = (struct snapshot_head){.digest = field_take_digest(&at)};
-    if (memcmp(page, MAGIC, sizeof MAGIC) != 0 ||
-        !field_same_digest(out_head->digest, digest_of(page, version))) {
+    if (!seal_is_intact(page, MAGIC)) {
         return WAL_DAMAGED;
     }
     if (version != SNAPSHOT_FORMAT_VERSION) {

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
+#include "fs/files.h"
 
 #include <consens/paxos.h>
 
@@ -114,6 +115,40 @@ static inline bool field_same_id(struct paxos_id left, struct paxos_id right)
 {
     return left.high == right.high && left.low == right.low;
 }
+
+/* ---- sealed pages ------------------------------------------------------------------ */
+
+// The superblock and the headers of segments and snapshots begin alike: a magic of 8 bytes, the
+// format version, and a digest of the body that is seeded by the version.
+enum { SEAL_VERSION_AT = 8, SEAL_DIGEST_AT = 16, SEAL_BODY_AT = 32 };
+
+static inline struct cs_digest seal_digest(const uint8_t *page)
+{
+    return digest_128(page + SEAL_BODY_AT, FILES_ALIGN_BYTES - SEAL_BODY_AT,
+                      load_u32(page + SEAL_VERSION_AT));
+}
+
+/* Call it when the body is complete. Returns the digest. */
+static inline struct cs_digest
+seal_pack(uint8_t *page, const uint8_t *magic, uint32_t version)
+{
+    memcpy(page, magic, SEAL_VERSION_AT);
+    store_u32(page + SEAL_VERSION_AT, version);
+    struct cs_digest digest = seal_digest(page);
+    uint8_t *at = page + SEAL_DIGEST_AT;
+    field_put_digest(&at, digest);
+    return digest;
+}
+
+/* True for any version, so that the caller can tell a newer format from damage. */
+static inline bool seal_is_intact(const uint8_t *page, const uint8_t *magic)
+{
+    const uint8_t *at = page + SEAL_DIGEST_AT;
+    return memcmp(page, magic, SEAL_VERSION_AT) == 0 &&
+           field_same_digest(field_take_digest(&at), seal_digest(page));
+}
+
+/* ---- text -------------------------------------------------------------------------- */
 
 struct id_text {
     char text[33];

@@ -42,8 +42,6 @@
 
 enum {
     NAME_DIGITS = 10,
-    DIGEST_AT_BYTES = 16,
-    DIGESTED_FROM_BYTES = 32,
     MEBIBYTE = 1024 * 1024,
 };
 
@@ -89,18 +87,10 @@ bool segment_parse_name(const char *name,
 
 /* ---- header ------------------------------------------------------------------------ */
 
-static struct cs_digest digest_of(const uint8_t *page, uint32_t version)
-{
-    size_t bytes = SEGMENT_HEADER_BYTES - DIGESTED_FROM_BYTES;
-    return digest_128(page + DIGESTED_FROM_BYTES, bytes, version);
-}
-
 void segment_pack_header(uint8_t *page, const struct segment_header *header)
 {
     memset(page, 0, SEGMENT_HEADER_BYTES);
-    memcpy(page, MAGIC, sizeof MAGIC);
-    store_u32(page + sizeof MAGIC, SEGMENT_FORMAT_VERSION);
-    uint8_t *at = page + DIGESTED_FROM_BYTES;
+    uint8_t *at = page + SEAL_BODY_AT;
     field_put_id(&at, header->incarnation);
     field_put_id(&at, header->cluster_id);
     field_put_u64(&at, header->number);
@@ -116,18 +106,15 @@ void segment_pack_header(uint8_t *page, const struct segment_header *header)
     field_put_chain(&at, header->chain);
     field_put_u64(&at, header->token);
     field_put_u64(&at, header->truncation_count);
-    at = page + DIGEST_AT_BYTES;
-    field_put_digest(&at, digest_of(page, SEGMENT_FORMAT_VERSION));
+    (void)seal_pack(page, MAGIC, SEGMENT_FORMAT_VERSION);
 }
 
 enum segment_status segment_unpack_header(const uint8_t *page, struct segment_header *out)
 {
     *out = (struct segment_header){0};
-    uint32_t version = load_u32(page + sizeof MAGIC);
-    const uint8_t *at = page + DIGEST_AT_BYTES;
-    struct cs_digest digest = field_take_digest(&at);
-    if (memcmp(page, MAGIC, sizeof MAGIC) != 0 ||
-        !field_same_digest(digest, digest_of(page, version))) {
+    uint32_t version = load_u32(page + SEAL_VERSION_AT);
+    const uint8_t *at = page + SEAL_BODY_AT;
+    if (!seal_is_intact(page, MAGIC)) {
         return SEGMENT_BAD;
     }
     if (version != SEGMENT_FORMAT_VERSION) {

@@ -57,8 +57,6 @@
 #include <stdlib.h>
 
 enum {
-    DIGEST_AT_BYTES = 16,
-    DIGESTED_FROM_BYTES = 32,
     STATE_AT_BYTES = 160,
     MEMBERS_AT_BYTES = 1700,
     HALF_COPIES = SUPERBLOCK_COPIES / 2,
@@ -77,12 +75,6 @@ struct copy {
 };
 
 /* ---- one copy ---------------------------------------------------------------------- */
-
-static struct cs_digest digest_of(const uint8_t *page, uint32_t version)
-{
-    size_t bytes = SUPERBLOCK_COPY_BYTES - DIGESTED_FROM_BYTES;
-    return digest_128(page + DIGESTED_FROM_BYTES, bytes, version);
-}
 
 /*
  * Higher versions make earlier releases refuse the directory. Version 2: they would let a learner
@@ -123,7 +115,7 @@ static bool unpack_state(const uint8_t *page, struct superblock *out)
     uint8_t state[RECORD_STATE_BYTES_MAX];
     memcpy(state, page + STATE_AT_BYTES, RECORD_STATE_BYTES);
     memcpy(state + RECORD_STATE_BYTES, page + MEMBERS_AT_BYTES, RECORD_MEMBERS_BYTES);
-    bool is_changed = load_u32(page + sizeof MAGIC) == SUPERBLOCK_CHANGE_VERSION;
+    bool is_changed = load_u32(page + SEAL_VERSION_AT) == SUPERBLOCK_CHANGE_VERSION;
     return record_unpack_state(
         view_of(state, is_changed ? sizeof state : RECORD_STATE_BYTES), &out->config,
         out->watermarks);
@@ -131,11 +123,8 @@ static bool unpack_state(const uint8_t *page, struct superblock *out)
 
 static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
 {
-    uint32_t version = version_of(superblock);
     memset(page, 0, SUPERBLOCK_COPY_BYTES);
-    memcpy(page, MAGIC, sizeof MAGIC);
-    store_u32(page + sizeof MAGIC, version);
-    uint8_t *at = page + DIGESTED_FROM_BYTES;
+    uint8_t *at = page + SEAL_BODY_AT;
     field_put_u64(&at, superblock->sequence);
     field_put_digest(&at, superblock->parent);
     field_put_id(&at, superblock->incarnation);
@@ -168,15 +157,12 @@ static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
     field_put_ballot(&at, superblock->adoption.accepted);
     field_put_u64(&at, superblock->adoption.length);
     CHECK(at == page + MEMBERS_AT_BYTES);
-    struct cs_digest digest = digest_of(page, version);
-    at = page + DIGEST_AT_BYTES;
-    field_put_digest(&at, digest);
-    return digest;
+    return seal_pack(page, MAGIC, version_of(superblock));
 }
 
 static bool unpack(const uint8_t *page, struct superblock *out)
 {
-    const uint8_t *at = page + DIGESTED_FROM_BYTES;
+    const uint8_t *at = page + SEAL_BODY_AT;
     *out = (struct superblock){.sequence = field_take_u64(&at)};
     out->parent = field_take_digest(&at);
     out->incarnation = field_take_id(&at);
@@ -213,13 +199,12 @@ static bool unpack(const uint8_t *page, struct superblock *out)
 
 static struct copy examine_copy(const uint8_t *page)
 {
-    const uint8_t *at = page + DIGEST_AT_BYTES;
-    struct copy copy = {.version = load_u32(page + sizeof MAGIC)};
+    const uint8_t *at = page + SEAL_DIGEST_AT;
+    struct copy copy = {.version = load_u32(page + SEAL_VERSION_AT)};
     copy.digest = field_take_digest(&at);
     copy.sequence = field_take_u64(&at);
     copy.parent = field_take_digest(&at);
-    copy.is_valid = memcmp(page, MAGIC, sizeof MAGIC) == 0 &&
-                    field_same_digest(copy.digest, digest_of(page, copy.version));
+    copy.is_valid = seal_is_intact(page, MAGIC);
     return copy;
 }
 
