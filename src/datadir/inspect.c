@@ -148,7 +148,7 @@ enum datadir_usage datadir_find_usage(const struct files *files, struct wal_reco
     if (config->started != 0 || out->core.length > out->base.slot) {
         return USAGE_STARTED;
     }
-    bool is_free = config->member_count == 0 ||
-                   field_same_id(config->incarnation[0], out->incarnation);
+    bool is_free =
+        config->member_count == 0 || id_equal(config->incarnation[0], out->incarnation);
     return is_free && out->damaged_places == 0 ? USAGE_NONE : USAGE_UNKNOWN;
 }

@@ -214,7 +214,7 @@ static bool is_superseded(struct work *work)
                    datadir_read_superblock(work->files, &current);
     inside.close_inside(inside.context);
     return is_read && (id_is_none(old.config.cluster_id) ||
-                       field_same_id(old.config.cluster_id, current.config.cluster_id));
+                       id_equal(old.config.cluster_id, current.config.cluster_id));
 }
 
 /* Marks the replaced files for deletion, or keeps them if they may have a write's only copy. */

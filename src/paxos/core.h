@@ -17,8 +17,6 @@
 bool ballot_is_none(struct paxos_ballot ballot);
 bool ballot_less(struct paxos_ballot left, struct paxos_ballot right);
 bool ballot_equal(struct paxos_ballot left, struct paxos_ballot right);
-bool id_equal(struct paxos_id left, struct paxos_id right);
-bool digest_equal(struct paxos_digest left, struct paxos_digest right);
 /* The largest slot that at least `quorum` of `count` slots reach. Sorts `slots`. */
 cs_slot quorum_slot(cs_slot *slots, uint32_t count, uint32_t quorum);
 

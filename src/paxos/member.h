@@ -1,5 +1,5 @@
 /*
- * member.h - sets of members, and a core's view of the other members for status output.
+ * member.h - sets of members, ids, and a core's view of the other members for status output.
  *
  * Thread: the core's caller.
  */
@@ -15,6 +15,16 @@ static inline bool mask_has(uint32_t mask, uint32_t seat)
 }
 
 uint32_t mask_count(uint32_t mask);
+
+static inline bool id_equal(struct paxos_id left, struct paxos_id right)
+{
+    return left.high == right.high && left.low == right.low;
+}
+
+static inline bool digest_equal(struct paxos_digest left, struct paxos_digest right)
+{
+    return left.high == right.high && left.low == right.low;
+}
 
 static inline bool id_is_none(struct paxos_id id)
 {

@@ -36,16 +36,6 @@ uint32_t mask_count(uint32_t mask)
     return count;
 }
 
-bool id_equal(struct paxos_id left, struct paxos_id right)
-{
-    return left.high == right.high && left.low == right.low;
-}
-
-bool digest_equal(struct paxos_digest left, struct paxos_digest right)
-{
-    return left.high == right.high && left.low == right.low;
-}
-
 uint32_t paxos_quorum_promise(uint32_t member_count)
 {
     return member_count / 2 + 1;

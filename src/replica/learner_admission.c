@@ -100,7 +100,7 @@ static uint32_t recall_verdict(const struct replica *replica,
     const struct ticket_verdict *verdict =
         &replica->learner_admission.verdicts[message->from];
     return replica->now_ms < verdict->until_ms &&
-                   field_same_id(verdict->incarnation, message->from_incarnation)
+                   id_equal(verdict->incarnation, message->from_incarnation)
                ? verdict->ticket
                : PAXOS_TICKET_NONE;
 }
@@ -118,7 +118,7 @@ static void hear_refusal(struct replica *replica, const struct paxos_roster *ros
 {
     struct learner_admission *admission = &replica->learner_admission;
     struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
-    if (!field_same_id(own, roster->config.cluster_id)) {
+    if (!id_equal(own, roster->config.cluster_id)) {
         return;
     }
     if (admission->refusal == PAXOS_TICKET_NONE ||

@@ -155,7 +155,7 @@ static bool chain_entries(struct replica *replica,
         entry->chain = chain = paxos_chain_next(chain, entry);
     }
     bool is_end = message->log.from + count == fault->last && fault->knows_after;
-    return !is_end || field_same_chain(chain, fault->after_chain);
+    return !is_end || digest_equal(chain, fault->after_chain);
 }
 
 /*
@@ -199,7 +199,7 @@ void log_repair_receive(struct replica *replica,
         ask_next(replica, repair->search.lacking);
         return;
     }
-    bool is_same = field_same_chain(message->log.from_chain, fault->before_chain);
+    bool is_same = digest_equal(message->log.from_chain, fault->before_chain);
     uint32_t count = is_same ? count_proven(replica, message) : 0;
     if (count == 0) {
         count = count_decided(replica, message);

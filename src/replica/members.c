@@ -54,8 +54,7 @@ static bool has_name(const struct card *card, uint64_t name)
 static bool is_authentic(const struct card *card, const struct paxos_route *route)
 {
     return !id_is_none(route->incarnation) &&
-           field_same_id(card->incarnation, route->incarnation) &&
-           has_name(card, route->name);
+           id_equal(card->incarnation, route->incarnation) && has_name(card, route->name);
 }
 
 /* The settings may name a relay, so their address stays unless the card is news against them. */
@@ -119,7 +118,7 @@ static bool review_trial(struct replica *replica, uint32_t seat)
         return false;
     }
     struct paxos_member member = paxos_member_of(replica->core, seat);
-    bool is_member = field_same_id(trial->card.incarnation, contact->directory);
+    bool is_member = id_equal(trial->card.incarnation, contact->directory);
     bool is_there = is_member && member.boot == trial->card.boot;
     if (is_there && member.is_answering) {
         trial->until_ms = replica->now_ms + TRIAL_MS;
@@ -307,7 +306,7 @@ static uint64_t find_stopped_boot(struct reader reader, const struct card *own)
     if (!reader_end(&reader)) {
         card_take(&reader, &card);
     }
-    return field_same_id(card.incarnation, own->incarnation) ? card.boot : 0;
+    return id_equal(card.incarnation, own->incarnation) ? card.boot : 0;
 }
 
 /* Returns false if the card is a claim, which the book does not get yet. */
@@ -319,7 +318,7 @@ static bool screen_own_card(struct replica *replica,
     uint32_t seat = message->from;
     struct contact *contact = &replica->members.contacts[seat];
     if (id_is_none(contact->directory) ||
-        !field_same_id(card->incarnation, contact->directory)) {
+        !id_equal(card->incarnation, contact->directory)) {
         return true;
     }
     const struct address_book *book = &replica->members.book;
@@ -340,7 +339,7 @@ static bool screen_own_card(struct replica *replica,
     bool is_dialed =
         strcmp(choose_address(book, seat, card), contact->address) == 0 ||
         (contact->uses_fallback && strcmp(card->peer, contact->address) == 0);
-    bool is_first = !field_same_id(book->cards[seat].incarnation, card->incarnation);
+    bool is_first = !id_equal(book->cards[seat].incarnation, card->incarnation);
     if (is_trusted &&
         (is_dialed || is_first || paxos_member_of(replica->core, seat).is_answering)) {
         return true;
@@ -355,7 +354,7 @@ static void take_cards(struct replica *replica, const struct paxos_message *mess
 {
     struct paxos_id cluster_id = paxos_latest_of(replica->core)->cluster_id;
     bool is_of_cluster = !id_is_none(cluster_id) &&
-                         field_same_id(message->roster.config.cluster_id, cluster_id);
+                         id_equal(message->roster.config.cluster_id, cluster_id);
     // The book of a clone may hold the cards of other clones.
     bool may_forward = paxos_trusts_roster(replica->core, message) &&
                        message->roster.config.is_guest == 0 &&
@@ -369,14 +368,14 @@ static void take_cards(struct replica *replica, const struct paxos_message *mess
         if (i == 0 &&
             (members_is_on_trial(replica, message->from) ||
              !paxos_member_of(replica->core, message->from).is_answering) &&
-            field_same_id(card.incarnation,
-                          replica->members.contacts[message->from].directory)) {
+            id_equal(card.incarnation,
+                     replica->members.contacts[message->from].directory)) {
             (void)learner_admission_find_update(replica, &card, card.peer);
         }
         if (i == 0 && !screen_own_card(replica, message, &card, &reader)) {
             return;
         }
-        if (i > 0 && field_same_id(card.incarnation, message->from_incarnation)) {
+        if (i > 0 && id_equal(card.incarnation, message->from_incarnation)) {
             continue; // the sender's card of its last run
         }
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -437,7 +436,7 @@ static bool follow_core(struct replica *replica, uint32_t seat)
     const struct paxos_route route = paxos_route_of(replica->core, seat);
     if (route.name == contact->route.name &&
         route.is_applicant == contact->route.is_applicant &&
-        field_same_id(route.incarnation, contact->route.incarnation)) {
+        id_equal(route.incarnation, contact->route.incarnation)) {
         bool is_over =
             contact->farewell_ms != 0 && replica->now_ms >= contact->farewell_ms;
         contact->farewell_ms = is_over ? 0 : contact->farewell_ms;
@@ -515,7 +514,7 @@ static bool has_left(struct contact *contact)
     if (!contact->route.is_applicant) {
         contact->directory = contact->route.incarnation;
     }
-    return !id_is_none(before) && !field_same_id(before, contact->directory);
+    return !id_is_none(before) && !id_equal(before, contact->directory);
 }
 
 /* The steps of each write and read. If a timer changes a contact in one, a later step sees that. */

@@ -15,7 +15,7 @@ static bool is_old_cluster_call(const struct replica *replica,
     // A restored cluster ignores all calls by itself.
     if (message->type != PAXOS_ROSTER || message->roster.is_reply != 0 ||
         own->started == 0 || settings->is_restored || id_is_none(other->cluster_id) ||
-        field_same_id(other->cluster_id, own->cluster_id)) {
+        id_equal(other->cluster_id, own->cluster_id)) {
         return false;
     }
     uint32_t seat = paxos_config_find(other, settings->names[settings->seat]);
@@ -28,7 +28,7 @@ static bool is_reply_of_successor(const struct replica *replica,
     const struct paxos_config *own = paxos_config_of(replica->core);
     return message->type == PAXOS_ROSTER && message->roster.is_reply != 0 &&
            own->started != 0 && !id_is_none(message->cluster_id) &&
-           !field_same_id(message->cluster_id, own->cluster_id) &&
+           !id_equal(message->cluster_id, own->cluster_id) &&
            message->from < PAXOS_MEMBERS_MAX &&
            paxos_config_voters(own) == 1u << message->from &&
            message->roster.name == own->name[message->from];

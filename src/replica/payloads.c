@@ -23,7 +23,7 @@ find(const struct payloads *payloads, cs_slot slot, struct paxos_digest digest)
 {
     struct stored_payload *stored = *chain_of(payloads, slot);
     while (stored != NULL &&
-           (stored->slot != slot || !field_same_chain(stored->digest, digest))) {
+           (stored->slot != slot || !digest_equal(stored->digest, digest))) {
         stored = stored->next;
     }
     return stored;
@@ -54,7 +54,7 @@ prune(struct payloads *payloads, cs_slot slot, const struct paxos_digest *in_log
             continue;
         }
         count++;
-        if (in_log == NULL || !field_same_chain(stored->digest, *in_log)) {
+        if (in_log == NULL || !digest_equal(stored->digest, *in_log)) {
             last = stored;
         }
     }

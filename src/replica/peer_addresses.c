@@ -58,10 +58,10 @@ bool peer_addresses_admit(struct replica *replica, const struct paxos_message *m
         return true;
     }
     uint64_t boot = paxos_member_of(replica->core, seat).boot;
-    bool is_clone = boot != 0 && message->boot > boot &&
-                    field_same_id(message->from_incarnation,
-                                  replica->members.contacts[seat].directory) &&
-                    lives_elsewhere(replica, seat);
+    bool is_clone =
+        boot != 0 && message->boot > boot &&
+        id_equal(message->from_incarnation, replica->members.contacts[seat].directory) &&
+        lives_elsewhere(replica, seat);
     replica->members.sender.kinship = is_clone ? KIN_CLONE : KIN_UNKNOWN;
     return !is_clone;
 }
@@ -76,7 +76,7 @@ static bool is_trusted_caller(const struct replica *replica,
         return route->name != 0 && message->to == replica->settings.core.seat &&
                paxos_move_of(replica->core, seat).is_silent;
     }
-    if (!field_same_id(message->from_incarnation, route->incarnation)) {
+    if (!id_equal(message->from_incarnation, route->incarnation)) {
         return false;
     }
     if (route->is_applicant) { // a copy of a directory could be a stray one (Z9)
@@ -93,7 +93,7 @@ void peer_addresses_note_message(struct replica *replica,
     struct paxos_id own = paxos_latest_of(replica->core)->cluster_id;
     bool is_roster = message->type == PAXOS_ROSTER;
     bool are_known = !id_is_none(own) && !id_is_none(message->cluster_id);
-    bool is_foreign = are_known && !field_same_id(own, message->cluster_id);
+    bool is_foreign = are_known && !id_equal(own, message->cluster_id);
     if (is_roster && paxos_is_reply(message)) {
         sender->kinship = is_foreign  ? KIN_FOREIGN
                           : are_known ? KIN_OF_CLUSTER

@@ -13,7 +13,7 @@ enum { HEARD_MS = 3000 }; // a cluster responds to the calls of each second
 
 static bool may_join(const struct rejoin *rejoin, struct paxos_id id)
 {
-    return id_is_none(rejoin->former) || field_same_id(id, rejoin->former) ||
+    return id_is_none(rejoin->former) || id_equal(id, rejoin->former) ||
            origin_is_restored_cluster(id);
 }
 
@@ -54,7 +54,7 @@ static void observe_as_member(struct rejoin *rejoin,
     if (roster->is_settled == 0) {
         return;
     }
-    if (field_same_id(id, paxos_config_of(core)->cluster_id)) {
+    if (id_equal(id, paxos_config_of(core)->cluster_id)) {
         rejoin->superseded_until_ms = 0;
     } else if (roster->is_reply != 0 && origin_is_restored_cluster(id) &&
                leaves_no_quorum(core, &roster->config)) {
@@ -98,7 +98,7 @@ bool rejoin_admits(struct rejoin *rejoin,
         observe_as_member(rejoin, core, &message->roster, now_ms);
     }
     if (rejoin_carries_mark(message) &&
-        field_same_id(message->cluster_id, paxos_config_of(core)->cluster_id)) {
+        id_equal(message->cluster_id, paxos_config_of(core)->cluster_id)) {
         rejoin->staying &= ~(1u << message->from);
         rejoin->staying |= (uint32_t)(message->ballot.node != 0) << message->from;
         rejoin->replied_until_ms[message->from] = now_ms + HEARD_MS / 2;

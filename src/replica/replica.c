@@ -204,11 +204,11 @@ static bool is_for_us(const struct replica *replica,
                       struct paxos_id cluster_id)
 {
     struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
-    bool has_cluster = own.high != 0 || own.low != 0;
+    bool has_cluster = !id_is_none(own);
     bool is_snapshot = replica->frame.kind == WIRE_SNAPSHOT_ASK ||
                        replica->frame.kind == WIRE_SNAPSHOT_PART;
     return (has_cluster || (is_snapshot && replica->settings.rank != NULL)) &&
-           field_same_id(cluster_id, own) && to == replica->settings.core.seat &&
+           id_equal(cluster_id, own) && to == replica->settings.core.seat &&
            mask_has(replica->view.peers, from);
 }
 

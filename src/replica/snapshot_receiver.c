@@ -175,7 +175,7 @@ static void finish(struct replica *replica, const struct snapshot_head *head)
     struct paxos_id own = replica->takeover.has_fetched
                               ? replica->takeover.wanted
                               : paxos_config_of(replica->core)->cluster_id;
-    bool is_ours = field_same_id(head->cluster_id, own);
+    bool is_ours = id_equal(head->cluster_id, own);
     receiver->slot = 0;
     if (!is_ours || !would_help(replica, head->slot)) {
         receiver->least = head->slot + 1;

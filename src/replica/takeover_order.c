@@ -62,9 +62,8 @@ void takeover_order_tick(struct replica *replica)
     send_own(replica);
     // A Config may have arrived since the choice. A tick without a wanted origin cancels the
     // transfer of another one.
-    bool fetches =
-        !id_is_none(order->chosen) && config->member_count == 0 &&
-        (id_is_none(order->wanted) || field_same_id(order->chosen, order->wanted));
+    bool fetches = !id_is_none(order->chosen) && config->member_count == 0 &&
+                   (id_is_none(order->wanted) || id_equal(order->chosen, order->wanted));
     order->wanted = fetches ? order->chosen : (struct paxos_id){0};
     order->has_fetched |= fetches;
 }

@@ -64,8 +64,7 @@ void peer_facts_take_config(struct peer_facts *known,
     facts[DISK_CONFIG] = config->member_count > 0;
     facts[DISK_STARTED] = config->started != 0;
     facts[DISK_RESTORED] = origin_is_one(origin);
-    facts[DISK_LOST] =
-        facts[SET_RECOVER] && field_same_id(config->cluster_id, lost_id(known));
+    facts[DISK_LOST] = facts[SET_RECOVER] && id_equal(config->cluster_id, lost_id(known));
     facts[DISK_RECOVERED] = origin_is_successor(config->cluster_id, lost_id(known));
     facts[DISK_GROWN] = config->generation > RECOVERY_GENERATION;
     facts[SEAT_LEARNER] = config->is_guest != 0;
@@ -144,7 +143,7 @@ static void hear_members(struct peer_facts *known,
         }
         const struct survivor_log other = log_of(core, seat);
         bool is_member = sights[seat].is_seen && !sights[seat].is_guest &&
-                         field_same_id(id, known->cluster_id);
+                         id_equal(id, known->cluster_id);
         present |= (uint32_t)is_member << seat;
         empty |= (uint32_t)(sights[seat].is_seen && (id_is_none(id) || id_is_awaited(id)))
                  << seat;
@@ -206,7 +205,7 @@ static void hear_clusters(struct peer_facts *known,
     bool *facts = known->start.facts;
     const struct paxos_news news = paxos_news_of(replica_core(replica));
     const struct paxos_id own = known->cluster_id;
-    bool is_other = !id_is_none(news.foreign_id) && !field_same_id(news.foreign_id, own);
+    bool is_other = !id_is_none(news.foreign_id) && !id_equal(news.foreign_id, own);
     known->other = is_other ? news.foreign_id : known->other;
     facts[PEERS_SUCCESSOR] = origin_is_successor(news.foreign_id, own);
     facts[PEERS_REPLACED] = facts[PEERS_SUCCESSOR] && news.is_reply &&
@@ -301,8 +300,7 @@ static void hear_founders(struct peer_facts *known,
         }
         unseen &= ~(1u << seat);
         known->unwilling &= ~((uint32_t)origin_is_one(id) << seat);
-        has_replaced |=
-            !field_same_id(sights[seat].incarnation, config->incarnation[seat]);
+        has_replaced |= !id_equal(sights[seat].incarnation, config->incarnation[seat]);
         facts[PEERS_DATA] |=
             !origin_is_one(id) && !id_is_none(id) && !sights[seat].names_us;
     }

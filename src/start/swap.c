@@ -72,7 +72,7 @@ uint32_t swap_compare(const struct wire_rank *all,
     facts[RANKS_CONFLICT] = facts[RANKS_ALL] && has_conflict(all, count, best);
     facts[RANKS_OWN] = best == &all[own];
     facts[RANKS_NEWER] = is_newer(best, &all[own]);
-    facts[RANKS_SAME] = field_same_id(best->origin, all[own].origin);
+    facts[RANKS_SAME] = id_equal(best->origin, all[own].origin);
     facts[RANKS_PARTIAL] = !best->is_whole;
     facts[RANKS_RESTORED] = best->term == 0;
     return (uint32_t)(best - all);
@@ -133,13 +133,13 @@ hear_peer(struct swap *swap, const struct replica *replica, uint32_t seat, bool 
         swap->silent |= 1u << seat;
     } else if (sight.names_us ||
                (config->member_count > 0 &&
-                field_same_id(sight.incarnation, config->incarnation[seat]))) {
+                id_equal(sight.incarnation, config->incarnation[seat]))) {
         return; // the Config is in transit
     } else if (origin_is_takeover(id)) {
         facts[SWAP_WAITING] = true;
         facts[SWAP_SPLIT] |= replica_takeover_order(replica)->heard[seat].term > 0;
         if (config->started != 0 ||
-            !field_same_id(id, replica_settings_of(replica)->core.origin)) {
+            !id_equal(id, replica_settings_of(replica)->core.origin)) {
             describe_import(replica, seat, id, &swap->data);
         }
     } else if (id_is_none(id) || origin_is_one(id)) {

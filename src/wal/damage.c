@@ -98,13 +98,12 @@ static bool find_kept(const struct wal_scan *scan,
     bool is_longer = later->length > before->length;
     if (resume->knows_truncations &&
         later->truncation_count == before->truncation_count &&
-        (is_longer ||
-         (is_same_length && field_same_chain(later->chain, before->chain)))) {
+        (is_longer || (is_same_length && digest_equal(later->chain, before->chain)))) {
         return true;
     }
     struct paxos_digest chain = {0};
     if (tail_chain_of(scan->tail, later->length, &chain) &&
-        field_same_chain(chain, later->chain)) {
+        digest_equal(chain, later->chain)) {
         *out_kept = later->length;
         *out_chain = chain;
         return true;

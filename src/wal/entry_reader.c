@@ -331,7 +331,7 @@ static enum wal_status take_checked(struct cursor *cursor,
     cs_slot failed = status == WAL_OK ? wanted : failed_slot(cursor);
     bool is_right =
         previous == NULL ||
-        field_same_chain(paxos_chain_next(*previous, &out->entry), out->entry.chain);
+        digest_equal(paxos_chain_next(*previous, &out->entry), out->entry.chain);
     if (status == WAL_OK && !is_right) {
         status = fail_damaged(cursor->wal, cursor);
     }

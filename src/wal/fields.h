@@ -10,8 +10,7 @@
 #include "base/bytes.h"
 #include "base/digest.h"
 #include "fs/files.h"
-
-#include <consens/paxos.h>
+#include "paxos/member.h"
 
 #include <stdio.h>
 
@@ -101,17 +100,7 @@ static inline struct paxos_ballot field_take_ballot(const uint8_t **at)
 
 /* ---- comparisons ------------------------------------------------------------------- */
 
-static inline bool field_same_chain(struct paxos_digest left, struct paxos_digest right)
-{
-    return left.high == right.high && left.low == right.low;
-}
-
 static inline bool field_same_digest(struct cs_digest left, struct cs_digest right)
-{
-    return left.high == right.high && left.low == right.low;
-}
-
-static inline bool field_same_id(struct paxos_id left, struct paxos_id right)
 {
     return left.high == right.high && left.low == right.low;
 }

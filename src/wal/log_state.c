@@ -39,8 +39,7 @@ entries_follow(const struct record *record, struct paxos_digest *chain, bool *is
     struct paxos_entry entry = {0};
     struct cs_view payload = {0};
     while (record_take_entry(&cursor, &entry, &payload)) {
-        if (*is_known &&
-            !field_same_chain(paxos_chain_next(*chain, &entry), entry.chain)) {
+        if (*is_known && !digest_equal(paxos_chain_next(*chain, &entry), entry.chain)) {
             return false;
         }
         *chain = entry.chain;
@@ -58,7 +57,7 @@ static bool chains_follow(const struct log_state *state, const struct record *re
                                               : persist->first_slot == state->length + 1;
     struct paxos_digest chain = state->chain;
     return entries_follow(record, &chain, &is_known) &&
-           (!is_known || field_same_chain(chain, persist->chain));
+           (!is_known || digest_equal(chain, persist->chain));
 }
 
 /* Copies config and watermarks, if the record has them. False if they are invalid. */

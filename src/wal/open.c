@@ -49,8 +49,7 @@ static enum wal_status check_no_gap(struct wal *wal, const struct catalog *catal
 
 static enum wal_status format_directory(struct wal *wal)
 {
-    CHECK(wal->settings.fresh_incarnation.high != 0 ||
-          wal->settings.fresh_incarnation.low != 0);
+    CHECK(!id_is_none(wal->settings.fresh_incarnation));
     wal->superblock = (struct superblock){.incarnation = wal->settings.fresh_incarnation};
     int error = superblock_make(&wal->superblock_file, &wal->superblock);
     if (error == ENOSPC || error == EDQUOT) {
@@ -150,8 +149,8 @@ static void prefer_superblock(struct wal *wal)
         return;
     }
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (field_same_id(state->config.incarnation[seat],
-                          superblock->config.incarnation[seat])) {
+        if (id_equal(state->config.incarnation[seat],
+                     superblock->config.incarnation[seat])) {
             raise_watermark(&state->watermarks[seat], &superblock->watermarks[seat]);
         } else {
             state->watermarks[seat] = superblock->watermarks[seat];
@@ -306,7 +305,7 @@ static void describe(struct wal *wal, struct wal_recovery *out)
 {
     const struct log_state *state = &wal->state;
     struct paxos_id member = wal->superblock.member;
-    bool has_member = member.high != 0 || member.low != 0;
+    bool has_member = !id_is_none(member);
     out->incarnation = has_member ? member : wal->superblock.incarnation;
     out->boot = wal->boot;
     out->core.config = state->config;

@@ -69,7 +69,7 @@ enum wal_status scan_read_next_header(struct wal_scan *scan,
             scan->reader.name);
     }
     if (header_status == SEGMENT_VALID &&
-        !field_same_id(out_header->incarnation, scan->wal->superblock.incarnation)) {
+        !id_equal(out_header->incarnation, scan->wal->superblock.incarnation)) {
         return wal_set_error(
             scan->wal, WAL_DAMAGED,
             "%s belongs to the log of another node: it is in the wrong directory. "
@@ -142,8 +142,7 @@ static bool apply_records(const struct found *found, struct log_state *after)
         after->promised = header->promised;
     }
     return rest.bytes == 0 && count == header->record_count &&
-           after->length == header->length &&
-           field_same_chain(after->chain, header->chain) &&
+           after->length == header->length && digest_equal(after->chain, header->chain) &&
            after->token == header->token &&
            after->truncation_count == header->truncation_count &&
            paxos_ballot_compare(after->promised, header->promised) == 0 &&
@@ -156,7 +155,7 @@ bool scan_is_next_block(const struct wal_scan *scan, const struct block_header *
     return header->number == wal->block + 1 &&
            field_same_digest(header->previous, wal->digest) &&
            header->length_before == wal->state.length &&
-           field_same_chain(header->chain_before, wal->state.chain);
+           digest_equal(header->chain_before, wal->state.chain);
 }
 
 /* Examines scan->offset alone, ignoring later data. */

@@ -206,7 +206,7 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
         struct paxos_id member = config->incarnation[wal_find_seat(wal, config)];
         config->is_guest = 0;
         wal->superblock.member = member;
-        if (field_same_id(member, wal->superblock.incarnation)) {
+        if (id_equal(member, wal->superblock.incarnation)) {
             wal->superblock.member = (struct paxos_id){0}; // means: the incarnation
         }
         return WAL_OK;

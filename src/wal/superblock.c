@@ -84,15 +84,15 @@ struct copy {
  */
 static uint32_t version_of(const struct superblock *superblock)
 {
-    bool has_learners = superblock->config.is_guest != 0 ||
-                        superblock->member.high != 0 || superblock->member.low != 0;
+    bool has_learners =
+        superblock->config.is_guest != 0 || !id_is_none(superblock->member);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         has_learners = has_learners || superblock->config.named[seat] != 0;
     }
     if (superblock->config.generation > 0) {
         return SUPERBLOCK_CHANGE_VERSION;
     }
-    if (!field_same_id(superblock->base.origin, (struct paxos_id){0})) {
+    if (!id_is_none(superblock->base.origin)) {
         return SUPERBLOCK_ORIGIN_VERSION;
     }
     if (superblock->base.slot > 0) {

@@ -33,7 +33,7 @@ static bool same_persist(const struct paxos_persist *left,
     return left->kind == right->kind && left->token == right->token &&
            left->first_slot == right->first_slot &&
            left->entry_count == right->entry_count && left->decided == right->decided &&
-           left->length == right->length && field_same_chain(left->chain, right->chain) &&
+           left->length == right->length && digest_equal(left->chain, right->chain) &&
            paxos_ballot_compare(left->promised, right->promised) == 0 &&
            paxos_ballot_compare(left->accepted, right->accepted) == 0;
 }

@@ -76,7 +76,7 @@ static bool is_same_backup(const struct log_position *one,
                            const struct log_position *other)
 {
     return one->is_backup && other->is_backup && one->length == other->length &&
-           field_same_chain(one->head.chain, other->head.chain) &&
+           digest_equal(one->head.chain, other->head.chain) &&
            field_same_digest(one->head.state, other->head.state);
 }
 

@@ -219,10 +219,10 @@ read_backup(struct rotation *rotation, const char *name, struct old_backup *out)
     struct snapshot_reader reader;
     snapshot_file_init(&file, path.text);
     bool is_open = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK;
-    if (is_open && field_same_id(rotation->cluster_id, (struct paxos_id){0})) {
+    if (is_open && id_is_none(rotation->cluster_id)) {
         rotation->cluster_id = reader.head.cluster_id;
     }
-    bool is_ours = is_open && field_same_id(reader.head.cluster_id, rotation->cluster_id);
+    bool is_ours = is_open && id_equal(reader.head.cluster_id, rotation->cluster_id);
     enum contents own =
         is_ours && rotation->best < LASTING_KEYS ? find_contents(&reader) : NO_KEYS;
     snapshot_reader_close(&reader);

@@ -102,7 +102,7 @@ static void take_listing(struct engine *engine, const struct inquiry *inquiry)
     if (id_is_none(listing->cluster_id)) {
         return;
     }
-    if (!id_is_none(own_id) && !field_same_id(listing->cluster_id, own_id)) {
+    if (!id_is_none(own_id) && !id_equal(listing->cluster_id, own_id)) {
         if (!engine->discovery.is_foreign_logged) {
             log_line(
                 LOG_LEVEL_WARN,

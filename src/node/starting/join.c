@@ -226,9 +226,9 @@ static enum merit judge(enum fetch_outcome outcome,
     if (id_is_none(wanted)) {
         return listing->level >= LEVEL_MEMBERS ? WANTED : SECOND_BEST;
     }
-    return field_same_id(listing->cluster_id, wanted) ? WANTED
-           : listing->is_restored                     ? SECOND_BEST
-                                                      : FOREIGN;
+    return id_equal(listing->cluster_id, wanted) ? WANTED
+           : listing->is_restored                ? SECOND_BEST
+                                                 : FOREIGN;
 }
 
 enum fetch_outcome join_ask(const struct settings *settings,

@@ -132,7 +132,7 @@ void membership_ask_url(struct member_index_sources *sources,
         id_is_none(listing.cluster_id)) {
         return;
     }
-    facts[URL_OTHER] = !field_same_id(listing.cluster_id, config->cluster_id);
+    facts[URL_OTHER] = !id_equal(listing.cluster_id, config->cluster_id);
     facts[URL_WIPED] = is_wiped_member(config, &listing);
     facts[URL_RESTORED] = listing.is_restored;
     facts[URL_SUCCESSOR] = origin_is_successor(listing.cluster_id, config->cluster_id);

@@ -98,9 +98,8 @@ static bool is_learner(const struct paxos_config *config, struct paxos_id incarn
 {
     bool is_waiting = config->is_guest != 0;
     for (uint32_t seat = 0; seat < config->member_count; seat++) {
-        is_waiting = is_waiting || ((config->learners >> seat & 1u) != 0 &&
-                                    config->incarnation[seat].high == incarnation.high &&
-                                    config->incarnation[seat].low == incarnation.low);
+        is_waiting = is_waiting || (mask_has(config->learners, seat) &&
+                                    id_equal(config->incarnation[seat], incarnation));
     }
     return is_waiting;
 }

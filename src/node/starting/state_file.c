@@ -16,8 +16,7 @@ static bool belongs_to_log(const struct snapshot_head *head,
     const struct wal_base *base = &recovery->base;
     struct paxos_id writer =
         origin_is_one(base->origin) ? base->origin : recovery->core.config.cluster_id;
-    return field_same_chain(head->chain, base->chain) &&
-           field_same_id(head->cluster_id, writer);
+    return digest_equal(head->chain, base->chain) && id_equal(head->cluster_id, writer);
 }
 
 struct kv *state_file_read(struct snapshot_reader *reader, struct error *error)

@@ -85,16 +85,15 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
                : is_alike                               ? MEMBER
                                                         : AWAITING;
     }
-    bool is_empty = field_same_id(sight.cluster_id, (struct paxos_id){0});
+    bool is_empty = id_is_none(sight.cluster_id);
     bool is_restored = origin_is_one(sight.cluster_id);
     // An empty learner does not know the id of its cluster yet.
-    bool is_ours = survey->has_config
-                       ? field_same_id(sight.cluster_id, config->cluster_id)
-                       : survey->is_learner;
+    bool is_ours = survey->has_config ? id_equal(sight.cluster_id, config->cluster_id)
+                                      : survey->is_learner;
     if (!is_empty && !is_restored && is_ours) {
         return sight.is_guest ? COPY : MEMBER;
     }
-    if (sight.names_us || field_same_id(sight.incarnation, config->incarnation[seat])) {
+    if (sight.names_us || id_equal(sight.incarnation, config->incarnation[seat])) {
         return MEMBER; // the Config is in transit
     }
     if (is_empty) {
