@@ -54,6 +54,17 @@ void socket_dealer_close(void *socket, int poll)
     }
 }
 
+bool socket_send_message(void *socket, zmq_msg_t *message)
+{
+    while (zmq_msg_send(message, socket, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            (void)zmq_msg_close(message);
+            return false;
+        }
+    }
+    return true;
+}
+
 /*
  * libzmq calls this on the thread that closes the message. ThreadSanitizer cannot see that
  * handover.
@@ -72,13 +83,7 @@ bool socket_send_buffer(void *socket, struct cs_buffer *buffer)
     CHECK(zmq_msg_init_data(&message, buffer->data, buffer->bytes, free_sent, NULL) == 0);
     TSAN_HAND_OVER(buffer->data);
     *buffer = (struct cs_buffer){0};
-    while (zmq_msg_send(&message, socket, ZMQ_DONTWAIT) < 0) {
-        if (errno != EINTR) {
-            (void)zmq_msg_close(&message);
-            return false;
-        }
-    }
-    return true;
+    return socket_send_message(socket, &message);
 }
 
 void bind_error_format(const char *what,

@@ -48,6 +48,8 @@ socket_dealer_open(void *zmq_context, const char *endpoint, int poll, void *even
 /* Call it before closing `poll`. Accepts NULL. */
 void socket_dealer_close(void *socket, int poll);
 
+/* Sends without blocking. Takes the message, even if it fails. */
+bool socket_send_message(void *socket, zmq_msg_t *message);
 /* Sends without a copy and without blocking. Takes the buffer's memory, even if it fails. */
 bool socket_send_buffer(void *socket, struct cs_buffer *buffer);
 

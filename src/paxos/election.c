@@ -95,9 +95,6 @@ static bool is_phase_one_stalled(const struct paxos_core *core)
 /* A leader or preparing node is happy while a quorum supports its ballot (E2). */
 static bool is_candidate_happy(const struct paxos_core *core)
 {
-    if (core->role == PAXOS_PREPARING && is_phase_one_stalled(core)) {
-        return false;
-    }
     uint32_t support = 1u << core->settings.seat;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
@@ -135,6 +132,7 @@ static void judge_happiness(struct paxos_core *core)
                  ballot_equal(core->promised, election->my_ballot);
     election->is_happy = leads ? is_candidate_happy(core) : is_follower_happy(core);
     if (leads && core->role == PAXOS_PREPARING && is_phase_one_stalled(core)) {
+        election->is_happy = false;
         uint64_t others =
             mask_count(known_members_voters(core) & known_members_peers(core));
         election->back_off_until_ms = core->now_ms + others * core->settings.stall_ms;

@@ -132,13 +132,7 @@ bool dealer_send_shared(void *dealer, struct shared *bytes)
     CHECK(zmq_msg_init_data(&message, data, view.bytes, release_sent,
                             shared_retain(bytes)) == 0);
     TSAN_HAND_OVER(bytes);
-    while (zmq_msg_send(&message, dealer, ZMQ_DONTWAIT) < 0) {
-        if (errno != EINTR) {
-            (void)zmq_msg_close(&message);
-            return false;
-        }
-    }
-    return true;
+    return socket_send_message(dealer, &message);
 }
 
 /* An event has two parts: number and value, then the address. */
