@@ -47,17 +47,11 @@ shared_adopt(struct cs_view bytes, void (*free_owner)(void *owner), void *owner)
 
 struct shared *shared_take_buffer(struct cs_buffer *buffer)
 {
-    return shared_take_tail(buffer, 0);
-}
-
-/* Takes over the buffer's memory, so that unused room before `start` costs no copy. */
-struct shared *shared_take_tail(struct cs_buffer *buffer, size_t start)
-{
     size_t bytes = buffer->bytes;
-    CHECK(bytes > start);
+    CHECK(bytes > 0);
     uint8_t *data = alloc_resize(buffer->data, bytes); // frees the unused capacity
     *buffer = (struct cs_buffer){0};
-    return shared_adopt(view_of(data + start, bytes - start), free, data);
+    return shared_adopt(view_of(data, bytes), free, data);
 }
 
 void shared_charge(struct shared *shared)

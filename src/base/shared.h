@@ -14,8 +14,6 @@ struct shared;
 struct shared *shared_copy(struct cs_view bytes);
 /* Takes the memory of a buffer that is not empty, and leaves the buffer zeroed. */
 struct shared *shared_take_buffer(struct cs_buffer *buffer);
-/* The same, but the result has only the bytes from `start` on. */
-struct shared *shared_take_tail(struct cs_buffer *buffer, size_t start);
 /* Takes bytes that stay valid until the last release calls `free_owner(owner)`. */
 struct shared *
 shared_adopt(struct cs_view bytes, void (*free_owner)(void *owner), void *owner);

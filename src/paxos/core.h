@@ -193,8 +193,7 @@ enum member_health {       // in rising order
 enum member_health member_health_of(const struct paxos_core *core, uint32_t seat);
 /* Mask of the members that are at least this fit. */
 uint32_t member_health_find(const struct paxos_core *core, enum member_health least);
-/* True if it replies to heartbeats; and if it would promise, too. */
-bool member_health_is_running(const struct paxos_core *core, uint32_t seat);
+/* True if it replies to heartbeats and would promise. */
 bool member_health_is_voting(const struct paxos_core *core, uint32_t seat);
 /* True if this node's disk is full or stuck. */
 bool member_health_is_blocked(const struct paxos_core *core);

@@ -64,7 +64,7 @@ static bool is_gated(const struct paxos_core *core, uint32_t seat)
 }
 
 /* While a round waits for a distant peer (E9) there are no heartbeats, so any message counts. */
-bool member_health_is_running(const struct paxos_core *core, uint32_t seat)
+static bool is_running(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
     uint64_t until_ms = peer->heard_ms + HELLO_OPEN_MS + core->settings.resend_ms;
@@ -74,7 +74,7 @@ bool member_health_is_running(const struct paxos_core *core, uint32_t seat)
 
 bool member_health_is_voting(const struct paxos_core *core, uint32_t seat)
 {
-    return member_health_is_running(core, seat) && !is_gated(core, seat);
+    return is_running(core, seat) && !is_gated(core, seat);
 }
 
 /* Acks arrive sooner than heartbeats. */
@@ -152,7 +152,7 @@ uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat)
                                                 : core->peers[seat].reply.abstains != 0;
     uint32_t reported = find_reported(core, seat);
     bool is_mild = reported == PAXOS_TROUBLE_NONE || reported == PAXOS_TROUBLE_SMALL;
-    if (!member_health_is_running(core, seat)) {
+    if (!is_running(core, seat)) {
         return PAXOS_TROUBLE_DOWN;
     }
     if (is_gated(core, seat) && is_mild) {
@@ -222,7 +222,7 @@ static bool is_full(const struct paxos_core *core, uint32_t seat)
     return seat == core->settings.seat
                ? core->disk.is_full
                : core->peers[seat].reply.trouble == PAXOS_TROUBLE_FULL &&
-                     member_health_is_running(core, seat);
+                     is_running(core, seat);
 }
 
 bool paxos_lacks_space(const struct paxos_core *core)

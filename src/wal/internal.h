@@ -103,12 +103,6 @@ void wal_drop_log_files(struct wal *wal, uint64_t count);
 const struct log_file *wal_log_file(const struct wal *wal, uint64_t number);
 
 /*
- * Writes the header of the next ready segment and renames it to log-N. WAL_FULL: none is ready, or
- * it cannot be opened now; the log stays usable.
- */
-enum wal_status wal_next_segment(struct wal *wal);
-
-/*
  * Determines the readable slots: those after the base, and the contiguous range before them. Lost
  * slots up to the base are forgotten, because the snapshot covers them.
  */

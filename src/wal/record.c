@@ -76,7 +76,8 @@ bool record_writes_slots(uint32_t kind)
 
 /* ---- packing ----------------------------------------------------------------------- */
 
-size_t record_state_bytes(const struct paxos_config *config)
+/* RECORD_STATE_BYTES until the first change of members, then RECORD_STATE_BYTES_MAX. */
+static size_t measure_state(const struct paxos_config *config)
 {
     return config->generation > 0 ? RECORD_STATE_BYTES_MAX : RECORD_STATE_BYTES;
 }
@@ -114,7 +115,7 @@ size_t record_prefix_bytes(const struct paxos_persist *persist,
                            const struct paxos_config *config)
 {
     return RECORD_HEAD_BYTES + (size_t)persist->entry_count * RECORD_ENTRY_BYTES +
-           (record_has_state(persist->kind) ? record_state_bytes(config) : 0);
+           (record_has_state(persist->kind) ? measure_state(config) : 0);
 }
 
 size_t record_pack_prefix(uint8_t *to,
@@ -133,7 +134,7 @@ size_t record_pack_prefix(uint8_t *to,
     }
     size_t bytes = aligned(exact);
     CHECK(bytes <= UINT32_MAX);
-    size_t state_bytes = has_state ? record_state_bytes(config) : 0;
+    size_t state_bytes = has_state ? measure_state(config) : 0;
     uint8_t *at = put_head(to, persist, bytes, state_bytes);
     if (has_state) {
         record_pack_state(at, config, watermarks);

@@ -88,9 +88,7 @@ bool record_take_entry(struct record_cursor *cursor,
                        struct paxos_entry *out_entry,
                        struct cs_view *out_payload);
 
-/* RECORD_STATE_BYTES until the first change of members, then RECORD_STATE_BYTES_MAX. */
-size_t record_state_bytes(const struct paxos_config *config);
-/* Packs config and watermarks into that many bytes, also for the superblock. */
+/* Packs config and watermarks into at most RECORD_STATE_BYTES_MAX, also for the superblock. */
 void record_pack_state(uint8_t *to,
                        const struct paxos_config *config,
                        const struct paxos_watermark *watermarks);

@@ -157,7 +157,11 @@ static enum wal_status begin_segment(struct wal *wal, struct wal_segment *next)
     return error == 0 ? close_segment(wal) : wal_fail(wal, "begin segment", log, error);
 }
 
-enum wal_status wal_next_segment(struct wal *wal)
+/*
+ * Writes the header of the next ready segment and renames it to log-N. WAL_FULL: none is ready, or
+ * it cannot be opened now; the log stays usable.
+ */
+static enum wal_status next_segment(struct wal *wal)
 {
     enum wal_status status = preallocation_ensure(wal);
     if (status == WAL_OK) {
@@ -215,7 +219,7 @@ enum wal_status wal_write_block(struct wal *wal,
 {
     size_t bytes = block_disk_bytes(plan->body_bytes);
     if (wal->segment.bytes - wal->segment.offset < bytes) {
-        enum wal_status status = wal_next_segment(wal);
+        enum wal_status status = next_segment(wal);
         if (status != WAL_OK) {
             return status;
         }

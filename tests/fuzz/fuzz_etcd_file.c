@@ -16,6 +16,7 @@
 #include "kv/auth/accounts.h"
 #include "kv/records/load.h"
 #include "kv/records/save.h"
+#include "kv/state.h"
 #include "unit/support/bolt_file.h"
 
 #include <sys/mman.h>
@@ -65,7 +66,7 @@ static void check_state(struct kv *kv, const struct survey *survey)
     CHECK(kv_forgotten_revision(loaded) + 1 >= survey->compaction_mark);
     CHECK(kv_auth_is_enabled(loaded) == survey->is_protected &&
           kv_account_count(loaded) == survey->users.count &&
-          kv_role_count(loaded) == survey->roles.count);
+          loaded->accounts.role_count == survey->roles.count);
     kv_destroy(&loaded);
     buffer_fini(&records);
 }

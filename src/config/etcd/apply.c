@@ -22,11 +22,12 @@ enum {
 
 static const int64_t NS_PER_MS = 1000000;
 
-bool as_etcd_copy(const struct as_etcd_raw_settings *raw,
-                  const char *name,
-                  const char *text,
-                  char out_text[AS_ETCD_TEXT_BYTES],
-                  struct error *out_error)
+/* Copies a text that must fit. `name` is the setting from which it came. */
+static bool copy_fitting(const struct as_etcd_raw_settings *raw,
+                         const char *name,
+                         const char *text,
+                         char out_text[AS_ETCD_TEXT_BYTES],
+                         struct error *out_error)
 {
     if (strlen(text) >= AS_ETCD_TEXT_BYTES) {
         return error_set(out_error, "%s has more than %d characters",
@@ -41,7 +42,7 @@ static bool copy(const struct as_etcd_raw_settings *raw,
                  char out_text[AS_ETCD_TEXT_BYTES],
                  struct error *out_error)
 {
-    return as_etcd_copy(raw, name, as_etcd_text(raw, name), out_text, out_error);
+    return copy_fitting(raw, name, as_etcd_text(raw, name), out_text, out_error);
 }
 
 // The result has no white space and no empty items.
@@ -132,7 +133,7 @@ static bool take_directories(const struct as_etcd_raw_settings *raw,
     const char *directory = as_etcd_text(raw, "data-dir");
     (void)snprintf(preset, sizeof preset, "%.300s.etcd",
                    name[0] != '\0' ? name : "default");
-    if (!as_etcd_copy(raw, "data-dir", directory[0] != '\0' ? directory : preset,
+    if (!copy_fitting(raw, "data-dir", directory[0] != '\0' ? directory : preset,
                       etcd->directory, out_error) ||
         !copy(raw, "wal-dir", etcd->wal_directory, out_error)) {
         return false;
@@ -148,7 +149,7 @@ static bool take_directories(const struct as_etcd_raw_settings *raw,
     }
     (void)snprintf(settings->data_directory, sizeof settings->data_directory,
                    "%s/member/consens", etcd->directory);
-    return as_etcd_copy(raw, "data-dir", settings->data_directory, settings->data,
+    return copy_fitting(raw, "data-dir", settings->data_directory, settings->data,
                         out_error);
 }
 
@@ -171,7 +172,7 @@ static bool take_secret(const struct as_etcd_raw_settings *raw,
         (void)snprintf(path, sizeof path, "%.*sconsens.secret",
                        slash != NULL ? (int)(slash - key) + 1 : 0, key);
     }
-    return as_etcd_copy(raw, "peer-key-file", path, etcd->default_secret, out_error);
+    return copy_fitting(raw, "peer-key-file", path, etcd->default_secret, out_error);
 }
 
 /* ---- TLS ---- */
@@ -239,9 +240,9 @@ static bool take_auto_tls(const struct as_etcd_raw_settings *raw,
     (void)snprintf(certificate, sizeof certificate, "%s/fixtures/client/cert.pem",
                    etcd->directory);
     (void)snprintf(key, sizeof key, "%s/fixtures/client/key.pem", etcd->directory);
-    return as_etcd_copy(raw, "data-dir", certificate, settings->tls_certificate,
+    return copy_fitting(raw, "data-dir", certificate, settings->tls_certificate,
                         out_error) &&
-           as_etcd_copy(raw, "data-dir", key, settings->tls_key, out_error);
+           copy_fitting(raw, "data-dir", key, settings->tls_key, out_error);
 }
 
 static bool take_tls(const struct as_etcd_raw_settings *raw,
@@ -285,7 +286,7 @@ static bool take_cluster(const struct as_etcd_raw_settings *raw,
     if (!settings->is_join && state[0] != '\0' && strcmp(state, "new") != 0) {
         return refuse_value(raw, "initial-cluster-state", "new or existing", out_error);
     }
-    return as_etcd_copy(raw, "initial-cluster-token",
+    return copy_fitting(raw, "initial-cluster-token",
                         token[0] != '\0' ? token : "etcd-cluster",
                         settings->as_etcd.cluster_token, out_error);
 }

@@ -22,13 +22,6 @@ bool as_etcd_apply_node(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error);
 
-/* Copies a text that must fit. `name` is the setting from which it came. */
-bool as_etcd_copy(const struct as_etcd_raw_settings *raw,
-                  const char *name,
-                  const char *text,
-                  char out_text[AS_ETCD_TEXT_BYTES],
-                  struct error *out_error);
-
 /* False if a setting asks for something that a node does not do, and must not ignore. */
 bool as_etcd_check_refused(const struct as_etcd_raw_settings *raw,
                            const struct as_etcd *etcd,

@@ -97,11 +97,6 @@ uint64_t kv_account_count(const struct kv *kv)
     return kv->accounts.count;
 }
 
-uint64_t kv_role_count(const struct kv *kv)
-{
-    return kv->accounts.role_count;
-}
-
 /* ---- the parts of records ---- */
 
 /* The buffer has its final capacity, so the copy that this returns stays in place. */

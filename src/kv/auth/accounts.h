@@ -47,7 +47,6 @@ const struct role *kv_role_by_name(const struct kv *kv, struct cs_view name);
 const struct account *kv_account_after(const struct kv *kv, struct cs_view name);
 const struct role *kv_role_after(const struct kv *kv, struct cs_view name);
 uint64_t kv_account_count(const struct kv *kv);
-uint64_t kv_role_count(const struct kv *kv);
 bool account_has_role(const struct account *account, struct cs_view role);
 
 /* ---- importing: the roles, then the accounts, then the status; after any tokens ---- */
