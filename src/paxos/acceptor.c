@@ -1,5 +1,7 @@
 #include "paxos/core.h"
 
+#include "base/extremes.h"
+
 /* Promises (P1), and the follower's side of phase 2 (A3, A4, A6). sync.c has A2. */
 
 void acceptor_nack(struct paxos_core *core, const struct paxos_message *message)
@@ -133,7 +135,7 @@ void acceptor_note_decided(struct paxos_core *core, cs_slot decided)
 {
     // A slot counts as decided here only once its entry is here (A6).
     cs_slot known = decided < core->log.length ? decided : core->log.length;
-    core->log.decided = known > core->log.decided ? known : core->log.decided;
+    core->log.decided = larger(known, core->log.decided);
 }
 
 bool acceptor_append(struct paxos_core *core,
@@ -188,8 +190,7 @@ static bool fits_stream(struct paxos_core *core, const struct paxos_message *mes
     if (accept->sequence < stream->expected) {
         // A duplicate: ack again, as the reply may be lost. Its read round counts regardless of the
         // sequence number.
-        stream->read_round = accept->read_round > stream->read_round ? accept->read_round
-                                                                     : stream->read_round;
+        stream->read_round = larger(accept->read_round, stream->read_round);
         stream->wants_ack = true;
         return false;
     }
@@ -200,9 +201,7 @@ static void note_read_round(struct paxos_core *core, const struct paxos_message 
 {
     struct follower_stream *stream = &core->stream;
     uint64_t round = message->accept.read_round;
-    if (round > stream->read_round) {
-        stream->read_round = round;
-    }
+    stream->read_round = larger(stream->read_round, round);
     // If there are entries, Accepted will carry the round. Otherwise ack it now.
     if (message->entry_count == 0 && round > stream->round_acked) {
         struct paxos_message *ack = core_send_now(core, PAXOS_ROUND_ACK, message->from);

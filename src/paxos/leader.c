@@ -1,5 +1,7 @@
 #include "paxos/core.h"
 
+#include "base/extremes.h"
+
 /* Phase 2 from the leader's side: streams, proposals, decisions. */
 
 void leader_become(struct paxos_core *core)
@@ -40,7 +42,7 @@ bool leader_can_propose(const struct paxos_core *core, uint32_t payload_bytes)
         return false;
     }
     // Only entries that are decided and durable here can be evicted.
-    cs_slot floor = log->durable < log->decided ? log->durable : log->decided;
+    cs_slot floor = smaller(log->durable, log->decided);
     return log->length - floor < log->mask;
 }
 
@@ -166,7 +168,7 @@ static void send_sync(struct paxos_core *core, uint32_t seat)
     if (core->config.generation > 0) {
         message->accept_sync.config = core->config;
     }
-    peer->sent = end < sync ? sync : end;
+    peer->sent = larger(end, sync);
     peer->has_begun = true;
     peer->is_syncing = end < sync || peer->must_fetch;
     peer->decided_told = log->decided;
@@ -203,7 +205,7 @@ static void send_accept(struct paxos_core *core, uint32_t seat, uint32_t count)
 /* At most two windows are in flight to a peer, so that a slow one does not fill the queues. */
 static bool may_send_more(const struct paxos_core *core, const struct peer *peer)
 {
-    cs_slot flow = peer->received > core->log.base ? peer->received : core->log.base;
+    cs_slot flow = larger(peer->received, core->log.base);
     if (peer->sent >= core->log.length) {
         return false;
     }
@@ -348,18 +350,14 @@ void leader_receive_accepted(struct paxos_core *core, const struct paxos_message
         return; // it acks something never sent, or is impossible
     }
     if (accepted->durable > peer->acked || !peer->has_acked) {
-        peer->acked = accepted->durable > peer->acked ? accepted->durable : peer->acked;
-        peer->received = peer->acked > peer->received ? peer->acked : peer->received;
+        peer->acked = larger(accepted->durable, peer->acked);
+        peer->received = larger(peer->acked, peer->received);
         peer->has_acked = true;
         peer->is_syncing = false; // it has adopted the whole log
         peer->progress_ms = core->now_ms;
     }
-    if (accepted->read_round > peer->read_round_acked) {
-        peer->read_round_acked = accepted->read_round;
-    }
-    if (accepted->decided < peer->decided_told) {
-        peer->decided_told = accepted->decided;
-    }
+    peer->read_round_acked = larger(peer->read_round_acked, accepted->read_round);
+    peer->decided_told = smaller(peer->decided_told, accepted->decided);
     leader_decide(core);
     handover_continue(core); // the successor may have the whole log now
 }
@@ -384,7 +382,7 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     bool is_due = core->now_ms >= peer->sent_ms + resend_ms;
     // A slow disk delays the ack, and would delay the new promise as well (E10).
     uint64_t disk_ms = sync_times_longest_wait_ms(core, seat);
-    disk_ms = disk_ms > core->settings.stall_ms ? disk_ms - core->settings.stall_ms : 0;
+    disk_ms = minus(disk_ms, core->settings.stall_ms);
     if (is_behind &&
         round_trips_is_overdue(core, seat,
                                peer->progress_ms + RESENDS_MAX * resend_ms + disk_ms)) {

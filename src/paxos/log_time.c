@@ -1,5 +1,6 @@
 #include "paxos/log_time.h"
 
+#include "base/extremes.h"
 #include "paxos/core.h"
 
 /*
@@ -13,9 +14,7 @@ enum { SILENT_ROUNDS = 2 }; // one lost heartbeat is not an outage
 static uint64_t silence_max_ms(const struct paxos_core *core)
 {
     const struct paxos_settings *settings = &core->settings;
-    uint64_t round_ms = settings->idle_heartbeat_ms > settings->heartbeat_ms
-                            ? settings->idle_heartbeat_ms
-                            : settings->heartbeat_ms;
+    uint64_t round_ms = larger(settings->idle_heartbeat_ms, settings->heartbeat_ms);
     // One extra heartbeat covers the rounds' jitter. Distant peers lengthen rounds (E9).
     return SILENT_ROUNDS * round_ms + settings->heartbeat_ms +
            round_trips_patience_ms(round_trips_longest_ms(core, UINT32_MAX));
@@ -39,7 +38,7 @@ static uint64_t count_unconfirmed_ms(const struct log_clock *clock, uint64_t now
     if (clock->limit_ms == 0 || clock->time_ms + passed_ms <= clock->limit_ms) {
         return passed_ms;
     }
-    return clock->limit_ms > clock->time_ms ? clock->limit_ms - clock->time_ms : 0;
+    return minus(clock->limit_ms, clock->time_ms);
 }
 
 void log_time_limit(struct paxos_core *core, uint64_t limit_ms)

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "base/extremes.h"
 
 #include <string.h>
 
@@ -129,7 +130,7 @@ static bool is_turn_over(struct address_choice *choice,
             now_ms + (sign == ADDRESS_CHOICE_NAMED ? ADDRESS_CHOICE_HOLD_MS
                                                    : ADDRESS_CHOICE_HANDSHAKE_MS);
         choice->best_sign = sign;
-        choice->until_ms = until_ms > choice->until_ms ? until_ms : choice->until_ms;
+        choice->until_ms = larger(until_ms, choice->until_ms);
     }
     return now_ms >= choice->until_ms;
 }
@@ -164,9 +165,7 @@ static void leave(struct address_choice_candidate *candidate,
     uint64_t pause_ms = sign == ADDRESS_CHOICE_STRANGER ? ADDRESS_CHOICE_STRANGER_MS : 0;
     if (candidate->sources == ADDRESS_CHOICE_HINT) {
         pause_ms = 2 * candidate->pause_ms + ADDRESS_CHOICE_HOLD_MS;
-        pause_ms = pause_ms < ADDRESS_CHOICE_HINT_PAUSE_MAX_MS
-                       ? pause_ms
-                       : ADDRESS_CHOICE_HINT_PAUSE_MAX_MS;
+        pause_ms = smaller(pause_ms, ADDRESS_CHOICE_HINT_PAUSE_MAX_MS);
         candidate->pause_ms = pause_ms;
     }
     candidate->left_ms = now_ms;

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "wal/fields.h"
 
 #include <stdlib.h>
@@ -145,7 +146,5 @@ void payloads_drop(struct payloads *payloads, cs_slot base)
     for (cs_slot slot = first; slot <= base; slot++) {
         drop_chain(payloads, slot, base);
     }
-    if (base > payloads->base) {
-        payloads->base = base;
-    }
+    payloads->base = larger(payloads->base, base);
 }

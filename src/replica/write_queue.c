@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/prefetch.h"
 #include "kv/txn/renewal.h"
 
@@ -144,9 +145,7 @@ struct write_pack write_queue_pack(struct write_queue *queue,
     // Growing step by step would copy large commands again.
     uint64_t count = (uint64_t)queue->own_count + queue->foreign_count;
     uint64_t bytes = queue->bytes + count * BATCH_ELEMENT_HEAD_BYTES_MAX;
-    (void)buffer_reserve(&builder->bytes, bytes < limits->batch_bytes_max
-                                              ? bytes
-                                              : limits->batch_bytes_max);
+    (void)buffer_reserve(&builder->bytes, smaller(bytes, limits->batch_bytes_max));
     const struct write_item *item = NULL;
     TAILQ_FOREACH(item, &queue->items, in_queue)
     {

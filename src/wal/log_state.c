@@ -1,5 +1,6 @@
 #include "wal/log_state.h"
 
+#include "base/extremes.h"
 #include "wal/fields.h"
 
 /* Ballots never decrease, and accepted never exceeds promised (I4). */
@@ -93,8 +94,7 @@ static bool apply_repair_or_note(struct log_state *state, const struct record *r
         return false;
     }
     state->token = has_token ? persist->token : state->token;
-    state->decided =
-        persist->decided > state->decided ? persist->decided : state->decided;
+    state->decided = larger(persist->decided, state->decided);
     return true;
 }
 
@@ -108,8 +108,7 @@ bool log_state_apply(struct log_state *state, const struct record *record)
         !slots_follow(state, persist) || !chains_follow(state, record)) {
         return false;
     }
-    cs_slot decided =
-        persist->decided > state->decided ? persist->decided : state->decided;
+    cs_slot decided = larger(persist->decided, state->decided);
     if (decided > persist->length) {
         return false;
     }

@@ -5,6 +5,7 @@
  */
 #include "wal/log_thread.h"
 
+#include "base/extremes.h"
 #include "wal/log_space.h"
 
 #include "base/check.h"
@@ -71,9 +72,7 @@ static void split_sync(void *context)
     if (started_us != 0) {
         uint64_t now_us = clock_now_us();
         atomic_store(log->sync_started_us, now_us);
-        if (now_us - started_us > log->longest_sync_us) {
-            log->longest_sync_us = now_us - started_us;
-        }
+        log->longest_sync_us = larger(log->longest_sync_us, now_us - started_us);
     }
 }
 
@@ -359,7 +358,7 @@ static uint64_t idle_ms(const struct log_writer *log)
         return UINT64_MAX;
     }
     uint64_t now_ms = clock_now_ms();
-    return next_ms > now_ms ? next_ms - now_ms : 0;
+    return minus(next_ms, now_ms);
 }
 
 /* Waits for the running job first: it uses the log's files, and may report a failed disk. */

@@ -3,6 +3,7 @@
  */
 #include "wal/scan.h"
 
+#include "base/extremes.h"
 #include "wal/recovery.h"
 
 #include "base/check.h"
@@ -278,9 +279,7 @@ static void accept_block(struct wal_scan *scan, const struct found *found)
     scan->result->last_segment = scan->number;
     scan->result->last_offset = scan->offset;
     scan->result->last_bytes = block_disk_bytes(found->header.body_bytes);
-    if (found->header.boot > scan->result->highest_boot) {
-        scan->result->highest_boot = found->header.boot;
-    }
+    scan->result->highest_boot = larger(scan->result->highest_boot, found->header.boot);
     if (found->header.record_count > 0 &&
         found->header.boot > scan->result->record_boot) {
         scan->result->record_boot = found->header.boot;
@@ -378,8 +377,7 @@ enum wal_status scan_log(struct wal *wal,
                             .last_segment = last_segment,
                             .number = wal->superblock.deleted_segments};
     if (wal->settings.progress != NULL) {
-        atomic_store(&wal->settings.progress->files,
-                     last_segment > scan.number ? last_segment - scan.number : 0);
+        atomic_store(&wal->settings.progress->files, minus(last_segment, scan.number));
     }
     segment_reader_init(&scan.reader, &wal->files, SEGMENT_CHUNK_BYTES);
     enum wal_status status = scan_blocks(&scan);

@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/tree.h"
 #include "kv/records/record.h"
@@ -322,9 +323,7 @@ void sessions_finish_write(struct sessions *sessions,
         .created_revision = response->result.created_revision,
         .version = response->result.version,
     };
-    if (command->sequence > session->highest) {
-        session->highest = command->sequence;
-    }
+    session->highest = larger(session->highest, command->sequence);
 }
 
 uint64_t sessions_bytes(const struct sessions *sessions)

@@ -19,7 +19,7 @@ uint64_t conditions_count_keys(const struct kv *kv, struct key_range range, uint
 {
     uint64_t count = items_count(&kv->items, range);
     kv->scratch->work += (uint64_t)2 * WORK_OF_STEP;
-    return count < most ? count : most;
+    return smaller(count, most);
 }
 
 static bool relate(uint32_t relation, int order)
@@ -84,8 +84,7 @@ static enum cs_status test_range(const struct kv *kv,
     for (struct item *item = items_find_from(&kv->items, condition->key);
          (item = items_skip_marked(&kv->items, item)) != end; item = items_next(item)) {
         // Comparing a KiB takes about as long as a visit.
-        size_t bytes = item->value_bytes < condition->text.bytes ? item->value_bytes
-                                                                 : condition->text.bytes;
+        size_t bytes = smaller(item->value_bytes, condition->text.bytes);
         uint64_t visits = 1 + bytes / 1024;
         visits += condition->what == CONDITION_OWNER
                       ? visits_of_long_key(item_view(item).owner.bytes)
