@@ -1,7 +1,6 @@
 #include "base/duration.h"
 
 #include "base/decimal.h"
-#include "base/text.h"
 
 #define NS_PER_MS UINT64_C(1000000)
 

@@ -1,7 +1,6 @@
 #include "base/size.h"
 
 #include "base/decimal.h"
-#include "base/text.h"
 
 /* The bytes in a unit; 0 if the unit is unknown. */
 static uint64_t unit_to_bytes(struct cs_view unit)

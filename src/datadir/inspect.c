@@ -2,7 +2,6 @@
 
 #include "base/limits.h"
 #include "datadir/notes.h"
-#include "wal/fields.h"
 #include "wal/halted.h"
 #include "wal/last_served.h"
 #include "wal/members_file.h"

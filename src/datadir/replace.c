@@ -6,7 +6,6 @@
 
 #include "datadir/notes.h"
 #include "paxos/member.h"
-#include "wal/fields.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -12,7 +12,6 @@
 #include "fs/real_disk.h"
 #include "fs/syncs.h"
 
-#include "base/check.h"
 #include "base/tsan.h"
 
 #include <dirent.h>

@@ -1,7 +1,5 @@
 #include "paxos/core.h"
 
-#include <string.h>
-
 // Inlined, because the core's objects may not call a library (`make purity`).
 #define XXH_INLINE_ALL
 #include <xxhash.h>

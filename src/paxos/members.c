@@ -1,7 +1,5 @@
 #include "paxos/core.h"
 
-#include <string.h>
-
 /*
  * Learners (M1), and how they replace members until the switch (M2 to M5, Z11). After it, MEMBERS
  * only shows which directory replies at an address.

@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "kv/store/member_table.h"
 #include "replica/internal.h"
-#include "wal/fields.h"
 #include "wire/reader.h"
 
 #include <stdio.h>

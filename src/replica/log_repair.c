@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "base/marks.h"
 #include "replica/internal.h"
-#include "wal/fields.h"
 
 static bool is_searching(const struct replica *replica)
 {

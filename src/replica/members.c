@@ -6,7 +6,6 @@
  * a stated address is only tried, and enters the book once the member takes part from there.
  */
 #include "replica/internal.h"
-#include "wal/fields.h"
 #include "wire/reader.h"
 
 #include <stdio.h>

@@ -2,7 +2,6 @@
 
 #include "paxos/member.h"
 #include "replica/internal.h"
-#include "wal/fields.h"
 
 enum { HEARD_MS = 3000 }; // such a node calls at least once a second
 

@@ -5,7 +5,6 @@
 #include "replica/peer_addresses.h"
 
 #include "replica/internal.h"
-#include "wal/fields.h"
 
 #include <stdio.h>
 

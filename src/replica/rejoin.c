@@ -7,7 +7,6 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
-#include "wal/fields.h"
 
 enum { HEARD_MS = 3000 }; // a cluster responds to the calls of each second
 

@@ -5,10 +5,8 @@
 #include "base/work.h"
 #include "kv/history/history.h"
 #include "kv/memory/compact.h"
-#include "kv/pace.h"
 #include "replica/internal.h"
 #include "replica/old_cluster_calls.h"
-#include "wal/fields.h"
 #include "wal/superblock.h"
 
 #include <stdio.h>

@@ -12,7 +12,6 @@
 #include "base/extremes.h"
 #include "paxos/member.h"
 #include "replica/internal.h"
-#include "wal/fields.h"
 
 enum {
     REPEAT_MS = 500,   // until an unanswered request is repeated

@@ -7,7 +7,6 @@
 #include "replica/takeover_order.h"
 
 #include "replica/internal.h"
-#include "wal/fields.h"
 
 enum { HEARD_MS = 3000 };
 

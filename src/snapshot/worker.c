@@ -7,10 +7,7 @@
 #include "wal/segment.h"
 #include "wal/snapshot_files.h"
 
-#include "base/check.h"
-
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 

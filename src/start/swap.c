@@ -8,7 +8,6 @@
 #include "paxos/member.h"
 #include "replica/origin.h"
 #include "start/table.h"
-#include "wal/fields.h"
 
 /* ---- ranks ---- */
 

@@ -8,7 +8,6 @@
 #include "base/extremes.h"
 #include "wal/log_space.h"
 
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/spare.h"

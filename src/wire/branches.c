@@ -21,7 +21,6 @@
  */
 #include "wire/branches.h"
 
-#include "base/check.h"
 #include "base/level.h"
 #include "wire/reader.h"
 #include "wire/writer.h"

@@ -10,13 +10,10 @@
  */
 #include "wire/card.h"
 
-#include "base/check.h"
 #include "base/digest.h"
 #include "base/text.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
-
-#include <stdio.h>
 
 enum { BOOK_VERSION = 1, CARD_FIELDS = 9, CHECKSUM_BYTES = 8 };
 

@@ -2,7 +2,6 @@
 #include "config/etcd/apply.h"
 
 #include "base/digest.h"
-#include "base/text.h"
 #include "config/etcd/members.h"
 #include "config/etcd/urls.h"
 #include "config/machine.h"

@@ -8,7 +8,6 @@
 #include "etcd/file/layout.h"
 #include "fs/files.h"
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -8,7 +8,6 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/limits.h"
 #include "base/spare.h"
 #include "etcd/file/writer.h"
 #include "kv/records/record.h"

@@ -6,7 +6,6 @@
 #include "paxos/member.h"
 #include "replica/mtu_probe.h"
 #include "replica/peer_addresses.h"
-#include "wal/fields.h"
 
 enum {
     ASK_MS = 1000,        // between rounds through the URL's addresses

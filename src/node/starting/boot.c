@@ -10,7 +10,6 @@
 #include "node/running/halt_messages.h"
 #include "node/running/peering.h"
 #include "node/running/routers.h"
-#include "node/starting/backup.h"
 #include "node/starting/directory.h"
 #include "node/starting/saved_history.h"
 #include "node/starting/state_file.h"

@@ -5,7 +5,6 @@
 #include "base/level.h"
 #include "config/address.h"
 #include "paxos/member.h"
-#include "wal/fields.h"
 #include "wire/in_json.h"
 
 #include <openssl/crypto.h>

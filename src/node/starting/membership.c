@@ -7,7 +7,6 @@
 #include "node/starting/join.h"
 #include "paxos/member.h"
 #include "replica/origin.h"
-#include "wal/fields.h"
 #include "wal/halted.h"
 
 #include <poll.h>

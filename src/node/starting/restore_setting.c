@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { RETRY_MS = 60 * 1000, NATIVE_VALUE_BYTES = 1024 * 1024 };

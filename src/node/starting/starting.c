@@ -5,7 +5,6 @@
  */
 #include "node/starting/starting.h"
 
-#include "base/clock.h"
 #include "base/log.h"
 #include "node/running/halt_messages.h"
 #include "node/starting/boot.h"
