@@ -46,7 +46,8 @@ advice_add_names(const struct replica *replica, uint32_t seats, struct error *ou
     return count;
 }
 
-struct paxos_sight advice_see(const struct replica *replica, uint32_t seat)
+/* The directory that responds at a member's address now; all zero if there is none. */
+static struct paxos_sight current_sight(const struct replica *replica, uint32_t seat)
 {
     const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
     return replica_now_ms(replica) <= sight.seen_ms + SEEN_MS ? sight
@@ -75,7 +76,7 @@ static enum kind
 find_kind(const struct replica *replica, const struct survey *survey, uint32_t seat)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    const struct paxos_sight sight = advice_see(replica, seat);
+    const struct paxos_sight sight = current_sight(replica, seat);
     if (!sight.is_seen) {
         return UNREACHABLE;
     }
@@ -234,7 +235,7 @@ static void add_forming_steps(const struct replica *replica,
  */
 static bool add_waiting_founder(const struct replica *replica, struct error *out)
 {
-    uint64_t learner_ms = advice_see(replica, 0).learner_ms;
+    uint64_t learner_ms = current_sight(replica, 0).learner_ms;
     if (learner_ms == 0 || replica_now_ms(replica) > learner_ms + SEEN_MS) {
         return false;
     }

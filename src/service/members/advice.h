@@ -11,9 +11,6 @@
 #include "paxos/member.h"
 #include "replica/inspect.h"
 
-/* The directory that responds at a member's address now; all zero if there is none. */
-struct paxos_sight advice_see(const struct replica *replica, uint32_t seat);
-
 /* Appends the names of these members, as in "n2, n3". Returns their number. */
 uint32_t
 advice_add_names(const struct replica *replica, uint32_t seats, struct error *out);

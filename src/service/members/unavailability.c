@@ -48,7 +48,8 @@ enum cs_status unavailability_status(uint32_t obstacles)
     return obstacles == 0 ? CS_OK : find_row(obstacles)->status;
 }
 
-const char *unavailability_text(uint32_t obstacles)
+/* The text for operators, which follows the node's name. There must be an obstacle. */
+static const char *operator_text(uint32_t obstacles)
 {
     return find_row(obstacles)->text;
 }
@@ -131,7 +132,7 @@ const char *unavailability_describe(const struct replica *replica)
     uint32_t among =
         (UNAVAILABILITY_UNREADY & ~OBSTACLE_NO_QUORUM) | OBSTACLE_QUORUM_SILENT;
     return unavailability_find(replica, UNAVAILABILITY_UNREADY) != 0
-               ? unavailability_text(unavailability_find(replica, among))
+               ? operator_text(unavailability_find(replica, among))
                : "";
 }
 

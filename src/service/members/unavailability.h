@@ -58,9 +58,7 @@ uint32_t unavailability_of_request(const struct replica *replica,
 
 /* CS_OK if there are none. errors_set_status() has the message for a client. */
 enum cs_status unavailability_status(uint32_t obstacles);
-/* The text for operators, which follows the node's name. There must be an obstacle. */
-const char *unavailability_text(uint32_t obstacles);
-/* That text for the reason why this node is not ready; "" if it is. */
+/* Why this node is not ready, as a text for operators that follows its name; "" if it is. */
 const char *unavailability_describe(const struct replica *replica);
 
 #endif
