@@ -22,4 +22,7 @@ bool duration_parse_ms(struct cs_view text, uint64_t *out_ms);
 /* For etcd's flags. As Go does, it also takes us and ns, and any length, and rounds down. */
 bool duration_parse_ns(struct cs_view text, uint64_t *out_ns);
 
+/* Appends a text such as "1h30m", which duration_parse_ms() takes. 0 appends nothing. */
+void duration_append(struct cs_buffer *out, uint64_t duration_ms);
+
 #endif

@@ -66,6 +66,13 @@ void json_close_array(struct json *json)
     json->needs_comma = true;
 }
 
+struct json json_open_line(struct cs_buffer *out)
+{
+    struct json json = json_over(out);
+    json_open_object(&json, NULL);
+    return json;
+}
+
 void json_close_line(struct json *json)
 {
     append(json, "}\n");

@@ -27,6 +27,8 @@ void json_open_object(struct json *json, const char *name);
 void json_close_object(struct json *json);
 void json_open_array(struct json *json, const char *name);
 void json_close_array(struct json *json);
+/* Returns a writer whose top-level object is open. */
+struct json json_open_line(struct cs_buffer *out);
 /* Closes the top-level object and appends a newline. */
 void json_close_line(struct json *json);
 

@@ -1,6 +1,10 @@
 #include "base/text.h"
 
+#include "base/check.h"
 #include "base/hex.h"
+
+#include <stdarg.h>
+#include <stdio.h>
 
 enum { SHOWN_CHARACTERS = 40, U64_DIGITS = 20 };
 
@@ -173,4 +177,25 @@ void text_show(struct cs_view text, char out[TEXT_SHOWN_BYTES])
     if (text.bytes > SHOWN_CHARACTERS) {
         memcpy(out + SHOWN_CHARACTERS, "...", sizeof "...");
     }
+}
+
+size_t text_end_prefix(uint8_t *prefix, size_t bytes)
+{
+    while (bytes > 0 && ++prefix[bytes - 1] == 0) {
+        bytes--; // the byte has wrapped around, so the one before it takes the carry
+    }
+    return bytes;
+}
+
+void text_format(struct cs_buffer *out, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    const int bytes = vsnprintf(NULL, 0, format, arguments);
+    va_end(arguments);
+    CHECK(bytes >= 0);
+    char *end = (char *)buffer_reserve(out, (size_t)bytes + 1);
+    va_start(arguments, format);
+    out->bytes += (size_t)vsnprintf(end, (size_t)bytes + 1, format, arguments);
+    va_end(arguments);
 }

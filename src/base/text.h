@@ -36,6 +36,12 @@ struct cs_view text_trim_whitespace(struct cs_view text);
 /* Splits the part before the next `separator` off `rest`. False: `rest` was empty. */
 bool text_take_part(struct cs_view *rest, char separator, struct cs_view *out_part);
 
+/*
+ * Turns a prefix into the first key after all keys that begin with it, and returns the length of
+ * that key. 0: there is none, because all bytes are 0xff.
+ */
+size_t text_end_prefix(uint8_t *prefix, size_t bytes);
+
 /* Whether a raw query has the option, with or without a value. */
 bool text_has_option(struct cs_view query, const char *name);
 
@@ -58,6 +64,9 @@ static inline void text_append(struct cs_buffer *out, const char *text)
 }
 
 void text_append_u64(struct cs_buffer *out, uint64_t value);
+/* As printf(), at any length. It formats twice, so hot paths use the two above. */
+void text_format(struct cs_buffer *out, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 /* Copies as much as fits before a NUL, with '?' for all but printable ASCII. */
 void text_copy_printable(struct cs_view text, char *out, size_t capacity_bytes);

@@ -140,6 +140,29 @@ static void graphic_text_has_no_space_control_or_excluded_byte(void **state)
     assert_false(text_is_graphic(view_of_text("a\x7f"), ""));
 }
 
+static void the_end_of_a_prefix_carries_over_its_highest_bytes(void **state)
+{
+    (void)state;
+    uint8_t key[] = {'a', '/', 0xff, 0xff};
+    assert_true(is(view_of(key, text_end_prefix(key, sizeof key)), "a0"));
+    assert_true(is(view_of(key, text_end_prefix(key, 2)), "a1"));
+    assert_int_equal(text_end_prefix(key, 0), 0);
+    assert_int_equal(text_end_prefix((uint8_t[]){0xff, 0xff}, 2), 0);
+}
+
+static void formatted_text_is_appended_whole_and_without_a_nul(void **state)
+{
+    (void)state;
+    struct cs_buffer out = {0};
+    text_format(&out, "%s", "");
+    text_format(&out, "n%d", 12);
+    assert_true(is(view_of_buffer(&out), "n12"));
+    text_format(&out, "%*s", 100000, "x");
+    assert_int_equal(out.bytes, 100003);
+    assert_true(is(view_of(out.data + 100001, 2), " x"));
+    buffer_fini(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +173,8 @@ int main(void)
         cmocka_unit_test(escapes_become_any_byte),
         cmocka_unit_test(decoding_counts_past_its_room_but_does_not_write),
         cmocka_unit_test(numbers_are_written),
+        cmocka_unit_test(the_end_of_a_prefix_carries_over_its_highest_bytes),
+        cmocka_unit_test(formatted_text_is_appended_whole_and_without_a_nul),
         cmocka_unit_test(what_is_shown_is_short_and_printable),
         cmocka_unit_test(only_a_whole_prefix_is_taken),
         cmocka_unit_test(graphic_text_has_no_space_control_or_excluded_byte),

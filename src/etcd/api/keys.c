@@ -5,6 +5,7 @@
 #include "etcd/api/keys.h"
 
 #include "base/limits.h"
+#include "base/text.h"
 
 static const uint8_t ZERO[1] = {0};
 
@@ -12,15 +13,8 @@ static const uint8_t ZERO[1] = {0};
 static struct cs_view
 key_after(struct cs_view bytes, size_t bytes_max, struct arena *arena)
 {
-    size_t length = bytes_max;
-    while (length > 0 && bytes.data[length - 1] == UINT8_MAX) {
-        length--;
-    }
-    uint8_t *next = arena_copy(arena, view_of(bytes.data, length));
-    if (length > 0) {
-        next[length - 1]++;
-    }
-    return view_of(next, length);
+    uint8_t *next = arena_copy(arena, view_of(bytes.data, bytes_max));
+    return view_of(next, text_end_prefix(next, bytes_max));
 }
 
 /*
