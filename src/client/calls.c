@@ -109,7 +109,7 @@ static void schedule_retry(struct calls *calls, struct client_call *call, uint64
     uint32_t nodes = calls->links.address_count;
     uint32_t tries = call->try_count - call->event_tries;
     uint32_t rounds = tries < nodes ? 0 : tries - nodes + 1;
-    uint32_t doublings = rounds < BACKOFF_DOUBLINGS_MAX ? rounds : BACKOFF_DOUBLINGS_MAX;
+    uint64_t doublings = smaller(rounds, BACKOFF_DOUBLINGS_MAX);
     call->state = CALL_WAITING;
     call->failures_before = calls->links.failure_count;
     call->due_ms = rounds == 0 ? now_ms : now_ms + ((uint64_t)BACKOFF_MS << doublings);
@@ -474,6 +474,11 @@ static void complete_with_session(struct calls *calls, const struct response *re
     complete_silently(calls, calls->opener);
 }
 
+/*
+ * A node has refused the call's last try. The call is then sent again in another form, or retried
+ * on another node, or completed with the refusal. No path may apply a write twice, or report "not
+ * applied" for a write that any try may have applied.
+ */
 static void refuse(struct calls *calls,
                    struct consens_future *future,
                    const struct response *response,
@@ -481,30 +486,39 @@ static void refuse(struct calls *calls,
 {
     struct client_call *call = &future->call;
     struct outcome refusal = complete_copy_refusal(calls, call, response);
+    // Only a write with a sequence number has used a session.
     bool is_expired =
         response->result.status == CS_SESSION_EXPIRED && call->sequence != 0;
     // In an expired session this try was not applied. Earlier tries may have been.
     bool is_unknown = response->applied != CS_APPLIED_NO && !is_expired &&
                       request_is_write(future->request);
-    // The next try may run as another user, who does not have the earlier tries' idempotency key.
+    // After an unknown outcome, only a request that the cluster deduplicates may be sent again.
+    // A call in doubt ends at a demand for a credential: the next try may run as another user, who
+    // does not have the earlier tries' idempotency key.
     bool may_repeat =
         is_unknown ? request_is_repeatable(future->request)
                    : !(call->is_in_doubt && response_asks_for_credential(response));
+    // `changes_lost` is final for this node, but another may have a longer history.
     bool is_again = (response->is_retryable ||
                      holds_may_move(call, response, calls->links.address_count)) &&
                     may_repeat && now_ms < future->deadline_ms;
+    // The doubt stays, because a later refusal says nothing about this try.
     call->is_in_doubt = call->is_in_doubt || is_unknown;
+    // A caller may want to learn of a full store at once, but only a retry can resolve a doubt.
     is_again &=
         call->is_in_doubt || !request_ends_at(future->request, response->result.status);
     if (is_expired) {
         tries_forget_session(&calls->tries, call->session);
     }
+    // A write in doubt cannot move to a new session, which would not recognize it as a duplicate.
     if (is_expired && !call->is_in_doubt) {
         call->session = 0; // certainly not applied: a new session may take it
         call->sequence = 0;
         refusal.answer.applied = CONSENS_APPLIED_NO;
         is_again = true;
     }
+    // In the next two cases only the form of the try was wrong. So the node is not avoided, and the
+    // refusal is dropped: it must not become the outcome at the deadline.
     bool is_amended = tries_amend(future, response->result.status);
     if (response->result.status == CS_MALFORMED && !is_amended &&
         !call->omits_preference && future->request->base.past.preferred != 0) {
@@ -523,11 +537,12 @@ static void refuse(struct calls *calls,
         return;
     }
     if (is_again) {
-        outcome_move(&call->outcome, &refusal);
+        outcome_move(&call->outcome, &refusal); // reported if the deadline passes
         links_avoid(&calls->links, call->link);
         schedule_retry(calls, call, now_ms);
         return;
     }
+    // Without any session, the writes that wait for one could only time out.
     if (future == calls->opener && calls->tries.session_count == 0) {
         complete_waiting_for_session(calls, &refusal);
     }

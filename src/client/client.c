@@ -5,7 +5,6 @@
 #include "base/extremes.h"
 #include "base/spare.h"
 #include "client/discovery.h"
-#include "config/environment.h"
 
 #include <limits.h>
 #include <poll.h>
@@ -150,7 +149,7 @@ uint64_t client_next_ms(const struct consens_client *client)
 {
     const struct calls *calls = client->calls;
     uint64_t poll_ms = discovery_next_ms(&calls->discovery);
-    uint64_t until_ms = calls_next_ms(calls) < poll_ms ? calls_next_ms(calls) : poll_ms;
+    uint64_t until_ms = smaller(calls_next_ms(calls), poll_ms);
     for (uint32_t i = 0; i < calls->links.count; i++) {
         const struct link *link = &calls->links.items[i];
         if (link->state == LINK_CONNECTING && link->due_ms < until_ms) {
@@ -182,7 +181,7 @@ static int begin_sleep(struct consens_client *client)
 {
     uint64_t until_ms = client_next_ms(client);
     uint64_t now_ms = clock_now_ms(); // callbacks may have taken long
-    uint64_t wait_ms = until_ms > now_ms ? until_ms - now_ms : 0;
+    uint64_t wait_ms = minus(until_ms, now_ms);
     if (links_are_resolving(&client->calls->links) && wait_ms > LOOKUP_POLL_MS) {
         wait_ms = LOOKUP_POLL_MS;
     }
@@ -305,15 +304,21 @@ consens_client_t *client_new(const struct endpoints *endpoints,
     return client;
 }
 
+/* `credential` is NULL if it is invalid; `error` then has the reason. */
 static consens_client_t *new_from_text(const char *endpoints,
                                        const struct client_credential *credential,
-                                       struct error *out_error)
+                                       struct error *error,
+                                       char *out_error,
+                                       size_t error_bytes)
 {
     struct endpoints list;
     const char *text = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
-    return endpoints_parse(text, &list, out_error)
-               ? client_new(&list, credential, out_error)
-               : NULL;
+    bool is_valid = credential != NULL && endpoints_parse(text, &list, error);
+    consens_client_t *client = is_valid ? client_new(&list, credential, error) : NULL;
+    if (client == NULL) {
+        (void)snprintf(out_error, error_bytes, "%s", error->text);
+    }
+    return client;
 }
 
 consens_client_t *
@@ -321,11 +326,7 @@ consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
 {
     const struct client_credential none = {0};
     struct error error = {0};
-    consens_client_t *client = new_from_text(endpoints, &none, &error);
-    if (client == NULL) {
-        (void)snprintf(out_error, error_bytes, "%s", error.text);
-    }
-    return client;
+    return new_from_text(endpoints, &none, &error, out_error, error_bytes);
 }
 
 consens_client_t *consens_client_new_secure(const char *endpoints,
@@ -336,15 +337,11 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
 {
     struct client_credential credential;
     struct error error = {0};
-    consens_client_t *client =
-        credential_from_token(token, ca_file, &credential, &error) &&
-                credential_check_server_key(&credential, &error)
-            ? new_from_text(endpoints, &credential, &error)
-            : NULL;
+    bool is_valid = credential_from_token(token, ca_file, &credential, &error) &&
+                    credential_check_server_key(&credential, &error);
+    consens_client_t *client = new_from_text(endpoints, is_valid ? &credential : NULL,
+                                             &error, out_error, error_bytes);
     credential_fini(&credential);
-    if (client == NULL) {
-        (void)snprintf(out_error, error_bytes, "%s", error.text);
-    }
     return client;
 }
 
@@ -356,14 +353,10 @@ consens_client_t *consens_client_new_user(const char *endpoints,
 {
     struct client_credential credential = {0};
     struct error error = {0};
-    consens_client_t *client =
-        credential_add_password(name, password, &credential, &error)
-            ? new_from_text(endpoints, &credential, &error)
-            : NULL;
+    bool is_valid = credential_add_password(name, password, &credential, &error);
+    consens_client_t *client = new_from_text(endpoints, is_valid ? &credential : NULL,
+                                             &error, out_error, error_bytes);
     credential_fini(&credential);
-    if (client == NULL) {
-        (void)snprintf(out_error, error_bytes, "%s", error.text);
-    }
     return client;
 }
 

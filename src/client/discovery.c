@@ -6,7 +6,6 @@
 
 #include "api/ops.h"
 #include "config/environment.h"
-#include "wire/endpoints.h"
 
 #include <string.h>
 
@@ -170,24 +169,27 @@ adopt_cluster(struct discovery *discovery, struct links *links, uint64_t cluster
     }
 }
 
-/* Any node of the cluster will do: a load balancer chooses one for each connection. */
-static void
-confirm(struct link *link, const struct node_tags *tags, const struct response *response)
+/*
+ * Any node of the cluster will do: a load balancer chooses one for each connection. Here and below,
+ * `report` is NULL if the response has none.
+ */
+static void confirm(struct link *link,
+                    const struct node_tags *tags,
+                    enum cs_status status,
+                    const struct endpoints_report *report)
 {
-    struct endpoints_report report = {0};
-    if (response->result.status == CS_UNAUTHORIZED) {
+    if (status == CS_UNAUTHORIZED) {
         link->denial = LINK_DENIED;
         link->report.refusal =
             link->credential->prefix_bytes > 0
                 ? "the user's name or password is wrong"
                 : "the cluster has users; commands take one with --user NAME[:PASSWORD] "
                   "or in CONSENS_USER";
-    } else if (response->result.status != CS_OK ||
-               !endpoints_report_unpack(response->result.value, &report)) {
+    } else if (report == NULL) {
         link->report.refusal = "the node there has not named its cluster";
-    } else if (report.process_tag == tags->process ||
+    } else if (report->process_tag == tags->process ||
                (tags->cluster != 0 &&
-                endpoints_tag_of(report.cluster) == tags->cluster)) {
+                endpoints_tag_of(report->cluster) == tags->cluster)) {
         link->report.is_confirmed = true;
         link->last_refusal = NULL;
     } else {
@@ -196,11 +198,12 @@ confirm(struct link *link, const struct node_tags *tags, const struct response *
     }
 }
 
-static void
-note_identity(struct links *links, struct link *link, const struct response *response)
+static void note_identity(struct links *links,
+                          struct link *link,
+                          const struct response *response,
+                          const struct endpoints_report *report)
 {
     struct link_identity *identity = &link->report.identity;
-    struct endpoints_report report = {0};
     enum cs_status status = response->result.status;
     identity->is_asked = false;
     identity->has_responded = true;
@@ -210,10 +213,9 @@ note_identity(struct links *links, struct link *link, const struct response *res
         link->denial = LINK_DENIED;
         link->report.refusal = "the node needs a valid token, or a user and a password";
     }
-    if (status == CS_OK && endpoints_report_unpack(response->result.value, &report) &&
-        report.cluster != 0) {
-        identity->cluster = report.cluster;
-        identity->is_restored = report.is_restored;
+    if (report != NULL && report->cluster != 0) {
+        identity->cluster = report->cluster;
+        identity->is_restored = report->is_restored;
     }
     identity->is_starting = status == CS_OK && identity->cluster == 0;
     if (links->cluster == 0 && response->id == IDENTITY_ID) {
@@ -227,11 +229,13 @@ bool discovery_receive(struct discovery *discovery,
                        const struct response *response)
 {
     struct link *link = &links->items[index];
-    note_identity(links, link, response);
+    struct endpoints_report report = {0};
+    bool has_report = response->result.status == CS_OK &&
+                      endpoints_report_unpack(response->result.value, &report);
+    note_identity(links, link, response, has_report ? &report : NULL);
     if (response->id == IDENTITY_ID) {
         return true;
     }
-    struct endpoints_report report = {0};
     bool is_learned = links_is_learned(links, index);
     bool is_revisited = link->report.is_revisited;
     link->report.is_revisited = false;
@@ -239,12 +243,11 @@ bool discovery_receive(struct discovery *discovery,
     link->report.has_responded = true;
     const struct node_tags *tags = links_awaited_tags(links, index);
     if (tags != NULL) { // nothing is learned, so that a short command looks up no names
-        confirm(link, tags, response);
+        confirm(link, tags, response->result.status, has_report ? &report : NULL);
         return true;
     }
     link->report.is_unsupported = response->result.status == CS_MALFORMED;
-    if (!discovery->is_on || response->result.status != CS_OK ||
-        !endpoints_report_unpack(response->result.value, &report)) {
+    if (!discovery->is_on || !has_report) {
         return false;
     }
     if (!is_learned && index == links->preferred && report.cluster != 0 &&

@@ -191,3 +191,12 @@ bool host_take(struct task *task, struct host *out_host)
     }
     return true;
 }
+
+bool endpoints_has(const struct endpoints *endpoints, const char *name)
+{
+    bool is_any = false;
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        is_any = is_any || strcmp(endpoints->items[i].name, name) == 0;
+    }
+    return is_any;
+}

@@ -73,4 +73,7 @@ struct task *host_new(const struct endpoint *endpoint);
 /* Returns true once per start of the task, when its result is available. */
 bool host_take(struct task *task, struct host *out_host);
 
+/* Compares the names as they are written. */
+bool endpoints_has(const struct endpoints *endpoints, const char *name);
+
 #endif

@@ -3,6 +3,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -404,8 +405,7 @@ bool consens_future_wait(consens_future_t *future, uint64_t timeout_ms)
     if (consens_future_is_done(future) || is_on_io_thread(future->client)) {
         return consens_future_is_done(future);
     }
-    uint64_t until_ms =
-        clock_now_ms() + (timeout_ms < WAIT_MAX_MS ? timeout_ms : WAIT_MAX_MS);
+    uint64_t until_ms = clock_now_ms() + smaller(timeout_ms, WAIT_MAX_MS);
     struct timespec until = {.tv_sec = (time_t)(until_ms / 1000),
                              .tv_nsec = (long)(until_ms % 1000) * 1000000};
     int result = 0;

@@ -73,8 +73,7 @@ holds_probe(struct link *link, const struct consens_future *future, uint64_t now
         health->doubt_ms = health->doubt_ms != 0 ? health->doubt_ms : now_ms;
         probe_ms = now_ms + pause_ms;
     }
-    uint64_t leave_ms = leave_at_ms(health, future);
-    return probe_ms < leave_ms ? probe_ms : leave_ms;
+    return smaller(probe_ms, leave_at_ms(health, future));
 }
 
 void holds_note_response(struct link *link,

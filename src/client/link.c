@@ -1,6 +1,7 @@
 #include "client/link.h"
 
 #include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/socket.h"
 #include "base/spare.h"
@@ -116,12 +117,11 @@ void link_close(struct link *link)
 void link_fail(struct link *link, const char *error, uint64_t now_ms)
 {
     link_close(link);
-    uint32_t doublings =
-        link->failure_count < DOUBLINGS_MAX ? link->failure_count : DOUBLINGS_MAX;
+    uint64_t doublings = smaller(link->failure_count, DOUBLINGS_MAX);
     uint64_t again_ms = (uint64_t)BACKOFF_MIN_MS << doublings;
     link->failure_count++;
     link->error = error;
-    link->due_ms = now_ms + (again_ms < BACKOFF_MAX_MS ? again_ms : BACKOFF_MAX_MS);
+    link->due_ms = now_ms + smaller(again_ms, BACKOFF_MAX_MS);
 }
 
 static bool send_with_password(struct link *link, struct cs_view bytes)

@@ -244,15 +244,6 @@ bool links_await_address(struct links *links, struct error *out_error)
 
 /* ---- learned endpoints ------------------------------------------------------------- */
 
-static bool is_listed(const struct endpoints *endpoints, const char *text)
-{
-    bool is_any = false;
-    for (uint32_t i = 0; i < endpoints->count; i++) {
-        is_any = is_any || strcmp(endpoints->items[i].name, text) == 0;
-    }
-    return is_any;
-}
-
 static bool is_given(const struct links *links, const char *text)
 {
     bool is_any = false;
@@ -303,7 +294,7 @@ void links_learn(struct links *links, const struct endpoints *learned)
 {
     for (uint32_t i = links->given_name_count; i < links->name_count; i++) {
         struct host_name *name = &links->names[i];
-        name->is_former = name->is_former || !is_listed(learned, name->endpoint.name);
+        name->is_former = name->is_former || !endpoints_has(learned, name->endpoint.name);
         if (name->is_former) {
             (void)vacate(links, name);
         }

@@ -3,8 +3,6 @@
 #include "base/check.h"
 #include "base/error.h"
 
-#include <stdlib.h>
-
 // The status of each public code that a node can return.
 static const enum cs_status STATUSES[] = {
     [CONSENS_OK] = CS_OK,

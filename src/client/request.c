@@ -1,11 +1,11 @@
 #include "client/request.h"
 
 #include "base/alloc.h"
-#include "base/check.h"
+#include "base/extremes.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "wire/txn.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -54,8 +54,7 @@ struct long_key request_find_long_key(const struct consens_request *request)
     if (command->op.key.bytes > limit) {
         return (struct long_key){command->op.key.bytes, limit, CONSENS_KEY_TOO_LONG};
     }
-    size_t bytes = operation_longest_key(&command->op);
-    bytes = command->fence.bytes > bytes ? command->fence.bytes : bytes;
+    size_t bytes = larger(operation_longest_key(&command->op), command->fence.bytes);
     if (bytes > LIMIT_SHORT_KEY_BYTES) {
         return (struct long_key){bytes, LIMIT_SHORT_KEY_BYTES, CONSENS_MALFORMED};
     }
@@ -295,9 +294,7 @@ uint64_t request_failover_ms(const struct consens_request *request)
         return request->base.timeout_ms;
     }
     uint64_t share_ms = request->base.timeout_ms / FAILOVER_SHARE;
-    return share_ms < FAILOVER_MIN_MS   ? FAILOVER_MIN_MS
-           : share_ms > FAILOVER_MAX_MS ? FAILOVER_MAX_MS
-                                        : share_ms;
+    return smaller(larger(share_ms, FAILOVER_MIN_MS), FAILOVER_MAX_MS);
 }
 
 /* ---- inspecting -------------------------------------------------------------------- */
@@ -322,28 +319,15 @@ const void *consens_request_value(const consens_request_t *request, size_t *out_
     return *out_bytes > 0 ? request->base.command.op.value.data : NULL;
 }
 
-static void format_text(struct cs_buffer *text, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-static void format_text(struct cs_buffer *text, const char *format, ...)
-{
-    char part[128];
-    va_list arguments;
-    va_start(arguments, format);
-    int count = vsnprintf(part, sizeof part, format, arguments);
-    va_end(arguments);
-    CHECK(count >= 0 && (size_t)count < sizeof part);
-    buffer_append(text, part, (size_t)count);
-}
-
 static void format_bytes(struct cs_buffer *text, const char *before, struct cs_view bytes)
 {
-    format_text(text, "%s\"", before);
+    text_format(text, "%s\"", before);
     for (size_t i = 0; i < bytes.bytes; i++) {
         unsigned byte = bytes.data[i];
         bool is_plain = byte >= 0x20 && byte < 0x7f && byte != '"' && byte != '\\';
-        format_text(text, is_plain ? "%c" : "\\x%02x", byte);
+        text_format(text, is_plain ? "%c" : "\\x%02x", byte);
     }
-    format_text(text, "\"");
+    text_format(text, "\"");
 }
 
 static void
@@ -354,13 +338,13 @@ format_option(struct cs_buffer *text, const struct request *request, enum option
     if (!option_get(id, request, &value)) {
         return;
     }
-    format_text(text, " %s", option_row_of(id)->word);
+    text_format(text, " %s", option_row_of(id)->word);
     if (id == OPTION_CONSISTENCY) {
-        format_text(text, "=local");
+        text_format(text, "=local");
     } else if (form == FORM_TEXT || form == FORM_FENCE) {
         format_bytes(text, "=", value.text);
     } else if (form != FORM_FLAG) {
-        format_text(text, "=%llu", (unsigned long long)value.number);
+        text_format(text, "=%llu", (unsigned long long)value.number);
     }
 }
 
@@ -382,9 +366,9 @@ static void format_options(struct cs_buffer *text, const struct consens_request 
     for (size_t i = 0; i < sizeof ORDER / sizeof ORDER[0]; i++) {
         format_option(text, &request->base, ORDER[i]);
         if (ORDER[i] == OPTION_IF_REVISION && request->delivery == CONSENS_AT_MOST_ONCE) {
-            format_text(text, " at_most_once");
+            text_format(text, " at_most_once");
         } else if (ORDER[i] == OPTION_ONCE && created != 0) {
-            format_text(text, " fence_created=%llu", (unsigned long long)created);
+            text_format(text, " fence_created=%llu", (unsigned long long)created);
         }
     }
 }
@@ -392,11 +376,11 @@ static void format_options(struct cs_buffer *text, const struct consens_request 
 static void format_operand(struct cs_buffer *text, const struct consens_request *request)
 {
     if (op_takes(request_op(request), TAKES_VALUE)) {
-        format_text(text, " %zu bytes", request->base.command.op.value.bytes);
+        text_format(text, " %zu bytes", request->base.command.op.value.bytes);
     } else if (op_takes(request_op(request), TAKES_AMOUNT)) {
-        format_text(text, " %lld", (long long)request->base.command.op.amount);
+        text_format(text, " %lld", (long long)request->base.command.op.amount);
     } else if (op_takes(request_op(request), TAKES_BRANCHES)) {
-        format_text(text, " %u conditions, %u operations", request->condition_count,
+        text_format(text, " %u conditions, %u operations", request->condition_count,
                     request->operation_count);
     }
 }
@@ -406,7 +390,7 @@ size_t consens_request_format(const consens_request_t *request,
                               size_t text_bytes)
 {
     struct cs_buffer text = {0};
-    format_text(&text, "%s", op_row_of(request_op(request))->word);
+    text_format(&text, "%s", op_row_of(request_op(request))->word);
     if (op_takes(request_op(request), TAKES_KEY)) {
         format_bytes(&text, " ", request->base.command.op.key);
     }
@@ -414,7 +398,7 @@ size_t consens_request_format(const consens_request_t *request,
     format_options(&text, request);
     size_t count = text.bytes;
     if (text_bytes > 0) {
-        size_t kept = count < text_bytes ? count : text_bytes - 1;
+        size_t kept = smaller(count, text_bytes - 1);
         memcpy(out_text, text.data, kept);
         out_text[kept] = '\0';
     }

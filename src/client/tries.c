@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 
 enum { SLOT_BITS = 11, TRY_BITS = 16, NUMBER_BITS = 64 - TRY_BITS - SLOT_BITS };
@@ -179,12 +180,11 @@ struct try_times
 tries_plan(const struct consens_future *future, uint64_t failover_ms, uint64_t now_ms)
 {
     const struct client_call *call = &future->call;
-    uint64_t hold_ms = call->hold_until_ms > now_ms ? call->hold_until_ms - now_ms : 0;
+    uint64_t hold_ms = minus(call->hold_until_ms, now_ms);
     uint64_t left_ms = future->deadline_ms - now_ms - hold_ms;
     bool fails_over = request_is_repeatable(future->request) && left_ms > failover_ms;
     uint64_t wait_ms = fails_over ? failover_ms : left_ms;
-    uint64_t margin_ms = wait_ms / MARGIN_SHARE;
-    margin_ms = margin_ms < MARGIN_MAX_MS ? margin_ms : MARGIN_MAX_MS;
+    uint64_t margin_ms = smaller(wait_ms / MARGIN_SHARE, MARGIN_MAX_MS);
     bool stays_open = fails_over && may_be_logged(future);
     return (struct try_times){.hold_ms = hold_ms,
                               .wait_ms = wait_ms,

@@ -41,8 +41,8 @@ struct tries {
     uint64_t last_number;  // given to a call
     uint64_t client_id[2]; // random: identifies the client in its idempotency keys
     uint64_t call_count;
-    struct session
-        sessions[CONSENS_SESSIONS_MAX]; // a write takes the first with a free number
+    // A write takes the first with a free number.
+    struct session sessions[CONSENS_SESSIONS_MAX];
     uint32_t session_count;
 };
 

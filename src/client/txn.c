@@ -1,5 +1,6 @@
 #include "wire/txn.h"
 
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "client/request.h"
 
@@ -60,8 +61,7 @@ void request_add_condition(struct consens_request *txn, const struct condition *
         return;
     }
     if (condition_has_long_key(condition) && txn->in_parts.bytes == 0) {
-        size_t bytes = condition->key.bytes > condition->end.bytes ? condition->key.bytes
-                                                                   : condition->end.bytes;
+        size_t bytes = larger(condition->key.bytes, condition->end.bytes);
         txn->in_parts =
             (struct long_key){bytes, LIMIT_SHORT_KEY_BYTES, CONSENS_MALFORMED};
     }
