@@ -1,6 +1,6 @@
 /*
- * node_report: a peer's report of its state. What unpacks packs again to the beginning of the
- * input, and its texts end within their fields.
+ * node_report: a peer's report of its state. A report that unpacks packs again to the beginning of
+ * the input, and its texts end within their fields.
  *
  *   input  the report
  */
