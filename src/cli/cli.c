@@ -170,8 +170,7 @@ int cli_run_version(int argc, char **argv)
     }
     if (is_json) {
         struct cs_buffer line = {0};
-        struct json json = json_over(&line);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&line);
         json_put_text(&json, "version", RELEASE_VERSION);
         (void)json_print_line(&json);
     } else {

@@ -1,14 +1,13 @@
 /*
- * completion.c - `consens completion SHELL`: prints a completion script made "
- "from the table of
+ * completion.c - `consens completion SHELL`: prints a completion script made from the table of
  * commands.
  *
- * In the lists of words an option that takes a value ends with "=": nothing is "
- "offered for the
+ * In the lists of words an option that takes a value ends with "=": nothing is offered for the
  * value, except where the scripts name the choices. For keys they run keys/complete.c.
  */
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/console.h"
 #include "cli/keys/complete.h"
 #include "cli/options.h"
 
@@ -33,12 +32,10 @@ static void print_words(const struct cli_command *command)
         (void)printf(" ");
     }
     cli_append_words(&words, command);
-    (void)fwrite(words.data, 1, words.bytes, stdout);
-    buffer_fini(&words);
+    console_print(&words);
 }
 
-/* Ends the line with the command's description, quoted so that zsh and fish "
-"both read one word. */
+/* Ends the line with the command's description, quoted so that zsh and fish both read one word. */
 static void print_about(const struct cli_command *command)
 {
     (void)putchar('\'');

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-enum { PROGRESS_EVERY_MS = 200 };
+enum { PROGRESS_EVERY_MS = 200, DEFAULT_COLUMNS = 80, DEFAULT_ROWS = 24 };
 
 static bool is_progress_shown;
 static uint64_t progress_due_ms;
@@ -22,6 +22,12 @@ void console_write(const void *data, size_t bytes)
     }
 }
 
+void console_print(struct cs_buffer *text)
+{
+    console_write(text->data, text->bytes);
+    buffer_fini(text);
+}
+
 int console_flush(int code)
 {
     if (fflush(stdout) != 0 || ferror(stdout) != 0) {
@@ -29,6 +35,15 @@ int console_flush(int code)
         return CLI_IO_ERROR;
     }
     return code;
+}
+
+struct winsize console_size(void)
+{
+    struct winsize size = {0};
+    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+    size.ws_col = size.ws_col > 0 ? size.ws_col : DEFAULT_COLUMNS;
+    size.ws_row = size.ws_row > 0 ? size.ws_row : DEFAULT_ROWS;
+    return size;
 }
 
 void console_sanitize(char *text)

@@ -23,8 +23,7 @@ void cli_print_help(const struct cli_command *command)
     }
     cli_append_option_help(&out, command->options);
     if (command->notes != NULL) {
-        text_append(&out, "\n");
-        text_append(&out, command->notes);
+        text_format(&out, "\n%s", command->notes);
     }
     if (command->operation == OP_GET) {
         text_append(&out,
@@ -52,8 +51,7 @@ void cli_print_help(const struct cli_command *command)
             "\nConnection options, which \"consens help connection\" explains:\n"
             "  --endpoints, --config, --secret, --token-file, --user, --ca, --timeout\n");
     }
-    console_write(out.data, out.bytes);
-    buffer_fini(&out);
+    console_print(&out);
 }
 
 /* Prints `consens help connection`: the options that all client commands share. */
@@ -72,8 +70,7 @@ void cli_print_connection_help(void)
         "CONSENS_ENDPOINTS, CONSENS_CONFIG. Only top and brake read\n"
         "ETCDCTL_ENDPOINTS: with only that, the others act on the default cluster.\n"
         "\nA TIME is a duration, such as 500ms, 1.5s, 1h30m or 7d.\n");
-    console_write(out.data, out.bytes);
-    buffer_fini(&out);
+    console_print(&out);
 }
 
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command)

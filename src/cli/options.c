@@ -10,7 +10,6 @@
 
 #include <ctype.h>
 #include <getopt.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -36,16 +35,12 @@ void cli_append_option_help(struct cs_buffer *out, const struct cli_option *opti
                        row->kind == CLI_OPTIONAL ? "=" : " ",
                        row->argument != NULL ? row->argument : "");
         if (row->help != NULL && strlen(head) >= HELP_COLUMN) {
-            text_append(out, head);
-            text_append(out, "\n");
+            text_format(out, "%s\n", head);
             head[0] = '\0';
         }
         while (row->help != NULL && text_take_part(&rest, '\n', &line)) {
-            size_t padding = HELP_COLUMN - strlen(head);
-            text_append(out, head);
-            memset(buffer_extend(out, padding), ' ', padding);
-            buffer_append(out, line.data, line.bytes);
-            text_append(out, "\n");
+            text_format(out, "%-*s%.*s\n", HELP_COLUMN, head, (int)line.bytes,
+                        (const char *)line.data);
             head[0] = '\0';
         }
     }
@@ -60,9 +55,7 @@ void cli_append_option_words(struct cs_buffer *out, const struct cli_option *opt
 {
     for (const struct cli_option *row = options; cli_is_row(row); row++) {
         if (row->name != NULL) {
-            text_append(out, "--");
-            text_append(out, row->name);
-            text_append(out, needs_value(row) ? "= " : " ");
+            text_format(out, "--%s%s ", row->name, needs_value(row) ? "=" : "");
         }
     }
 }
@@ -391,4 +384,20 @@ int cli_reject_subcommand(const char *command,
                     choices.text);
     }
     return CLI_USAGE;
+}
+
+bool cli_read_number(const char *command,
+                     const char *option,
+                     const char *text,
+                     struct value_rule rule,
+                     uint64_t *number)
+{
+    struct value value = {.number = *number};
+    struct error error = {0};
+    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
+        log_message("consens %s: --%s: %s", command, option, error.text);
+        return false;
+    }
+    *number = value.number;
+    return true;
 }

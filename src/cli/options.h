@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "config/value.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -97,5 +98,12 @@ int cli_reject_subcommand(const char *command,
  * most similar one, or NULL. */
 const char *
 cli_suggest_option(const char *given, const char *const *names, size_t name_count);
+
+/* Parses the value of --OPTION. A NULL `text` keeps *number. False: an error was printed. */
+bool cli_read_number(const char *command,
+                     const char *option,
+                     const char *text,
+                     struct value_rule rule,
+                     uint64_t *number);
 
 #endif

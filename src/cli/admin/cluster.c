@@ -6,7 +6,6 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
-#include "client/request.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -22,16 +21,7 @@ static void print_members(const struct remote *remote,
     }
     struct cs_buffer lines = {0};
     member_rows_format(&rows, SIZE_MAX, &lines);
-    console_write(lines.data, lines.bytes);
-    buffer_fini(&lines);
-}
-
-static consens_future_t *send_request(consens_client_t *client,
-                                      consens_request_t *request)
-{
-    consens_future_t *future = consens_send(client, request);
-    consens_request_destroy(&request);
-    return future;
+    console_print(&lines);
 }
 
 static bool is_listed(const struct consens_answer *list, const char *name)
@@ -85,8 +75,7 @@ static void print_absent(const struct remote *remote,
 static int change_member(struct remote *remote, const char *name)
 {
     consens_client_t *client = NULL;
-    consens_request_t *request =
-        request_of(remote->operation, name, strlen(name), NULL, 0);
+    consens_request_t *request = remote_request(remote->operation, name);
     int code =
         remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
     if (code != CLI_OK) {
@@ -95,9 +84,9 @@ static int change_member(struct remote *remote, const char *name)
     }
     consens_future_t *earlier =
         remote->operation == OP_MEMBER_REMOVE
-            ? send_request(client, request_of(OP_MEMBERS, NULL, 0, NULL, 0))
+            ? remote_send(client, remote_request(OP_MEMBERS, NULL))
             : NULL;
-    consens_future_t *future = send_request(client, request);
+    consens_future_t *future = remote_send(client, request);
     const struct consens_answer *answer = consens_future_get(future);
     consens_client_destroy(&client); // so a list that is still missing causes no wait
     if (earlier != NULL && answer->code == CONSENS_NOT_FOUND) {
@@ -152,7 +141,7 @@ int cli_run_member(struct remote *remote)
     remote->operation =
         arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
     if (remote->operation == OP_MEMBERS && arguments.count == 1) {
-        return remote_run(remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0), print_members,
+        return remote_run(remote, remote_request(OP_MEMBERS, NULL), print_members,
                           remote_print_line);
     }
     if (op_changes_members(remote->operation) && arguments.count == 2 &&
@@ -169,6 +158,6 @@ int cli_run_leader(struct remote *remote)
 {
     const char *name = remote->arguments.values[0];
     remote->arguments.count = 0; // the name must not be printed as a key
-    return remote_run(remote, request_of(OP_LEADER, name, strlen(name), NULL, 0),
-                      remote_print_line, remote_print_json);
+    return remote_run(remote, remote_request(OP_LEADER, name), remote_print_line,
+                      remote_print_json);
 }

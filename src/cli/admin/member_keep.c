@@ -12,7 +12,6 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
-#include "client/request.h"
 #include "wire/card.h"
 #include "wire/in_json.h"
 
@@ -163,25 +162,15 @@ static bool read_list(const struct keep *keep,
     return is_read;
 }
 
-static consens_future_t *
-call(const struct keep *keep, uint32_t operation, const char *key, uint64_t timeout_ms)
-{
-    consens_request_t *request =
-        request_of(operation, key, key != NULL ? strlen(key) : 0, NULL, 0);
-    consens_request_set_timeout(request, (uint32_t)timeout_ms);
-    consens_future_t *future = consens_send(keep->client, request);
-    consens_request_destroy(&request);
-    (void)consens_future_get(future);
-    return future;
-}
-
 /* A linearizable read comes first. It moves the client away from a node that is cut off. */
 static int fetch_list(struct keep *keep, struct member_list *out)
 {
-    consens_future_t *read = call(keep, OP_GET, "any key", keep->timeout_ms / 2 + 1);
+    consens_future_t *read = remote_send_timed(
+        keep->client, remote_request(OP_GET, "any key"), keep->timeout_ms / 2 + 1);
     out->is_current = remote_exit_code(consens_future_get(read)) <= CLI_NOT_FOUND;
     consens_future_destroy(&read);
-    consens_future_t *future = call(keep, OP_MEMBERS, NULL, keep->timeout_ms);
+    consens_future_t *future = remote_send_timed(
+        keep->client, remote_request(OP_MEMBERS, NULL), keep->timeout_ms);
     if (remote_exit_code(consens_future_get(future)) != CLI_OK) {
         return fail_with(keep, &future);
     }
@@ -266,7 +255,8 @@ static int change(struct keep *keep, const struct member *member)
     uint32_t operation = member->is_named             ? OP_MEMBER_PROMOTE
                          : keep->remote->keep.removes ? OP_MEMBER_REMOVE
                                                       : OP_MEMBER_DEMOTE;
-    consens_future_t *future = call(keep, operation, member->name, keep->timeout_ms);
+    consens_future_t *future = remote_send_timed(
+        keep->client, remote_request(operation, member->name), keep->timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_exit_code(answer);
     if (code != CLI_OK && code != CLI_NOT_FOUND) { // not found: another run was faster
@@ -371,8 +361,7 @@ static int report(const struct keep *keep, int code)
         log_message("consens member: %s", describe_failure(keep).text);
     } else if (keep->remote->is_json) {
         struct cs_buffer line = {0};
-        struct json json = json_over(&line);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&line);
         json_put_text(&json, "code", "ok");
         json_put_u64(&json, "changes", keep->change_count);
         (void)json_print_line(&json);
@@ -388,19 +377,12 @@ int cli_keep_members(const struct remote *remote, struct cli_arguments names)
     struct keep keep = {.remote = remote,
                         .names = names,
                         .timeout_ms = CONSENS_TIMEOUT_MS};
-    struct value wait = {0};
-    struct error error = {0};
-    if (remote->keep.wait != NULL &&
-        !value_parse(&rule, remote->keep.wait, &wait, &error)) {
-        log_message("consens member: --wait: %s", error.text);
+    uint64_t wait_ms = 0;
+    if (!cli_read_number("member", "wait", remote->keep.wait, rule, &wait_ms) ||
+        !remote_read_timeout(remote, &keep.timeout_ms)) {
         return CLI_USAGE;
     }
-    const struct value_rule timeout = {VALUE_DURATION, .min = 1,
-                                       .max = option_row_of(OPTION_TIMEOUT)->max};
-    if (!remote_read_number(remote, OPTION_TIMEOUT, timeout, &keep.timeout_ms)) {
-        return CLI_USAGE;
-    }
-    uint64_t until_ms = clock_now_ms() + wait.number;
+    uint64_t until_ms = clock_now_ms() + wait_ms;
     int code = remote_connect(remote, &keep.client);
     if (code == CLI_OK) {
         code = report(&keep, attempt_until(&keep, until_ms));

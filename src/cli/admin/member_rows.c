@@ -1,5 +1,6 @@
 #include "cli/admin/member_rows.h"
 
+#include "base/extremes.h"
 #include "base/text.h"
 #include "cli/console.h"
 #include "wire/in_json.h"
@@ -87,8 +88,7 @@ static size_t width_of(const struct member_rows *rows, uint32_t column)
 {
     size_t widest = 0;
     for (uint32_t line = 0; line <= rows->count; line++) {
-        size_t width = strlen(cell_at(rows, line, column));
-        widest = width > widest ? width : widest;
+        widest = larger(widest, strlen(cell_at(rows, line, column)));
     }
     return widest;
 }
@@ -105,12 +105,11 @@ void member_rows_format(const struct member_rows *rows,
     }
     for (uint32_t line = 0; line <= rows->count; line++) {
         for (uint32_t column = 0; column < last; column++) {
-            char cell[MEMBER_CELL_BYTES + GAP];
-            (void)snprintf(cell, sizeof cell, "%-*s", (int)width_of(rows, column) + GAP,
-                           cell_at(rows, line, column));
-            text_append(out, width > width_max && TABLE[column].is_detail ? "" : cell);
+            if (width <= width_max || !TABLE[column].is_detail) {
+                text_format(out, "%-*s", (int)width_of(rows, column) + GAP,
+                            cell_at(rows, line, column));
+            }
         }
-        text_append(out, cell_at(rows, line, last));
-        text_append(out, "\n");
+        text_format(out, "%s\n", cell_at(rows, line, last));
     }
 }

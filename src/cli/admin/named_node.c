@@ -6,7 +6,6 @@
 
 #include "base/log.h"
 #include "cli/console.h"
-#include "client/request.h"
 #include "wire/in_json.h"
 
 #include <jansson.h>
@@ -44,12 +43,11 @@ aim(const json_t *body, const char *name, struct target *target, struct error *o
 int named_node_connect(const struct remote *remote, consens_client_t **out_client)
 {
     consens_future_t *future = NULL;
-    int code = remote_call(remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0), out_client,
-                           &future);
+    *out_client = NULL;
+    int code = remote_call(remote, remote_request(OP_MEMBERS, NULL), NULL, &future);
     if (code != CLI_OK) {
         return code;
     }
-    consens_client_destroy(out_client);
     const struct consens_answer *answer = consens_future_get(future);
     json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
     struct target target;

@@ -271,8 +271,7 @@ static bool print_json(const struct recovery *recovery)
 {
     const struct settings *settings = &recovery->settings;
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     put_survivor(&json, recovery);
     json_put_text(&json, "cluster_id",
                   field_format_id(recovery->replay.head.cluster_id).text);
@@ -352,8 +351,7 @@ static bool print_forced(const struct recovery *recovery, const char *kept_name)
     (void)snprintf(kept, sizeof kept, "%s/%s", settings->data_directory, kept_name);
     if (recovery->is_json) {
         struct cs_buffer line = {0};
-        struct json json = json_over(&line);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&line);
         put_survivor(&json, recovery);
         json_put_bytes_flat(&json, "kept", view_of_text(kept));
         json_put_text(&json, "next", next);

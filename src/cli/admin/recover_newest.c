@@ -158,8 +158,7 @@ recover_choose(const struct log_position *all, size_t count, struct error *out_w
 static bool print_json(const struct log_position *best, const char *why)
 {
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_bytes_flat(&json, "newest", view_of_text(best->path));
     json_put_text(&json, "node", best->is_backup ? NULL : best->node);
     json_put_bytes_flat(&json, "reason", view_of(why, strlen(why) - 1));

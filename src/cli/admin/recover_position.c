@@ -5,11 +5,11 @@
  */
 #include "cli/admin/recover_position.h"
 
+#include "base/extremes.h"
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/remote/input.h"
 #include "snapshot/file.h"
-#include "wal/fields.h"
 #include "wire/in_json.h"
 
 #include <errno.h>
@@ -205,9 +205,8 @@ int recover_read_position(const char *path,
             out_error,
             "%s is neither a backup nor one whole report of consens recover FILE", path);
     }
-    if (out_position->decided > out_position->length) {
-        out_position->decided = out_position->length; // damage has cut off the rest
-    }
+    // Damage may have cut off the rest.
+    out_position->decided = smaller(out_position->decided, out_position->length);
     buffer_fini(&start);
     return code;
 }

@@ -119,8 +119,7 @@ static void print_json(const struct summary *summary)
 {
     const struct snapshot_report *report = summary->report;
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_u64(&json, "revision", report->head.revision);
     json_put_u64(&json, "keys", summary->keys);
     json_put_u64(&json, "slot", report->head.slot);

@@ -1,6 +1,7 @@
 #include "cli/admin/snapshot_etcd_info.h"
 
 #include "base/escape.h"
+#include "base/extremes.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/plural.h"
@@ -8,11 +9,6 @@
 #include <inttypes.h>
 
 enum { LEASE_ID_BYTES = 17 };
-
-static uint64_t count_listed(const struct survey_names *names)
-{
-    return names->count < SURVEY_NAMES_MAX ? names->count : SURVEY_NAMES_MAX;
-}
 
 /* ---- text ---- */
 
@@ -28,7 +24,7 @@ static void print_excerpt(const struct excerpt *excerpt, FILE *stream)
 static void print_names(const struct survey_names *names, const char *label, FILE *stream)
 {
     (void)fprintf(stream, "%s: %" PRIu64, label, names->count);
-    for (uint64_t i = 0; i < count_listed(names); i++) {
+    for (uint64_t i = 0; i < smaller(names->count, SURVEY_NAMES_MAX); i++) {
         (void)fputs(i == 0 ? " (" : ", ", stream);
         print_excerpt(&names->listed[i], stream);
     }
@@ -152,7 +148,7 @@ put_names(struct json *json, const char *name, const struct survey_names *names)
     json_open_object(json, name);
     json_put_u64(json, "count", names->count);
     json_open_array(json, "names");
-    for (uint64_t i = 0; i < count_listed(names); i++) {
+    for (uint64_t i = 0; i < smaller(names->count, SURVEY_NAMES_MAX); i++) {
         json_put_string(json, NULL, excerpt_view(&names->listed[i]));
     }
     json_close_array(json);
@@ -190,8 +186,7 @@ static void put_misfit(struct json *json, const struct misfit *misfit)
 void etcd_info_print_json(const struct survey *survey)
 {
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_text(&json, "format", "etcd");
     json_put_text(&json, "storage_version",
                   survey->storage_version[0] != '\0' ? survey->storage_version : NULL);

@@ -62,18 +62,6 @@ static const char *endpoint_of(const struct save *save)
     return save->target.endpoints.items[save->index].name;
 }
 
-/* Sends and destroys the request. */
-static consens_future_t *
-send_request(consens_client_t *client, consens_request_t *request, uint64_t timeout_ms)
-{
-    timeout_ms =
-        timeout_ms < CONSENS_TIMEOUT_MAX_MS ? timeout_ms : CONSENS_TIMEOUT_MAX_MS;
-    consens_request_set_timeout(request, (uint32_t)timeout_ms);
-    consens_future_t *future = consens_send(client, request);
-    consens_request_destroy(&request);
-    return future;
-}
-
 /* Like remote_check(). A node would name the right for the preparatory request instead. */
 static int check_preparation(const struct save *save, const struct consens_answer *answer)
 {
@@ -99,8 +87,8 @@ static int choose_confirmed(struct save *save, uint32_t mask)
         return CLI_USAGE;
     }
     uint64_t skips = (uint64_t)__builtin_popcount(mask) - 1;
-    consens_future_t *future = send_request(client, consens_request_head("-", 1),
-                                            save->timeout_ms + skips * SKIP_MS);
+    consens_future_t *future = remote_send_timed(client, consens_request_head("-", 1),
+                                                 save->timeout_ms + skips * SKIP_MS);
     const struct consens_answer *answer = consens_future_get(future);
     int code =
         answer->code == CONSENS_NOT_FOUND ? CLI_OK : check_preparation(save, answer);
@@ -130,7 +118,7 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is
         return 0;
     }
     consens_future_t *future =
-        send_request(client, consens_request_status(), save->timeout_ms);
+        remote_send_timed(client, consens_request_status(), save->timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
     int code = check_preparation(save, answer);
     uint64_t revision = code == CLI_OK ? answer->revision : 0;
@@ -192,18 +180,18 @@ static int choose_newest(struct save *save, uint32_t mask)
 
 static consens_future_t *request_first_part(const struct save *save)
 {
-    struct consens_request *request = request_of(OP_SNAPSHOT, NULL, 0, NULL, 0);
+    struct consens_request *request = remote_request(OP_SNAPSHOT, NULL);
     request->base.min_revision = save->revision;
     request->base.consistency = save->sends_local ? CONSENS_LOCAL : CONSENS_LINEARIZABLE;
-    return send_request(save->client, request, save->part_ms);
+    return remote_send_timed(save->client, request, save->part_ms);
 }
 
 static consens_future_t *request_next_part(const struct save *save)
 {
-    struct consens_request *request = request_of(OP_SNAPSHOT, NULL, 0, NULL, 0);
+    struct consens_request *request = remote_request(OP_SNAPSHOT, NULL);
     request->base.snapshot_slot = save->head.slot;
     request->base.offset = save->output.bytes;
-    return send_request(save->client, request, save->part_ms);
+    return remote_send_timed(save->client, request, save->part_ms);
 }
 
 static consens_future_t *await_snapshot(struct save *save)
@@ -550,12 +538,14 @@ static bool read_series(struct save *save)
         return false;
     }
     save->series.directory = save->remote.arguments.values[0];
+    const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
     save->series.keeps_nonempty = options->keeps_nonempty;
-    return series_read_count("--keep", options->keep, &save->series.keep_count) &&
-           series_read_count("--keep-days", options->keep_days,
-                             &save->series.keep_days) &&
-           series_read_count("--keep-hours", options->keep_hours,
-                             &save->series.keep_hours);
+    return cli_read_number("snapshot", "keep", options->keep, rule,
+                           &save->series.keep_count) &&
+           cli_read_number("snapshot", "keep-days", options->keep_days, rule,
+                           &save->series.keep_days) &&
+           cli_read_number("snapshot", "keep-hours", options->keep_hours, rule,
+                           &save->series.keep_hours);
 }
 
 int cli_save_snapshot(const struct remote *given, const struct save_options *options)
@@ -567,11 +557,8 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
                         .timeout_ms = CONSENS_TIMEOUT_MS,
                         .has_progress = isatty(STDERR_FILENO)};
     struct remote *remote = &save.remote;
-    const struct value_rule rule = {VALUE_DURATION, .min = 1,
-                                    .max = CONSENS_TIMEOUT_MAX_MS};
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
-        !remote_read_number(remote, OPTION_TIMEOUT, rule, &save.timeout_ms) ||
-        !read_series(&save)) {
+        !remote_read_timeout(remote, &save.timeout_ms) || !read_series(&save)) {
         return CLI_USAGE;
     }
     struct etcd_url url;

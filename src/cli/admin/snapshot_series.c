@@ -9,7 +9,6 @@
 #include "base/state_record.h"
 #include "base/text.h"
 #include "base/timestamp.h"
-#include "config/value.h"
 #include "kv/records/record.h"
 #include "snapshot/file.h"
 #include "wal/fields.h"
@@ -372,19 +371,6 @@ bool series_rotate(const struct series *series,
                    struct error *out_error)
 {
     return rotate(&(struct rotation){series, cluster_id, .new_count = 1}, out_error);
-}
-
-bool series_read_count(const char *option, const char *text, uint64_t *out_count)
-{
-    const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
-    struct value value = {0};
-    struct error error = {0};
-    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
-        log_message("consens snapshot: %s: %s", option, error.text);
-        return false;
-    }
-    *out_count = value.number;
-    return true;
 }
 
 void series_close(struct series *series)

@@ -31,9 +31,6 @@ struct series {
     char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
 };
 
-/* Reads the number of a rule; 0 if `text` is NULL. False: an error was printed. */
-bool series_read_count(const char *option, const char *text, uint64_t *out_count);
-
 /* Opens the directory, and deletes the staging files that killed runs have left in it. */
 bool series_open(struct series *series, struct error *out_error);
 

@@ -13,14 +13,12 @@
 #include "cli/remote/etcd_url.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
-#include "client/request.h"
 #include "wire/in_json.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 const struct cli_option cli_status_options[] = {
@@ -182,14 +180,6 @@ struct screen {
     bool has_warning;
 };
 
-static struct screen measure_screen(void)
-{
-    struct winsize size = {0};
-    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
-    return (struct screen){.columns = size.ws_col > 0 ? size.ws_col : 80,
-                           .rows = size.ws_row > 0 ? size.ws_row : 24};
-}
-
 /* The rows that the lines take once the terminal has wrapped them. */
 static size_t rows_used(const struct screen *screen)
 {
@@ -218,10 +208,8 @@ static void put_text(const char *label, const json_t *value, struct cs_buffer *o
 /* False: the node is too old for the request, or has stopped responding. */
 static bool fetch_rows(consens_client_t *client, struct member_rows *out)
 {
-    consens_request_t *request = request_of(OP_MEMBERS, NULL, 0, NULL, 0);
-    consens_request_set_timeout(request, TABLE_TIMEOUT_MS);
-    consens_future_t *future = consens_send(client, request);
-    consens_request_destroy(&request);
+    consens_future_t *future =
+        remote_send_timed(client, remote_request(OP_MEMBERS, NULL), TABLE_TIMEOUT_MS);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_read = answer->code == CONSENS_OK &&
                    member_rows_read(view_of(answer->value, answer->value_bytes), out);
@@ -308,8 +296,7 @@ static void print_footer(const json_t *status, size_t hidden_warnings)
     struct cs_buffer node = {0};
     put_text("node ", json_object_get(status, "node"), &node);
     put_text(", version ", json_object_get(status, "version"), &node);
-    console_write(node.data, node.bytes);
-    buffer_fini(&node);
+    console_print(&node);
     static const char *const FIGURES[] = {"revision", "keys", "bytes"};
     for (size_t i = 0; i < sizeof FIGURES / sizeof *FIGURES; i++) {
         const json_t *figure = json_object_get(status, FIGURES[i]);
@@ -358,12 +345,11 @@ static void print_overview(const struct remote *remote,
     json_t *status = in_json_load(view_of(answer->value, answer->value_bytes));
     const json_t *summary = json_object_get(status, "summary");
     const char *omitted[5] = {"summary: ", "warnings: ", "findings: "};
-    struct screen screen = measure_screen();
     // Earlier releases send no summary.
     bool is_short = json_is_string(summary) && !remote->shows_all;
-    if (!is_short) {
-        screen.rows = SIZE_MAX;
-    }
+    const struct winsize size = console_size();
+    struct screen screen = {.columns = size.ws_col,
+                            .rows = is_short ? size.ws_row : SIZE_MAX};
     if (json_is_string(summary)) {
         put_text("", summary, &screen.lines);
         text_append(&screen.lines, "\n\n");
@@ -374,13 +360,12 @@ static void print_overview(const struct remote *remote,
     size_t hidden =
         put_warnings("warning: ", json_object_get(status, "warnings"), &screen);
     hidden += put_warnings("finding: ", json_object_get(status, "findings"), &screen);
-    console_write(screen.lines.data, screen.lines.bytes);
+    console_print(&screen.lines);
     if (is_short) {
         print_footer(status, hidden);
     } else {
         print_fields(answer, omitted);
     }
-    buffer_fini(&screen.lines);
     json_decref(status);
 }
 
@@ -481,11 +466,9 @@ static int show_url(const struct remote *remote, struct etcd_url *url)
 /* Tries the endpoints as client URLs first: a node started as etcd may have no native port. */
 int cli_run_status(struct remote *remote)
 {
-    const struct value_rule rule = {VALUE_DURATION, .min = 1,
-                                    .max = CONSENS_TIMEOUT_MAX_MS};
     uint64_t timeout_ms = CONSENS_TIMEOUT_MS;
     struct etcd_url url;
-    if (!remote_read_number(remote, OPTION_TIMEOUT, rule, &timeout_ms)) {
+    if (!remote_read_timeout(remote, &timeout_ms)) {
         return CLI_USAGE;
     }
     const uint64_t until_ms = clock_now_ms() + timeout_ms;

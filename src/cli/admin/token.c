@@ -34,8 +34,7 @@ enum {
 
 static void put_right(struct cs_buffer *rights, const char *word)
 {
-    text_append(rights, rights->bytes > 0 ? ", " : "");
-    text_append(rights, word);
+    text_format(rights, "%s%s", rights->bytes > 0 ? ", " : "", word);
 }
 
 /* False, here and below: the JSON is malformed. */
@@ -126,8 +125,7 @@ print_token(const struct remote *remote, const char *name, const struct token *t
         return;
     }
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     if (name != NULL) {
         json_put_text(&json, "name", name);
     }
@@ -234,22 +232,11 @@ static bool read_declared(const char *path, struct token *out_token)
     return is_read;
 }
 
-/* Returns CLI_OK if *out_future has a response, which may be a refusal. */
-static int ask(const struct remote *remote,
-               consens_request_t *request,
-               consens_future_t **out_future)
-{
-    consens_client_t *client = NULL;
-    int code = remote_call(remote, request, &client, out_future);
-    consens_client_destroy(&client);
-    return code;
-}
-
 /* Runs a request without arguments. The caller releases *out_body, which may be NULL. */
 static int ask_json(const struct remote *remote, enum op operation, json_t **out_body)
 {
     consens_future_t *future = NULL;
-    int code = ask(remote, request_of(operation, NULL, 0, NULL, 0), &future);
+    int code = remote_call(remote, remote_request(operation, NULL), NULL, &future);
     if (code == CLI_OK) {
         const struct consens_answer *answer = consens_future_get(future);
         code = remote_check(remote, answer);
@@ -277,7 +264,7 @@ static int remove_other(const struct remote *remote, const char *name)
         return CLI_CONFLICT;
     }
     consens_future_t *future = NULL;
-    code = ask(remote, request_of(OP_TOKEN_RM, name, strlen(name), NULL, 0), &future);
+    code = remote_call(remote, remote_request(OP_TOKEN_RM, name), NULL, &future);
     if (code == CLI_OK && consens_future_get(future)->code != CONSENS_NOT_FOUND) {
         code = remote_check(remote, consens_future_get(future));
     }
@@ -304,7 +291,7 @@ static int replace_in_two_steps(const struct remote *remote,
         return code;
     }
     rights.replaces = false;
-    code = ask(remote, request_add(name, &rights, token), &future);
+    code = remote_call(remote, request_add(name, &rights, token), NULL, &future);
     code = code == CLI_OK ? remote_check(remote, consens_future_get(future)) : code;
     if (code == CLI_OK) {
         struct consens_answer answer = *consens_future_get(future);
@@ -353,7 +340,7 @@ static int declare(const struct remote *remote, const char *name)
     }
     consens_future_t *future = NULL;
     rights.replaces = false;
-    int code = ask(remote, request_add(name, &rights, &token), &future);
+    int code = remote_call(remote, request_add(name, &rights, &token), NULL, &future);
     if (code != CLI_OK) {
         return code;
     }
@@ -475,17 +462,16 @@ int cli_run_token(struct remote *remote)
         return print_root(remote);
     }
     if (subcommand == LS) {
-        return remote_run(remote, request_of(OP_TOKENS, NULL, 0, NULL, 0), print_users,
+        return remote_run(remote, remote_request(OP_TOKENS, NULL), print_users,
                           print_json);
     }
     const char *name = rest.values[0];
     if (remote->rights.from != NULL) {
         return declare(remote, name);
     }
-    return subcommand == ADD
-               ? add(remote, name)
-               : remote_run(remote, request_of(OP_TOKEN_RM, name, strlen(name), NULL, 0),
-                            remote_print_word, remote_print_json);
+    return subcommand == ADD ? add(remote, name)
+                             : remote_run(remote, remote_request(OP_TOKEN_RM, name),
+                                          remote_print_word, remote_print_json);
 }
 
 #define FIELD(name) CLI_FIELD(struct remote, name)
@@ -511,6 +497,5 @@ const struct cli_option cli_token_options[] = {
 
 int cli_run_whoami(struct remote *remote)
 {
-    return remote_run(remote, request_of(OP_WHOAMI, NULL, 0, NULL, 0), print_users,
-                      print_json);
+    return remote_run(remote, remote_request(OP_WHOAMI, NULL), print_users, print_json);
 }

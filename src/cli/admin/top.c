@@ -184,8 +184,7 @@ write_order(const struct remote *remote, struct cs_buffer *out, struct error *wh
          !value_parse(&times, remote->duration, &duration, why))) {
         return false;
     }
-    struct json json = json_over(out);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(out);
     json_put_text(&json, "caller", given.values[0]);
     json_put_u64(&json, "rate", rate.number);
     json_put_u64(&json, "seconds", (duration.number + 999) / 1000);

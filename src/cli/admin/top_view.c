@@ -11,9 +11,6 @@
 #include "cli/console.h"
 #include "wire/in_json.h"
 
-#include <sys/ioctl.h>
-#include <unistd.h>
-
 static const char *text_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
@@ -29,8 +26,7 @@ static long long number_of(const json_t *object, const char *name)
 static void add_line(struct error *line, struct cs_buffer *out)
 {
     console_sanitize(line->text);
-    text_append(out, line->text);
-    text_append(out, "\n");
+    text_format(out, "%s\n", line->text);
 }
 
 void top_view_add_names(const json_t *names, struct cs_buffer *out)
@@ -90,18 +86,14 @@ void top_view_add_brakes(const json_t *report, struct cs_buffer *out)
 /* Overwrites the screen in place. It omits the lines that would scroll the heading away. */
 void top_view_draw(struct cs_view lines)
 {
-    struct winsize size = {0};
+    const struct winsize size = console_size();
     struct cs_view line;
-    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
     struct cs_buffer screen = {0};
     text_append(&screen, "\033[H\033[?7l"); // to the top; the terminal cuts long lines
     for (int left = size.ws_row > 1 ? size.ws_row - 1 : 23;
          left > 0 && text_take_part(&lines, '\n', &line); left--) {
-        text_append(&screen, "\033[K");
-        buffer_append(&screen, line.data, line.bytes);
-        text_append(&screen, "\n");
+        text_format(&screen, "\033[K%.*s\n", (int)line.bytes, (const char *)line.data);
     }
     text_append(&screen, "\033[?7h\033[J");
-    console_write(screen.data, screen.bytes);
-    buffer_fini(&screen);
+    console_print(&screen);
 }

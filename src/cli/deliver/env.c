@@ -4,6 +4,7 @@
  */
 #include "base/clock.h"
 #include "base/entropy.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "cli/deliver/mirror.h"
 #include "cli/deliver/variables.h"
@@ -46,8 +47,7 @@ static size_t space_of(char *const *argv)
 {
     long limit = sysconf(_SC_ARG_MAX);
     size_t bytes = limit > 0 && limit < EXEC_BYTES_MAX ? (size_t)limit : EXEC_BYTES_MAX;
-    size_t used = bytes_of(argv) + bytes_of(environ) + EXEC_SPARE_BYTES;
-    return bytes > used ? bytes - used : 0;
+    return minus(bytes, bytes_of(argv) + bytes_of(environ) + EXEC_SPARE_BYTES);
 }
 
 static void step(struct env *env)

@@ -27,13 +27,6 @@ enum {
 
 /* ---- the client's thread ------------------------------------------------------------ */
 
-static void wake(consens_future_t *future, void *context)
-{
-    (void)future;
-    (void)context;
-    job_wake();
-}
-
 /* If the watch ends, the timer's next listing reports the reason or starts another. */
 static void note_event(const struct consens_event *event, void *context)
 {
@@ -159,7 +152,7 @@ static void send_request(struct mirror *mirror, consens_request_t *request)
     (void)remote_set_options(mirror->remote, request); // mirror_open() has checked them
     consens_future_destroy(&mirror->future);
     mirror->future = consens_send(mirror->client, request);
-    consens_future_then(mirror->future, wake, NULL);
+    consens_future_then(mirror->future, job_wake_callback, NULL);
 }
 
 /* If no present key was written since the first page, the pages hold them all. If the counts are
@@ -352,14 +345,7 @@ bool mirror_read_time(const struct remote *remote,
                       uint64_t *time_ms)
 {
     const struct value_rule rule = {VALUE_DURATION, .max = TIME_MAX_MS};
-    struct value value = {.number = *time_ms};
-    struct error error = {0};
-    if (text != NULL && !value_parse(&rule, text, &value, &error)) {
-        log_message("consens %s: --%s: %s", remote->command, option, error.text);
-        return false;
-    }
-    *time_ms = value.number;
-    return true;
+    return cli_read_number(remote->command, option, text, rule, time_ms);
 }
 
 /* "app" means "app/", and does not include "apple/". "app." and "APP_" stay as they are. */

@@ -83,9 +83,7 @@ void skipped_add(struct skipped *skipped, struct cs_view name, const char *reaso
     text_append(out, "skipped the key \"");
     escape_append(out, view_of_text(skipped->prefix));
     escape_append(out, view_of(name.data, is_long ? SHOWN_NAME_BYTES : name.bytes));
-    text_append(out, is_long ? "...\": " : "\": ");
-    text_append(out, reason);
-    text_append(out, "\n");
+    text_format(out, "%s\": %s\n", is_long ? "..." : "", reason);
 }
 
 void skipped_report(struct skipped *skipped)

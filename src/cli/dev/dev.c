@@ -24,6 +24,7 @@ enum {
     DEFAULT_NODES = 3,
     DEFAULT_PORT = 3000,
     EVERY_MIN_MS = 1000,
+    EVERY_DEFAULT_MS = 10000,
     EVERY_MAX_MS = 3600000,
 };
 
@@ -118,11 +119,8 @@ static bool read_fault(enum dev_fault fault, const char *text, struct dev *dev)
 static bool read_faults(struct dev *dev)
 {
     const struct value_rule rule = {VALUE_DURATION, EVERY_MIN_MS, EVERY_MAX_MS, 0};
-    const char *every = dev->given.every != NULL ? dev->given.every : "10s";
-    struct value period;
-    struct error error = {0};
-    if (!value_parse(&rule, every, &period, &error)) {
-        log_message("consens dev: --every: %s", error.text);
+    uint64_t period_ms = EVERY_DEFAULT_MS;
+    if (!cli_read_number("dev", "every", dev->given.every, rule, &period_ms)) {
         return false;
     }
     for (int i = 0; i < DEV_FAULTS; i++) {
@@ -130,7 +128,7 @@ static bool read_faults(struct dev *dev)
             return false;
         }
         if (dev->victims[i] != NULL) {
-            dev->phase_ms = period.number / 2;
+            dev->phase_ms = period_ms / 2;
         }
     }
     if (dev->given.every != NULL && dev->phase_ms == 0) {

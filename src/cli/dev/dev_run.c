@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/plural.h"
 #include "cli/commands.h"
@@ -29,8 +30,8 @@
 enum {
     START_TIMEOUT_MS = 30 * 1000,
     STOP_TIMEOUT_MS = 5 * 1000, // until SIGKILL; a node's own limit is under 3 s
-    REPEAT_MS =
-        1000, // make and timeout forward a signal that their whole group has received
+    // make and timeout forward a signal that their whole group has received.
+    REPEAT_MS = 1000,
     PROBE_EVERY_MS = 10,
     SLOW_SYNC_MS = 200,
     COMMAND_BYTES = 128,
@@ -445,8 +446,8 @@ static bool begin(struct run *run)
         return false;
     }
     if (dev->chooses_ports) {
-        (void)signal(SIGPIPE,
-                     SIG_IGN); // a program may close the pipe once it has the ports
+        // A program may close the pipe once it has the ports.
+        (void)signal(SIGPIPE, SIG_IGN);
     }
     run->parent = getppid();
     run->out = dev->chooses_ports ? stderr : stdout;
@@ -473,10 +474,9 @@ static void wait_for_event(struct run *run)
         (struct pollfd){.fd = wants_input(run) ? STDIN_FILENO : -1, .events = POLLIN};
     uint64_t now_ms = clock_now_ms();
     uint64_t due_ms = run->state == STOPPING ? run->deadline_ms : run->due_ms;
-    uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 0;
+    uint64_t wait_ms = minus(due_ms, now_ms);
     uint64_t max_ms = is_any_joining(dev) ? PROBE_EVERY_MS : 1000;
-    (void)poll(polled, SETTINGS_NODES_MAX + 2,
-               (int)(wait_ms < max_ms ? wait_ms : max_ms));
+    (void)poll(polled, SETTINGS_NODES_MAX + 2, (int)smaller(wait_ms, max_ms));
 }
 
 static void handle_signals(struct run *run)

@@ -37,7 +37,7 @@ static void print_change(struct history_walk *walk,
             ? read->time_s
             : walk_find_time(walk, is_put ? read->revision : change.revision);
     const struct prefix_write write = {change.revision, time_s,
-                                       .event = walk_name_event(change.reason)};
+                                       .event = items_name_event(change.reason)};
     const struct cs_view value = view_of(read->value, read->value_bytes);
     struct cs_buffer line = {0};
     struct json json = walk_begin_line(walk, &write, &line);
@@ -52,8 +52,7 @@ static void print_change(struct history_walk *walk,
         escape_append(&line, value);
         text_append(&line, "\n");
     }
-    console_write(line.data, line.bytes);
-    buffer_fini(&line);
+    console_print(&line);
 }
 
 /* Prints the last change up to the read's revision. CLI_NOT_FOUND: the history has none. */
@@ -130,8 +129,6 @@ int cli_run_history(struct remote *remote)
     const struct value_rule count = {.type = VALUE_COUNT,
                                      .min = 1,
                                      .max = remote->is_prefix ? WRITES_MAX : INT64_MAX};
-    const struct value_rule duration = {VALUE_DURATION, .min = 1,
-                                        .max = CLIENT_TIMEOUT_MAX_MS};
     uint64_t limit = remote->is_prefix ? WRITES_DEFAULT : UINT64_MAX;
     uint64_t timeout_ms = 0;
     if (remote->arguments.count != 1 || (remote->since != NULL && !remote->is_prefix)) {
@@ -141,7 +138,7 @@ int cli_run_history(struct remote *remote)
         return CLI_USAGE;
     }
     if (!remote_read_number(remote, OPTION_LIMIT, count, &limit) ||
-        !remote_read_number(remote, OPTION_TIMEOUT, duration, &timeout_ms)) {
+        !remote_read_timeout(remote, &timeout_ms)) {
         return CLI_USAGE;
     }
     struct history_walk walk = {.remote = remote,

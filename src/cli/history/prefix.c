@@ -27,11 +27,12 @@ static int find_start(struct history_walk *walk)
     consens_request_t *request = walk_request_key(walk, OP_LIST, 0);
     request->base.past.at_s = walk->since_s;
     consens_future_t *future = consens_send(canvass->client, request);
-    if (!walk_is_readable(consens_future_get(future))) {
-        (void)canvass_ask(canvass, request, walk_is_readable, &future);
+    if (!canvass_is_readable(consens_future_get(future))) {
+        (void)canvass_ask(canvass, request, canvass_is_readable, &future,
+                          &(struct endpoint){0});
     }
     const struct consens_answer *answer = consens_future_get(future);
-    walk->start = walk_is_readable(answer) ? answer->revision : 0;
+    walk->start = canvass_is_readable(answer) ? answer->revision : 0;
     const int code =
         answer->code == CONSENS_FUTURE_REVISION ? remote_check(remote, answer) : CLI_OK;
     consens_future_destroy(&future);
@@ -84,8 +85,7 @@ static void print_write(const struct history_walk *walk, const struct prefix_wri
         }
         text_append(&line, write->key_count > shown ? "\t...\n" : "\n");
     }
-    console_write(line.data, line.bytes);
-    buffer_fini(&line);
+    console_print(&line);
 }
 
 /* The borders of a gap in the times count as a pause, unless the writes around it are close. */

@@ -12,16 +12,6 @@
 
 enum { DAY_S = 24 * 60 * 60 };
 
-const char *walk_name_event(enum change_reason reason)
-{
-    return reason == REASON_WRITTEN ? "put" : change_reason_word(reason);
-}
-
-bool walk_is_readable(const struct consens_answer *answer)
-{
-    return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
-}
-
 static bool has_time(const struct consens_answer *answer)
 {
     return answer->time_s != 0;
@@ -43,10 +33,7 @@ walk_request_key(const struct history_walk *walk, uint32_t operation, uint64_t r
 consens_future_t *
 walk_read_key(const struct history_walk *walk, uint32_t operation, uint64_t revision)
 {
-    consens_request_t *request = walk_request_key(walk, operation, revision);
-    consens_future_t *future = consens_send(walk->canvass.client, request);
-    consens_request_destroy(&request);
-    return future;
+    return remote_send(walk->canvass.client, walk_request_key(walk, operation, revision));
 }
 
 uint64_t walk_find_time(struct history_walk *walk, uint64_t revision)
@@ -54,7 +41,8 @@ uint64_t walk_find_time(struct history_walk *walk, uint64_t revision)
     consens_request_t *request = walk_request_key(walk, OP_HEAD, revision);
     consens_future_t *future = consens_send(walk->canvass.client, request);
     if (!has_time(consens_future_get(future))) {
-        (void)canvass_ask(&walk->canvass, request, has_time, &future);
+        (void)canvass_ask(&walk->canvass, request, has_time, &future,
+                          &(struct endpoint){0});
     }
     uint64_t time_s = consens_future_get(future)->time_s;
     consens_future_destroy(&future);
@@ -79,21 +67,20 @@ int walk_choose_node(struct history_walk *walk, struct remote *remote)
 {
     consens_future_t *future = walk_read_key(walk, probe_operation(walk), 0);
     const struct consens_answer *now = consens_future_get(future);
-    int code = walk_is_readable(now) ? CLI_OK : remote_check(remote, now);
+    int code = canvass_is_readable(now) ? CLI_OK : remote_check(remote, now);
     walk->cursor = now->revision;
     consens_future_destroy(&future);
     uint64_t oldest = code == CLI_OK ? find_oldest(walk) : 0;
     for (uint32_t i = 0; i < CONSENS_ENDPOINTS_MAX && oldest > 1; i++) {
         consens_request_t *request =
             walk_request_key(walk, probe_operation(walk), oldest - 1);
-        const struct endpoint *node =
-            canvass_ask(&walk->canvass, request, walk_is_readable, &future);
+        const bool is_found = canvass_ask(&walk->canvass, request, canvass_is_readable,
+                                          &future, &remote->preferred);
         consens_future_destroy(&future);
         consens_request_destroy(&request);
-        if (node == NULL) {
+        if (!is_found) {
             break;
         }
-        remote->preferred = *node;
         consens_client_destroy(&walk->canvass.client);
         code = remote_connect(remote, &walk->canvass.client);
         oldest = code == CLI_OK ? find_oldest(walk) : 0;
@@ -116,7 +103,7 @@ void walk_add_key(struct history_walk *walk,
                   const struct consens_item *item,
                   uint64_t revision)
 {
-    const char *event = walk_name_event((enum change_reason)item->reason);
+    const char *event = items_name_event((enum change_reason)item->reason);
     size_t at = 0;
     while (at < walk->write_count && walk->writes[at].revision > revision) {
         at++;

@@ -37,8 +37,8 @@ struct history_walk {
     uint64_t oldest; // at which the walk ends; 0: not known yet
     // Of struct key_change, oldest first. The node's history bounds their number.
     struct cs_buffer deletions;
-    atomic_bool
-        is_replayed; // until then, the watch's thread owns `deletions` and `writes`
+    // Until then, the watch's thread owns `deletions` and `writes`.
+    atomic_bool is_replayed;
     uint64_t limit;
     uint64_t since_s; // --since; for a key, the earliest time that was printed
     uint64_t start;   // the revision at --since; 0: no node has it
@@ -47,8 +47,6 @@ struct history_walk {
     size_t write_count;
 };
 
-const char *walk_name_event(enum change_reason reason);
-bool walk_is_readable(const struct consens_answer *answer);
 /*
  * Builds a request for the key at this revision (0: the current one), with the command's options.
  */

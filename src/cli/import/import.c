@@ -474,8 +474,7 @@ static int run(struct import *import)
 static void print_json(const struct import *import)
 {
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_text(&json, "code", import->error_code != NULL ? import->error_code : "ok");
     json_put_u64(&json, "keys", import->keys);
     if (import->remote->flags[OPTION_IF_ABSENT]) {

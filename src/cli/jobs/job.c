@@ -271,3 +271,10 @@ bool job_wait(struct child_job *job, int file, short events, int wait_ms)
     }
     return polled[0].revents != 0;
 }
+
+void job_wake_callback(consens_future_t *future, void *context)
+{
+    (void)future;
+    (void)context;
+    job_wake();
+}

@@ -6,13 +6,15 @@
  * daemons then keep running. In every other case the job lasts until all its processes have exited:
  * they receive SIGTERM, and SIGKILL after `grace_ms`.
  *
- * Thread: main only, except for job_wake().
+ * Thread: main only, except for job_wake() and its callback.
  */
 #ifndef CONSENS_CLI_JOBS_JOB_H
 #define CONSENS_CLI_JOBS_JOB_H
 
 #include "base/error.h"
 #include "cli/jobs/subreaper.h"
+
+#include <consens/client.h>
 
 enum { JOB_GRACE_MS = 5000 };
 
@@ -54,5 +56,7 @@ void job_end(struct child_job *job, uint64_t grace_ms);
  * no limit), or for the poll() `events` on `file` (-1: none). True: `file` is ready. */
 bool job_wait(struct child_job *job, int file, short events, int wait_ms);
 void job_wake(void);
+/* job_wake() for consens_future_then(). */
+void job_wake_callback(consens_future_t *future, void *context);
 
 #endif

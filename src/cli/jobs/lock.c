@@ -9,6 +9,7 @@
  */
 #include "base/clock.h"
 #include "base/entropy.h"
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "cli/commands.h"
@@ -70,19 +71,11 @@ struct lock {
 
 /* ---- waiting ------------------------------------------------------------------------ */
 
-static void wake(consens_future_t *future, void *context)
-{
-    (void)future;
-    (void)context;
-    job_wake();
-}
-
 /* Sends and destroys the request. Its completion wakes job_wait(), which also handles signals. */
-static consens_future_t *submit(const struct lock *lock, consens_request_t **request)
+static consens_future_t *submit(const struct lock *lock, consens_request_t *request)
 {
-    consens_future_t *future = consens_send(lock->client, *request);
-    consens_request_destroy(request);
-    consens_future_then(future, wake, NULL);
+    consens_future_t *future = remote_send(lock->client, request);
+    consens_future_then(future, job_wake_callback, NULL);
     return future;
 }
 
@@ -127,8 +120,7 @@ static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms
                                                      lock->holder, strlen(lock->holder));
     consens_request_set_condition(request, CONSENS_IF_ABSENT, 0);
     consens_request_set_ttl(request, lock->ttl_ms);
-    consens_request_set_wait(
-        request, wait_ms < CONSENS_WAIT_MAX_MS ? (uint32_t)wait_ms : CONSENS_WAIT_MAX_MS);
+    consens_request_set_wait(request, (uint32_t)smaller(wait_ms, CONSENS_WAIT_MAX_MS));
     request->prepares_session = true; // or the release would first have to open it
     return request;
 }
@@ -137,7 +129,7 @@ static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms
 static void report_holder(struct lock *lock, consens_future_t *grant)
 {
     consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
-    consens_future_t *future = await(lock, submit(lock, &request), grant);
+    consens_future_t *future = await(lock, submit(lock, request), grant);
     const struct consens_answer *answer = consens_future_get(future);
     struct error holder = {0};
     if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
@@ -177,7 +169,7 @@ static void withdraw(struct lock *lock)
                          lock->holder, strlen(lock->holder));
     consens_txn_then(txn, delete);
     consens_request_set_timeout(txn, WITHDRAW_MS);
-    consens_future_t *future = submit(lock, &txn);
+    consens_future_t *future = submit(lock, txn);
     (void)consens_future_get(future);
     consens_future_destroy(&future);
     consens_request_destroy(&delete);
@@ -190,13 +182,12 @@ static int acquire(struct lock *lock, uint64_t end_ms)
         uint64_t now_ms = clock_boot_ms();
         lock->renewed_ms = now_ms;
         lock->sent_ms = now_ms;
-        consens_request_t *request =
-            request_lock(lock, now_ms < end_ms ? end_ms - now_ms : 0);
+        consens_request_t *request = request_lock(lock, minus(end_ms, now_ms));
         if (!remote_set_options(lock->remote, request)) {
             consens_request_destroy(&request);
             return CLI_USAGE;
         }
-        consens_future_t *future = submit(lock, &request);
+        consens_future_t *future = submit(lock, request);
         if (now_ms < end_ms && isatty(STDERR_FILENO) != 0 &&
             !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
             report_holder(lock, future);
@@ -235,7 +226,7 @@ static int check_fence(struct lock *lock, const struct fence *fence)
         consens_request_destroy(&request);
         return CLI_USAGE;
     }
-    consens_future_t *future = await(lock, submit(lock, &request), NULL);
+    consens_future_t *future = await(lock, submit(lock, request), NULL);
     const struct consens_answer *answer = consens_future_get(future);
     int code = answer->created_revision == fence->created ? CLI_OK : CLI_NOT_FOUND;
     if (lock->job.signal != 0) {
@@ -293,11 +284,10 @@ static bool release(struct lock *lock)
 {
     char text[128];
     consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
-    uint64_t wait_ms = lock->ttl_ms > RELEASE_MS_MIN ? lock->ttl_ms : RELEASE_MS_MIN;
+    uint64_t wait_ms = larger(lock->ttl_ms, RELEASE_MS_MIN);
     set_fence(lock, request);
-    consens_request_set_timeout(
-        request, (uint32_t)(wait_ms < RELEASE_MS_MAX ? wait_ms : RELEASE_MS_MAX));
-    consens_future_t *future = await(lock, submit(lock, &request), NULL);
+    consens_request_set_timeout(request, (uint32_t)smaller(wait_ms, RELEASE_MS_MAX));
+    consens_future_t *future = await(lock, submit(lock, request), NULL);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_lost = indicates_loss(answer);
     if (is_lost) {
@@ -360,30 +350,27 @@ static void set_deadline(struct lock *lock)
 
 static int poll_ms_of(const struct lock *lock)
 {
-    return lock->ttl_ms / 20 < POLL_MAX_MS ? (int)(lock->ttl_ms / 20) : POLL_MAX_MS;
+    return (int)smaller(lock->ttl_ms / 20, POLL_MAX_MS);
 }
 
 static void send_renewal(struct lock *lock, struct renewal *renewal)
 {
-    uint64_t useful_ms = lock->ttl_ms * 2 / 3;
+    uint64_t useful_ms = smaller(lock->ttl_ms * 2 / 3, CONSENS_TIMEOUT_MAX_MS);
     consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
     set_fence(lock, request);
     consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
-    consens_request_set_timeout(request, useful_ms < CONSENS_TIMEOUT_MAX_MS
-                                             ? (uint32_t)useful_ms
-                                             : CONSENS_TIMEOUT_MAX_MS);
+    consens_request_set_timeout(request, (uint32_t)useful_ms);
     lock->sent_ms = clock_boot_ms();
     renewal->sent_ms = lock->sent_ms;
-    renewal->future = submit(lock, &request);
+    renewal->future = submit(lock, request);
 }
 
 static void finish_renewal(struct lock *lock, struct renewal *renewal)
 {
     const struct consens_answer *answer = consens_future_get(renewal->future);
     if (answer->code == CONSENS_OK) {
-        if (renewal->sent_ms > lock->renewed_ms) { // responses come in any order
-            lock->renewed_ms = renewal->sent_ms;
-        }
+        // Responses come in any order.
+        lock->renewed_ms = larger(lock->renewed_ms, renewal->sent_ms);
         lock->has_renewed = true;
         set_deadline(lock);
         if (lock->watch != NULL) { // hold() starts it

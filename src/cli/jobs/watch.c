@@ -7,6 +7,8 @@
  * which skips changes instead of buffering them, so memory is bounded everywhere. With --every,
  * events are not coalesced: the next one is processed when the command has received the last.
  */
+#define _GNU_SOURCE // pipe2()
+
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/escape.h"
@@ -61,7 +63,7 @@ struct watch {
 struct event_head {
     uint64_t bytes; // of the items that follow
     uint64_t revision;
-    uint64_t kind; // enum watch_event; none: the watch has ended
+    uint64_t kind; // enum watch_event, or CONSENS_EVENT_END
 };
 
 /* Runs on the client's thread, which blocks all signals. A write fails only after the main thread
@@ -77,14 +79,6 @@ static void forward_event(const struct consens_event *event, void *context)
     (void)output_write_all(watch->ends[1], &head, sizeof head);
     (void)output_write_all(watch->ends[1], items.data, items.bytes);
     buffer_fini(&items);
-}
-
-static void forward_end(consens_future_t *future, void *context)
-{
-    const struct watch *watch = context;
-    const struct event_head head = {.kind = WATCH_EVENT_NONE};
-    (void)future;
-    (void)output_write_all(watch->ends[1], &head, sizeof head);
 }
 
 static void read_pipe(struct watch *watch)
@@ -118,7 +112,7 @@ static bool take_event(struct watch *watch, struct response *out)
         .result.value = view_of(at + sizeof head, head.bytes),
     };
     watch->taken_bytes += sizeof head + head.bytes;
-    watch->is_over = out->event == WATCH_EVENT_NONE;
+    watch->is_over = head.kind == CONSENS_EVENT_END;
     return !watch->is_over;
 }
 
@@ -141,11 +135,6 @@ static uint64_t revision_of(const struct response *event,
                             const struct response_item *item)
 {
     return item->reason == REASON_WRITTEN ? item->modified_revision : event->revision;
-}
-
-static const char *event_name(enum change_reason reason)
-{
-    return reason == REASON_WRITTEN ? "put" : change_reason_word(reason);
 }
 
 /* The initial reset of --since 0 is expected, and is not reported. */
@@ -206,19 +195,16 @@ static void put_change(struct watch *watch, uint64_t since, const struct change 
 {
     struct cs_buffer *out = &watch->line;
     struct cs_view value = change->value;
-    char text[64];
     bool is_truncated = value.bytes > SHOWN_BYTES;
-    (void)snprintf(text, sizeof text, "%llu %s ", (unsigned long long)since,
-                   event_name(change->reason));
-    text_append(out, text);
+    text_format(out, "%llu %s ", (unsigned long long)since,
+                items_name_event(change->reason));
     put_key(out, change->key);
     if (change->reason == REASON_WRITTEN && !watch->remote->flags[OPTION_KEYS]) {
         text_append(out, " ");
         escape_append(out, view_of(value.data, is_truncated ? SHOWN_BYTES : value.bytes));
     }
     if (is_truncated) {
-        (void)snprintf(text, sizeof text, "... (%zu bytes)", value.bytes);
-        text_append(out, text);
+        text_format(out, "... (%zu bytes)", value.bytes);
     }
     text_append(out, "\n");
 }
@@ -259,9 +245,8 @@ static void print_event(struct watch *watch, const struct response *event)
 static void warn_skipped(struct watch *watch, const struct change *change)
 {
     struct cs_buffer text = {0};
-    text_append(&text, "the command is not run for \"");
-    text_append(&text, event_name(change->reason));
-    text_append(&text, " ");
+    text_format(&text, "the command is not run for \"%s ",
+                items_name_event(change->reason));
     put_key(&text, change->key);
     text_append(&text,
                 "\": CONSENS_KEY cannot hold a zero byte; read such keys with --json");
@@ -290,11 +275,8 @@ static void check_command(struct watch *watch)
 
 static void name_change(struct cs_buffer *out, const struct change *change)
 {
-    text_append(out, "revision ");
-    text_append_u64(out, change->revision);
-    text_append(out, ": ");
-    text_append(out, event_name(change->reason));
-    text_append(out, " ");
+    text_format(out, "revision %llu: %s ", (unsigned long long)change->revision,
+                items_name_event(change->reason));
     put_key(out, change->key);
 }
 
@@ -312,7 +294,7 @@ static void start(struct watch *watch, const struct change *change)
     (void)snprintf(since, sizeof since, "CONSENS_SINCE=%llu",
                    (unsigned long long)change->since);
     (void)snprintf(reason, sizeof reason, "CONSENS_REASON=%s",
-                   event_name(change->reason));
+                   items_name_event(change->reason));
     const char *const variables[] = {(const char *)key.data, number, since, reason, NULL};
     struct child child = {.command = watch->remote->command,
                           .argv = watch->child_argv,
@@ -507,7 +489,6 @@ static int run(struct watch *watch)
                             remote->flags[OPTION_EXACT] ? "to" : "under", watch->prefix);
         consens_request_t *request = request_watch(watch);
         consens_future_t *future = consens_watch(client, request, forward_event, watch);
-        consens_future_then(future, forward_end, watch);
         consens_request_destroy(&request);
         if (watch->child_argv == NULL) {
             follow_lines(watch);
@@ -518,14 +499,6 @@ static int run(struct watch *watch)
     }
     consens_client_destroy(&client);
     return code;
-}
-
-static void open_pipe(struct watch *watch)
-{
-    bool is_open = pipe(watch->ends) == 0 &&
-                   fcntl(watch->ends[0], F_SETFD, FD_CLOEXEC) == 0 &&
-                   fcntl(watch->ends[1], F_SETFD, FD_CLOEXEC) == 0;
-    CHECK(is_open);
 }
 
 int cli_run_watch(struct remote *remote)
@@ -547,7 +520,7 @@ int cli_run_watch(struct remote *remote)
         return CLI_USAGE;
     }
     target_export(&remote->target);
-    open_pipe(&watch);
+    CHECK(pipe2(watch.ends, O_CLOEXEC) == 0);
     watch_queue_init(&watch.queue);
     int code = run(&watch);
     (void)close(watch.ends[1]);

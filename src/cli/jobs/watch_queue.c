@@ -21,9 +21,7 @@ static int compare(const void *one, const void *other)
 {
     const struct cs_view *a = &((const struct watch_queue_key *)one)->key;
     const struct cs_view *b = &((const struct watch_queue_key *)other)->key;
-    size_t common = a->bytes < b->bytes ? a->bytes : b->bytes;
-    int order = common > 0 ? memcmp(a->data, b->data, common) : 0;
-    return order != 0 ? order : (a->bytes > b->bytes) - (a->bytes < b->bytes);
+    return view_compare(*a, *b);
 }
 
 static size_t size_of(const struct watch_queue_key *key)

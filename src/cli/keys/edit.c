@@ -3,6 +3,7 @@
  * compare-and-swap. If that fails, the temporary file is kept so that no text is lost.
  */
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/jobs/children.h"
 #include "cli/remote/input.h"
@@ -49,8 +50,7 @@ static void name_file(struct edit *edit)
     size_t used = (size_t)count;
     for (size_t i = 0; i < NAME_BYTES_MAX && name[i] != '\0'; i++) {
         char byte = name[i];
-        bool is_plain = (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') ||
-                        (byte >= '0' && byte <= '9') ||
+        bool is_plain = strchr(TEXT_ALPHANUMERIC, byte) != NULL ||
                         (i > 0 && (byte == '.' || byte == '-'));
         edit->path[used++] = is_plain ? byte : '_';
     }
@@ -113,7 +113,6 @@ static int read_file(struct edit *edit)
 /* Also removes the editor's swap and backup files. */
 static void remove_files(const struct edit *edit)
 {
-    char path[PATH_BYTES + 256];
     DIR *listing = opendir(edit->directory);
     if (listing == NULL) {
         return;
@@ -121,12 +120,8 @@ static void remove_files(const struct edit *edit)
     const struct dirent *entry = NULL;
     // No other thread uses this DIR, so readdir() is safe.
     // cppcheck-suppress readdirCalled
-    while ((entry = readdir(listing)) != NULL) { // NOLINT(concurrency-mt-unsafe)
-        int length = snprintf(path, sizeof path, "%s/%s", edit->directory, entry->d_name);
-        if (length < (int)sizeof path && strcmp(entry->d_name, ".") != 0 &&
-            strcmp(entry->d_name, "..") != 0) {
-            (void)unlink(path);
-        }
+    while ((entry = readdir(listing)) != NULL) {          // NOLINT(concurrency-mt-unsafe)
+        (void)unlinkat(dirfd(listing), entry->d_name, 0); // fails for "." and ".."
     }
     (void)closedir(listing);
     (void)rmdir(edit->directory);
@@ -167,7 +162,7 @@ static int run_editor(const struct edit *edit)
     const char *editor = find_editor();
     struct cs_buffer script = {0};
     static const char end[] = " \"$1\"";
-    buffer_append(&script, editor, strlen(editor));
+    text_append(&script, editor);
     buffer_append(&script, end, sizeof end);
     char shell[] = "sh";
     char option[] = "-c";
@@ -193,14 +188,12 @@ static int run_editor(const struct edit *edit)
 
 static int read_key(struct edit *edit)
 {
-    consens_client_t *client = NULL;
     consens_future_t *future = NULL;
     consens_request_t *request = consens_request_get(edit->key, strlen(edit->key));
-    int code = remote_call(edit->remote, request, &client, &future);
+    int code = remote_call(edit->remote, request, NULL, &future);
     if (code != CLI_OK) {
         return code;
     }
-    consens_client_destroy(&client);
     const struct consens_answer *answer = consens_future_get(future);
     code =
         answer->code == CONSENS_NOT_FOUND ? CLI_OK : remote_check(edit->remote, answer);

@@ -2,7 +2,6 @@
  * keys.c - `consens get`, `put`, `del` and the other commands that send one operation. Its row in
  * api/ops.h determines the arguments and the output.
  */
-#include "base/check.h"
 #include "base/escape.h"
 #include "base/log.h"
 #include "cli/commands.h"
@@ -84,8 +83,7 @@ static void print_items(const struct remote *remote, const struct consens_answer
     struct cs_buffer lines = {0};
     (void)remote;
     items_put_lines(&lines, &details);
-    console_write(lines.data, lines.bytes);
-    buffer_fini(&lines);
+    console_print(&lines);
 }
 
 static bool

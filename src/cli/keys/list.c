@@ -19,7 +19,6 @@
 #include "kv/store/list_page.h"
 #include "node/starting/backup.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -46,7 +45,6 @@ const struct cli_option cli_export_options[] = {
 
 struct list_output {
     const struct remote *remote;
-    const char *command;
     consens_client_t *client;
     struct key_range range;
     struct cs_buffer out; // not written yet
@@ -81,19 +79,16 @@ static void put_name(struct list_output *listing, struct cs_view name)
 static void end_group(struct list_output *listing)
 {
     if (listing->group_keys > 0 && listing->is_json) {
-        struct json json = json_over(&listing->out);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&listing->out);
         json_put_bytes(&json, "name", view_of_buffer(&listing->group));
         json_put_u64(&json, "bytes", listing->group_bytes);
         json_put_u64(&json, "keys", listing->group_keys);
         json_close_line(&json);
     } else if (listing->group_keys > 0) {
-        char figures[48];
-        (void)snprintf(figures, sizeof figures,
-                       listing->is_terminal ? "%12llu B %9llu  " : "%llu\t%llu\t",
-                       (unsigned long long)listing->group_bytes,
-                       (unsigned long long)listing->group_keys);
-        text_append(&listing->out, figures);
+        text_format(&listing->out,
+                    listing->is_terminal ? "%12llu B %9llu  " : "%llu\t%llu\t",
+                    (unsigned long long)listing->group_bytes,
+                    (unsigned long long)listing->group_keys);
         put_name(listing, view_of_buffer(&listing->group));
     }
     listing->group.bytes = listing->group_keys = listing->group_bytes = 0;
@@ -165,7 +160,7 @@ static void check_revision(struct list_output *listing, const struct consens_ans
                     "revision. Run the command again. If this recurs, raise "
                     "server/limits/history, or upgrade a node that runs a release "
                     "before 0.4.0",
-                    listing->command, (unsigned long long)listing->keys,
+                    listing->remote->command, (unsigned long long)listing->keys,
                     (unsigned long long)listing->revision);
     }
 }
@@ -190,8 +185,7 @@ static int put_with_leases(struct list_output *listing,
                                (struct option_value){.number = page->revision});
         }
         (void)remote_set_options(listing->remote, head);
-        futures[count] = consens_send(listing->client, head);
-        consens_request_destroy(&head);
+        futures[count] = remote_send(listing->client, head);
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct consens_answer *head = consens_future_get(futures[i]);
@@ -275,7 +269,7 @@ static int print_backup(struct list_output *listing)
             id != OPTION_TIMEOUT) {
             log_message("consens %s: --from reads the one revision of a file; "
                         "select keys only by a prefix and --end",
-                        listing->command);
+                        remote->command);
             return CLI_USAGE;
         }
     }
@@ -286,7 +280,7 @@ static int print_backup(struct list_output *listing)
     if (code == CLI_OK) {
         kv_walk_from(backup.kv, listing->range.key, print_stored, listing);
     } else {
-        log_message("consens %s: %s", listing->command, error.text);
+        log_message("consens %s: %s", remote->command, error.text);
     }
     backup_fini(&backup);
     return code;
@@ -304,7 +298,6 @@ print_keys(struct remote *remote, struct key_scan *scan, struct list_output *lis
     scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
     scan->context = listing;
     listing->remote = remote;
-    listing->command = remote->command;
     listing->range = (struct key_range){view_of_text(scan->prefix),
                                         view_of_text(remote->values[OPTION_END])};
     code = remote->backup != NULL ? print_backup(listing)

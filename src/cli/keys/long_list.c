@@ -2,38 +2,29 @@
 
 #include "cli/keys/long_list.h"
 
+#include "base/duration.h"
 #include "base/escape.h"
 #include "base/extremes.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "cli/console.h"
 
 #include <locale.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 #include <wchar.h>
 
-enum { DEFAULT_COLUMNS = 80, VALUE_COLUMNS_MIN = 16, GAP = 2 };
+enum { VALUE_COLUMNS_MIN = 16, GAP = 2 };
 
 static const char CUT[] = "...";
 
 /* Appends a duration as --ttl takes it, such as 1h30m, or else what the key ends with. */
 static void add_ttl(const struct response_item *item, struct cs_buffer *rows)
 {
-    static const struct {
-        const char *name;
-        uint64_t ms;
-    } UNITS[] = {{"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
     if (item->ttl_ms == 0) {
         text_append(rows, item->lease != 0        ? "lease"
                           : item->owner.bytes > 0 ? "owner"
                                                   : "-");
     }
-    for (uint64_t i = 0, left = item->ttl_ms; left > 0; left %= UNITS[i++].ms) {
-        if (left >= UNITS[i].ms) {
-            text_append_u64(rows, left / UNITS[i].ms);
-            text_append(rows, UNITS[i].name);
-        }
-    }
+    duration_append(rows, item->ttl_ms);
 }
 
 void long_list_add(const struct long_list *list,
@@ -115,9 +106,7 @@ static void add_aligned(const struct long_list *list,
 
 void long_list_align(struct long_list *list, struct cs_buffer *rows)
 {
-    struct winsize size = {0};
-    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
-    size_t columns = size.ws_col > 0 ? size.ws_col : DEFAULT_COLUMNS;
+    size_t columns = console_size().ws_col;
     locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
     locale_t before = uselocale(utf8); // NULL changes nothing
     struct cs_buffer page = {0};

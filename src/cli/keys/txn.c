@@ -91,8 +91,7 @@ static void put_result(struct json *json, const struct consens_result *result)
 static void print_json(const struct remote *remote, const struct consens_answer *answer)
 {
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_text(&json, "code", answer->word);
     json_put_u64(&json, "revision", answer->revision);
     if (answer->branch != NULL) {
@@ -111,9 +110,8 @@ static void print_json(const struct remote *remote, const struct consens_answer 
 static void put_items(struct cs_buffer *out, const struct consens_result *result)
 {
     if (result->item_count > 0 || result->is_dropped || result->has_count) {
-        struct json json = json_over(out);
         buffer_append(out, " ", 1);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(out);
         items_put_details(&json, result);
         json_close_object(&json);
     }
@@ -142,8 +140,7 @@ static void print_text(const struct remote *remote, const struct consens_answer 
         put_items(&out, result);
         buffer_append(&out, "\n", 1);
     }
-    console_write(out.data, out.bytes);
-    buffer_fini(&out);
+    console_print(&out);
 }
 
 int cli_run_txn(struct remote *remote)

@@ -37,7 +37,7 @@ static consens_request_t *request_keys(const struct remote *remote, uint32_t ope
                    [OPTION_END] = remote->values[OPTION_END]},
         .flags = {[OPTION_CONSISTENCY] =
                       operation != OP_WATCH && remote->flags[OPTION_CONSISTENCY]}};
-    consens_request_t *request = request_of(operation, key, strlen(key), NULL, 0);
+    consens_request_t *request = remote_request(operation, key);
     if (operation == OP_LIST) {
         consens_request_set_keys_only(request);
         consens_request_set_limit(request, 1);
@@ -62,12 +62,6 @@ static consens_request_t *request_at(const struct remote *remote, uint64_t time_
     return request;
 }
 
-/* The response for a missing key also names the revision. */
-static bool is_resolved(const struct consens_answer *answer)
-{
-    return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
-}
-
 static int ask(struct remote *remote,
                struct canvass *canvass,
                const consens_request_t *request,
@@ -85,14 +79,12 @@ static int ask(struct remote *remote,
     bool may_differ = answer.code == CONSENS_CHANGES_LOST ||
                       answer.code == CONSENS_FUTURE_REVISION ||
                       answer.code == CONSENS_OLD_RELEASE;
-    const struct endpoint *node =
-        may_differ ? canvass_ask(canvass, request, is_resolved, &future) : NULL;
-    if (node != NULL) {
-        remote->preferred = *node;
+    if (may_differ &&
+        canvass_ask(canvass, request, canvass_is_readable, &future, &remote->preferred)) {
         answer = *consens_future_get(future);
     }
-    *out_revision = answer.revision;
-    int code = is_resolved(&answer) ? CLI_OK : remote_check(remote, &answer);
+    *out_revision = answer.revision; // the response for a missing key also names it
+    int code = canvass_is_readable(&answer) ? CLI_OK : remote_check(remote, &answer);
     consens_future_destroy(&future);
     return code;
 }
@@ -124,14 +116,14 @@ static void warn_of_near_writes(const struct remote *remote,
 {
     consens_request_t *request = request_at(remote, time_s + NEAR_S);
     consens_future_t *future = consens_send(client, request);
-    if (!is_resolved(consens_future_get(future))) { // in the future, or in a gap
+    if (!canvass_is_readable(consens_future_get(future))) { // in the future, or in a gap
         consens_future_destroy(&future);
         request->base.past.at_s = 0;
         future = consens_send(client, request);
     }
     const struct consens_answer *end = consens_future_get(future);
     struct near_writes near = {.end_revision =
-                                   is_resolved(end) ? end->revision : UINT64_MAX};
+                                   canvass_is_readable(end) ? end->revision : UINT64_MAX};
     atomic_store(&near.is_complete, near.end_revision <= revision);
     consens_future_destroy(&future);
     consens_request_destroy(&request);

@@ -6,7 +6,6 @@
 #include "cli/remote/canvass.h"
 
 #include "client/discovery.h"
-#include "client/request.h"
 #include "wire/endpoints.h"
 
 enum { PROBE_MS = 2000 }; // the delay for each node that is down
@@ -30,12 +29,8 @@ void canvass_close(struct canvass *canvass)
 
 static void add_endpoint(struct endpoints *endpoints, const struct endpoint *endpoint)
 {
-    for (uint32_t i = 0; i < endpoints->count; i++) {
-        if (strcmp(endpoints->items[i].name, endpoint->name) == 0) {
-            return;
-        }
-    }
-    if (endpoints->count < CONSENS_ENDPOINTS_MAX) {
+    if (!endpoints_has(endpoints, endpoint->name) &&
+        endpoints->count < CONSENS_ENDPOINTS_MAX) {
         endpoints->items[endpoints->count++] = *endpoint;
     }
 }
@@ -46,9 +41,8 @@ static void add_endpoint(struct endpoints *endpoints, const struct endpoint *end
  */
 static uint64_t probe(consens_client_t *client, struct target *target)
 {
-    consens_request_t *request = request_of(OP_ENDPOINTS, NULL, 0, NULL, 0);
-    consens_request_set_timeout(request, PROBE_MS);
-    consens_future_t *future = consens_send(client, request);
+    consens_future_t *future =
+        remote_send_timed(client, remote_request(OP_ENDPOINTS, NULL), PROBE_MS);
     const struct consens_answer *answer = consens_future_get(future);
     struct endpoints_report report = {0};
     struct endpoints members = {0};
@@ -65,7 +59,6 @@ static uint64_t probe(consens_client_t *client, struct target *target)
         }
     }
     consens_future_destroy(&future);
-    consens_request_destroy(&request);
     return is_valid ? report.cluster : 0;
 }
 
@@ -101,11 +94,17 @@ static consens_client_t *reach(struct canvass *canvass, uint32_t index)
     return *client;
 }
 
+bool canvass_is_readable(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_OK || answer->code == CONSENS_NOT_FOUND;
+}
+
 /* Asks the cluster's nodes in turn. The first response that suffices replaces *future. */
-const struct endpoint *canvass_ask(struct canvass *canvass,
-                                   const consens_request_t *request,
-                                   bool (*suffices)(const struct consens_answer *answer),
-                                   consens_future_t **future)
+bool canvass_ask(struct canvass *canvass,
+                 const consens_request_t *request,
+                 bool (*suffices)(const struct consens_answer *answer),
+                 consens_future_t **future,
+                 struct endpoint *out_node)
 {
     if (!canvass->has_listed) {
         canvass->has_listed = true;
@@ -122,12 +121,13 @@ const struct endpoint *canvass_ask(struct canvass *canvass,
         if (suffices(answer)) {
             consens_future_destroy(future);
             *future = other;
-            return &canvass->target.endpoints.items[i];
+            *out_node = canvass->target.endpoints.items[i];
+            return true;
         }
         if (answer->is_retryable) { // it would delay each further question
             consens_client_destroy(&canvass->clients[i]);
         }
         consens_future_destroy(&other);
     }
-    return NULL;
+    return false;
 }

@@ -26,13 +26,17 @@ uint64_t canvass_identify_anew(const struct remote *remote);
 int canvass_open(const struct remote *remote, struct canvass *out);
 void canvass_close(struct canvass *canvass);
 
+/* True if the node has the state that was asked for, even if the key is missing in it. */
+bool canvass_is_readable(const struct consens_answer *answer);
+
 /*
- * Replaces *future by the first response that suffices, and returns the endpoint of its node. NULL:
- * no node that responds has one, and *future is unchanged.
+ * Replaces *future by the first response that suffices, and sets `out_node` to the endpoint of its
+ * node. False: no node that responds has one, and both are unchanged.
  */
-const struct endpoint *canvass_ask(struct canvass *canvass,
-                                   const consens_request_t *request,
-                                   bool (*suffices)(const struct consens_answer *answer),
-                                   consens_future_t **future);
+bool canvass_ask(struct canvass *canvass,
+                 const consens_request_t *request,
+                 bool (*suffices)(const struct consens_answer *answer),
+                 consens_future_t **future,
+                 struct endpoint *out_node);
 
 #endif

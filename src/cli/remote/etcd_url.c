@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/task.h"
 #include "cli/console.h"
@@ -457,8 +458,7 @@ int etcd_url_find(const struct remote *remote, uint32_t patience_ms, struct etcd
     bool has_tls = out->request.certificate != NULL || remote->tls.trusts_any ||
                    out->request.authority != remote->target.ca;
     out->only_reads = true;
-    out->request.patience_ms =
-        patience_ms < FETCH_PATIENCE_MS ? patience_ms : FETCH_PATIENCE_MS;
+    out->request.patience_ms = (uint32_t)smaller(patience_ms, FETCH_PATIENCE_MS);
     int code = probe(out, has_tls && (url_lacks_scheme(&out->endpoints.items[0]) ||
                                       !target_is_usable(&remote->target)));
     return code == CLI_OK ? find_credential(out) : code;

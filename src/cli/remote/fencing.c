@@ -5,7 +5,6 @@
 #include "client/request.h"
 #include "front/rest/paths.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,10 +26,8 @@ bool fencing_parse(struct cs_view text, struct fence *out_fence)
 
 void fencing_put(struct cs_buffer *out, struct cs_view key, uint64_t created)
 {
-    char number[32];
-    int bytes = snprintf(number, sizeof number, "=%llu", (unsigned long long)created);
     paths_put_value(out, key);
-    buffer_append(out, number, (size_t)bytes);
+    text_format(out, "=%llu", (unsigned long long)created);
 }
 
 /* Returns the list without its innermost token, or an empty view. */

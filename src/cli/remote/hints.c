@@ -187,10 +187,9 @@ bool hints_can_undo(const struct remote *remote,
                     uint64_t revision)
 {
     consens_request_t *list = hints_request_revision(remote, revision - 1);
-    consens_future_t *future = consens_send(client, list);
+    consens_future_t *future = remote_send(client, list);
     const bool is_lost = consens_future_get(future)->code == CONSENS_CHANGES_LOST;
     consens_future_destroy(&future);
-    consens_request_destroy(&list);
     return !is_lost;
 }
 

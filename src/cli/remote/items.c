@@ -3,6 +3,11 @@
  */
 #include "cli/remote/items.h"
 
+const char *items_name_event(enum change_reason reason)
+{
+    return reason == REASON_WRITTEN ? "put" : change_reason_word(reason);
+}
+
 struct response_item items_convert(const struct consens_item *item)
 {
     return (struct response_item){

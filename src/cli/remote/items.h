@@ -11,6 +11,9 @@
 
 #include <consens/client.h>
 
+/* The word for a change in the output of `watch` and `history`, such as "put". */
+const char *items_name_event(enum change_reason reason);
+
 /* Leaves out the previous item. */
 struct response_item items_convert(const struct consens_item *item);
 /* Appends the packed items, each with its previous item. */

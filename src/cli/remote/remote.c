@@ -1,14 +1,15 @@
 #include "cli/remote/remote.h"
 
+#include "base/extremes.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/items.h"
 #include "cli/remote/sources.h"
+#include "client/request.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -148,8 +149,7 @@ void remote_print_line(const struct remote *remote, const struct consens_answer 
 void remote_print_json(const struct remote *remote, const struct consens_answer *answer)
 {
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_text(&json, "code", answer->word);
     if (remote->arguments.count > 0) {
         json_put_bytes_flat(&json, "key", view_of_text(remote->arguments.values[0]));
@@ -198,6 +198,27 @@ int remote_check(const struct remote *remote, const struct consens_answer *answe
 
 /* ---- requests ---------------------------------------------------------------------- */
 
+consens_request_t *remote_request(uint32_t operation, const char *key)
+{
+    return request_of(operation, key, view_of_text(key).bytes, NULL, 0);
+}
+
+consens_future_t *remote_send(consens_client_t *client, consens_request_t *request)
+{
+    consens_future_t *future = consens_send(client, request);
+    consens_request_destroy(&request);
+    return future;
+}
+
+consens_future_t *remote_send_timed(consens_client_t *client,
+                                    consens_request_t *request,
+                                    uint64_t timeout_ms)
+{
+    timeout_ms = smaller(timeout_ms, CONSENS_TIMEOUT_MAX_MS);
+    consens_request_set_timeout(request, (uint32_t)timeout_ms);
+    return remote_send(client, request);
+}
+
 /*
  * With --wait, a silent command would seem to hang, so a terminal is soon told what it waits for.
  */
@@ -221,6 +242,8 @@ int remote_call(const struct remote *remote,
                 consens_client_t **out_client,
                 consens_future_t **out_future)
 {
+    consens_client_t *own = NULL;
+    out_client = out_client != NULL ? out_client : &own;
     int code = remote_set_options(remote, request) ? remote_connect(remote, out_client)
                                                    : CLI_USAGE;
     if (code == CLI_OK) {
@@ -229,6 +252,7 @@ int remote_call(const struct remote *remote,
         fencing_wait(remote->values[OPTION_FENCE], *out_future, request);
     }
     consens_request_destroy(&request);
+    consens_client_destroy(&own);
     return code;
 }
 

@@ -88,8 +88,8 @@ struct remote {
     const char *backup;   // --from
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments
-    char *const
-        *child_argv; // the arguments after "--" of a command that takes a job, or NULL
+    // The arguments after "--" of a command that takes a job, or NULL.
+    char *const *child_argv;
 };
 
 /* enum op_takes, which selects the command's options. */
@@ -106,15 +106,27 @@ bool remote_read_number(const struct remote *remote,
                         enum option_id id,
                         struct value_rule rule,
                         uint64_t *number);
+/* The same for --timeout. */
+bool remote_read_timeout(const struct remote *remote, uint64_t *timeout_ms);
 
 /* Creates a client (target.h). Returns CLI_OK, or the exit code of a printed error. */
 int remote_connect(const struct remote *remote, consens_client_t **out_client);
+
+/* Creates a request without a value. `key` is NULL if the operation (enum op) takes none. */
+consens_request_t *remote_request(uint32_t operation, const char *key);
+/* Sends the request as it is, and destroys it. */
+consens_future_t *remote_send(consens_client_t *client, consens_request_t *request);
+/* The same with this timeout, which is cut to the longest that a node takes. */
+consens_future_t *remote_send_timed(consens_client_t *client,
+                                    consens_request_t *request,
+                                    uint64_t timeout_ms);
 
 /* With --wait: tells a terminal what the request waits for, unless the response comes soon. */
 void remote_explain_wait(const struct remote *remote, consens_future_t *future);
 
 /* Sets the options, connects, sends the request, destroys it and waits for the response. Returns
- * the exit code of a printed error, or CLI_OK: then the caller destroys client and future. */
+ * the exit code of a printed error, or CLI_OK: then the caller destroys client and future. A caller
+ * that has no further use for the client passes NULL as `out_client`. */
 int remote_call(const struct remote *remote,
                 consens_request_t *request,
                 consens_client_t **out_client,

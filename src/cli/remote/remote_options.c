@@ -3,14 +3,12 @@
  * the tables in api/ops.h and api/options.h, and so do their help and their completion.
  */
 #include "base/check.h"
-#include "base/limits.h"
 #include "base/log.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/remote.h"
 #include "client/request.h"
 
-#include <stdio.h>
 #include <string.h>
 
 struct row {
@@ -301,6 +299,13 @@ bool remote_read_number(const struct remote *remote,
     }
     *number = value.number;
     return true;
+}
+
+bool remote_read_timeout(const struct remote *remote, uint64_t *timeout_ms)
+{
+    const struct value_rule rule = {VALUE_DURATION, .min = 1,
+                                    .max = CONSENS_TIMEOUT_MAX_MS};
+    return remote_read_number(remote, OPTION_TIMEOUT, rule, timeout_ms);
 }
 
 /* Returns false after printing an error. The request itself rejects an invalid text. */

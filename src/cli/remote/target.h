@@ -53,8 +53,9 @@ bool target_is_usable(const struct target_options *options);
 int target_find(const char *command,
                 const struct target_options *options,
                 struct target *out_target);
-#define TARGET_ANY_NODE                                                                  \
-    UINT32_MAX // a mask: all endpoints, and the members that they report
+
+// A mask: all endpoints, and the members that they report.
+#define TARGET_ANY_NODE UINT32_MAX
 
 /* `mask` has a bit for each endpoint that the client may use. NULL: an error was printed. */
 consens_client_t *target_connect(const struct target *target, uint32_t mask);

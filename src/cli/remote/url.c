@@ -3,7 +3,6 @@
 #include "config/members.h"
 #include "wire/in_json.h"
 
-#include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -138,7 +137,7 @@ static void add_port(struct address address, uint32_t port, struct host *host)
     host->count += host->count == 0 || strcmp(text, host->addresses[0]) != 0 ? 1 : 0;
 }
 
-static bool is_same_host(const struct address *left, const struct address *right)
+bool url_is_same_host(const struct address *left, const struct address *right)
 {
     return strcasecmp(left->name, right->name) == 0 && address_has_same_ip(left, right);
 }
@@ -151,7 +150,7 @@ static bool place_advertised(const struct endpoint *endpoint,
                              const struct address *reached,
                              struct address *advertised)
 {
-    if (is_same_host(advertised, &endpoint->address) ||
+    if (url_is_same_host(advertised, &endpoint->address) ||
         (address_is_loopback(advertised) && !address_is_loopback(reached))) {
         uint32_t port = advertised->port;
         *advertised = *reached;
@@ -169,9 +168,9 @@ static void choose_advertised(const struct endpoint *endpoint,
 {
     struct address advertised = node->client_advertised;
     struct error why = {0};
-    bool is_first =
-        direct_port == 0 || (node->http_advertised.port == reached->port &&
-                             is_same_host(&node->http_advertised, &endpoint->address));
+    bool is_first = direct_port == 0 ||
+                    (node->http_advertised.port == reached->port &&
+                     url_is_same_host(&node->http_advertised, &endpoint->address));
     // A slow name server must not delay a port that needs none.
     bool is_found =
         place_advertised(endpoint, reached, &advertised) ||
@@ -359,8 +358,6 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
                   scheme);
         return false;
     }
-    // A lookup may still run when the command exits, so OpenSSL must not clean up then.
-    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
     endpoint->locate = locate;
     return true;
 }

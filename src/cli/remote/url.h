@@ -23,12 +23,14 @@
 #include "client/endpoints.h"
 #include "node/fetch.h"
 
-/* An endpoint_reader for tcp:// and these URLs. Call it before any other use of OpenSSL. */
+/* An endpoint_reader for tcp:// and these URLs. */
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
 bool url_lacks_scheme(const struct endpoint *endpoint);
 bool url_is_https(const struct endpoint *endpoint);
 /* True for a URL whose port is only that of its scheme. */
 bool url_lacks_port(const struct endpoint *endpoint);
+/* Compares the IP addresses, and the names in any case. It looks nothing up. */
+bool url_is_same_host(const struct address *left, const struct address *right);
 
 /* Sets the addresses of `out_host`, or its error, from the response that came from `reached`. */
 void url_take_response(const struct endpoint *endpoint,

@@ -44,9 +44,8 @@ static void append_piece(struct cs_buffer *out, const char *sign, struct piece p
 {
     const size_t bytes = piece.text.bytes - ends_line(piece.text);
     const bool has_space = bytes > 0 && piece.text.data[bytes - 1] == ' ';
-    text_append(out, sign);
-    text_append_u64(out, piece.line);
-    text_append(out, piece.continues ? ": ..." : ": ");
+    text_format(out, "%s%llu: %s", sign, (unsigned long long)piece.line,
+                piece.continues ? "..." : "");
     escape_append(out, view_of(piece.text.data, bytes - has_space));
     text_append(out, has_space ? "\\x20" : "");
     text_append(out, !ends_line(piece.text) && piece.rest.bytes > 0 ? "...\n" : "\n");

@@ -7,7 +7,9 @@
  */
 #include "cli/rollback/reverts.h"
 
+#include "base/extremes.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/console.h"
 #include "cli/remote/fencing.h"
 #include "client/request.h"
@@ -102,9 +104,7 @@ static consens_future_t *send_request(const struct reverts *reverts,
                                       consens_request_t *request)
 {
     (void)remote_set_options(reverts->remote, request);
-    consens_future_t *future = consens_send(reverts->client, request);
-    consens_request_destroy(&request);
-    return future;
+    return remote_send(reverts->client, request);
 }
 
 /* Returns the exit code. It clears the progress line first, which would garble an error message. */
@@ -129,28 +129,22 @@ static struct consens_range find_scope(const struct reverts *reverts,
     const char *prefix = reverts->is_confined ? reverts->remote->arguments.values[0] : "";
     const char *given = reverts->is_confined ? reverts->remote->values[OPTION_END] : NULL;
     size_t bytes = strnlen(prefix, LIMIT_KEY_BYTES);
-    struct consens_range scope = {prefix, bytes > 0 ? bytes : 1, "", 1};
-    while (bytes > 0 && (uint8_t)prefix[bytes - 1] == UINT8_MAX) {
-        bytes--;
-    }
+    struct consens_range scope = {prefix, larger(bytes, 1), "", 1};
+    bytes = text_end_prefix(memcpy(end, prefix, bytes), bytes);
     if (given != NULL) {
         scope.end = given;
         scope.end_bytes = strlen(given);
     } else if (bytes > 0) {
-        scope.end = memcpy(end, prefix, bytes);
+        scope.end = end;
         scope.end_bytes = bytes;
-        end[bytes - 1]++;
     }
     return scope;
 }
 
 /* Adds a read that lists one key of this owner, which suffices to show that a deletion cascades. */
-static void add_owned_list(const struct reverts *reverts,
-                           consens_request_t *txn,
-                           struct cs_view owner)
+static void
+add_owned_list(consens_request_t *txn, struct consens_range scope, struct cs_view owner)
 {
-    uint8_t end[LIMIT_KEY_BYTES];
-    const struct consens_range scope = find_scope(reverts, end);
     consens_request_t *list = consens_request_list(scope.key, scope.key_bytes);
     consens_request_set_end(list, scope.end, scope.end_bytes);
     consens_request_set_owned_by(list, owner.data, owner.bytes);
@@ -197,13 +191,15 @@ static void add_trial(const struct reverts *reverts,
 static int
 ask_for_owners(struct reverts *reverts, struct revert *const *items, uint32_t count)
 {
+    uint8_t end[LIMIT_KEY_BYTES];
+    const struct consens_range scope = find_scope(reverts, end);
     const bool is_trial = reverts->is_confined && reverts->remote->rollback.is_confirmed;
     consens_request_t *txn = consens_request_txn();
     if (is_trial) {
         add_trial(reverts, txn, items, count);
     }
     for (uint32_t i = 0; i < count && !is_trial; i++) {
-        add_owned_list(reverts, txn, key_of(items[i]));
+        add_owned_list(txn, scope, key_of(items[i]));
     }
     consens_future_t *future = send_request(reverts, txn);
     const struct consens_answer *answer = consens_future_get(future);
@@ -235,7 +231,7 @@ int reverts_skip_owners(struct reverts *reverts)
     struct revert *items[REVERTS_PARTS_MAX];
     const uint32_t count = select_items(reverts, REVERT_DELETE, REVERT_DELETE, items);
     for (uint32_t from = 0, step = count; from < count;) {
-        step = step < count - from ? step : count - from;
+        step = (uint32_t)smaller(step, count - from);
         const int code = ask_for_owners(reverts, items + from, step);
         if (code != CLI_OK && code != CLI_CONTINUE) {
             return code;
@@ -275,7 +271,7 @@ static consens_request_t *build_txn(const struct reverts *reverts,
     for (uint32_t i = 0; i < attempt->deletion_count; i++) {
         const struct cs_view key = key_of(attempt->deletions[i]);
         if (reverts->guard == CASCADE_REPORTED) {
-            add_owned_list(reverts, txn, key);
+            add_owned_list(txn, scope, key);
         } else if (reverts->guard == CASCADE_EACH_KEY) {
             consens_txn_if_range_bytes(txn, CONSENS_KEY_OWNER, &scope, CONSENS_UNEQUAL,
                                        key.data, key.bytes);

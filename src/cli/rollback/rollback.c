@@ -127,8 +127,7 @@ report_key(struct rollback *rollback, struct cs_view key, const struct revert *r
     }
     console_clear_progress();
     if (rollback->remote.is_json) {
-        struct json json = json_over(&line);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&line);
         json_put_text(&json, "action", ACTIONS[revert->action].word);
         json_put_bytes(&json, "key", key);
         json_put_text(&json, "reason", ACTIONS[revert->action].reason);
@@ -158,8 +157,7 @@ static void print_totals(const struct rollback *rollback)
     const bool is_confirmed = rollback->remote.rollback.is_confirmed;
     if (rollback->remote.is_json) {
         struct cs_buffer line = {0};
-        struct json json = json_over(&line);
-        json_open_object(&json, NULL);
+        struct json json = json_open_line(&line);
         json_put_bool(&json, "written", is_confirmed);
         for (int action = 0; action <= REVERT_SKIP_CHANGED; action++) {
             json_put_u64(&json, ACTIONS[action].word, counts[action]);
@@ -396,11 +394,6 @@ static int compare(struct rollback *rollback)
 
 /* ---- the commands ---- */
 
-static bool is_readable(const struct consens_answer *answer)
-{
-    return answer->code == CONSENS_OK;
-}
-
 /*
  * Finds a node that can read the keys at this revision (0: now), as --at does, so that the command
  * which confirms a time works too. Returns the exit code.
@@ -413,8 +406,8 @@ static int check_revision(struct rollback *rollback, uint64_t revision)
     consens_future_t *future = consens_send(rollback->reverts.client, list);
     if (consens_future_get(future)->code == CONSENS_CHANGES_LOST &&
         canvass_open(remote, &canvass) == CLI_OK) {
-        const struct endpoint *node = canvass_ask(&canvass, list, is_readable, &future);
-        remote->preferred = node != NULL ? *node : remote->preferred;
+        (void)canvass_ask(&canvass, list, canvass_is_readable, &future,
+                          &remote->preferred);
     }
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_check(remote, answer);

@@ -8,7 +8,6 @@
 #include "base/digest.h"
 #include "base/json.h"
 #include "base/log.h"
-#include "base/text.h"
 #include "cli/console.h"
 #include "cli/keys/list.h"
 #include "cli/remote/canvass.h"
@@ -279,13 +278,11 @@ static bool
 append_key(struct input *input, const struct import_key *key, uint64_t revision)
 {
     struct cs_buffer line = {0};
-    struct json json = json_over(&line);
-    json_open_object(&json, NULL);
+    struct json json = json_open_line(&line);
     json_put_bytes_flat(&json, "key", key->key);
     json_put_bytes_flat(&json, "value", key->value);
     json_put_u64(&json, "revision", revision == STATES_IN_DOUBT ? 0 : revision);
-    json_close_object(&json);
-    text_append(&line, "\n");
+    json_close_line(&json);
     const size_t bytes = key->key.bytes > 0 ? line.bytes : 0;
     const bool is_written = fwrite(line.data, 1, bytes, input->file) == bytes;
     input->file_bytes += bytes;

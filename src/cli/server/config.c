@@ -101,8 +101,8 @@ int cli_run_config(int argc, char **argv)
             "\"consens config check consens.cfg\"");
         return CLI_USAGE;
     }
-    if (arguments.count ==
-        2) { // for all its nodes, whichever the environment would start
+    // A named file is checked for all its nodes, whichever the environment would start.
+    if (arguments.count == 2) {
         source = (struct settings_source){.file = arguments.values[1],
                                           .nodes = source.nodes,
                                           .variables = source.variables};

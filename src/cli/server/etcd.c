@@ -1,6 +1,5 @@
 /* etcd.c - `consens etcd`, and the program under the name etcd: a node from etcd's settings. */
 #include "base/log.h"
-#include "cli/cli.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/server/etcd_package.h"

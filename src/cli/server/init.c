@@ -5,8 +5,10 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
+#include "cli/console.h"
 #include "cli/options.h"
 #include "cli/remote/hints.h"
+#include "cli/remote/url.h"
 #include "config/address.h"
 #include "config/members.h"
 #include "config/schema.h"
@@ -16,7 +18,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define CONFIG_FILE "consens.cfg"
@@ -71,17 +72,11 @@ parse_host(const char *argument, struct address *out_address, struct error *out_
                      ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP, MEMBERS_CLIENT_STEP);
 }
 
-static bool is_same_host(const struct address *left, const struct address *right)
-{
-    return address_has_same_ip(left, right) &&
-           text_equals_any_case(view_of_text(left->name), right->name);
-}
-
 static uint32_t etcd_port_of(const struct plan *plan, size_t index)
 {
     uint32_t port = MEMBERS_ETCD_PORT;
     for (size_t i = 0; i < index; i++) {
-        port += is_same_host(&plan->addresses[i], &plan->addresses[index])
+        port += url_is_same_host(&plan->addresses[i], &plan->addresses[index])
                     ? MEMBERS_ETCD_STEP
                     : 0;
     }
@@ -92,8 +87,9 @@ static bool do_ports_collide(const struct address *left, const struct address *r
 {
     uint32_t distance =
         left->port > right->port ? left->port - right->port : right->port - left->port;
-    return is_same_host(left, right) && (distance == 0 || distance == MEMBERS_PEER_STEP ||
-                                         distance == MEMBERS_CLIENT_STEP);
+    return url_is_same_host(left, right) &&
+           (distance == 0 || distance == MEMBERS_PEER_STEP ||
+            distance == MEMBERS_CLIENT_STEP);
 }
 
 static bool add_host(const char *argument, struct plan *plan, struct error *out_error)
@@ -124,10 +120,8 @@ static void append_key(struct cs_buffer *out,
                        const struct address *address)
 {
     char value[ADDRESS_NAMED_TEXT_BYTES];
-    char line[LINE_BYTES];
     address_format(prefix, address, value, sizeof value);
-    (void)snprintf(line, sizeof line, "            %s = \"%s\"\n", key, value);
-    text_append(out, line);
+    text_format(out, "            %s = \"%s\"\n", key, value);
 }
 
 // A node with a host name listens on all addresses: on the machine itself, that name often resolves
@@ -165,9 +159,7 @@ static void append_config(struct cs_buffer *out, const struct plan *plan)
                      "    secret = \"secret\"\n"
                      "    node\n");
     for (size_t i = 0; i < plan->count; i++) {
-        text_append(out, "        n");
-        text_append_u64(out, i + 1);
-        text_append(out, "\n");
+        text_format(out, "        n%zu\n", i + 1);
         struct address etcd = append_addresses(out, &plan->addresses[i]);
         etcd.port = etcd_port_of(plan, i);
         if (plan->has_etcd) {
@@ -175,9 +167,7 @@ static void append_config(struct cs_buffer *out, const struct plan *plan)
         }
     }
     if (plan->data != NULL) {
-        text_append(out, SERVER "    data = \"");
-        text_append(out, plan->data);
-        text_append(out, "\"\n");
+        text_format(out, SERVER "    data = \"%s\"\n", plan->data);
     }
 }
 
@@ -266,8 +256,7 @@ static int write_cluster(const struct plan *plan)
     struct new_file files[FILES] = {{.name = "secret", .mode = 0600},
                                     {.name = CONFIG_FILE, .mode = 0644},
                                     {.name = "ca.pem", .mode = 0644}};
-    text_append(&files[0].text, digits);
-    text_append(&files[0].text, "\n");
+    text_format(&files[0].text, "%s\n", digits);
     append_config(&files[1].text, plan);
     authority_append_file(&secrets, &files[2].text);
     int code = create_files(files);
@@ -414,7 +403,6 @@ int cli_run_ca(int argc, char **argv)
     }
     struct cs_buffer text = {0};
     authority_append_file(&secrets, &text);
-    (void)fwrite(text.data, 1, text.bytes, stdout);
-    buffer_fini(&text);
+    console_print(&text);
     return CLI_OK;
 }
