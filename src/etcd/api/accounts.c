@@ -8,9 +8,6 @@
 
 #include <openssl/evp.h>
 
-#define HANDLER(name)                                                                    \
-    const struct etcd_handler etcd_##name##_handler = {.receive = receive_##name}
-
 /* Cuts an overlong name one byte past the limit: it stays invalid, and the request stays small. */
 static struct cs_view name_of(const char *text)
 {
@@ -36,18 +33,6 @@ static void change(struct etcd_call *call, struct auth_change wanted)
         .command.op = {.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)}};
     (void)call_ask(call, &request, call_reply_header, NULL);
     buffer_fini(&value);
-}
-
-static void receive_enable(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    (void)message;
-    change(call, (struct auth_change){.action = AUTH_ENABLE});
-}
-
-static void receive_disable(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    (void)message;
-    change(call, (struct auth_change){.action = AUTH_DISABLE});
 }
 
 static void change_with_password(struct etcd_call *call,
@@ -111,38 +96,6 @@ static void receive_user_password(struct etcd_call *call, const ProtobufCMessage
     }
 }
 
-static void receive_user_delete(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__NameRequest *given = (const Pb__NameRequest *)message;
-    change(call, (struct auth_change){AUTH_USER_DELETE, .user = name_of(given->name)});
-}
-
-static void receive_user_grant(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__GrantRoleRequest *given = (const Pb__GrantRoleRequest *)message;
-    change(call, (struct auth_change){AUTH_USER_GRANT, .user = name_of(given->user),
-                                      .role = name_of(given->role)});
-}
-
-static void receive_user_revoke(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__RevokeRoleRequest *given = (const Pb__RevokeRoleRequest *)message;
-    change(call, (struct auth_change){AUTH_USER_REVOKE, .user = name_of(given->name),
-                                      .role = name_of(given->role)});
-}
-
-static void receive_role_add(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__NameRequest *given = (const Pb__NameRequest *)message;
-    change(call, (struct auth_change){AUTH_ROLE_ADD, .role = name_of(given->name)});
-}
-
-static void receive_role_delete(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__RoleRequest *given = (const Pb__RoleRequest *)message;
-    change(call, (struct auth_change){AUTH_ROLE_DELETE, .role = name_of(given->role)});
-}
-
 static void receive_role_grant(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__GrantPermissionRequest *given = (const Pb__GrantPermissionRequest *)message;
@@ -157,39 +110,38 @@ static void receive_role_grant(struct etcd_call *call, const ProtobufCMessage *m
                                                      message_view(perm->range_end)}});
 }
 
-static void receive_role_revoke(struct etcd_call *call, const ProtobufCMessage *message)
+/* The other changes only copy their fields. AuthEnable and AuthDisable have none. */
+static void receive_change(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    const Pb__RevokePermissionRequest *given =
-        (const Pb__RevokePermissionRequest *)message;
-    change(call,
-           (struct auth_change){AUTH_ROLE_REVOKE, .role = name_of(given->role),
-                                .permission = {.key = message_view(given->key),
-                                               .end = message_view(given->range_end)}});
+    struct auth_change wanted = {.action = call->method->action};
+    if (wanted.action == AUTH_USER_DELETE) {
+        wanted.user = name_of(((const Pb__NameRequest *)message)->name);
+    } else if (wanted.action == AUTH_USER_GRANT) {
+        wanted.user = name_of(((const Pb__GrantRoleRequest *)message)->user);
+        wanted.role = name_of(((const Pb__GrantRoleRequest *)message)->role);
+    } else if (wanted.action == AUTH_USER_REVOKE) {
+        wanted.user = name_of(((const Pb__RevokeRoleRequest *)message)->name);
+        wanted.role = name_of(((const Pb__RevokeRoleRequest *)message)->role);
+    } else if (wanted.action == AUTH_ROLE_ADD) {
+        wanted.role = name_of(((const Pb__NameRequest *)message)->name);
+    } else if (wanted.action == AUTH_ROLE_DELETE) {
+        wanted.role = name_of(((const Pb__RoleRequest *)message)->role);
+    } else if (wanted.action == AUTH_ROLE_REVOKE) {
+        const Pb__RevokePermissionRequest *given =
+            (const Pb__RevokePermissionRequest *)message;
+        wanted.role = name_of(given->role);
+        wanted.permission.key = message_view(given->key);
+        wanted.permission.end = message_view(given->range_end);
+    }
+    change(call, wanted);
 }
 
-HANDLER(enable);
-HANDLER(disable);
-HANDLER(user_add);
-HANDLER(user_password);
-HANDLER(user_delete);
-HANDLER(user_grant);
-HANDLER(user_revoke);
-HANDLER(role_add);
-HANDLER(role_delete);
-HANDLER(role_grant);
-HANDLER(role_revoke);
+const struct etcd_handler etcd_user_add_handler = {.receive = receive_user_add};
+const struct etcd_handler etcd_user_password_handler = {.receive = receive_user_password};
+const struct etcd_handler etcd_role_grant_handler = {.receive = receive_role_grant};
+const struct etcd_handler etcd_auth_change_handler = {.receive = receive_change};
 
 /* ---- reads ---- */
-
-static void ask(struct etcd_call *call,
-                enum auth_query query,
-                const char *name,
-                call_callback *callback)
-{
-    struct request request = {
-        .command.op = {.number = OP_AUTH_READ, .key = name_of(name), .amount = query}};
-    (void)call_ask(call, &request, callback, NULL);
-}
 
 /* Turns the engine's list of zero-terminated names into a repeated field. Returns their number. */
 static size_t split_names(struct etcd_call *call, struct cs_view value, char ***out_names)
@@ -253,29 +205,19 @@ take_role(struct etcd_call *call, void *context, const struct response *response
     call_reply(call, &reply.base);
 }
 
-static void receive_user_get(struct etcd_call *call, const ProtobufCMessage *message)
+static void receive_read(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    ask(call, AUTH_GET_USER, ((const Pb__NameRequest *)message)->name, take_roles);
+    static call_callback *const TAKE[] = {[AUTH_GET_USER] = take_roles,
+                                          [AUTH_GET_ROLE] = take_role,
+                                          [AUTH_LIST_USERS] = take_users,
+                                          [AUTH_LIST_ROLES] = take_roles};
+    const uint32_t query = call->method->action;
+    const char *name = query == AUTH_GET_USER   ? ((const Pb__NameRequest *)message)->name
+                       : query == AUTH_GET_ROLE ? ((const Pb__RoleRequest *)message)->role
+                                                : "";
+    struct request request = {
+        .command.op = {.number = OP_AUTH_READ, .key = name_of(name), .amount = query}};
+    (void)call_ask(call, &request, TAKE[query], NULL);
 }
 
-static void receive_role_get(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    ask(call, AUTH_GET_ROLE, ((const Pb__RoleRequest *)message)->role, take_role);
-}
-
-static void receive_user_list(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    (void)message;
-    ask(call, AUTH_LIST_USERS, "", take_users);
-}
-
-static void receive_role_list(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    (void)message;
-    ask(call, AUTH_LIST_ROLES, "", take_roles);
-}
-
-HANDLER(user_get);
-HANDLER(role_get);
-HANDLER(user_list);
-HANDLER(role_list);
+const struct etcd_handler etcd_auth_read_handler = {.receive = receive_read};

@@ -111,6 +111,38 @@ static void abandon(struct etcd_call *call)
     }
 }
 
+/* ---- the errors that Go's client retries; for a watch, see also end_stream() in watch.c ---- */
+
+static bool is_grpc_login(const struct etcd_call *call)
+{
+    return call->method->request == &pb__authenticate_request__descriptor &&
+           call->sink->format != CHUNKED_PACK_JSON;
+}
+
+/*
+ * Go's client logs in before it resumes its watches, and gives them up if that fails with any error
+ * of etcd, even with code 14. It retries other errors of that code. After FAILURE_STOPPED, gRPC
+ * repeats the call by itself, and a client with `hasleader` has asked for FAILURE_NO_LEADER.
+ */
+static struct failure soften_login(const struct etcd_call *call, struct failure failure)
+{
+    bool is_temporary = failure_is(failure, FAILURE_TIMED_OUT) ||
+                        failure_is(failure, FAILURE_OVERLOADED) ||
+                        (failure_is(failure, FAILURE_NO_LEADER) && !call->needs_leader);
+    return is_temporary ? FAILURE_LOGIN_LATER : failure;
+}
+
+// Go's client passes etcd's "no leader" on to the program, although other nodes may serve. After
+// these other errors it takes the next node by itself.
+static struct failure failure_if_cut_off(const struct etcd_call *call)
+{
+    if (call->method->gives_stream || is_grpc_login(call)) {
+        return FAILURE_CUT_OFF;
+    }
+    bool may_repeat = call->sink->format != CHUNKED_PACK_JSON && !call->needs_leader;
+    return may_repeat ? FAILURE_NO_CONNECTION : FAILURE_NO_LEADER;
+}
+
 /* ---- output ---- */
 
 void call_send(struct etcd_call *call, const ProtobufCMessage *message)
@@ -135,7 +167,7 @@ void call_end(struct etcd_call *call, struct failure failure)
             !failure_is_timeout(failure)) {
             failure = FAILURE_RESULTS_DROPPED;
         }
-        failure = call_is_grpc_login(call) ? call_soften_login(call, failure) : failure;
+        failure = is_grpc_login(call) ? soften_login(call, failure) : failure;
         call->has_ended = true;
         call->has_succeeded = failure.code == ETCD_OK;
         call->sink->end(call->sink, failure.code, failure.text);
@@ -156,17 +188,6 @@ void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, 
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
     call_end(call, (struct failure){code, text});
-}
-
-// Go's client passes etcd's "no leader" on to the program, although other nodes may serve. After
-// these other errors it takes the next node by itself.
-static struct failure failure_if_cut_off(const struct etcd_call *call)
-{
-    if (call->method->gives_stream || call_is_grpc_login(call)) {
-        return FAILURE_CUT_OFF;
-    }
-    bool may_repeat = call->sink->format != CHUNKED_PACK_JSON && !call->needs_leader;
-    return may_repeat ? FAILURE_NO_CONNECTION : FAILURE_NO_LEADER;
 }
 
 struct failure call_failure_of(const struct etcd_call *call,

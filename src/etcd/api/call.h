@@ -168,8 +168,5 @@ void call_refuse_credential(struct etcd_call *call, struct failure failure);
 call_callback call_take_verdict;
 /* The engine has refused the call's credential. True: its client should repeat the call. */
 bool call_awaits_new_login(struct etcd_call *call);
-bool call_is_grpc_login(const struct etcd_call *call);
-/* For such a call: replaces a temporary failure by one that its client retries. */
-struct failure call_soften_login(const struct etcd_call *call, struct failure failure);
 
 #endif

@@ -3,7 +3,7 @@
 #include "api/token.h"
 #include "base/clock.h"
 #include "base/text.h"
-#include "etcd/api/handlers.h"
+#include "etcd/api/call.h"
 
 static struct cs_view without_scheme(struct cs_view field)
 {
@@ -127,24 +127,4 @@ bool call_awaits_new_login(struct etcd_call *call)
     return is_renewal(call) && call->sink->format == CHUNKED_PACK_JSON &&
            etcd->foreign_token_ms != 0 &&
            clock_now_ms() < etcd->foreign_token_ms + PATIENCE_MS;
-}
-
-/* call.c gives a failed gRPC login other errors, so that etcd's Go client tries again. */
-bool call_is_grpc_login(const struct etcd_call *call)
-{
-    return call->method->handler == &etcd_authenticate_handler &&
-           call->sink->format != CHUNKED_PACK_JSON;
-}
-
-/*
- * Go's client logs in before it resumes its watches, and gives them up if that fails with any error
- * of etcd, even with code 14. It retries other errors of that code. After FAILURE_STOPPED, gRPC
- * repeats the call by itself, and a client with `hasleader` has asked for FAILURE_NO_LEADER.
- */
-struct failure call_soften_login(const struct etcd_call *call, struct failure failure)
-{
-    bool is_temporary = failure_is(failure, FAILURE_TIMED_OUT) ||
-                        failure_is(failure, FAILURE_OVERLOADED) ||
-                        (failure_is(failure, FAILURE_NO_LEADER) && !call->needs_leader);
-    return is_temporary ? FAILURE_LOGIN_LATER : failure;
 }

@@ -16,7 +16,6 @@ struct query {       // the state of a call that needs the node's report
     const ProtobufCMessage *request;
     void (*finish)(struct etcd_call *call, const struct cluster_report *report);
     // Of MemberRemove and MemberPromote
-    uint32_t operation;
     struct cluster_report *after; // the members that the change leads to
     struct member_entry entry;    // of MemberAdd
 };
@@ -286,12 +285,11 @@ static struct cluster_report *predict(struct etcd_call *call,
                                       const struct cluster_report *report,
                                       const struct cluster_member *changed)
 {
-    const struct query *query = call->state;
     struct cluster_report *after = arena_reserve(&call->arena, sizeof *after);
     after->member_count = 0;
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct cluster_member *member = &report->members[i];
-        if (member != changed || query->operation == OP_MEMBER_PROMOTE) {
+        if (member != changed || call->method->action == OP_MEMBER_PROMOTE) {
             after->members[after->member_count++] = (struct cluster_member){
                 .id = member->id,
                 .is_unstarted = member->is_unstarted,
@@ -316,7 +314,7 @@ take_change(struct etcd_call *call, void *context, const struct response *respon
         call_end(call, FAILURE_NO_MEMBER);
     } else if (status == CS_PRECONDITION) {
         ask_report(call); // the reservation has become a member meanwhile
-    } else if (status == CS_CHANGE_REFUSED && query->operation == OP_MEMBER_PROMOTE) {
+    } else if (status == CS_CHANGE_REFUSED && call->method->action == OP_MEMBER_PROMOTE) {
         call_end(call, FAILURE_LEARNER_BEHIND); // clients retry after this one
     } else if (call_check(call, response)) {
         finish_members(call, query->after);
@@ -330,9 +328,9 @@ static void change_member(struct etcd_call *call, const struct cluster_report *r
         find_member(report, ((const Pb__MemberRequest *)query->request)->id);
     if (member == NULL) {
         call_end(call, FAILURE_NO_MEMBER);
-    } else if (query->operation == OP_MEMBER_PROMOTE && !member->is_learner) {
+    } else if (call->method->action == OP_MEMBER_PROMOTE && !member->is_learner) {
         call_end(call, FAILURE_NO_LEARNER);
-    } else if (query->operation == OP_MEMBER_PROMOTE && member->is_unstarted) {
+    } else if (call->method->action == OP_MEMBER_PROMOTE && member->is_unstarted) {
         call_end(call, FAILURE_LEARNER_BEHIND);
     } else if (member->is_reserved) {
         query->after = predict(call, report, member);
@@ -343,34 +341,21 @@ static void change_member(struct etcd_call *call, const struct cluster_report *r
                    take_change);
     } else {
         struct request request = {
-            .command.op = {.number = query->operation, .key = member->name}};
+            .command.op = {.number = call->method->action, .key = member->name}};
         query->after = predict(call, report, member);
         (void)call_ask(call, &request, take_change, query);
     }
 }
 
-static void receive_remove(struct etcd_call *call, const ProtobufCMessage *message)
+static void receive_change(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin_change(call, (struct query){.request = message,
-                                      .finish = change_member,
-                                      .operation = OP_MEMBER_REMOVE});
+    begin_change(call, (struct query){.request = message, .finish = change_member});
 }
 
-static void receive_promote(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    begin_change(call, (struct query){.request = message,
-                                      .finish = change_member,
-                                      .operation = OP_MEMBER_PROMOTE});
-}
-
-const struct etcd_handler etcd_member_remove_handler = {.state_bytes =
+const struct etcd_handler etcd_member_change_handler = {.state_bytes =
                                                             sizeof(struct member_query),
                                                         .open = note_arrival,
-                                                        .receive = receive_remove};
-const struct etcd_handler etcd_member_promote_handler = {.state_bytes =
-                                                             sizeof(struct member_query),
-                                                         .open = note_arrival,
-                                                         .receive = receive_promote};
+                                                        .receive = receive_change};
 
 /* ---- Status ---- */
 

@@ -255,14 +255,8 @@ static void follow(struct etcd_call *call)
 static void receive_leader(struct etcd_call *call, const ProtobufCMessage *message)
 {
     if (lineup_init(call->state, call, ((const Pb__LeaderRequest *)message)->name)) {
-        lineup_read(call->state, call, REQUEST_LINEARIZABLE, report);
-    }
-}
-
-static void receive_observe(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    if (lineup_init(call->state, call, ((const Pb__LeaderRequest *)message)->name)) {
-        lineup_read(call->state, call, REQUEST_LINEARIZABLE, follow);
+        lineup_read(call->state, call, REQUEST_LINEARIZABLE,
+                    call->method->gives_stream ? follow : report);
     }
 }
 
@@ -280,6 +274,3 @@ const struct etcd_handler etcd_resign_handler = {.state_bytes = sizeof(struct ch
 const struct etcd_handler etcd_leader_handler = {.state_bytes = sizeof(struct lineup),
                                                  .receive = receive_leader,
                                                  .close = close_observer};
-const struct etcd_handler etcd_observe_handler = {.state_bytes = sizeof(struct lineup),
-                                                  .receive = receive_observe,
-                                                  .close = close_observer};

@@ -76,6 +76,7 @@ struct etcd_method {
     bool needs_root;   // of an account; tokens need only be valid
     bool serves_early; // also while the node loads its data
     const struct etcd_handler *handler; // NULL: the method is not offered
+    uint32_t action;    // for a handler of several methods: see handlers.h
     const char *advice; // why it is refused; with a handler: unless started as etcd
 };
 

@@ -29,8 +29,7 @@ extern const struct etcd_handler etcd_leases_handler;
 extern const struct etcd_handler etcd_members_handler;
 extern const struct etcd_handler etcd_member_add_handler;
 extern const struct etcd_handler etcd_member_update_handler;
-extern const struct etcd_handler etcd_member_remove_handler;
-extern const struct etcd_handler etcd_member_promote_handler;
+extern const struct etcd_handler etcd_member_change_handler; // action: enum op
 extern const struct etcd_handler etcd_status_handler;
 extern const struct etcd_handler etcd_alarm_handler;
 extern const struct etcd_handler etcd_defragment_handler;
@@ -48,31 +47,19 @@ extern const struct etcd_handler etcd_snapshot_handler;
 extern const struct etcd_handler etcd_authenticate_handler;
 extern const struct etcd_handler etcd_auth_status_handler;
 // accounts.c
-extern const struct etcd_handler etcd_enable_handler;
-extern const struct etcd_handler etcd_disable_handler;
 extern const struct etcd_handler etcd_user_add_handler;
-extern const struct etcd_handler etcd_user_get_handler;
-extern const struct etcd_handler etcd_user_list_handler;
-extern const struct etcd_handler etcd_user_delete_handler;
 extern const struct etcd_handler etcd_user_password_handler;
-extern const struct etcd_handler etcd_user_grant_handler;
-extern const struct etcd_handler etcd_user_revoke_handler;
-extern const struct etcd_handler etcd_role_add_handler;
-extern const struct etcd_handler etcd_role_get_handler;
-extern const struct etcd_handler etcd_role_list_handler;
-extern const struct etcd_handler etcd_role_delete_handler;
 extern const struct etcd_handler etcd_role_grant_handler;
-extern const struct etcd_handler etcd_role_revoke_handler;
+extern const struct etcd_handler etcd_auth_change_handler; // action: enum auth_action
+extern const struct etcd_handler etcd_auth_read_handler;   // action: enum auth_query
 // watch.c
 extern const struct etcd_handler etcd_watch_handler;
 // lock.c
-extern const struct etcd_handler etcd_lock_handler;
-extern const struct etcd_handler etcd_campaign_handler;
+extern const struct etcd_handler etcd_lock_handler; // also Campaign
 // election.c
 extern const struct etcd_handler etcd_unlock_handler;
 extern const struct etcd_handler etcd_proclaim_handler;
 extern const struct etcd_handler etcd_resign_handler;
-extern const struct etcd_handler etcd_leader_handler;
-extern const struct etcd_handler etcd_observe_handler;
+extern const struct etcd_handler etcd_leader_handler; // also Observe
 
 #endif

@@ -384,23 +384,18 @@ static void join(struct etcd_call *call, ProtobufCBinaryData name, int64_t lease
 
 static void receive_lock(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    const Pb__LockRequest *lock = (const Pb__LockRequest *)message;
-    join(call, lock->name, lock->lease);
-}
-
-static void receive_campaign(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__CampaignRequest *campaign = (const Pb__CampaignRequest *)message;
     struct contender *contender = call->state;
-    contender->is_campaign = true;
-    contender->value = message_view(campaign->value);
-    join(call, campaign->name, campaign->lease);
+    contender->is_campaign = message->descriptor == &pb__campaign_request__descriptor;
+    if (contender->is_campaign) {
+        const Pb__CampaignRequest *campaign = (const Pb__CampaignRequest *)message;
+        contender->value = message_view(campaign->value);
+        join(call, campaign->name, campaign->lease);
+    } else {
+        const Pb__LockRequest *lock = (const Pb__LockRequest *)message;
+        join(call, lock->name, lock->lease);
+    }
 }
 
 const struct etcd_handler etcd_lock_handler = {.state_bytes = sizeof(struct contender),
                                                .receive = receive_lock,
                                                .close = close_contender};
-const struct etcd_handler etcd_campaign_handler = {.state_bytes =
-                                                       sizeof(struct contender),
-                                                   .receive = receive_campaign,
-                                                   .close = close_contender};
