@@ -280,7 +280,7 @@ bool announcer_judge(const struct announcer *announcer,
     }
     *out_status = status_without_leader(announcer, &copy->request);
     if (*out_status == CS_OK &&
-        replica_now_ms(announcer->replica) >= copy->entry.deadline_ms) {
+        replica_now_ms(announcer->replica) >= copy->entry.deadline_ms.number) {
         *out_status = status_at_deadline(announcer);
     }
     return *out_status != CS_OK || explains_outage(announcer, &copy->request) ||

@@ -75,7 +75,8 @@ void endings_expire(struct service *service, uint64_t until_ms)
     }
     for (uint32_t i = 0; i < TURN_DEADLINES; i++) {
         struct wait_entry *first = wait_index_next(&service->responder.index, NULL);
-        if (first == NULL || first->deadline_ms > replica_now_ms(service->replica)) {
+        if (first == NULL ||
+            first->deadline_ms.number > replica_now_ms(service->replica)) {
             return;
         }
         endings_end(service, first, ENDING_DEADLINE);

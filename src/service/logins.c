@@ -331,7 +331,7 @@ void logins_add_change(struct logins *logins,
 static void
 finish_change(struct logins *logins, struct login *login, const struct password_job *job)
 {
-    if (!job->has_succeeded || now_of(logins) >= login->entry.deadline_ms) {
+    if (!job->has_succeeded || now_of(logins) >= login->entry.deadline_ms.number) {
         logins_refuse(logins, login, CS_TIMED_OUT);
         return;
     }
@@ -339,7 +339,7 @@ finish_change(struct logins *logins, struct login *login, const struct password_
         .ticket = login->from.ticket,
         .is_etcd = login->from.identity.is_etcd, // so that a cancel still finds it
         .command = {.user = login->user, .generation = login->generation},
-        .timeout_ms = login->entry.deadline_ms - now_of(logins)};
+        .timeout_ms = login->entry.deadline_ms.number - now_of(logins)};
     propose(logins, &login->from, request,
             (struct auth_change){login->action, .user = name_of(login),
                                  .secret = view_of_text(job->hash)});

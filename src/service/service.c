@@ -495,7 +495,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = smaller(next_ms, watches_next_ms(&service->watches));
     next_ms = smaller(next_ms, admission_next_ms(&service->admission));
     const struct wait_entry *first = wait_index_next(&service->responder.index, NULL);
-    next_ms = smaller(next_ms, first != NULL ? first->deadline_ms : UINT64_MAX);
+    next_ms = smaller(next_ms, first != NULL ? first->deadline_ms.number : UINT64_MAX);
     next_ms = smaller(next_ms, logins_next_ms(&service->logins));
     next_ms = smaller(next_ms, announcer_next_ms(&service->announcer));
     next_ms = smaller(next_ms, registrar_next_ms(&service->registrar));

@@ -4,14 +4,6 @@
  */
 #include "service/pending/wait_index.h"
 
-/* Never 0, so the tree accepts equal deadlines, and keeps them in the order of arrival. */
-static int compare(const struct wait_entry *added, const struct wait_entry *other)
-{
-    return added->deadline_ms < other->deadline_ms ? -1 : 1;
-}
-
-TREE_DEFINE(wait_deadlines, wait_entry, by_deadline, compare);
-
 void wait_index_add(struct wait_index *index,
                     struct wait_entry *entry,
                     enum wait_place place,
@@ -25,12 +17,9 @@ void wait_index_add(struct wait_index *index,
 
 void wait_index_schedule(struct wait_index *index, struct wait_entry *entry, uint64_t ms)
 {
-    if (entry->deadline_ms != 0) {
-        (void)RB_REMOVE(wait_deadlines, &index->deadlines, entry);
-    }
-    entry->deadline_ms = ms;
+    number_tree_remove(&index->deadlines, &entry->deadline_ms);
     if (ms != 0) {
-        (void)RB_INSERT(wait_deadlines, &index->deadlines, entry);
+        number_tree_add(&index->deadlines, &entry->deadline_ms, ms);
     }
 }
 
@@ -50,7 +39,8 @@ struct wait_entry *wait_index_find(struct wait_index *index, struct request_name
 
 struct wait_entry *wait_index_next(const struct wait_index *index, struct wait_entry *at)
 {
-    struct wait_deadlines tree = index->deadlines; // RB_MIN takes no pointer to const
-    return at == NULL ? RB_MIN(wait_deadlines, &tree)
-                      : RB_NEXT(wait_deadlines, &tree, at);
+    uint8_t *node = (uint8_t *)number_tree_next(index->deadlines,
+                                                at != NULL ? &at->deadline_ms : NULL);
+    return node != NULL ? (void *)(node - offsetof(struct wait_entry, deadline_ms))
+                        : NULL;
 }

@@ -9,7 +9,7 @@
 #ifndef CONSENS_SERVICE_WAIT_INDEX_H
 #define CONSENS_SERVICE_WAIT_INDEX_H
 
-#include "base/tree.h"
+#include "service/pending/number_tree.h"
 #include "service/pending/subscriptions.h"
 
 enum wait_place { WAIT_POSTPONED, WAIT_LOGIN, WAIT_WAITER, WAIT_WATCHER, WAIT_TOP_QUERY };
@@ -19,16 +19,15 @@ struct request_name { // as given to service_on_request()
     uint64_t ticket;
 };
 
-struct wait_entry {           // starts zeroed
-    struct subscription name; // its owner is the place's record of the request
-    RB_ENTRY(wait_entry) by_deadline;
-    uint64_t deadline_ms; // 0: none
+struct wait_entry {                 // starts zeroed
+    struct subscription name;       // its owner is the place's record of the request
+    struct number_node deadline_ms; // 0: none
     enum wait_place place;
 };
 
 struct wait_index {
     struct subscriptions names;
-    RB_HEAD(wait_deadlines, wait_entry) deadlines;
+    struct number_tree deadlines;
 };
 
 /* `record` contains the entry, which has no deadline at first. */

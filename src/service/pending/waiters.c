@@ -13,11 +13,6 @@ enum {
     KEPT_KEY_BYTES_MAX = 256,     // a larger buffer is freed when its request ends
 };
 
-static uint32_t index_of(const struct waiters *waiters, const struct waiter *waiter)
-{
-    return (uint32_t)(waiter - waiters->table);
-}
-
 static struct waiter **chain_of(const struct waiters *waiters, uint64_t id)
 {
     return &waiters->chains[id & waiters->mask];
@@ -39,8 +34,8 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
     waiters->table = (void *)((uint8_t *)waiters->memory + gap_bytes);
     waiters->mask--;
     TAILQ_INIT(&waiters->in_order);
-    heap_init(&waiters->deadlines, capacity);
-    heap_init(&waiters->revisions, capacity);
+    waiters->deadline_nodes = alloc_zeroed(capacity, sizeof(struct number_node));
+    waiters->revision_nodes = alloc_zeroed(capacity, sizeof(struct number_node));
 }
 
 void waiters_fini(struct waiters *waiters)
@@ -49,8 +44,8 @@ void waiters_fini(struct waiters *waiters)
     for (uint32_t i = 0; i < waiters->used; i++) {
         buffer_fini(&waiters->table[i].key);
     }
-    heap_fini(&waiters->deadlines);
-    heap_fini(&waiters->revisions);
+    free(waiters->deadline_nodes);
+    free(waiters->revision_nodes);
     free(waiters->chains);
     free(waiters->memory);
     *waiters = (struct waiters){0};
@@ -72,13 +67,14 @@ static void add_deadline(struct waiters *waiters, struct waiter *waiter, uint64_
 {
     const struct waiter *last = TAILQ_LAST(&waiters->in_order, waiter_order);
     waiter->deadline_ms = at_ms;
-    // One long wait at the end of the list would send all later requests to the heap.
+    // One long wait at the end of the list would send all later requests to the tree.
     waiter->is_in_order =
         waiter->state != WAITER_HELD && (last == NULL || last->deadline_ms <= at_ms);
     if (waiter->is_in_order) {
         TAILQ_INSERT_TAIL(&waiters->in_order, waiter, by_deadline);
     } else {
-        heap_add(&waiters->deadlines, index_of(waiters, waiter), at_ms);
+        number_tree_add(&waiters->deadlines,
+                        &waiters->deadline_nodes[waiter - waiters->table], at_ms);
     }
 }
 
@@ -87,7 +83,8 @@ static void remove_deadline(struct waiters *waiters, struct waiter *waiter)
     if (waiter->is_in_order) {
         TAILQ_REMOVE(&waiters->in_order, waiter, by_deadline);
     } else {
-        heap_remove(&waiters->deadlines, index_of(waiters, waiter));
+        number_tree_remove(&waiters->deadlines,
+                           &waiters->deadline_nodes[waiter - waiters->table]);
     }
 }
 
@@ -169,7 +166,8 @@ static void clear_rest(struct waiters *waiters, struct waiter *waiter)
 {
     const size_t from = offsetof(struct waiter, key) + sizeof waiter->key;
     size_t end = waiter->is_cancellable ? sizeof *waiter : offsetof(struct waiter, entry);
-    heap_remove(&waiters->revisions, index_of(waiters, waiter));
+    number_tree_remove(&waiters->revisions,
+                       &waiters->revision_nodes[waiter - waiters->table]);
     waiter->key.bytes = 0;
     if (waiter->key.capacity_bytes > KEPT_KEY_BYTES_MAX) {
         buffer_fini(&waiter->key);
@@ -204,23 +202,15 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
     waiters->free_first = waiter;
 }
 
-/* The waiter with the smallest key in the heap, if that key is at most `limit`. */
-static struct waiter *
-first_up_to(const struct waiters *waiters, const struct heap *heap, uint64_t limit)
-{
-    uint32_t member = 0;
-    uint64_t number = 0;
-    bool is_reached = heap_first(heap, &member, &number) && number <= limit;
-    return is_reached ? &waiters->table[member] : NULL;
-}
-
 /* NULL: there is no waiter. */
 static struct waiter *find_earliest(const struct waiters *waiters)
 {
     struct waiter *first = TAILQ_FIRST(&waiters->in_order);
-    struct waiter *other = first_up_to(waiters, &waiters->deadlines,
-                                       first != NULL ? first->deadline_ms : UINT64_MAX);
-    return other != NULL ? other : first;
+    const struct number_node *other = number_tree_next(waiters->deadlines, NULL);
+    if (other != NULL && (first == NULL || other->number <= first->deadline_ms)) {
+        return &waiters->table[other - waiters->deadline_nodes];
+    }
+    return first;
 }
 
 uint64_t waiters_next_deadline(const struct waiters *waiters)
@@ -238,16 +228,19 @@ struct waiter *waiters_first_due(const struct waiters *waiters, uint64_t now_ms)
 void waiters_await_revision(struct waiters *waiters, struct waiter *waiter)
 {
     waiter->state = WAITER_REVISION;
-    heap_add(&waiters->revisions, index_of(waiters, waiter), waiter->min_revision);
+    number_tree_add(&waiters->revisions,
+                    &waiters->revision_nodes[waiter - waiters->table],
+                    waiter->min_revision);
 }
 
 struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision)
 {
-    struct waiter *waiter = first_up_to(waiters, &waiters->revisions, revision);
-    if (waiter != NULL) {
-        heap_remove(&waiters->revisions, index_of(waiters, waiter));
+    struct number_node *first = number_tree_next(waiters->revisions, NULL);
+    if (first == NULL || first->number > revision) {
+        return NULL;
     }
-    return waiter;
+    number_tree_remove(&waiters->revisions, first);
+    return &waiters->table[first - waiters->revision_nodes];
 }
 
 void waiter_list_push(struct waiter_list *list, struct waiter *waiter)

@@ -18,7 +18,7 @@
 #include "api/request.h"
 #include "base/prefetch.h"
 #include "service/access/callers.h"
-#include "service/pending/heap.h"
+#include "service/pending/number_tree.h"
 #include "service/pending/wait_index.h"
 #include "service/results/reads.h"
 
@@ -76,7 +76,7 @@ struct waiter {
     uint32_t state;     // enum waiter_state
     uint32_t operation; // enum op
     uint32_t held_bytes;
-    bool is_in_order;    // its deadline is in the list, not in the heap
+    bool is_in_order;    // its deadline is in the list, not in the tree
     bool is_plain_write; // a write of one operation that is not cancellable
     bool is_cancellable; // request_needs_client() or request_may_be_dropped()
 
@@ -143,10 +143,13 @@ struct waiters {
     uint64_t held_bytes_max;
     uint64_t counted_bytes; // in the memory budget
     // Most requests have the same timeout, so their deadlines arrive in order and form a list. The
-    // heap has the other deadlines.
+    // tree has the other deadlines.
     TAILQ_HEAD(waiter_order, waiter) in_order;
-    struct heap deadlines;
-    struct heap revisions; // of waiters in state REVISION
+    struct number_tree deadlines;
+    struct number_tree revisions; // of waiters in state REVISION
+    // Few waiters are in these trees, so the nodes lie apart from the table, at the same indexes.
+    struct number_node *deadline_nodes;
+    struct number_node *revision_nodes;
 };
 
 /* Reports the waiters to the memory budget. Call it in each turn. */
