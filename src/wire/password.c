@@ -1,5 +1,8 @@
 #include "wire/password.h"
 
+#include "base/json.h"
+#include "base/text.h"
+
 enum { HEAD_BYTES = 2 };
 static const uint8_t HEAD[HEAD_BYTES] = {PASSWORD_MARK, 'U'};
 
@@ -68,4 +71,17 @@ struct cs_view password_unpack(struct cs_view credential, struct cs_view *out_pa
     const struct cs_view name = text_of(credential);
     *out_password = skip(credential, name.bytes + 1);
     return name;
+}
+
+struct basic_credentials password_read_basic(struct cs_view field,
+                                             struct cs_buffer *storage)
+{
+    struct cs_view scheme = {0};
+    (void)text_take_part(&field, ' ', &scheme);
+    struct basic_credentials basic = {0};
+    basic.is_valid = text_equals_any_case(scheme, "Basic") &&
+                     json_decode_base64(text_trim(field), storage);
+    basic.password = view_of_buffer(storage);
+    (void)text_take_part(&basic.password, ':', &basic.name);
+    return basic;
 }

@@ -35,4 +35,14 @@ struct cs_view password_take_prefix(struct cs_view *message);
 /* Returns the name. Any bytes are accepted. */
 struct cs_view password_unpack(struct cs_view credential, struct cs_view *out_password);
 
+struct basic_credentials { // of HTTP
+    bool is_valid;         // false: another scheme, or bad base64, at which the views end
+    struct cs_view name;
+    struct cs_view password;
+};
+
+/* Reads the value of an Authorization field. The views point into `storage`. */
+struct basic_credentials password_read_basic(struct cs_view field,
+                                             struct cs_buffer *storage);
+
 #endif

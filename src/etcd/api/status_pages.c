@@ -1,8 +1,6 @@
 /* status_pages.c - passes /-/status, /-/members, /-/callers and /-/brake to the engine. */
 #include "etcd/api/status_pages.h"
 
-#include "base/json.h"
-#include "base/text.h"
 #include "etcd/api/call.h"
 #include "wire/password.h"
 
@@ -14,13 +12,9 @@ static void read_password(struct etcd_call *call, const struct etcd_caller *call
 {
     struct credential *given = call->state;
     struct cs_buffer decoded = {0};
-    struct cs_view rest = caller->token;
-    struct cs_view part = {0};
-    if (text_take_part(&rest, ' ', &part) && text_equals_any_case(part, "Basic") &&
-        json_decode_base64(text_trim(rest), &decoded)) {
-        rest = view_of_buffer(&decoded);
-        (void)text_take_part(&rest, ':', &part);
-        given->bytes = (uint8_t)password_pack(part, rest, given->data);
+    const struct basic_credentials basic = password_read_basic(caller->token, &decoded);
+    if (basic.is_valid) {
+        given->bytes = (uint8_t)password_pack(basic.name, basic.password, given->data);
     }
     buffer_fini(&decoded);
 }

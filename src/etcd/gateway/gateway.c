@@ -14,7 +14,6 @@
 #include "etcd/gateway/errors.h"
 #include "etcd/gateway/json_call.h"
 #include "etcd/gateway/paths.h"
-#include "etcd/gateway/scrape.h"
 #include "etcd/gateway/stream.h"
 #include "net/host.h"
 #include "wire/cluster.h"
@@ -309,8 +308,10 @@ static void *begin(void *state, const struct http_request *request)
         .is_trusted = settings_security(session->gateway->settings) != SETTINGS_SECURE};
     exchange->is_refused = !check_head(exchange);
     if (exchange->target.page == PAGE_METRICS) {
-        exchange->caller.token =
-            scrape_token_of(exchange->caller.token, &exchange->password);
+        // A scraper may send its token as the password of Basic credentials. The name is ignored.
+        const struct basic_credentials basic =
+            password_read_basic(exchange->caller.token, &exchange->password);
+        exchange->caller.token = basic.is_valid ? basic.password : exchange->caller.token;
     }
     return exchange;
 }
@@ -420,7 +421,7 @@ static bool begin_page(struct exchange *exchange)
 {
     struct cs_view user =
         exchange->target.page == PAGE_NATIVE
-            ? scrape_user_of(exchange->caller.token, &exchange->password)
+            ? password_read_basic(exchange->caller.token, &exchange->password).name
             : view_of(NULL, 0);
     if (user.bytes == 0) {
         return open_unpooled_call(exchange);
@@ -446,7 +447,7 @@ static enum http_step serve_page(struct exchange *exchange)
     if (target->page == PAGE_PROBE) {
         put_probe(exchange);
     } else if (target->page == PAGE_METRICS) {
-        exchange->reply = scrape_reply(&exchange->json_call);
+        exchange->reply = json_call_metrics_reply(&exchange->json_call);
     } else if (target->page == PAGE_NATIVE) {
         put_output(exchange);
     } else {

@@ -382,3 +382,18 @@ void json_call_read_page(struct json_call *adapter, struct cs_view body)
     json_call_read_body(adapter, view_of_buffer(&message));
     buffer_fini(&message);
 }
+
+struct http_reply json_call_metrics_reply(const struct json_call *adapter)
+{
+    struct http_reply reply = json_call_head(adapter);
+    reply.body = view_of_buffer(&adapter->output);
+    if (adapter->code == ETCD_OK) {
+        reply.content_fields =
+            "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
+    } else if (adapter->code == ETCD_INVALID_ARGUMENT ||
+               adapter->code == ETCD_UNAUTHENTICATED) {
+        reply.status = 401; // the first is etcd's code for a missing credential
+        reply.fields = view_of_text("WWW-Authenticate: Bearer realm=\"consens\"\r\n");
+    }
+    return reply;
+}

@@ -65,6 +65,8 @@ void json_call_clear_output(struct json_call *adapter);
 void json_call_fail(struct json_call *adapter, enum etcd_code code, const char *text);
 /* The head of the reply, once there is output or the call has ended. */
 struct http_reply json_call_head(const struct json_call *adapter);
+/* The reply of /metrics as Prometheus expects it. The call has ended; the body is its output. */
+struct http_reply json_call_metrics_reply(const struct json_call *adapter);
 /* Cancels the call if it has not ended. Accepts a zeroed JSON call, and leaves one. */
 void json_call_close(struct json_call *adapter);
 

@@ -1,7 +1,6 @@
 #include "front/rest/credential.h"
 
 #include "api/token.h"
-#include "base/json.h"
 #include "base/text.h"
 #include "wire/password.h"
 
@@ -22,39 +21,33 @@ static const char *find_field_name(const struct http_request *request)
     return "Authorization";
 }
 
-// The token points into `decoded`.
-static struct authorization split_basic(struct cs_view digits, struct cs_buffer *decoded)
+// The token of Basic credentials points into `decoded`.
+static struct authorization split(struct cs_view field, struct cs_buffer *decoded)
 {
-    struct cs_view user = {0};
-    if (!json_decode_base64(digits, decoded)) {
-        return (struct authorization){.is_ours = token_has_prefix(digits),
+    struct cs_view scheme = {0};
+    struct cs_view rest = field;
+    (void)text_take_part(&rest, ' ', &scheme);
+    rest = text_trim(rest);
+    if (text_equals_any_case(scheme, "Bearer")) {
+        return (struct authorization){.is_ours = token_has_prefix(rest), .token = rest};
+    }
+    if (!text_equals_any_case(scheme, "Basic")) {
+        return (struct authorization){
+            .is_ours = token_has_prefix(scheme) || token_has_prefix(rest),
+            .problem = "the header Authorization does not begin with Bearer or Basic"};
+    }
+    const struct basic_credentials basic = password_read_basic(field, decoded);
+    if (!basic.is_valid) {
+        return (struct authorization){.is_ours = token_has_prefix(rest),
                                       .problem = "the Basic credentials are not base64"};
     }
-    struct cs_view password = view_of_buffer(decoded);
-    (void)text_take_part(&password, ':', &user);
-    if (token_has_prefix(user) && !token_has_prefix(password)) {
+    if (token_has_prefix(basic.name) && !token_has_prefix(basic.password)) {
         return (struct authorization){
             .is_ours = true,
             .problem = "with Basic, the token must be the password, not the user name"};
     }
-    return (struct authorization){.is_ours = token_has_prefix(password),
-                                  .token = password};
-}
-
-static struct authorization split(struct cs_view field, struct cs_buffer *decoded)
-{
-    struct cs_view scheme = {0};
-    (void)text_take_part(&field, ' ', &scheme);
-    struct cs_view rest = text_trim(field);
-    if (text_equals_any_case(scheme, "Bearer")) {
-        return (struct authorization){.is_ours = token_has_prefix(rest), .token = rest};
-    }
-    if (text_equals_any_case(scheme, "Basic")) {
-        return split_basic(rest, decoded);
-    }
-    return (struct authorization){
-        .is_ours = token_has_prefix(scheme) || token_has_prefix(rest),
-        .problem = "the header Authorization does not begin with Bearer or Basic"};
+    return (struct authorization){.is_ours = token_has_prefix(basic.password),
+                                  .token = basic.password};
 }
 
 static bool is_ours(struct cs_view field)
@@ -120,16 +113,12 @@ bool credential_read(const struct http_request *request,
     return read_token(found->value, out, refusal);
 }
 
-static bool read_password(struct cs_view digits, struct credential *out)
+static bool read_password(struct cs_view field, struct credential *out)
 {
     struct cs_buffer decoded = {0};
-    struct cs_view name = {0};
-    size_t bytes = 0;
-    if (json_decode_base64(digits, &decoded)) {
-        struct cs_view password = view_of_buffer(&decoded);
-        (void)text_take_part(&password, ':', &name);
-        bytes = password_pack(name, password, out->data);
-    }
+    const struct basic_credentials basic = password_read_basic(field, &decoded);
+    size_t bytes =
+        basic.is_valid ? password_pack(basic.name, basic.password, out->data) : 0;
     buffer_fini(&decoded);
     if (bytes > 0) {
         out->kind = CREDENTIAL_PASSWORD;
@@ -143,7 +132,6 @@ bool credential_read_account(const struct http_request *request, struct credenti
 {
     const char *name = find_field_name(request);
     struct cs_view value = {0};
-    struct cs_view scheme = {0};
     size_t count = 0;
     for (size_t i = 0; i < request->field_count; i++) {
         if (text_equals_any_case(request->fields[i].name, name)) {
@@ -154,14 +142,14 @@ bool credential_read_account(const struct http_request *request, struct credenti
     if (count != 1 || is_ours(value)) {
         return false;
     }
-    (void)text_take_part(&value, ' ', &scheme);
-    value = text_trim(value);
-    if (text_equals_any_case(scheme, "Bearer") &&
-        view_begins_with(value, view_of_text(LOGIN_PREFIX))) {
-        credential_set_login(value, out);
-        return true;
+    if (!text_take_prefix(&value, "Bearer ")) {
+        return read_password(value, out);
     }
-    return text_equals_any_case(scheme, "Basic") && read_password(value, out);
+    bool is_login = view_begins_with(text_trim(value), view_of_text(LOGIN_PREFIX));
+    if (is_login) {
+        credential_set_login(text_trim(value), out);
+    }
+    return is_login;
 }
 
 bool credential_check_query(struct cs_view query, struct refusal *refusal)
