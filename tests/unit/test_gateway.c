@@ -206,6 +206,9 @@ void etcd_call_authenticate(struct etcd_call *call)
 
 void etcd_call_close(struct etcd_call **call)
 {
+    if (*call == NULL) {
+        return;
+    }
     (*call)->sink = NULL;
 }
 

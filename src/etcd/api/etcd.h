@@ -205,7 +205,7 @@ void etcd_call_authenticate(struct etcd_call *call);
  * so call it again after a response. A bad credential yields 0; it fails only the call's requests.
  */
 bool etcd_call_identify(struct etcd_call *call, uint64_t *out_user);
-/* Cancels it if it has not ended. The sink is not called again. */
+/* Cancels it if it has not ended. The sink is not called again. `*call` may be NULL. */
 void etcd_call_close(struct etcd_call **call);
 
 #endif

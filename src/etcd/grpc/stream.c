@@ -40,7 +40,7 @@ struct stream *stream_new(struct grpc_session *session, int32_t id)
 
 /* ---- the call ---- */
 
-// Also makes the connection trusted, once the engine has accepted this call's credential.
+// Makes the connection trusted once the engine has accepted this call's credential. True: it is.
 static bool is_trusted(const struct stream *stream)
 {
     struct grpc_session *session = stream->session;
@@ -152,9 +152,7 @@ static void close_call(struct stream *stream)
     if (stream->exchange != NULL) {
         plain_request_close(stream);
     }
-    if (stream->call != NULL) {
-        etcd_call_close(&stream->call);
-    }
+    etcd_call_close(&stream->call);
     if (stream->link != NULL) {
         etcd_link_close(&stream->link);
         mux_stream_close(&stream->mux_stream);
@@ -449,16 +447,21 @@ static void end_stalled(struct stream *stream)
                      "memory. Watch again from the last revision that you received");
 }
 
+// Enforces a stream's limits of time: on unread output, on input that the client owes, and on the
+// whole call. Without them, a silent client could hold the stream's memory forever.
 void stream_tick(struct stream *stream)
 {
     struct grpc_session *session = stream->session;
     uint64_t now_ms = session->thread_state->now_ms;
     bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
                    now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;
+    // A call that still waits may have proven its credential, which lifts the limits of strangers.
     (void)is_trusted(stream);
+    // is_stalled() counts ticks, so at most one of these branches may call it.
     if (state_is_open_ended(stream) && stream->is_lasting && is_stalled(stream)) {
         end_stalled(stream);
     } else if (stream->is_json && !stream->is_lasting && is_stalled(stream)) {
+        // A plain reply has no trailers that could carry an error.
         response_reset(stream, NGHTTP2_INTERNAL_ERROR);
     }
     if (is_late && !stream->has_fields) {
@@ -466,6 +469,8 @@ void stream_tick(struct stream *stream)
         goaway_fail(session, NGHTTP2_PROTOCOL_ERROR,
                     "the header fields of a request have not arrived within 30 s");
     } else if (stream->is_json) {
+        // A plain request checks its own timeouts when it is woken. The stream has a deadline only
+        // after the reply, while the rest of the upload is discarded; a drain does not await that.
         if (stream->exchange != NULL && plain_request_needs_ticks(stream)) {
             state_wake(stream);
         } else if (stream->deadline_ms != 0 &&
@@ -479,6 +484,7 @@ void stream_tick(struct stream *stream)
     } else if (stream->deadline_ms != 0 && now_ms >= stream->deadline_ms) {
         (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED, "context deadline exceeded");
     } else if (stream->call != NULL && !stream->has_ended) {
+        // Calls have no timers, so one that waits for memory or polls the health goes on here.
         etcd_call_resume(stream->call);
     }
 }

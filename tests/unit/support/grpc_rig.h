@@ -255,6 +255,9 @@ void etcd_call_authenticate(struct etcd_call *call)
 
 void etcd_call_close(struct etcd_call **call)
 {
+    if (*call == NULL) {
+        return;
+    }
     TAILQ_REMOVE(&(*call)->link->calls, *call, links);
     free(*call);
     *call = NULL;
