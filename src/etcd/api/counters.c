@@ -160,8 +160,7 @@ static void write_calls(struct sample *samples, size_t count, struct cs_buffer *
 
 static bool is_hash(const struct etcd_method *method)
 {
-    return method->handler == &etcd_hash_handler ||
-           method->handler == &etcd_hash_kv_handler;
+    return method->handler == &etcd_hash_handler;
 }
 
 /* Omits streams, locks and hashes: they take long by nature, and would distort the latency. */
@@ -184,8 +183,7 @@ write_durations(const struct sample *samples, size_t count, struct cs_buffer *ou
 /* Derives etcd's metrics of open watch streams and of hash durations from the calls' counters. */
 static void write_special(const struct sample *sample, struct cs_buffer *out)
 {
-    const struct etcd_handler *handler = sample->method->handler;
-    if (handler == &etcd_watch_handler) {
+    if (sample->method->handler == &etcd_watch_handler) {
         uint64_t open_count = sample->started;
         for (size_t code = 0; code < CODES; code++) {
             open_count -= sample->handled[code];
@@ -193,11 +191,12 @@ static void write_special(const struct sample *sample, struct cs_buffer *out)
         metric_write_untyped(out, "etcd_debugging_mvcc_watch_stream_total",
                              "Number of open watch streams.", open_count);
     } else if (is_hash(sample->method)) {
-        struct metric durations = metric_of(out, "histogram",
-                                            handler == &etcd_hash_handler
-                                                ? "etcd_mvcc_hash_duration_seconds"
-                                                : "etcd_mvcc_hash_rev_duration_seconds",
-                                            "Time to hash the keys.");
+        struct metric durations =
+            metric_of(out, "histogram",
+                      sample->method->request == &pb__empty__descriptor
+                          ? "etcd_mvcc_hash_duration_seconds"
+                          : "etcd_mvcc_hash_rev_duration_seconds",
+                      "Time to hash the keys.");
         metric_add_timings(&durations, NULL, &sample->timings);
     }
 }

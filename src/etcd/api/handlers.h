@@ -35,8 +35,7 @@ extern const struct etcd_handler etcd_alarm_handler;
 extern const struct etcd_handler etcd_defragment_handler;
 extern const struct etcd_handler etcd_move_leader_handler;
 // hash.c
-extern const struct etcd_handler etcd_hash_handler;
-extern const struct etcd_handler etcd_hash_kv_handler;
+extern const struct etcd_handler etcd_hash_handler; // also HashKV
 // health.c
 extern const struct etcd_handler etcd_health_handler;
 extern const struct etcd_handler etcd_health_list_handler;

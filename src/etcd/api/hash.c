@@ -19,7 +19,7 @@ struct hashing {
     uint64_t named_revision; // 0: the current one
     uint64_t digest;
     uint64_t compaction_mark;
-    void (*finish)(struct etcd_call *call, uint32_t hash);
+    bool is_hash_kv;
 };
 
 /* A native TTL is left out: a renewal may change it without a revision. */
@@ -33,6 +33,18 @@ static uint64_t add_item(uint64_t digest, const struct response_item *item)
                               item->version,
                               item->lease};
     return digest_words(words, sizeof words / sizeof *words).low;
+}
+
+static void finish(struct etcd_call *call, const struct hashing *hashing)
+{
+    Pb__HashResponse plain = PB__HASH_RESPONSE__INIT;
+    Pb__HashKvResponse reply = PB__HASH_KV_RESPONSE__INIT;
+    plain.header = reply.header = &call->header;
+    plain.hash = reply.hash = (uint32_t)hashing->digest;
+    reply.compact_revision =
+        hashing->compaction_mark > 0 ? (int64_t)hashing->compaction_mark : -1;
+    reply.hash_revision = (int64_t)hashing->scan.revision;
+    call_reply(call, hashing->is_hash_kv ? &reply.base : &plain.base);
 }
 
 static call_callback take_page;
@@ -103,7 +115,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
         if (hashing->named_revision == 0) {
             call->header.revision = (int64_t)hashing->scan.revision;
         }
-        hashing->finish(call, (uint32_t)hashing->digest);
+        finish(call, hashing);
     }
 }
 
@@ -111,20 +123,6 @@ static void close_hashing(struct etcd_call *call)
 {
     struct hashing *hashing = call->state;
     scan_fini(call, &hashing->scan);
-}
-
-/* ---- HashKV ---- */
-
-static void finish_hash_kv(struct etcd_call *call, uint32_t hash)
-{
-    const struct hashing *hashing = call->state;
-    Pb__HashKvResponse reply = PB__HASH_KV_RESPONSE__INIT;
-    reply.header = &call->header;
-    reply.hash = hash;
-    reply.compact_revision =
-        hashing->compaction_mark > 0 ? (int64_t)hashing->compaction_mark : -1;
-    reply.hash_revision = (int64_t)hashing->scan.revision;
-    call_reply(call, &reply.base);
 }
 
 static void
@@ -151,7 +149,7 @@ take_permit(struct etcd_call *call, void *context, const struct response *respon
     if (!call_check(call, response)) {
         return;
     }
-    if (hashing->finish == finish_hash_kv) {
+    if (hashing->is_hash_kv) {
         (void)call_ask(call, &request, take_report, NULL);
     } else {
         start_over(call);
@@ -159,41 +157,16 @@ take_permit(struct etcd_call *call, void *context, const struct response *respon
 }
 
 /* As in etcd, an account needs the role root. */
-static void ask_permit(struct etcd_call *call)
-{
-    struct request request = {.command.op = {.number = OP_PERMIT, .amount = 1}};
-    (void)call_ask(call, &request, take_permit, NULL);
-}
-
-static void receive_hash_kv(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    struct hashing *hashing = call->state;
-    int64_t revision = ((const Pb__HashKvRequest *)message)->revision;
-    hashing->named_revision = revision > 0 ? (uint64_t)revision : 0;
-    hashing->finish = finish_hash_kv;
-    ask_permit(call);
-}
-
-const struct etcd_handler etcd_hash_kv_handler = {.state_bytes = sizeof(struct hashing),
-                                                  .receive = receive_hash_kv,
-                                                  .close = close_hashing};
-
-/* ---- Hash ---- */
-
-static void finish_hash(struct etcd_call *call, uint32_t hash)
-{
-    Pb__HashResponse reply = PB__HASH_RESPONSE__INIT;
-    reply.header = &call->header;
-    reply.hash = hash;
-    call_reply(call, &reply.base);
-}
-
 static void receive_hash(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    (void)message;
     struct hashing *hashing = call->state;
-    hashing->finish = finish_hash;
-    ask_permit(call);
+    hashing->is_hash_kv = message->descriptor == &pb__hash_kv_request__descriptor;
+    if (hashing->is_hash_kv) {
+        int64_t revision = ((const Pb__HashKvRequest *)message)->revision;
+        hashing->named_revision = revision > 0 ? (uint64_t)revision : 0;
+    }
+    struct request request = {.command.op = {.number = OP_PERMIT, .amount = 1}};
+    (void)call_ask(call, &request, take_permit, NULL);
 }
 
 const struct etcd_handler etcd_hash_handler = {.state_bytes = sizeof(struct hashing),

@@ -63,7 +63,7 @@ const struct etcd_method ETCD_METHODS[] = {
     {METHOD(MAINTENANCE "MoveLeader", "/maintenance/transfer-leadership",
             move_leader_request, move_leader), .needs_root = true},
     {METHOD(MAINTENANCE "Hash", "/maintenance/hash", empty, hash)},
-    {METHOD(MAINTENANCE "HashKV", "/maintenance/hashkv", hash_kv_request, hash_kv)},
+    {METHOD(MAINTENANCE "HashKV", "/maintenance/hashkv", hash_kv_request, hash)},
     {METHOD(HEALTH "Check", NULL, health_request, health), .is_public = true},
     {METHOD(HEALTH "List", NULL, empty, health_list), .is_public = true},
     {METHOD(HEALTH "Watch", NULL, health_request, health_watch), .is_public = true,
