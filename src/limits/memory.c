@@ -29,7 +29,7 @@ uint64_t memory_budget_for(uint64_t limit_bytes, uint64_t machine_bytes)
         return 0;
     }
     uint64_t bytes = limit_bytes / DATA_FIFTHS * 5;
-    bytes = bytes < MEMORY_BUDGET_MIN_BYTES ? MEMORY_BUDGET_MIN_BYTES : bytes;
+    bytes = larger(bytes, MEMORY_BUDGET_MIN_BYTES);
     return machine_bytes != 0 && machine_bytes < bytes ? machine_bytes : bytes;
 }
 
@@ -86,7 +86,7 @@ uint64_t memory_for_clients(void)
     }
     uint64_t bytes = minus(budget, MEMORY_FIXED_BYTES + memory_used(MEMORY_DATA) +
                                        memory_used(MEMORY_HISTORY));
-    return bytes < MEMORY_CLIENTS_MIN_BYTES ? MEMORY_CLIENTS_MIN_BYTES : bytes;
+    return larger(bytes, MEMORY_CLIENTS_MIN_BYTES);
 }
 
 static uint64_t lasting_bytes(void)

@@ -10,7 +10,6 @@
 #include "base/limits.h"
 
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
 enum { DEPTH = 1 + SHARE_LEVELS, CHAINS = 1 << 16 };

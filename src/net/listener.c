@@ -16,7 +16,6 @@
 #include "net/connection_limit.h"
 #include "net/h2_connection.h"
 #include "net/handshakes.h"
-#include "net/listen.h"
 #include "overrides/seam.h"
 
 #include <errno.h>

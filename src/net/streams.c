@@ -3,7 +3,6 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/extremes.h"
 #include "base/limits.h"
 #include "base/spare.h"
 #include "base/text.h"

@@ -536,5 +536,5 @@ uint64_t logins_next_ms(const struct logins *logins)
     uint64_t budget_ms = password_cache_next_ms(&logins->queue->guesses);
     next_ms = logins->queue->counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms
                                                                             : next_ms;
-    return next_ms > now_of(logins) ? next_ms : now_of(logins);
+    return larger(next_ms, now_of(logins));
 }

@@ -2,7 +2,6 @@
 #include "service/service.h"
 
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/extremes.h"
 #include "kv/pace.h"
 #include "service/reports/health.h"

@@ -4,7 +4,7 @@
  */
 #include "etcd/api/checks.h"
 
-#include "api/range.h"
+#include "base/extremes.h"
 #include "etcd/api/duplicates.h"
 
 _Static_assert(LIMIT_KEY_BYTES == 8192 && LIMIT_GUARDED_PARTS == 4096 &&
@@ -96,8 +96,7 @@ check_step(const Pb__Step *step, struct room room, struct txn_survey *survey)
 static struct failure
 check_shape(const Pb__TxnRequest *txn, struct room room, struct txn_survey *survey)
 {
-    size_t length = txn->n_success > txn->n_failure ? txn->n_success : txn->n_failure;
-    length = txn->n_compare > length ? txn->n_compare : length;
+    size_t length = larger(txn->n_compare, larger(txn->n_success, txn->n_failure));
     if (length > room.length) {
         return FAILURE_TOO_MANY_OPS;
     }

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/extremes.h"
 #include "etcd/api/handlers.h"
 #include "etcd/api/member_urls.h"
 #include "wire/member_entry.h"
@@ -383,9 +384,7 @@ static void finish_status(struct etcd_call *call, const struct cluster_report *r
     // etcdctl divides by the size, also if the store is empty or the caller may not see it.
     reply.dbsize = report->state_bytes > 0 ? (int64_t)report->state_bytes : 1;
     reply.dbsizeinuse = reply.dbsize;
-    reply.dbsizequota = report->state_bytes_max < INT64_MAX
-                            ? (int64_t)report->state_bytes_max
-                            : INT64_MAX;
+    reply.dbsizequota = (int64_t)smaller(report->state_bytes_max, INT64_MAX);
     reply.leader = find_leader(report);
     reply.raftindex = report->decided;
     reply.raftappliedindex = report->applied;

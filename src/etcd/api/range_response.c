@@ -6,6 +6,7 @@
 #include "etcd/api/range_response.h"
 
 #include "base/alloc.h"
+#include "base/extremes.h"
 #include "wire/client_response.h"
 
 #include <stdlib.h>
@@ -317,8 +318,7 @@ void range_response_finish(struct range_response *range,
                            Pb__RangeResponse *out)
 {
     const Pb__RangeRequest *request = range->request;
-    uint64_t count =
-        range->count > range->visited_count ? range->count : range->visited_count;
+    uint64_t count = larger(range->count, range->visited_count);
     uint64_t matched_count = has_filter(request) ? range->matched_count : count;
     if (range->is_deferred) {
         range_response_keep(range);

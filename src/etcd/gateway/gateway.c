@@ -5,7 +5,6 @@
 #include "etcd/gateway/gateway.h"
 
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/text.h"

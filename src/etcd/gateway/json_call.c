@@ -359,9 +359,7 @@ void json_call_close(struct json_call *adapter)
     if (adapter->began_us != 0) { // otherwise it has only checked a credential
         count_end(adapter, adapter->has_ended ? ETCD_OK : ETCD_CANCELED);
     }
-    if (adapter->call != NULL) {
-        etcd_call_close(&adapter->call);
-    }
+    etcd_call_close(&adapter->call);
     count_bytes(adapter, 0);
     arena_fini(&adapter->arena);
     buffer_fini(&adapter->later);

@@ -4,6 +4,7 @@
  */
 #include "etcd/grpc/response.h"
 
+#include "base/extremes.h"
 #include "base/limits.h"
 #include "etcd/api/failure.h"
 #include "etcd/grpc/goaway.h"
@@ -340,8 +341,7 @@ static ssize_t read_data(nghttp2_session *http2,
     (void)id;
     struct grpc_session *session = context;
     struct stream *stream = source->ptr;
-    size_t bytes =
-        count_ready(stream) < capacity_bytes ? count_ready(stream) : capacity_bytes;
+    size_t bytes = smaller(count_ready(stream), capacity_bytes);
     if (stream->is_complete || (bytes == 0 && !stream->has_ended)) {
         return NGHTTP2_ERR_DEFERRED;
     }

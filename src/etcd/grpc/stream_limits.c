@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/extremes.h"
 #include "etcd/grpc/node_quotas.h"
-#include "limits/descriptors.h"
 
 enum {
     REQUEST_COPIES = 3
@@ -76,7 +75,7 @@ void stream_limits_window(struct stream *stream, size_t buffered_bytes, size_t b
     nghttp2_session *http2 = stream->session->http2;
     int32_t open = nghttp2_session_get_stream_local_window_size(http2, stream->id);
     size_t granted_bytes = buffered_bytes + (open > 0 ? (size_t)open : 0);
-    size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
+    size_t allowed_bytes = larger(bytes, STREAM_WINDOW_BYTES);
     if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
         (void)nghttp2_submit_window_update(http2, NGHTTP2_FLAG_NONE, stream->id,
                                            (int32_t)(allowed_bytes - granted_bytes));

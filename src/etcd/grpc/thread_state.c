@@ -5,6 +5,7 @@
 #include "etcd/grpc/thread_state.h"
 
 #include "base/clock.h"
+#include "base/extremes.h"
 #include "etcd/grpc/node_quotas.h"
 #include "etcd/grpc/stream.h"
 #include "limits/memo.h"
@@ -90,10 +91,9 @@ static uint64_t find_lasting_bytes_max(const struct thread_state *thread)
     uint64_t half =
         memory_room(MEMORY_TRANSFERS) / 2 +
         (thread->lasting_bytes + node_quotas_of_others(thread, SUM_LASTING)) / 2;
-    uint64_t ample =
-        state_share_bytes() > AMPLE_BYTES ? state_share_bytes() : AMPLE_BYTES;
-    half = half > RESPONSE_BYTES_MAX ? half : RESPONSE_BYTES_MAX;
-    return half < ample ? half : ample;
+    uint64_t ample = larger(state_share_bytes(), AMPLE_BYTES);
+    half = larger(half, RESPONSE_BYTES_MAX);
+    return smaller(half, ample);
 }
 
 void thread_state_advance(struct thread_state *thread)

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/log.h"
-#include "wire/client_request.h"
 #include "wire/password.h"
 
 #define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""

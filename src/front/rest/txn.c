@@ -6,7 +6,6 @@
 #include "wire/in_json.h"
 #include "wire/response_json.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 // The operations of the branch with this name. NULL: a stored response does not name it.
@@ -69,13 +68,6 @@ static bool is_presence(const struct condition *condition)
             condition->relation == RELATION_GREATER);
 }
 
-static void put_signed(struct json *json, const char *name, uint64_t number)
-{
-    char digits[sizeof "-9223372036854775808"];
-    (void)snprintf(digits, sizeof digits, "%lld", (long long)number);
-    json_put_raw(json, name, view_of_text(digits));
-}
-
 // In the syntax of a request.
 static void put_condition(struct json *json, const struct condition *condition)
 {
@@ -91,7 +83,7 @@ static void put_condition(struct json *json, const struct condition *condition)
         if (condition_is_textual(condition)) {
             json_put_bytes(json, NULL, condition->text);
         } else if (condition_is_signed(condition)) {
-            put_signed(json, NULL, condition->number);
+            json_put_i64(json, NULL, (int64_t)condition->number);
         } else {
             json_put_u64(json, NULL, condition->number);
         }
@@ -117,7 +109,7 @@ static void put_found(struct json *json,
     } else if (is_text) {
         json_put_bytes(json, "found", found->value);
     } else if (condition->what == CONDITION_LEASE) {
-        put_signed(json, "found", found->lease);
+        json_put_i64(json, "found", (int64_t)found->lease);
     } else {
         json_put_u64(json, "found",
                      is_presence(condition)                 ? found->item_revision

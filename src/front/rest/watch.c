@@ -14,7 +14,6 @@
  * Thread: watch_serve() runs on a worker, everything else on the server's stream thread.
  */
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "limits/memo.h"

@@ -6,7 +6,6 @@
 #include "base/tree.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 enum {                     // larger buffers are freed when a call ends
     KEPT_BYTES_MAX = 4096, // most responses are short

@@ -5,7 +5,6 @@
  * client's share of bytes, and is submitted in the next turns.
  */
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/socket.h"

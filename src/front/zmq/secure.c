@@ -2,6 +2,7 @@
  * secure.c - what a CURVE router does beyond a plain one: it admits keys, closes the connections of
  * revoked keys, and changes its own key.
  */
+#include "base/extremes.h"
 #include "base/log.h"
 #include "base/socket.h"
 #include "front/zmq/internal.h"
@@ -143,8 +144,7 @@ static void rebind(struct router *router, uint64_t now_ms)
 
 uint64_t router_next_tick_ms(const struct router *router)
 {
-    return router->rebind_at_ms < router->close_at_ms ? router->rebind_at_ms
-                                                      : router->close_at_ms;
+    return smaller(router->rebind_at_ms, router->close_at_ms);
 }
 
 void secure_tick(struct router *router, uint64_t now_ms)

@@ -1,6 +1,5 @@
 #include "service/access/new_users.h"
 
-#include "base/level.h"
 #include "kv/auth/accounts.h"
 #include "kv/auth/users.h"
 #include "kv/txn/refusal_reason.h"

@@ -246,5 +246,5 @@ uint64_t undo_next_ms(const struct undo *undo)
     if (first == NULL) {
         return UINT64_MAX;
     }
-    return first->due_ms > now_ms ? first->due_ms : now_ms;
+    return larger(first->due_ms, now_ms);
 }

@@ -24,7 +24,6 @@
 #include "replica/origin.h"
 #include "service/access/new_users.h"
 #include "wire/client_response.h"
-#include "wire/txn.h"
 
 enum {
     STEP_WORK = 5 * WORK_OF_STEP, // a search among the groups of a queue

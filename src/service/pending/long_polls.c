@@ -54,9 +54,7 @@ void long_polls_resume(struct long_polls *polls,
                        struct waiter *waiter,
                        enum waiter_state state)
 {
-    uint64_t from_ms = replica_now_ms(polls->replica) < waiter->wait_until_ms
-                           ? replica_now_ms(polls->replica)
-                           : waiter->wait_until_ms;
+    uint64_t from_ms = smaller(replica_now_ms(polls->replica), waiter->wait_until_ms);
     leave(polls, waiter);
     waiter->state = state;
     waiters_set_deadline(polls->waiters, waiter, from_ms + waiter->timeout_ms);

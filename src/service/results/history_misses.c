@@ -5,7 +5,6 @@
 #include "base/timestamp.h"
 #include "kv/history/history.h"
 #include "service/times/timeline.h"
-#include "wire/traffic.h"
 
 enum { MEBIBYTE = 1048576 };
 

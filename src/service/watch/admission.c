@@ -290,5 +290,5 @@ uint64_t admission_next_ms(const struct watch_admission *admission)
     uint64_t end_ms = admission->end_ms == 0 ? UINT64_MAX : admission->end_ms;
     uint64_t check_ms =
         admission->watches->pending.count == 0 ? UINT64_MAX : admission->check_ms;
-    return check_ms < end_ms ? check_ms : end_ms;
+    return smaller(check_ms, end_ms);
 }

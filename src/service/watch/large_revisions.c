@@ -38,7 +38,7 @@ static void hold(const struct watches *watches)
     const struct burst *burst = &watches->burst;
     const uint64_t room_bytes = count_room(state_of(watches));
     replica_hold_changes(watches->responder->replica, burst->revision,
-                         2 * burst->bytes < room_bytes ? 2 * burst->bytes : room_bytes);
+                         smaller(2 * burst->bytes, room_bytes));
 }
 
 void large_revisions_note_change(struct watches *watches)

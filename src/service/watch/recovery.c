@@ -28,11 +28,6 @@ struct recovery {
     uint32_t item_count;
 };
 
-static const struct history *history_of(const struct watches *watches)
-{
-    return kv_history(replica_state(watches->replica));
-}
-
 void recovery_end(struct watches *watches, struct watcher *watcher)
 {
     if (watcher->recovery != NULL) {
@@ -48,7 +43,7 @@ static void start(struct watches *watches, struct watcher *watcher, uint64_t bas
     recovery_end(watches, watcher);
     watcher->recovery = alloc_zeroed(1, sizeof *watcher->recovery);
     watcher->recovery->base = base;
-    watcher->recovery->position = history_find_after(history_of(watches), base);
+    watcher->recovery->position = history_find_after(watches_history(watches), base);
     resync_set_cursor(watcher, watcher_range(watcher).key);
 }
 
@@ -72,7 +67,7 @@ static void examine(struct watches *watches,
     recovery->latest = revision > recovery->latest ? revision : recovery->latest;
     if (revision > watcher->since + 1) {
         // Earlier changes of this key would be invisible, unless the history has this one.
-        watcher->is_lost |= revision <= history_of(watches)->floor;
+        watcher->is_lost |= revision <= watches_history(watches)->floor;
         return;
     }
     bool is_creation = item->reason == REASON_WRITTEN && item->version == 1;
@@ -107,7 +102,7 @@ static void examine_record(struct watches *watches,
 /* Returns true if it has reached the end of the history. */
 static bool read_history(struct watches *watches, struct watcher *watcher)
 {
-    const struct history *history = history_of(watches);
+    const struct history *history = watches_history(watches);
     struct recovery *recovery = watcher->recovery;
     for (; recovery->position < history->end && watches->work > 0; recovery->position++) {
         struct cs_view key = history_key(history, recovery->position);
@@ -129,7 +124,7 @@ static bool read_history(struct watches *watches, struct watcher *watcher)
 
 static void scan(struct watches *watches, struct watcher *watcher)
 {
-    const struct history *history = history_of(watches);
+    const struct history *history = watches_history(watches);
     struct recovery *recovery = watcher->recovery;
     if (recovery->position < history->first ||
         watcher->since < kv_forgotten_revision(replica_state(watches->replica))) {

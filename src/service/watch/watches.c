@@ -14,7 +14,6 @@
 #include "base/extremes.h"
 #include "kv/history/revision_view.h"
 #include "service/members/unavailability.h"
-#include "wire/client_response.h"
 
 enum {
     TURN_WORK = 4000,          // takes about 0.4 ms
@@ -46,9 +45,7 @@ static void wake(struct watches *watches,
     while (watcher->position == 0) {
         watcher->position = position;
         watcher->link = *subscription_list_number(list);
-        if (sent_revision > watcher->sent_revision) {
-            watcher->sent_revision = sent_revision;
-        }
+        watcher->sent_revision = larger(watcher->sent_revision, sent_revision);
         TAILQ_REMOVE(list, &watcher->subscription, links);
         TAILQ_INSERT_TAIL(list, &watcher->subscription, links);
         if (watcher->queue == &watches->idle || watcher->queue == &watches->quiet ||
@@ -203,8 +200,8 @@ static uint64_t idle_ms_of(const struct watches *watches)
         uint64_t steps = (watches->etcd_sync_ms + SYNC_MS - 1) / SYNC_MS;
         least_ms = (watches->etcd_sync_ms + steps - 1) / steps;
     }
-    idle_ms = idle_ms > least_ms ? idle_ms : least_ms;
-    return idle_ms < QUIET_SYNC_MS ? idle_ms : QUIET_SYNC_MS;
+    idle_ms = larger(idle_ms, least_ms);
+    return smaller(idle_ms, QUIET_SYNC_MS);
 }
 
 /* A node that hears a quorum may still be cut off from the leader, or unable to apply. */
@@ -280,8 +277,7 @@ static void begin_etcd(const struct watches *watches, struct watcher *watcher)
     const struct kv *kv = replica_state(watches->replica);
     uint64_t mark = kv_compaction_mark(kv);
     watcher->opening = WATCH_EVENT_SYNC;
-    watcher->since = watcher->sent_revision < kv_revision(kv) ? watcher->sent_revision
-                                                              : kv_revision(kv);
+    watcher->since = smaller(watcher->sent_revision, kv_revision(kv));
     watcher->synced = watcher->since;
     watcher->bare_revision = mark; // etcd has discarded the items before it
     watcher->is_lost = mark > 0 && watcher->sent_revision < mark - 1;
@@ -507,6 +503,6 @@ uint64_t watches_next_ms(const struct watches *watches)
     uint64_t slow_ms = !has_checks ? UINT64_MAX : watches->check_ms;
     uint64_t idle_ms = rested_ms(&watches->idle, idle_ms_of(watches));
     uint64_t beat_ms = rested_ms(&watches->beating, BEAT_CHECK_MS);
-    idle_ms = beat_ms < idle_ms ? beat_ms : idle_ms;
-    return slow_ms < idle_ms ? slow_ms : idle_ms;
+    idle_ms = smaller(beat_ms, idle_ms);
+    return smaller(slow_ms, idle_ms);
 }
