@@ -42,7 +42,7 @@ enum {
 
 struct inbox {
     LIST_ENTRY(inbox) links;
-    struct listen_addresses bound;
+    struct listen_addresses addresses;
     bool is_curve;
     bool is_for_clients;
     bool has_handover;
@@ -130,11 +130,11 @@ void inbox_prepare_context(void *zmq_context)
 struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
 {
     struct inbox *inbox = NULL;
-    struct listen_addresses bound = {0};
+    struct listen_addresses addresses = {0};
     (void)pthread_mutex_lock(&lock);
-    if (listen_addresses_add(&bound, socket, settings->endpoint)) {
+    if (listen_addresses_add(&addresses, socket, settings->endpoint)) {
         inbox = alloc_bytes(sizeof *inbox);
-        *inbox = (struct inbox){.bound = bound,
+        *inbox = (struct inbox){.addresses = addresses,
                                 .is_curve = settings->is_curve,
                                 .is_for_clients = settings->is_for_clients,
                                 .has_handover = settings->has_handover,
@@ -150,7 +150,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
 bool inbox_bind(struct inbox *inbox, void *socket, const char *endpoint)
 {
     (void)pthread_mutex_lock(&lock);
-    bool is_bound = listen_addresses_add(&inbox->bound, socket, endpoint);
+    bool is_bound = listen_addresses_add(&inbox->addresses, socket, endpoint);
     (void)pthread_mutex_unlock(&lock);
     return is_bound;
 }
@@ -239,7 +239,7 @@ static void doom(struct inbox *inbox, struct account *account, int socket)
                  "event=connection_closed port=%u reason=incomplete_message bytes=%llu "
                  "meaning=\"a ZeroMQ client began a message and did not finish it in "
                  "time, or its envelope is far too large\"",
-                 (unsigned)inbox->bound.addresses[0].port,
+                 (unsigned)inbox->addresses.addresses[0].port,
                  (unsigned long long)atomic_load(&account->held));
     }
 }
@@ -385,7 +385,7 @@ int inbox_accept(const struct address *local, int descriptor)
 {
     (void)pthread_mutex_lock(&lock);
     struct inbox *inbox = LIST_FIRST(&inboxes);
-    while (inbox != NULL && !listen_addresses_has(&inbox->bound, local)) {
+    while (inbox != NULL && !listen_addresses_has(&inbox->addresses, local)) {
         inbox = LIST_NEXT(inbox, links);
     }
     if (inbox == NULL || !inbox->is_for_clients) {

@@ -40,16 +40,16 @@ enum {
 struct stranger {
     struct preauth_entry entry; // must come first
     TAILQ_ENTRY(stranger) links;
-    struct preauth_limit *guard;
+    struct preauth_limit *limit;
     int descriptor;
     uint64_t cookie;
     char address[SOCKET_HOST_BYTES];
-    struct curve_greeting opening;
+    struct curve_greeting greeting;
     bool was_welcomed;
 };
 
 TAILQ_HEAD(stranger_queue, stranger);
-LIST_HEAD(guard_list, preauth_limit);
+LIST_HEAD(limit_list, preauth_limit);
 
 struct preauth_limit {
     LIST_ENTRY(preauth_limit) links;
@@ -62,7 +62,7 @@ struct preauth_limit {
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all preauth limits
-static struct guard_list guards;
+static struct limit_list limits;
 // Of all ports. A report reads it without the lock.
 static _Atomic uint32_t stranger_count;
 // recv() compares these with NULL without the lock. An entry may outlive its connection.
@@ -85,29 +85,30 @@ static uint64_t count_acknowledged(const struct stranger *stranger)
 static void forget(struct stranger *stranger)
 {
     atomic_store(&by_descriptor[stranger->descriptor], NULL);
-    TAILQ_REMOVE(&stranger->guard->strangers, stranger, links);
-    preauth_remove(&stranger->guard->networks, &stranger->entry);
+    TAILQ_REMOVE(&stranger->limit->strangers, stranger, links);
+    preauth_remove(&stranger->limit->networks, &stranger->entry);
     stranger_count--;
     free(stranger);
 }
 
 static void refuse(struct stranger *stranger, enum refusal_reason reason)
 {
-    refusals_note(stranger->guard->port, reason, stranger->address);
+    refusals_note(stranger->limit->port, reason, stranger->address);
     forget(stranger);
 }
 
 /* Reports what was wrong with a stranger whose connection has closed, if anything. */
 static void conclude(struct stranger *stranger, bool has_node_closed)
 {
-    const struct curve_greeting *opening = &stranger->opening;
-    bool ends_with_hello = opening->stage == CURVE_GREETING_INITIATE && opening->at == 0;
+    const struct curve_greeting *greeting = &stranger->greeting;
+    bool ends_with_hello =
+        greeting->stage == CURVE_GREETING_INITIATE && greeting->at == 0;
     // A client that reads our mechanism first closes before it has named its own.
-    bool dislikes_curve = !has_node_closed && opening->stage == CURVE_GREETING_ZMTP &&
-                          opening->at == GREETING_VERSION_BYTES;
-    if (opening->is_foreign) {
+    bool dislikes_curve = !has_node_closed && greeting->stage == CURVE_GREETING_ZMTP &&
+                          greeting->at == GREETING_VERSION_BYTES;
+    if (greeting->is_foreign) {
         refuse(stranger, REFUSED_MALFORMED);
-    } else if (opening->is_plain || dislikes_curve) {
+    } else if (greeting->is_plain || dislikes_curve) {
         refuse(stranger, REFUSED_PLAIN);
     } else if (has_node_closed && ends_with_hello && !stranger->was_welcomed) {
         refuse(stranger, REFUSED_SERVER_KEY); // HELLO is encrypted to the server's key
@@ -146,7 +147,7 @@ struct preauth_limit *preauth_limit_open(enum curve_port port, const char *endpo
     preauth->networks.share = preauth->count_max / PREAUTH_LIMIT_ADDRESS_SHARES;
     TAILQ_INIT(&preauth->strangers);
     (void)pthread_mutex_lock(&lock);
-    LIST_INSERT_HEAD(&guards, preauth, links);
+    LIST_INSERT_HEAD(&limits, preauth, links);
     (void)pthread_mutex_unlock(&lock);
     return preauth;
 }
@@ -222,7 +223,7 @@ static void add_stranger(struct preauth_limit *preauth, int descriptor)
     (void)getpeername(descriptor, (struct sockaddr *)&remote, &remote_bytes);
     struct stranger *stranger = alloc_bytes(sizeof *stranger);
     *stranger =
-        (struct stranger){.guard = preauth, .descriptor = descriptor, .cookie = cookie};
+        (struct stranger){.limit = preauth, .descriptor = descriptor, .cookie = cookie};
     socket_format_host(&remote, stranger->address);
     struct stranger *previous = atomic_load(&by_descriptor[descriptor]);
     if (previous != NULL) {
@@ -237,9 +238,9 @@ static void add_stranger(struct preauth_limit *preauth, int descriptor)
     atomic_store(&by_descriptor[descriptor], stranger);
 }
 
-static struct preauth_limit *find_guard(const struct address *local)
+static struct preauth_limit *find_limit(const struct address *local)
 {
-    struct preauth_limit *preauth = LIST_FIRST(&guards);
+    struct preauth_limit *preauth = LIST_FIRST(&limits);
     while (preauth != NULL && (preauth->address.port != local->port ||
                                !address_has_same_ip(&preauth->address, local))) {
         preauth = LIST_NEXT(preauth, links);
@@ -263,7 +264,7 @@ int preauth_limit_accept(int listener, struct sockaddr *out, socklen_t *bytes, i
         return descriptor;
     }
     (void)pthread_mutex_lock(&lock);
-    struct preauth_limit *preauth = find_guard(&local);
+    struct preauth_limit *preauth = find_limit(&local);
     bool is_refused = preauth != NULL && descriptor >= DESCRIPTORS_MAX;
     if (preauth != NULL && !is_refused) {
         add_stranger(preauth, descriptor);
@@ -290,12 +291,12 @@ static bool may_pass(struct stranger *stranger, struct cs_view bytes)
         conclude(stranger, false);
         return true;
     }
-    curve_greeting_feed(&stranger->opening, bytes);
-    if (stranger->opening.stage < CURVE_GREETING_EXCEEDED) {
+    curve_greeting_feed(&stranger->greeting, bytes);
+    if (stranger->greeting.stage < CURVE_GREETING_EXCEEDED) {
         return true;
     }
     // A client's first message acknowledges READY.
-    if (stranger->opening.stage == CURVE_GREETING_EXCEEDED &&
+    if (stranger->greeting.stage == CURVE_GREETING_EXCEEDED &&
         count_acknowledged(stranger) >= SENT_WITH_READY) {
         forget(stranger);
         return true;
@@ -304,7 +305,7 @@ static bool may_pass(struct stranger *stranger, struct cs_view bytes)
     return false;
 }
 
-static bool passes_guard(int descriptor, struct cs_view bytes)
+static bool passes_limit(int descriptor, struct cs_view bytes)
 {
     if (descriptor < 0 || descriptor >= DESCRIPTORS_MAX ||
         atomic_load(&by_descriptor[descriptor]) == NULL) {
@@ -328,7 +329,7 @@ ssize_t preauth_limit_recv(int descriptor, void *out, size_t bytes, int flags)
         return received;
     }
     struct cs_view view = view_of(out, received > 0 ? (size_t)received : 0);
-    bool passes = passes_guard(descriptor, view);
+    bool passes = passes_limit(descriptor, view);
     if (passes && !inbox_note_read(descriptor, view)) {
         return -1;
     }

@@ -25,7 +25,7 @@ struct source {            // the files of one subject
     uint64_t tried_digest; // by the last attempt to load them
     bool is_stale;         // that attempt failed
     int64_t retry_s;       // when the files become valid; 0: only a change can help
-    struct cert_expiry validity;
+    struct cert_expiry expiry;
     int64_t warned_s; // of expiry; 0: never
 };
 
@@ -83,15 +83,14 @@ static bool use_identity(struct certificates *all,
     }
     identity_fini(&all->identity);
     all->identity = *identity;
-    all->sources[CERT_EXPIRY_CERTIFICATE].validity = pem_find_validity(identity->chain);
+    all->sources[CERT_EXPIRY_CERTIFICATE].expiry = pem_find_validity(identity->chain);
     return true;
 }
 
 static bool is_valid_at(const struct tls_identity *identity, int64_t now_s)
 {
-    const struct cert_expiry validity =
-        pem_validity_of(sk_X509_value(identity->chain, 0));
-    return validity.from_s <= now_s && now_s <= validity.until_s;
+    const struct cert_expiry expiry = pem_validity_of(sk_X509_value(identity->chain, 0));
+    return expiry.from_s <= now_s && now_s <= expiry.until_s;
 }
 
 // A certificate that clients would reject does not replace one that they accept.
@@ -204,7 +203,7 @@ static bool load_client_cas(struct certificates *all,
     pem_free_crls(earlier_crls);
     pem_free_certificates(all->client_cas);
     all->client_cas = client_cas;
-    all->sources[CERT_EXPIRY_CLIENT_CA].validity = pem_find_validity(client_cas);
+    all->sources[CERT_EXPIRY_CLIENT_CA].expiry = pem_find_validity(client_cas);
     (void)atomic_fetch_add(&all->generation, 1);
     return true;
 }
@@ -331,8 +330,8 @@ static void report(struct source *source,
                    struct cert_expiry_report *out)
 {
     struct error warning = {0};
-    uint32_t state = cert_expiry_find_state(source->validity, now_s);
-    atomic_store(&out->until_s, source->validity.until_s);
+    uint32_t state = cert_expiry_find_state(source->expiry, now_s);
+    atomic_store(&out->until_s, source->expiry.until_s);
     atomic_store(&out->is_stale, source->is_stale);
     bool has_changed = atomic_exchange(&out->state, state) != state;
     if ((has_changed || now_s - source->warned_s >= DAY_S) &&

@@ -33,7 +33,7 @@ enum {
     WORKER_THREAD = 1,
 };
 
-struct group {
+struct civetweb_threads {
     struct http *http;
     struct mg_context *civetweb;
     int civetweb_socket;       // bound, but not listening
@@ -57,34 +57,34 @@ static void pause_briefly(void)
 
 static bool admit(void *context)
 {
-    struct group *group = context;
+    struct civetweb_threads *threads = context;
     eventfd_t one = 0;
-    if (atomic_load(&group->is_ending)) {
+    if (atomic_load(&threads->is_ending)) {
         pause_briefly(); // the eventfd stays readable until the master sees mg_stop()
         return false;
     }
-    return eventfd_read(group->unconnected, &one) == 0;
+    return eventfd_read(threads->unconnected, &one) == 0;
 }
 
 static void *begin_thread(const struct mg_context *context, int thread_type)
 {
-    struct group *group = mg_get_user_data(context);
+    struct civetweb_threads *threads = mg_get_user_data(context);
     struct feed *feed = NULL;
     if (thread_type == WORKER_THREAD) {
-        feed = &group->feeds[atomic_fetch_add(&group->feed_count, 1)];
+        feed = &threads->feeds[atomic_fetch_add(&threads->feed_count, 1)];
         parse_allow_tabs();
         worker_begin(feed->worker);
         seam_replace_recv(feed_read, feed);
     } else if (thread_type == MASTER_THREAD) {
-        CHECK(group->civetweb_socket < 0 ||
-              dup3(group->unconnected, group->civetweb_socket, O_CLOEXEC) >= 0);
-        seam_replace_accept(admit, group);
+        CHECK(threads->civetweb_socket < 0 ||
+              dup3(threads->unconnected, threads->civetweb_socket, O_CLOEXEC) >= 0);
+        seam_replace_accept(admit, threads);
         is_master = true;
-        atomic_store(&group->has_master, true);
+        atomic_store(&threads->has_master, true);
     } else {
         return NULL;
     }
-    (void)atomic_fetch_add(&group->started_count, 1);
+    (void)atomic_fetch_add(&threads->started_count, 1);
     return feed;
 }
 
@@ -106,11 +106,11 @@ static struct feed *feed_of(const struct mg_connection *conn)
 
 static void end_connection(const struct mg_connection *conn)
 {
-    const struct group *group = mg_get_user_data(mg_get_context(conn));
+    const struct civetweb_threads *threads = mg_get_user_data(mg_get_context(conn));
     // NOLINTNEXTLINE(performance-no-int-to-ptr): civetweb only declares it const
     feed_end_connection(feed_of(conn), (struct mg_connection *)(uintptr_t)conn);
     if (!feed_of(conn)->is_dismissed) {
-        CHECK(eventfd_write(group->unconnected, 1) == 0);
+        CHECK(eventfd_write(threads->unconnected, 1) == 0);
     }
 }
 
@@ -139,18 +139,18 @@ static int log_civetweb(const struct mg_connection *conn, const char *message)
 
 /* ---- starting and stopping --------------------------------------------------------- */
 
-static void start_civetweb(struct group *group, uint32_t size)
+static void start_civetweb(struct civetweb_threads *threads, uint32_t size)
 {
-    char threads[OPTION_BYTES];
+    char count_text[OPTION_BYTES];
     char connections[OPTION_BYTES];
     char buffer_bytes[OPTION_BYTES];
     (void)snprintf(connections, sizeof(connections), "%u", CONNECTIONS * size);
-    (void)snprintf(threads, sizeof(threads), "%u", size);
+    (void)snprintf(count_text, sizeof(count_text), "%u", size);
     (void)snprintf(buffer_bytes, sizeof(buffer_bytes), "%d", PARSE_BUFFER_BYTES);
     // clang-format off
     const char *options[] = {
         "listening_ports", "0.0.0.0:0",     // never listens
-        "num_threads", threads,
+        "num_threads", count_text,
         "connection_queue", connections,
         "max_request_size", buffer_bytes,
         "enable_keep_alive", "yes",
@@ -170,28 +170,28 @@ static void start_civetweb(struct group *group, uint32_t size)
         .init_thread = begin_thread,
         .exit_thread = end_thread,
     };
-    seam_catch_listen(&group->civetweb_socket);
-    group->civetweb = mg_start(&callbacks, group, options);
+    seam_catch_listen(&threads->civetweb_socket);
+    threads->civetweb = mg_start(&callbacks, threads, options);
     seam_catch_listen(NULL);
 }
 
 // civetweb silently runs with fewer workers than configured, and even without its master thread.
-static bool has_all_threads(const struct group *group, uint32_t wanted)
+static bool has_all_threads(const struct civetweb_threads *threads, uint32_t wanted)
 {
-    uint32_t started = atomic_load(&group->started_count);
+    uint32_t started = atomic_load(&threads->started_count);
     for (uint32_t pauses = 0; started < wanted && pauses < START_PAUSES; pauses++) {
         pause_briefly();
-        uint32_t now_started = atomic_load(&group->started_count);
+        uint32_t now_started = atomic_load(&threads->started_count);
         pauses = now_started > started ? 0 : pauses;
         started = now_started;
     }
     return started >= wanted;
 }
 
-static void destroy(struct group *group)
+static void destroy(struct civetweb_threads *threads)
 {
-    (void)close(group->unconnected);
-    free(group);
+    (void)close(threads->unconnected);
+    free(threads);
 }
 
 // These two releases have the same structures, so a node survives the upgrade of its system.
@@ -212,13 +212,13 @@ static bool check_version(struct error *out_error)
 }
 
 // NULL: civetweb has passed its test on every worker.
-static const char *find_flaw(const struct group *group)
+static const char *find_flaw(const struct civetweb_threads *threads)
 {
-    if (group->civetweb_socket < 0) {
+    if (threads->civetweb_socket < 0) {
         return "does not call this program's listen()";
     }
-    for (uint32_t i = 0; i < group->http->worker_count; i++) {
-        const struct feed *feed = &group->feeds[i];
+    for (uint32_t i = 0; i < threads->http->worker_count; i++) {
+        const struct feed *feed = &threads->feeds[i];
         for (uint32_t pauses = 0; feed->test < FEED_PASSED && pauses < TEST_PAUSES;
              pauses++) {
             pause_briefly();
@@ -239,28 +239,29 @@ bool civetweb_threads_start(struct http *http, struct error *out_error)
     if (!check_version(out_error)) {
         return false;
     }
-    struct group *group = alloc_zeroed(1, sizeof *group + size * sizeof(struct feed));
-    group->http = http;
-    group->civetweb_socket = -1;
-    group->unconnected =
+    struct civetweb_threads *threads =
+        alloc_zeroed(1, sizeof *threads + size * sizeof(struct feed));
+    threads->http = http;
+    threads->civetweb_socket = -1;
+    threads->unconnected =
         eventfd(CONNECTIONS * size, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
     for (uint32_t i = 0; i < size; i++) {
-        group->feeds[i].worker = http->workers[i];
+        threads->feeds[i].worker = http->workers[i];
     }
-    if (group->unconnected >= 0) {
-        start_civetweb(group, size);
+    if (threads->unconnected >= 0) {
+        start_civetweb(threads, size);
     }
-    bool has_started = group->civetweb != NULL;
-    http->group = has_started ? group : NULL;
+    bool has_started = threads->civetweb != NULL;
+    http->threads = has_started ? threads : NULL;
     if (!has_started) {
-        destroy(group);
+        destroy(threads);
     }
-    if (!has_started || !has_all_threads(group, size + 1)) {
+    if (!has_started || !has_all_threads(threads, size + 1)) {
         thread_error_format("its HTTP threads", EAGAIN, out_error->text,
                             sizeof out_error->text);
         return false;
     }
-    const char *flaw = find_flaw(group);
+    const char *flaw = find_flaw(threads);
     return flaw == NULL ||
            error_set(out_error,
                      "cannot serve HTTP: the loaded civetweb %s %s. Install the "
@@ -269,9 +270,9 @@ bool civetweb_threads_start(struct http *http, struct error *out_error)
                      mg_version(), flaw);
 }
 
-bool civetweb_threads_stop(struct group **group)
+bool civetweb_threads_stop(struct civetweb_threads **threads)
 {
-    struct group *stopping = *group;
+    struct civetweb_threads *stopping = *threads;
     if (!atomic_load(&stopping->has_master)) {
         return false;
     }
@@ -280,6 +281,6 @@ bool civetweb_threads_stop(struct group **group)
     CHECK(eventfd_write(stopping->unconnected, UINT32_MAX) == 0);
     mg_stop(stopping->civetweb);
     destroy(stopping);
-    *group = NULL;
+    *threads = NULL;
     return true;
 }

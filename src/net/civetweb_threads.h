@@ -10,7 +10,7 @@
 
 /*
  * Starts a thread for each worker and civetweb's master thread, and tests that civetweb is fed and
- * parses as we expect. Even after a failure, the caller must stop http->group unless it is NULL.
+ * parses as we expect. Even after a failure, the caller must stop http->threads unless it is NULL.
  */
 bool civetweb_threads_start(struct http *http, struct error *out_error);
 
@@ -18,6 +18,6 @@ bool civetweb_threads_start(struct http *http, struct error *out_error);
  * Joins the threads; the server must be ending. False: civetweb has no master thread, without which
  * it cannot stop. The workers then stay idle until exit, and `http` must stay, too.
  */
-bool civetweb_threads_stop(struct group **group);
+bool civetweb_threads_stop(struct civetweb_threads **threads);
 
 #endif

@@ -92,9 +92,8 @@ start_threads(struct http *http, const struct ports *ports, struct error *out_er
 {
     const struct listener_workers workers = {.take = give_connection,
                                              .context = http,
-                                             .take_channel = http->fronts.take_channel,
-                                             .channel_context =
-                                                 http->fronts.channel_context};
+                                             .take_h2 = http->fronts.take_h2,
+                                             .h2_context = http->fronts.h2_context};
     struct listener_limits limits = LIMITS;
     limits.handshake_threads = http->settings->thread_count;
     limits.handshakes = (uint32_t)memory_scale(limits.handshakes);
@@ -128,7 +127,7 @@ static void destroy(struct http *http)
     }
     atomic_store(&http->is_ending, true);
     alert_workers(http);
-    bool has_no_threads = http->group == NULL || civetweb_threads_stop(&http->group);
+    bool has_no_threads = http->threads == NULL || civetweb_threads_stop(&http->threads);
     streams_stop(&http->streams);
     if (!has_no_threads) {
         return;

@@ -192,8 +192,8 @@ struct http_fronts {
     const struct http_handler *etcd_handler;
     void *etcd_context;
     /* Takes a connection of that port that has begun HTTP/2. Any thread; it must not block. */
-    void (*take_channel)(void *context, struct h2_connection *channel);
-    void *channel_context;
+    void (*take_h2)(void *context, struct h2_connection *h2);
+    void *h2_context;
 };
 
 /* Checks the ports and the certificates for http_start(), before the node changes its disk. */

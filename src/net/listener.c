@@ -139,8 +139,8 @@ static void hand_over(struct listener *listener, struct connection *connection)
     preauth_remove(&listener->strangers, &connection->stranger);
     if (h2_connection_is_wanted(connection)) {
         (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
-        listener->workers.take_channel(listener->workers.channel_context,
-                                       h2_connection_new(connection));
+        listener->workers.take_h2(listener->workers.h2_context,
+                                  h2_connection_new(connection));
         connection_destroy(connection);
         return;
     }

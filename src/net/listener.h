@@ -41,8 +41,8 @@ struct listener_workers { // any thread may call these; they must not block
     void (*take)(void *context, struct connection *connection);
     void *context;
     /* Needed only with a port of etcd's API. */
-    void (*take_channel)(void *context, struct h2_connection *channel);
-    void *channel_context;
+    void (*take_h2)(void *context, struct h2_connection *h2);
+    void *h2_context;
 };
 
 /*

@@ -24,7 +24,7 @@ struct http {
     atomic_uint next_worker; // gets the next connection
     struct listener *listener;
     struct streams *streams;
-    struct group *group;
+    struct civetweb_threads *threads;
     uint32_t port;
 };
 

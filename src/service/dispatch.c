@@ -27,9 +27,9 @@ static void describe(const struct service *service, struct security_stats *out)
 /* Appends this node's own warnings, which the log and the peers both get. Returns their number. */
 static uint32_t collect_warnings(const struct service *service, struct cs_buffer *out)
 {
-    struct security_stats figures = {0};
-    describe(service, &figures);
-    return warnings_collect(service->replica, &service->settings, &figures, out);
+    struct security_stats stats = {0};
+    describe(service, &stats);
+    return warnings_collect(service->replica, &service->settings, &stats, out);
 }
 
 /* For the log. A wrong clock shows only beside the peers' reports, so it is added separately. */
@@ -90,15 +90,15 @@ static void serve_local(struct service *service,
                         const struct requester *from,
                         const struct request *request)
 {
-    struct security_stats figures = {0};
+    struct security_stats stats = {0};
     const struct user *user = callers_user_of(&service->callers, &from->identity);
     struct cs_buffer warnings = {0};
     uint32_t warning_count = 0;
     struct overview overview = {0};
     if (op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
-        describe(service, &figures);
+        describe(service, &stats);
         warning_count =
-            warnings_collect(service->replica, &service->settings, &figures, &warnings);
+            warnings_collect(service->replica, &service->settings, &stats, &warnings);
         overview_take(&service->peer_reports, view_of_buffer(&warnings), user != NULL,
                       &overview);
     }
@@ -106,7 +106,7 @@ static void serve_local(struct service *service,
         .misses = &service->responder.misses,
         .replica = service->replica,
         .settings = &service->settings,
-        .figures = &figures,
+        .stats = &stats,
         .callers = &service->callers,
         .user = user,
         .overview = &overview,
@@ -270,7 +270,7 @@ void service_on_request(struct service *service,
         return; // the process is about to exit, which the client will notice
     }
     if (request->caller.scan.id != 0 &&
-        revision_pins_note(&service->holds, client, request)) {
+        revision_pins_note(&service->pins, client, request)) {
         return;
     }
     if (request->caller.undo_step >= UNDO_KEEP) {

@@ -53,9 +53,9 @@ static struct login_queue *open_queue(struct logins *logins)
 {
     if (logins->queue == NULL) {
         logins->queue = alloc_zeroed(1, sizeof *logins->queue);
-        struct password_cache *guesses = &logins->queue->guesses;
-        for (size_t i = 0; i < sizeof guesses->salt / sizeof *guesses->salt; i++) {
-            guesses->salt[i] = logins->responder->callbacks.draw();
+        struct password_cache *cache = &logins->queue->cache;
+        for (size_t i = 0; i < sizeof cache->salt / sizeof *cache->salt; i++) {
+            cache->salt[i] = logins->responder->callbacks.draw();
         }
     }
     return logins->queue;
@@ -70,8 +70,8 @@ static struct login *add(struct logins *logins,
     const struct cs_view address = request->caller.address;
     struct login *login = alloc_zeroed(1, sizeof *login + given->user.bytes);
     login->from = *from;
-    login->guesser =
-        password_sender_of(&logins->queue->guesses, &request->caller, given->user);
+    login->sender =
+        password_sender_of(&logins->queue->cache, &request->caller, given->user);
     login->number = ++logins->last_number;
     struct wait_index *index = &logins->responder->index;
     wait_index_add(index, &login->entry, WAIT_LOGIN, login,
@@ -215,10 +215,10 @@ static void judge(struct logins *logins, struct login *login)
         deny(logins, login, AUTH_PASSWORD_UNUSED);
         return;
     }
-    login->guess = password_attempt_of(&logins->queue->guesses, name_of(login),
-                                       login->password, hash_of(logins, account));
+    login->attempt = password_attempt_of(&logins->queue->cache, name_of(login),
+                                         login->password, hash_of(logins, account));
     enum password_attempt_result result = password_cache_try(
-        &logins->queue->guesses, &login->guess, login->guesser, now_of(logins));
+        &logins->queue->cache, &login->attempt, login->sender, now_of(logins));
     if (result == PASSWORD_ATTEMPT_OPEN) {
         login_queue_move(logins->queue, login, LOGIN_QUEUED);
     } else if (result == PASSWORD_ATTEMPT_RIGHT && account != NULL) {
@@ -357,12 +357,12 @@ prepare_check(struct logins *logins, struct login *login, struct password_job *j
 {
     const struct cs_view hash = hash_of(
         logins, kv_account_by_name(replica_state(logins->replica), name_of(login)));
-    login->guess = password_attempt_of(&logins->queue->guesses, name_of(login),
-                                       login->password, hash);
-    login_queue_gather(logins->queue, &login->guess);
+    login->attempt =
+        password_attempt_of(&logins->queue->cache, name_of(login), login->password, hash);
+    login_queue_gather(logins->queue, &login->attempt);
     for (uint32_t i = 0; i < LIMIT_THREADS; i++) {
         if (logins->jobs[i].is_running &&
-            password_attempt_is_same(&logins->jobs[i].guess, &login->guess)) {
+            password_attempt_is_same(&logins->jobs[i].attempt, &login->attempt)) {
             return false;
         }
     }
@@ -371,12 +371,13 @@ prepare_check(struct logins *logins, struct login *login, struct password_job *j
 }
 
 /* Responds to the logins with this guess, or queues them again if it has no result. */
-static void judge_all(struct logins *logins, const struct password_attempt *guess)
+static void judge_all(struct logins *logins, const struct password_attempt *attempt)
 {
     struct login_queue *queue = logins->queue;
-    login_queue_gather(queue, guess);
+    login_queue_gather(queue, attempt);
     for (uint32_t i = queue->counts[LOGIN_CHECKING]; i-- > 0;) {
-        if (password_attempt_is_same(&queue->stages[LOGIN_CHECKING][i]->guess, guess)) {
+        if (password_attempt_is_same(&queue->stages[LOGIN_CHECKING][i]->attempt,
+                                     attempt)) {
             judge(logins, queue->stages[LOGIN_CHECKING][i]);
         }
     }
@@ -411,7 +412,7 @@ static bool maybe_start_job(struct logins *logins)
     struct login_job *own = &logins->jobs[job.index];
     *own = (struct login_job){.is_change = is_change,
                               .is_decoy = job.hash[0] == '\0',
-                              .guess = login->guess,
+                              .attempt = login->attempt,
                               .started_ms = now_of(logins)};
     const struct service_callbacks *callbacks = &logins->responder->callbacks;
     memcpy(job.password, login->password, sizeof job.password);
@@ -419,7 +420,7 @@ static bool maybe_start_job(struct logins *logins)
     OPENSSL_cleanse(job.password, sizeof job.password);
     if (!own->is_running) {
         logins_refuse(logins, login, CS_OVERLOADED);
-        judge_all(logins, &own->guess);
+        judge_all(logins, &own->attempt);
         return false;
     }
     logins->job_count++;
@@ -446,7 +447,7 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
     }
     bool is_right = job->has_succeeded && !own->is_decoy;
     uint64_t took_ms = now_of(logins) - own->started_ms;
-    password_cache_store(&logins->queue->guesses, &own->guess, is_right);
+    password_cache_store(&logins->queue->cache, &own->attempt, is_right);
     if (!is_right) {
         logins->pause_until_ms = now_of(logins) + smaller(took_ms, PAUSE_MAX_MS);
         // Waiting this long costs a caller as many guesses as all threads then check at once.
@@ -454,7 +455,7 @@ void logins_take_job(struct logins *logins, const struct password_job *job)
         logins->single_until_ms =
             larger(logins->single_until_ms, now_of(logins) + single_ms);
     }
-    judge_all(logins, &own->guess);
+    judge_all(logins, &own->attempt);
 }
 
 /* ---- a turn ---- */
@@ -512,9 +513,8 @@ void logins_flush(struct logins *logins)
         return;
     }
     pass_barriers(logins);
-    for (uint32_t i = 0;
-         i < TURN_STEPS && logins->queue->counts[LOGIN_READY] > 0 &&
-         now_of(logins) >= password_cache_next_ms(&logins->queue->guesses);
+    for (uint32_t i = 0; i < TURN_STEPS && logins->queue->counts[LOGIN_READY] > 0 &&
+                         now_of(logins) >= password_cache_next_ms(&logins->queue->cache);
          i++) {
         judge(logins, login_queue_choose(logins->queue, LOGIN_READY));
     }
@@ -533,7 +533,7 @@ uint64_t logins_next_ms(const struct logins *logins)
         return now_of(logins);
     }
     uint64_t next_ms = logins->check_ms; // which also ends a pause
-    uint64_t budget_ms = password_cache_next_ms(&logins->queue->guesses);
+    uint64_t budget_ms = password_cache_next_ms(&logins->queue->cache);
     next_ms = logins->queue->counts[LOGIN_READY] > 0 && budget_ms < next_ms ? budget_ms
                                                                             : next_ms;
     return larger(next_ms, now_of(logins));

@@ -209,14 +209,14 @@ static void connect_parts(struct service *service)
     responder->misses.timeline = &service->reads.times.timeline;
     service->reads.times.wall_us =
         service->settings.records_times ? responder->callbacks.wall_us : NULL;
-    service->holds = (struct revision_pins){.replica = replica, .responder = responder};
+    service->pins = (struct revision_pins){.replica = replica, .responder = responder};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
                                           .polls = polls,
                                           .barrier = barrier};
     service->writes.failure.storage = &service->storage;
     service->writes.pacer.responder = responder;
-    queue_positions_init(&service->writes.places);
+    queue_positions_init(&service->writes.positions);
     undo_init(&service->undo, &service->writes);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
     service->changes =
@@ -316,13 +316,13 @@ void service_destroy(struct service **service_slot)
     password_callers_fini(&service->passwords);
     login_tokens_fini(&service->callers.logins);
     undo_fini(&service->undo);
-    revision_pins_fini(&service->holds);
+    revision_pins_fini(&service->pins);
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
     subscriptions_fini(&service->responder.index.names);
     usage_fini(&service->responder.usage);
-    queue_positions_fini(&service->writes.places);
+    queue_positions_fini(&service->writes.positions);
     buffer_fini(&service->writes.failure.found);
     buffer_fini(&service->writes.failure.results);
     buffer_fini(&service->reads.memory.page);
@@ -437,7 +437,7 @@ void service_flush(struct service *service, uint64_t now_ms)
 {
     struct replica *replica = service->replica;
     waiters_count_memory(&service->responder.waiters);
-    revision_pins_flush(&service->holds, now_ms);
+    revision_pins_flush(&service->pins, now_ms);
     if (!replica_flush_slots(replica, now_ms)) {
         maybe_take_leave(service);
         return;

@@ -33,7 +33,7 @@ struct service {
     struct long_polls polls;
     struct barrier barrier;
     struct read_path reads;
-    struct revision_pins holds;
+    struct revision_pins pins;
     struct write_path writes;
     struct undo undo;
     struct handovers handovers;

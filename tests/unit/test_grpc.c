@@ -314,9 +314,9 @@ static void a_stranger_can_cancel_all_calls_but_not_endlessly(void **state)
 static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
 {
     (void)state;
-    struct node_quotas totals = {.thread_count = 2};
-    struct thread_state busy = {.totals = &totals};
-    struct thread_state other = {.totals = &totals};
+    struct node_quotas quotas = {.thread_count = 2};
+    struct thread_state busy = {.quotas = &quotas};
+    struct thread_state other = {.quotas = &quotas};
     assert_true(node_quotas_take(&busy, QUOTA_POOLED, 4, true));
     assert_false(node_quotas_must_wake(&busy));
     assert_false(node_quotas_take(&busy, QUOTA_POOLED, 1, false));
@@ -327,7 +327,7 @@ static void a_thread_may_fill_a_quota_but_yields_to_one_that_waits(void **state)
     node_quotas_withdraw(&other);
     assert_true(node_quotas_take(&other, QUOTA_POOLED, 1, true));
     assert_true(node_quotas_take(&busy, QUOTA_POOLED, 1, true));
-    assert_int_equal(totals.taken[QUOTA_POOLED], 4);
+    assert_int_equal(quotas.taken[QUOTA_POOLED], 4);
 }
 
 // Hands over a connection that has sent `frames`.

@@ -42,7 +42,7 @@ static int set_up(void **state)
 static struct port etcd; // used if its role says so
 static struct h2_connection *_Atomic taken_channel;
 
-static void take_channel(void *context, struct h2_connection *channel)
+static void take_h2(void *context, struct h2_connection *channel)
 {
     (void)context;
     atomic_store(&taken_channel, channel);
@@ -57,7 +57,7 @@ static void start(void)
     const struct ports ports = {.count = etcd.role.is_etcd ? 2 : 1,
                                 .items = {{.socket = listening}, etcd}};
     struct listener_workers workers = TAKERS;
-    workers.take_channel = take_channel;
+    workers.take_h2 = take_h2;
     listener = listener_start(&ports, &limits, NULL, &workers);
     assert_non_null(listener);
 }

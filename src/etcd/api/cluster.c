@@ -23,13 +23,13 @@ struct query {       // the state of a call that needs the node's report
 
 struct member_query {   // the state of a call that returns the members
     struct query query; // must come first
-    struct local_address arrival;
+    struct local_address local;
 };
 
 /* Records the address by which the client came: it decides which members' URLs it can reach. */
-static void note_arrival(struct etcd_call *call, const struct etcd_caller *caller)
+static void note_local_address(struct etcd_call *call, const struct etcd_caller *caller)
 {
-    ((struct member_query *)call->state)->arrival =
+    ((struct member_query *)call->state)->local =
         local_address_find(caller->authority, caller->default_port, caller->descriptor);
 }
 
@@ -98,7 +98,7 @@ static void finish_members(struct etcd_call *call, const struct cluster_report *
     const struct member_query *query = call->state;
     Pb__Member *members[CLUSTER_MEMBERS_MAX];
     Pb__MembersResponse reply = PB__MEMBERS_RESPONSE__INIT;
-    member_urls_list(call, &query->arrival, report, members);
+    member_urls_list(call, &query->local, report, members);
     call->header.revision = 0; // as in etcd
     reply.header = &call->header;
     reply.members = members;
@@ -134,7 +134,7 @@ static void receive_members(struct etcd_call *call, const ProtobufCMessage *mess
 
 const struct etcd_handler etcd_members_handler = {.state_bytes =
                                                       sizeof(struct member_query),
-                                                  .open = note_arrival,
+                                                  .open = note_local_address,
                                                   .receive = receive_members};
 
 /* ---- changes of members ---- */
@@ -193,7 +193,7 @@ static void finish_add(struct etcd_call *call, const struct cluster_report *repo
         call_end(call, FAILURE_NO_MEMBER);
         return;
     }
-    member_urls_list(call, &query->arrival, report, members);
+    member_urls_list(call, &query->local, report, members);
     call->header.revision = 0;
     reply.header = &call->header;
     reply.member = members[added - report->members];
@@ -263,11 +263,11 @@ static void receive_update(struct etcd_call *call, const ProtobufCMessage *messa
 
 const struct etcd_handler etcd_member_add_handler = {.state_bytes =
                                                          sizeof(struct member_query),
-                                                     .open = note_arrival,
+                                                     .open = note_local_address,
                                                      .receive = receive_add};
 const struct etcd_handler etcd_member_update_handler = {.state_bytes =
                                                             sizeof(struct member_query),
-                                                        .open = note_arrival,
+                                                        .open = note_local_address,
                                                         .receive = receive_update};
 
 /* ---- MemberRemove and MemberPromote ---- */
@@ -355,7 +355,7 @@ static void receive_change(struct etcd_call *call, const ProtobufCMessage *messa
 
 const struct etcd_handler etcd_member_change_handler = {.state_bytes =
                                                             sizeof(struct member_query),
-                                                        .open = note_arrival,
+                                                        .open = note_local_address,
                                                         .receive = receive_change};
 
 /* ---- Status ---- */

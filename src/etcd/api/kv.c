@@ -9,11 +9,11 @@
 /* ---- Range ---- */
 
 struct range_state {
-    struct range_response selection;
+    struct range_response range_response;
     struct scan scan;
     Pb__Header header;
     Pb__RangeResponse reply;
-    struct range_sender delivery;
+    struct range_sender sender;
 };
 
 static void finish_range(struct etcd_call *call)
@@ -24,17 +24,17 @@ static void finish_range(struct etcd_call *call)
     state->header.revision = state->scan.header_revision;
     state->reply = (Pb__RangeResponse)PB__RANGE_RESPONSE__INIT;
     state->reply.header = &state->header;
-    range_response_finish(&state->selection, &call->arena, &state->reply);
-    range_sender_begin(call, &state->delivery, &state->scan, &state->reply.base);
+    range_response_finish(&state->range_response, &call->arena, &state->reply);
+    range_sender_begin(call, &state->sender, &state->scan, &state->reply.base);
 }
 
 /* Also runs when the scan must begin again, after it has lost its revision or waited for memory. */
 static void begin_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
-    const Pb__RangeRequest *range = state->selection.request;
-    range_response_init(&state->selection, range, &call->arena);
-    state->scan.selection_count = 1;
+    const Pb__RangeRequest *range = state->range_response.request;
+    range_response_init(&state->range_response, range, &call->arena);
+    state->scan.range_response_count = 1;
     state->scan.revision = range->revision > 0 ? (uint64_t)range->revision : 0;
     state->scan.is_local = range->serializable != 0;
     scan_begin(call, &state->scan);
@@ -43,12 +43,12 @@ static void begin_range(struct etcd_call *call)
 static void receive_range(struct etcd_call *call, const ProtobufCMessage *message)
 {
     struct range_state *state = call->state;
-    state->selection.request = (const Pb__RangeRequest *)message;
-    state->scan = (struct scan){.selections = &state->selection,
-                                .selection = &state->selection,
+    state->range_response.request = (const Pb__RangeRequest *)message;
+    state->scan = (struct scan){.range_responses = &state->range_response,
+                                .range_response = &state->range_response,
                                 .finish = finish_range,
                                 .restart = begin_range};
-    if (call_pass(call, checks_range(state->selection.request))) {
+    if (call_pass(call, checks_range(state->range_response.request))) {
         begin_range(call);
     }
 }
@@ -56,7 +56,7 @@ static void receive_range(struct etcd_call *call, const ProtobufCMessage *messag
 static void close_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
-    range_sender_fini(&state->delivery);
+    range_sender_fini(&state->sender);
     scan_fini(call, &state->scan);
 }
 

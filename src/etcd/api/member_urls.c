@@ -1,7 +1,7 @@
 /*
  * member_urls.c - clients such as Patroni replace their endpoints by the URLs of the member list,
  * so each client must get URLs that it can reach. A member may have an inner URL, for the cluster's
- * own network, beside its advertised one. `arrival` says how the client has reached this node.
+ * own network, beside its advertised one. `local` says how the client has reached this node.
  */
 #include "etcd/api/member_urls.h"
 
@@ -23,64 +23,64 @@ static void copy(struct cs_view text, char out[SETTINGS_TEXT_BYTES])
 }
 
 /* True if the client has reached this node by that URL. */
-static bool is_used(const struct local_address *arrival, struct cs_view url)
+static bool is_used(const struct local_address *local, struct cs_view url)
 {
     struct advertised address;
     struct error ignored;
     return advertised_read(url, &address, &ignored) &&
-           advertised_is_same(&address, &arrival->used);
+           advertised_is_same(&address, &local->used);
 }
 
 /* True for a loopback URL if the client is on another machine. */
-static bool is_useless(const struct local_address *arrival, struct cs_view url)
+static bool is_useless(const struct local_address *local, struct cs_view url)
 {
     struct advertised address;
     struct error ignored;
-    return arrival->is_remote && advertised_read(url, &address, &ignored) &&
+    return local->is_remote && advertised_read(url, &address, &ignored) &&
            address.is_loopback;
 }
 
 /* True if the client has used a host name of the inner network, and so can reach the others too. */
-static bool came_by_inner_name(const struct local_address *arrival,
+static bool came_by_inner_name(const struct local_address *local,
                                const struct cluster_report *report)
 {
     bool is_inner = false;
-    for (uint32_t i = 0; i < report->member_count && arrival->used.is_name; i++) {
+    for (uint32_t i = 0; i < report->member_count && local->used.is_name; i++) {
         struct announcement urls = announcement_unpack(report->members[i].url);
-        if (urls.inner_etcd.bytes > 0 && is_used(arrival, urls.etcd)) {
+        if (urls.inner_etcd.bytes > 0 && is_used(local, urls.etcd)) {
             return false;
         }
         is_inner =
-            is_inner || is_used(arrival, urls.inner_etcd) || is_used(arrival, urls.etcd);
+            is_inner || is_used(local, urls.inner_etcd) || is_used(local, urls.etcd);
     }
     return is_inner;
 }
 
 struct member_urls member_urls_choose(const struct settings_node *own,
-                                      const struct local_address *arrival,
+                                      const struct local_address *local,
                                       const struct cluster_report *report,
                                       uint32_t index)
 {
     const struct cluster_member *member = &report->members[index];
     const struct announcement urls = announcement_unpack(member->url);
     bool is_alone = report->member_count == 1;
-    bool is_inner = urls.inner_etcd.bytes > 0 && (is_useless(arrival, urls.etcd) ||
-                                                  came_by_inner_name(arrival, report));
+    bool is_inner = urls.inner_etcd.bytes > 0 &&
+                    (is_useless(local, urls.etcd) || came_by_inner_name(local, report));
     struct member_urls chosen;
     copy(is_inner ? urls.inner_etcd : urls.etcd, chosen.client);
     copy(member->peer, chosen.peer);
     // The peers of a nameless node are on its machine, so the client's host leads to them too.
-    if ((is_alone || arrival->is_remote) && members_is_nameless(own, own->etcd)) {
-        if (own->etcd_advertise[0] == '\0' || arrival->is_remote) {
-            (void)local_address_replace_host(arrival, is_alone, chosen.client);
+    if ((is_alone || local->is_remote) && members_is_nameless(own, own->etcd)) {
+        if (own->etcd_advertise[0] == '\0' || local->is_remote) {
+            (void)local_address_replace_host(local, is_alone, chosen.client);
         }
     }
-    if (is_useless(arrival, view_of_text(chosen.client))) {
+    if (is_useless(local, view_of_text(chosen.client))) {
         chosen.client[0] = '\0';
     }
     if ((is_alone && members_is_nameless(own, own->peer)) ||
-        is_useless(arrival, member->peer)) {
-        (void)local_address_replace_host(arrival, false, chosen.peer);
+        is_useless(local, member->peer)) {
+        (void)local_address_replace_host(local, false, chosen.peer);
     }
     return chosen;
 }
@@ -102,14 +102,14 @@ static size_t split(struct etcd_call *call, struct cs_view urls, char ***out_lis
 }
 
 void member_urls_list(struct etcd_call *call,
-                      const struct local_address *arrival,
+                      const struct local_address *local,
                       const struct cluster_report *report,
                       Pb__Member **out_members)
 {
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct cluster_member *known = &report->members[i];
         const struct member_urls chosen =
-            member_urls_choose(&call->etcd->settings->own_written, arrival, report, i);
+            member_urls_choose(&call->etcd->settings->own_written, local, report, i);
         bool has_entry = known->peer_urls.bytes + known->client_urls.bytes > 0;
         Pb__Member *member = message_new(&pb__member__descriptor, &call->arena);
         member->id = known->id;

@@ -21,13 +21,13 @@ struct member_urls { // "": none
 
 /* `own` is this node, with its host names. */
 struct member_urls member_urls_choose(const struct settings_node *own,
-                                      const struct local_address *arrival,
+                                      const struct local_address *local,
                                       const struct cluster_report *report,
                                       uint32_t index);
 
 /* Fills in a message for each member of the report. One with an entry is listed as it says. */
 void member_urls_list(struct etcd_call *call,
-                      const struct local_address *arrival,
+                      const struct local_address *local,
                       const struct cluster_report *report,
                       Pb__Member **out_members);
 

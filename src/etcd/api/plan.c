@@ -142,16 +142,16 @@ static struct operation operation_of(const Pb__Step *step, struct arena *arena)
     if (step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE) {
         return writes_delete_operation(step->request_delete_range, arena);
     }
-    struct range_response selection; // holds no memory yet
-    range_response_init(&selection, step->request_range, arena);
-    return range_response_operation(&selection);
+    struct range_response range_response; // holds no memory yet
+    range_response_init(&range_response, step->request_range, arena);
+    return range_response_operation(&range_response);
 }
 
 struct packing {
     struct arena *arena;
     bool has_operations;
     bool has_closed_branch;
-    struct deferred_reads late;
+    struct deferred_reads deferred;
     size_t late_cursor;
     uint32_t branch_count;
     struct branch_size total;
@@ -265,7 +265,7 @@ static void add_guarded_branch(struct packing *packing, struct guard guard)
 static void add_leaf(struct packing *packing, const Pb__Step *step, struct guard guard)
 {
     struct operation operation = operation_of(step, packing->arena);
-    if (deferred_source_of(&packing->late, step, &packing->late_cursor) !=
+    if (deferred_source_of(&packing->deferred, step, &packing->late_cursor) !=
         DEFERRED_NEVER) {
         operation.flags = 0;
         guard = op_is_write(operation.number) ? guard : (struct guard){1, false};
@@ -341,7 +341,7 @@ add_omitted(struct packing *packing, const Pb__TxnRequest *txn, bool is_reached)
             add_omitted(packing, step->request_txn, may_run);
         } else if (!may_run || !packing->has_operations ||
                    (step->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE &&
-                    deferred_source_of(&packing->late, step, &packing->late_cursor) !=
+                    deferred_source_of(&packing->deferred, step, &packing->late_cursor) !=
                         DEFERRED_NEVER)) {
             maybe_add_closed_branch(packing);
             add_operation(packing, operation_of(step, packing->arena));
@@ -358,8 +358,8 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
 {
     struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
     plan->path_count = 0;
-    packing.late = plan->late;
-    if (plan->late.count > 0) { // branch 1 always holds
+    packing.deferred = plan->deferred;
+    if (plan->deferred.count > 0) { // branch 1 always holds
         add_guarded_branch(&packing, (struct guard){0});
     }
     add_txn(&packing, txn, (struct guard){0});
@@ -394,13 +394,13 @@ struct failure plan_make(const Pb__TxnRequest *txn,
     };
     if (out_plan->has_writes &&
         (survey.names_revision || terms.scope == DEFERRED_ALL_POSSIBLE)) {
-        out_plan->late = deferred_find(txn, survey.write_count + survey.range_count,
-                                       terms.scope, arena);
+        out_plan->deferred = deferred_find(txn, survey.write_count + survey.range_count,
+                                           terms.scope, arena);
     }
     // Further ranges fit no native transaction. The scan of each is still checked.
     bool has_account = terms.has_account && terms.level >= LEVEL_ACCOUNTS &&
                        survey.range_count <= LIMIT_GUARDED_PARTS;
-    return terms.level < LEVEL_GUARDS && out_plan->late.count == 0 &&
+    return terms.level < LEVEL_GUARDS && out_plan->deferred.count == 0 &&
                    pack_paths(txn, arena, out_plan, out_packed)
                ? FAILURE_NONE
                : pack_guarded(txn, has_account, arena, out_plan, out_packed);
@@ -466,7 +466,7 @@ struct plan_outline plan_outline(const Pb__TxnRequest *txn,
     for (size_t i = 0; i < leaf_count; i++) {
         struct plan_leaf *leaf = &outline.leaves[i];
         leaf->source = plan->has_writes
-                           ? deferred_source_of(&plan->late, leaf->step, &cursor)
+                           ? deferred_source_of(&plan->deferred, leaf->step, &cursor)
                            : DEFERRED_BEFORE;
     }
     return outline;

@@ -25,8 +25,9 @@
 struct txn_plan {
     bool has_writes; // otherwise the branches have only their conditions
     bool is_local;   // it has ranges and nothing else, and all are serializable
-    struct deferred_reads late; // of a txn with writes; the native form leaves them out
-    uint32_t path_count;        // 0: the native form has guards
+    // Of a txn with writes; the native form leaves them out.
+    struct deferred_reads deferred;
+    uint32_t path_count;                     // 0: the native form has guards
     uint8_t paths[LIMIT_CASES][LIMIT_CASES]; // their decisions
 };
 

@@ -18,7 +18,7 @@ enum {
 };
 
 struct fetch {
-    struct range_sender *delivery;
+    struct range_sender *sender;
     Pb__KeyValue *pair;
 };
 
@@ -66,7 +66,7 @@ static void fail_as_changed(struct etcd_call *call)
 static void
 send_rows(struct etcd_call *call, struct range_sender *sender, size_t first, size_t count)
 {
-    const struct range_response *range = sender->scan->selection;
+    const struct range_response *range = sender->scan->range_response;
     Pb__RangeResponse pairs = PB__RANGE_RESPONSE__INIT;
     bool is_first = sender->sent_count == 0;
     uint64_t bytes = 0;
@@ -134,7 +134,7 @@ static bool check(struct etcd_call *call,
         return false;
     }
     if (response->result.status == CS_CHANGES_LOST &&
-        sender->scan->selection->request->revision <= 0) {
+        sender->scan->range_response->request->revision <= 0) {
         call_end(call, SCAN_FAILURE_LOST);
     }
     return call_check(call, response);
@@ -146,7 +146,7 @@ static void
 take_page(struct etcd_call *call, void *context, const struct response *response)
 {
     struct range_sender *sender = context;
-    struct range_response *range = sender->scan->selection;
+    struct range_response *range = sender->scan->range_response;
     struct key_result result = response->result;
     struct cs_view last_key;
     if (!check(call, sender, response)) {
@@ -170,7 +170,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
 
 static void ask_page(struct etcd_call *call, struct range_sender *sender)
 {
-    struct operation operation = range_response_operation(sender->scan->selection);
+    struct operation operation = range_response_operation(sender->scan->range_response);
     operation.listing.after = view_of_buffer(&sender->after);
     operation.listing.counts = false;
     scan_ask_again(call, sender->scan, operation, take_page, sender);
@@ -183,7 +183,7 @@ static void
 take_value(struct etcd_call *call, void *context, const struct response *response)
 {
     const struct fetch *fetch = context;
-    struct range_sender *sender = fetch->delivery;
+    struct range_sender *sender = fetch->sender;
     if (check(call, sender, response)) {
         if (response->result.item_revision != (uint64_t)fetch->pair->mod_revision) {
             fail_as_changed(call);
@@ -200,7 +200,7 @@ take_value(struct etcd_call *call, void *context, const struct response *respons
 /* Asks for the values that the next page of rows lacks. A repeated page is never shorter. */
 static void ask_values(struct etcd_call *call, struct range_sender *sender)
 {
-    const struct range_response *range = sender->scan->selection;
+    const struct range_response *range = sender->scan->range_response;
     const uint64_t page_bytes = scan_page_bytes(call);
     size_t index = (size_t)sender->sent_count;
     const size_t end_min = index + sender->batch_count;
@@ -227,13 +227,13 @@ static void ask_values(struct etcd_call *call, struct range_sender *sender)
 static void begin_next_range(struct etcd_call *call, struct range_sender *sender)
 {
     struct scan *scan = sender->scan;
-    while (sender->next_index < scan->selection_count) {
-        scan->selection = &scan->selections[sender->next_index++];
-        if (scan->selection->late_count > 0) {
+    while (sender->next_index < scan->range_response_count) {
+        scan->range_response = &scan->range_responses[sender->next_index++];
+        if (scan->range_response->late_count > 0) {
             sender->sent_count = 0;
             sender->sent_bytes = 0;
             sender->after.bytes = 0;
-            range_response_rewind(scan->selection);
+            range_response_rewind(scan->range_response);
             send_frame(call, sender, sender->next_gap++->offset);
             return;
         }
@@ -293,7 +293,7 @@ static void advance(struct etcd_call *call, void *context)
     struct range_sender *sender = context;
     sender->is_paused = false;
     while (!call->has_ended && sender->pending_count == 0) {
-        const struct range_response *range = sender->scan->selection;
+        const struct range_response *range = sender->scan->range_response;
         if (sender->sent_count == range->late_count) {
             begin_next_range(call, sender);
         } else if (maybe_pause(call, sender)) {
@@ -343,12 +343,12 @@ void range_sender_begin(struct etcd_call *call,
         return;
     }
     struct chunked_pack_gap *gaps =
-        arena_reserve(&call->arena, scan->selection_count * sizeof *gaps);
+        arena_reserve(&call->arena, scan->range_response_count * sizeof *gaps);
     size_t gap_count = 0;
     uint64_t late_bytes = 0;
     uint64_t row_bytes = 0;
-    for (size_t i = 0; i < scan->selection_count; i++) {
-        const struct range_response *range = &scan->selections[i];
+    for (size_t i = 0; i < scan->range_response_count; i++) {
+        const struct range_response *range = &scan->range_responses[i];
         late_bytes += range->late_bytes;
         row_bytes += range_response_bytes(range);
         if (range->late_count > 0) {

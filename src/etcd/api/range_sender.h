@@ -26,7 +26,7 @@ struct range_sender { // starts zeroed
     bool is_paused;
     uint64_t refused_ms; // since when the engine has had no memory for a page; 0: it has
     uint64_t retry_ms;   // 0: no request of this page was refused
-    // The range that is being sent, which is the scan's `selection`:
+    // The range that is being sent, which is the scan's `range_response`:
     uint64_t sent_count;
     uint64_t sent_bytes;
     struct cs_buffer after; // the last key that was read

@@ -34,8 +34,8 @@ uint32_t scan_page_bytes(const struct etcd_call *call)
 /* Also unpins the revision, so that the engine may drop its history. */
 void scan_fini(struct etcd_call *call, struct scan *scan)
 {
-    for (size_t i = 0; i < scan->selection_count; i++) {
-        range_response_fini(&scan->selections[i]);
+    for (size_t i = 0; i < scan->range_response_count; i++) {
+        range_response_fini(&scan->range_responses[i]);
     }
     if (scan->step.id != 0) {
         struct request request = {.command.op.number = OP_CANCEL,
@@ -43,7 +43,7 @@ void scan_fini(struct etcd_call *call, struct scan *scan)
         call_tell(call, &request);
         (void)atomic_fetch_sub(&call->etcd->scan_count, 1);
     }
-    scan->selection_count = 0;
+    scan->range_response_count = 0;
     scan->step = (struct scan_step){0};
     scan->other_bytes = 0;
     scan->other_late_bytes = 0;
@@ -97,9 +97,9 @@ static bool hold(struct etcd_call *call, struct scan *scan, uint64_t bytes)
 /* Keeps a complete range of a txn while the next ones are read. False: do not go on. */
 bool scan_keep(struct etcd_call *call, struct scan *scan)
 {
-    range_response_keep(scan->selection);
-    scan->other_bytes += range_response_bytes(scan->selection);
-    scan->other_late_bytes += scan->selection->late_bytes;
+    range_response_keep(scan->range_response);
+    scan->other_bytes += range_response_bytes(scan->range_response);
+    scan->other_late_bytes += scan->range_response->late_bytes;
     return hold(call, scan, scan->other_bytes);
 }
 
@@ -121,7 +121,7 @@ struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t r
 /* From now on the range is only measured, and the engine keeps its revision. */
 static void defer(struct etcd_call *call, struct scan *scan)
 {
-    range_response_defer(scan->selection, call->sink->format);
+    range_response_defer(scan->range_response, call->sink->format);
     (void)scan_hold(call, scan, scan->revision);
 }
 
@@ -153,7 +153,7 @@ void scan_ask_again(struct etcd_call *call,
                     void *context)
 {
     struct request request = request_of(call, scan, operation);
-    request.past.revision = scan->selection->revision;
+    request.past.revision = scan->range_response->revision;
     request.caller.scan.flags = SCAN_HAS_BEGUN;
     (void)call_ask(call, &request, callback, context);
 }
@@ -176,32 +176,33 @@ static void
 take_page(struct etcd_call *call, void *context, const struct response *response)
 {
     struct scan *scan = context;
-    struct range_response *selection = scan->selection;
-    if (response->result.status == CS_CHANGES_LOST && selection->request->revision <= 0) {
+    struct range_response *range_response = scan->range_response;
+    if (response->result.status == CS_CHANGES_LOST &&
+        range_response->request->revision <= 0) {
         restart(call, scan);
         return;
     }
     if (!call_check(call, response)) {
         return;
     }
-    if (selection->visited_count == 0) {
+    if (range_response->visited_count == 0) {
         scan->header_revision = call->header.revision;
         scan->revision = scan->revision != 0 ? scan->revision : response->revision;
         scan->is_local = true;
-        selection->revision = scan->revision;
+        range_response->revision = scan->revision;
     }
     struct key_result result = response->result;
     struct cs_view last_key;
     result.items = result.value;
-    range_response_add(selection, &result, &last_key);
-    if (!response->has_more || range_response_is_complete(selection)) {
+    range_response_add(range_response, &result, &last_key);
+    if (!response->has_more || range_response_is_complete(range_response)) {
         scan->finish(call);
         return;
     }
     defer(call, scan);
-    range_response_keep(selection);
-    uint64_t bytes =
-        range_response_bytes(selection) + range_response_scratch_bytes(selection);
+    range_response_keep(range_response);
+    uint64_t bytes = range_response_bytes(range_response) +
+                     range_response_scratch_bytes(range_response);
     if (hold(call, scan, scan->other_bytes + bytes)) {
         ask_page(call, scan, last_key);
     }
@@ -209,20 +210,21 @@ take_page(struct etcd_call *call, void *context, const struct response *response
 
 static void ask_page(struct etcd_call *call, struct scan *scan, struct cs_view after)
 {
-    const struct range_response *selection = scan->selection;
-    struct operation operation = range_response_operation(selection);
-    uint64_t last_count = after.bytes == 0 ? range_response_last_count(selection) : 0;
+    const struct range_response *range_response = scan->range_response;
+    struct operation operation = range_response_operation(range_response);
+    uint64_t last_count =
+        after.bytes == 0 ? range_response_last_count(range_response) : 0;
     operation.listing.after = after;
     if (last_count > 0) {
         operation.listing.limit = last_count;
         operation.listing.counts = true;
     }
-    scan->step.rest_bytes = scan->other_late_bytes + selection->late_bytes;
+    scan->step.rest_bytes = scan->other_late_bytes + range_response->late_bytes;
     struct request request = request_of(call, scan, operation);
-    bool has_begun = after.bytes > 0 || selection->request->revision <= 0;
+    bool has_begun = after.bytes > 0 || range_response->request->revision <= 0;
     request.caller.scan.flags =
         (has_begun ? SCAN_HAS_BEGUN : 0) | (last_count > 0 ? SCAN_WANTS_LAST : 0) |
-        (range_response_omits_values(selection) ? SCAN_OMITS_VALUES : 0);
+        (range_response_omits_values(range_response) ? SCAN_OMITS_VALUES : 0);
     (void)call_ask(call, &request, take_page, scan);
 }
 

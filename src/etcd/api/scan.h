@@ -24,12 +24,12 @@ enum { SCAN_WAIT_MS = 2 * ETCD_TIMEOUT_MS }; // for memory
 
 struct scan {
     // Set by the caller:
-    struct range_response *selections; // of the call; unused ones are zeroed
-    size_t selection_count;
+    struct range_response *range_responses; // of the call; unused ones are zeroed
+    size_t range_response_count;
     // The range is complete, and may borrow from the last response until this returns.
     void (*finish)(struct etcd_call *call);
     void (*restart)(struct etcd_call *call); // after scan_fini()
-    struct range_response *selection;        // the one that is being read
+    struct range_response *range_response;   // the one that is being read
     uint64_t revision;                       // of that one; 0: that of its first page
     bool is_local;
 
@@ -45,7 +45,7 @@ struct scan {
 
 /* Returns the step with which a request makes the engine keep this revision and all later ones. */
 struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t revision);
-/* Reads `selection`. The scan must last as long as the call. Any error ends the call. */
+/* Reads `range_response`. The scan must last as long as the call. Any error ends the call. */
 void scan_begin(struct etcd_call *call, struct scan *scan);
 /* For `finish`, if further ranges follow: keeps the complete range. False: do not go on. */
 bool scan_keep(struct etcd_call *call, struct scan *scan);

@@ -18,7 +18,7 @@ enum {
 };
 
 struct transfer {
-    struct export_thread *feed;
+    struct export_thread *export_thread;
     uint32_t attempt_count;
     uint64_t give_up_ms;
     uint64_t slot;
@@ -34,7 +34,7 @@ static void close_feed(struct etcd_call *call)
 {
     struct transfer *transfer = call->state;
     (void)call_watch_signal(call, -1);
-    export_thread_destroy(&transfer->feed);
+    export_thread_destroy(&transfer->export_thread);
 }
 
 /* ---- sending ---- */
@@ -97,15 +97,15 @@ static void advance(struct etcd_call *call, void *context)
         call_end(call, FAILURE_STOPPED);
     }
     if (call->has_ended ||
-        (export_thread_state(transfer->feed) != EXPORT_THREAD_OPENING &&
+        (export_thread_state(transfer->export_thread) != EXPORT_THREAD_OPENING &&
          maybe_ask(call, transfer))) {
         return;
     }
     while (!call->sink->is_full(call->sink) &&
-           export_thread_take(transfer->feed, &part)) {
+           export_thread_take(transfer->export_thread, &part)) {
         send_part(call, &part);
     }
-    enum export_thread_state state = export_thread_state(transfer->feed);
+    enum export_thread_state state = export_thread_state(transfer->export_thread);
     if (state == EXPORT_THREAD_DONE) {
         // The thread has read the file itself, so the engine cannot know that all of it was sent.
         struct request sent = {
@@ -118,7 +118,7 @@ static void advance(struct etcd_call *call, void *context)
         begin(call, NULL);
     } else if (state == EXPORT_THREAD_UNREADABLE || state == EXPORT_THREAD_FAILED) {
         call_fail(call, ETCD_INTERNAL, "consens: %s",
-                  export_thread_error(transfer->feed));
+                  export_thread_error(transfer->export_thread));
     } else {
         call_pause(call, advance, transfer);
     }
@@ -184,8 +184,8 @@ take_snapshot(struct etcd_call *call, void *context, const struct response *resp
                                ? response->snapshot_bytes
                                : 0;
     transfer->check_ms = clock_now_ms() + CHECK_MS;
-    int signal = export_thread_start(transfer->feed, call->etcd->settings->data_directory,
-                                     transfer->slot);
+    int signal = export_thread_start(
+        transfer->export_thread, call->etcd->settings->data_directory, transfer->slot);
     if (signal < 0 || !call_watch_signal(call, signal)) {
         call_end(call, FAILURE_OVERLOADED);
     }
@@ -199,8 +199,8 @@ static void begin(struct etcd_call *call, const ProtobufCMessage *request)
     struct request backup = {.command.op.number = OP_SNAPSHOT};
     transfer->attempt_count++;
     transfer->give_up_ms = clock_now_ms() + CREATE_MS_MAX;
-    transfer->feed = export_thread_new();
-    if (transfer->feed == NULL) {
+    transfer->export_thread = export_thread_new();
+    if (transfer->export_thread == NULL) {
         refuse_busy(call);
     }
     (void)call_ask(call, &backup, take_snapshot, transfer);

@@ -23,17 +23,17 @@ struct txn_state {
     struct cs_buffer packed;
     int64_t revision;
     int64_t revision_before;
-    struct range_response *selections; // one for each leaf; only ranges use theirs
-    size_t leaf_index;                 // of the range being scanned
+    struct range_response *range_responses; // one for each leaf; only ranges use theirs
+    size_t leaf_index;                      // of the range being scanned
     struct scan scan;
-    struct range_sender delivery;
+    struct range_sender sender;
 };
 
 static void close_txn(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     buffer_fini(&state->packed);
-    range_sender_fini(&state->delivery);
+    range_sender_fini(&state->sender);
     scan_fini(call, &state->scan);
 }
 
@@ -49,7 +49,7 @@ static void reply(struct etcd_call *call)
         deletion->header = &call->header;
         message = &deletion->base;
     }
-    range_sender_begin(call, &state->delivery, &state->scan, message);
+    range_sender_begin(call, &state->sender, &state->scan, message);
 }
 
 /* Within a txn, a header has only the revision. */
@@ -101,12 +101,12 @@ static void set_result(struct etcd_call *call,
         headers->has_changed = headers->has_changed || deletion->deleted > 0;
         deletion->header = headers->has_changed ? headers->after : headers->before;
     } else {
-        struct range_response *selection = &state->selections[index];
+        struct range_response *range_response = &state->range_responses[index];
         struct cs_view last_key;
-        range_response_init(selection, step->request_range, &call->arena);
-        range_response_add(selection, result, &last_key);
+        range_response_init(range_response, step->request_range, &call->arena);
+        range_response_add(range_response, result, &last_key);
         Pb__Header *header = headers->has_changed ? headers->after : headers->before;
-        range_response_finish(selection, &call->arena, set_range(call, header, out));
+        range_response_finish(range_response, &call->arena, set_range(call, header, out));
     }
 }
 
@@ -174,30 +174,30 @@ static void scan_next(struct etcd_call *call)
     struct scan *scan = &state->scan;
     int64_t own =
         leaf->source == DEFERRED_BEFORE ? state->revision_before : state->revision;
-    scan->selection = &state->selections[state->leaf_index];
+    scan->range_response = &state->range_responses[state->leaf_index];
     scan->revision = (uint64_t)(range->revision > 0 ? range->revision : own);
     scan->is_local = true;
-    range_response_init(scan->selection, range, &call->arena);
+    range_response_init(scan->range_response, range, &call->arena);
     scan_begin(call, scan);
 }
 
 static void finish_scan(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
-    struct range_response *selection = state->scan.selection;
+    struct range_response *range_response = state->scan.range_response;
     if (!scan_keep(call, &state->scan)) {
         return;
     }
     Pb__StepResult *result = state->outline.leaves[state->leaf_index++].result;
     if (result->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE) {
-        range_response_finish(selection, &call->arena, result->response_range);
+        range_response_finish(range_response, &call->arena, result->response_range);
     } else {
         Pb__RangeResponse *range =
             message_new(&pb__range_response__descriptor, &call->arena);
-        range_response_finish(selection, &call->arena, range);
-        selection->deletion = result->response_delete_range;
-        selection->deletion->n_prev_kvs = range->n_kvs;
-        selection->deletion->prev_kvs = range->kvs;
+        range_response_finish(range_response, &call->arena, range);
+        range_response->deletion = result->response_delete_range;
+        range_response->deletion->n_prev_kvs = range->n_kvs;
+        range_response->deletion->prev_kvs = range->kvs;
     }
     scan_next(call);
 }
@@ -254,12 +254,12 @@ take_outcome(struct etcd_call *call, void *context, const struct response *respo
     state->revision = call->header.revision;
     state->outline =
         plan_outline(state->request, &state->plan, response->branch, &call->arena);
-    state->selections = arena_alloc(&call->arena, state->outline.leaf_count *
-                                                      sizeof(struct range_response));
-    state->scan.selections = state->selections;
-    state->scan.selection_count = state->outline.leaf_count;
+    state->range_responses = arena_alloc(&call->arena, state->outline.leaf_count *
+                                                           sizeof(struct range_response));
+    state->scan.range_responses = state->range_responses;
+    state->scan.range_response_count = state->outline.leaf_count;
     struct cs_view results = response->results;
-    if (state->plan.late.count > 0) { // the reply comes later
+    if (state->plan.deferred.count > 0) { // the reply comes later
         results.data = arena_copy(&call->arena, results);
     }
     if (take_results(call, results)) {
@@ -288,7 +288,7 @@ take_revision(struct etcd_call *call, void *context, const struct response *resp
 {
     struct txn_state *state = context;
     if (call_check(call, response) &&
-        call_pass(call, state->plan.late.revision_max > call->header.revision
+        call_pass(call, state->plan.deferred.revision_max > call->header.revision
                             ? FAILURE_FUTURE
                             : FAILURE_NONE)) {
         (void)scan_hold(call, &state->scan, response->revision);
@@ -302,12 +302,13 @@ take_revision(struct etcd_call *call, void *context, const struct response *resp
  */
 static void ask_revision(struct etcd_call *call, struct txn_state *state)
 {
-    const Pb__RangeRequest *range = range_of(state->plan.late.reads->step, &call->arena);
+    const Pb__RangeRequest *range =
+        range_of(state->plan.deferred.reads->step, &call->arena);
     struct request request = {
         .command.op = {.number = OP_HEAD,
                        .key =
                            keys_range_of(range->key, range->range_end, &call->arena).key},
-        .past.revision = (uint64_t)state->plan.late.revision_min,
+        .past.revision = (uint64_t)state->plan.deferred.revision_min,
     };
     (void)call_ask(call, &request, take_revision, state);
 }
@@ -327,7 +328,7 @@ static void begin(struct etcd_call *call)
         call_end(call, FAILURE_RESULTS_DROPPED);
     } else if (call_pass(call, plan_make(state->request, terms, &call->arena,
                                          &state->plan, &state->packed))) {
-        (state->plan.late.count > 0 ? ask_revision : ask_txn)(call, state);
+        (state->plan.deferred.count > 0 ? ask_revision : ask_txn)(call, state);
     }
 }
 

@@ -14,7 +14,7 @@ enum {
 /* The number of connections from this client's address. */
 static uint64_t count_neighbors(const struct grpc_client *client)
 {
-    return share_weight(&client->channel->share) / SHARE_LEVELS;
+    return share_weight(&client->h2->share) / SHARE_LEVELS;
 }
 
 /* The weight when requests and unsent responses exceed the budget. */

@@ -13,7 +13,7 @@ struct grpc_client {
     struct grpc_session session;       // must come first
     TAILQ_ENTRY(grpc_client) links;    // among all
     TAILQ_ENTRY(grpc_client) siblings; // on its thread
-    struct h2_connection *channel;
+    struct h2_connection *h2;
     uint32_t events;         // that are polled
     struct cs_buffer unsent; // frames that the socket has not taken
     uint64_t closing_ms;     // since when its output has ended; 0: it has not

@@ -86,17 +86,17 @@ void goaway_complete(struct grpc_session *session, struct cs_buffer *out, size_t
 /* The rate is limited for all threads together, so that clients cannot flood the log. */
 void goaway_log(struct grpc_session *session, uint32_t code, const char *reason)
 {
-    struct node_quotas *totals = session->thread_state->totals;
-    if (session->thread_state->now_ms >= totals->log_period_end_ms) {
-        totals->log_period_end_ms = session->thread_state->now_ms + LOG_PERIOD_MS;
-        totals->goaway_count = 0;
+    struct node_quotas *quotas = session->thread_state->quotas;
+    if (session->thread_state->now_ms >= quotas->log_period_end_ms) {
+        quotas->log_period_end_ms = session->thread_state->now_ms + LOG_PERIOD_MS;
+        quotas->goaway_count = 0;
     }
-    if (totals->goaway_count++ >= LOG_PERIOD_LINES) {
-        totals->unlogged_count++;
+    if (quotas->goaway_count++ >= LOG_PERIOD_LINES) {
+        quotas->unlogged_count++;
         return;
     }
     log_line(LOG_LEVEL_WARN,
              "event=grpc_goaway address=%s code=%s reason=\"%s\" skipped=%u",
              session->address, nghttp2_http2_strerror(code), reason,
-             atomic_exchange(&totals->unlogged_count, 0));
+             atomic_exchange(&quotas->unlogged_count, 0));
 }

@@ -44,33 +44,33 @@ static void log_closing(struct grpc *grpc, const char *address, const char *mean
 static void close_largest(struct grpc *grpc, victim_weight *weigh, const char *meaning)
 {
     struct grpc_client *largest = eviction_find_largest(&grpc->clients, weigh);
-    log_closing(grpc, largest->channel->address, meaning);
+    log_closing(grpc, largest->h2->address, meaning);
     (void)limit_count_refusal(RESOURCE_TRANSFERS);
     loop_close(largest);
 }
 
 static void dismiss(struct grpc *grpc, struct grpc_client *client, const char *reason)
 {
-    log_closing(grpc, client->channel->address, reason);
+    log_closing(grpc, client->h2->address, reason);
     loop_dismiss(client, reason);
 }
 
 // True if unauthenticated connections hold too much memory, so that the largest must close.
 static bool has_large_strangers(const struct grpc *grpc)
 {
-    return grpc->totals.sums[SUM_STRANGERS] > memory_scale(LIMIT_GRPC_STRANGERS_BYTES);
+    return grpc->quotas.sums[SUM_STRANGERS] > memory_scale(LIMIT_GRPC_STRANGERS_BYTES);
 }
 
 // True if the data needs the memory that connections and their open streams hold.
 static bool must_shed(const struct grpc *grpc)
 {
-    return memory_must_shed(grpc->totals.sums[SUM_STANDING]);
+    return memory_must_shed(grpc->quotas.sums[SUM_STANDING]);
 }
 
 // True if the budget is exceeded, and gRPC is above its share. Otherwise other fronts must shed.
 static bool has_excess(const struct grpc *grpc)
 {
-    return grpc->totals.sums[SUM_MEMORY] > state_share_bytes() && memory_excess() > 0;
+    return grpc->quotas.sums[SUM_MEMORY] > state_share_bytes() && memory_excess() > 0;
 }
 
 // Runs while all threads pause: closes the largest holders until each limit of memory is met.
@@ -100,10 +100,10 @@ static void limit_memory(struct grpc *grpc)
 
 // The resource for which a new connection must replace another; RESOURCES: none.
 static enum resource find_shortage(const struct grpc *grpc,
-                                   const struct h2_connection *channel)
+                                   const struct h2_connection *h2)
 {
-    uint64_t strangers_bytes = grpc->totals.sums[SUM_STRANGERS];
-    const struct limit_claim file = {RESOURCE_CONNECTIONS, .held = &channel->share,
+    uint64_t strangers_bytes = grpc->quotas.sums[SUM_STRANGERS];
+    const struct limit_claim file = {RESOURCE_CONNECTIONS, .held = &h2->share,
                                      .used = grpc->setup.progress->grpc_connections,
                                      .use = DESCRIPTORS_GRPC};
     if (!limit_allows(&file) ||
@@ -111,7 +111,7 @@ static enum resource find_shortage(const struct grpc *grpc,
             STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
         return RESOURCE_CONNECTIONS;
     }
-    size_t bytes = state_session_bytes(channel->tls != NULL);
+    size_t bytes = state_session_bytes(h2->tls != NULL);
     if (memory_room(MEMORY_CONNECTIONS) < strangers_bytes + bytes ||
         !limit_allows(&(struct limit_claim){RESOURCE_CONNECTION_MEMORY, .held = file.held,
                                             .amount = bytes})) {
@@ -122,14 +122,14 @@ static enum resource find_shortage(const struct grpc *grpc,
 
 // Closes a stranger's or an idle connection in favor of a new one. False: none may be replaced.
 static bool
-make_room(struct grpc *grpc, const struct h2_connection *channel, enum resource shortage)
+make_room(struct grpc *grpc, const struct h2_connection *h2, enum resource shortage)
 {
     uint64_t now_ms = clock_now_ms();
     struct grpc_client *victim = eviction_find_replaceable(&grpc->clients, now_ms);
     // An address does not displace one that holds far less.
     if (victim != NULL &&
         (!victim->session.is_trusted ||
-         2 * share_weight(&victim->channel->share) >= share_weight(&channel->share))) {
+         2 * share_weight(&victim->h2->share) >= share_weight(&h2->share))) {
         dismiss(grpc, victim, limit_count_refusal(shortage));
         return true;
     }
@@ -143,25 +143,24 @@ static void adopt_taken(struct loop *loop, bool is_paused)
 {
     struct grpc *grpc = loop->all;
     while (!STAILQ_EMPTY(&loop->taken)) {
-        struct h2_connection *channel = STAILQ_FIRST(&loop->taken);
+        struct h2_connection *h2 = STAILQ_FIRST(&loop->taken);
         node_quotas_publish(&loop->thread_state);
         enum resource shortage =
-            loop->phase == SERVING ? find_shortage(grpc, channel) : RESOURCES;
+            loop->phase == SERVING ? find_shortage(grpc, h2) : RESOURCES;
         // A search visits all connections, and refused clients come again and again.
-        bool may_find = grpc->totals.sums[SUM_STRANGERS] > 0 ||
+        bool may_find = grpc->quotas.sums[SUM_STRANGERS] > 0 ||
                         loop->thread_state.now_ms >= grpc->search_ms;
         if (shortage != RESOURCES && may_find && !is_paused) {
             return;
         }
         STAILQ_REMOVE_HEAD(&loop->taken, links);
         if (loop->phase != SERVING) {
-            loop_drop(loop, channel);
-        } else if (shortage == RESOURCES ||
-                   (may_find && make_room(grpc, channel, shortage))) {
-            loop_adopt(loop, channel);
+            loop_drop(loop, h2);
+        } else if (shortage == RESOURCES || (may_find && make_room(grpc, h2, shortage))) {
+            loop_adopt(loop, h2);
         } else {
-            log_closing(grpc, channel->address, limit_count_refusal(shortage));
-            loop_drop(loop, channel);
+            log_closing(grpc, h2->address, limit_count_refusal(shortage));
+            loop_drop(loop, h2);
         }
     }
 }
@@ -183,7 +182,7 @@ static void stop_running(struct grpc *grpc)
         return;
     }
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
-    for (uint32_t i = 0; i < grpc->totals.thread_count; i++) {
+    for (uint32_t i = 0; i < grpc->quotas.thread_count; i++) {
         adopt_taken(&grpc->loops[i], true);
         node_quotas_publish(&grpc->loops[i].thread_state);
     }
@@ -219,7 +218,7 @@ static void *run(void *context)
     uint32_t stream_count = 0; // its part of the metric
     thread_set_name("grpc");
 #ifndef __SANITIZE_ADDRESS__ // it must see every free()
-    block_cache_use(&loop->recycler);
+    block_cache_use(&loop->block_cache);
 #endif
     while (loop->phase != STOPPING ||
            (!TAILQ_EMPTY(&loop->clients) && loop->thread_state.now_ms < loop->stop_ms)) {
@@ -231,7 +230,7 @@ static void *run(void *context)
             has_large_strangers(grpc) || must_shed(grpc) || has_excess(grpc)) {
             pause_all(grpc);
         }
-        if (grpc->totals.thread_count > 1 && node_quotas_must_wake(&loop->thread_state)) {
+        if (grpc->quotas.thread_count > 1 && node_quotas_must_wake(&loop->thread_state)) {
             wake_all(grpc);
         }
         grpc->setup.progress->grpc_streams +=
@@ -244,7 +243,7 @@ static void *run(void *context)
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     stop_running(grpc);
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
-    block_cache_empty(&loop->recycler);
+    block_cache_empty(&loop->block_cache);
     return NULL;
 }
 
@@ -257,7 +256,7 @@ static bool init_loop(struct grpc *grpc, struct loop *loop)
     STAILQ_INIT(&loop->taken);
     TAILQ_INIT(&loop->clients);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &loop->is_woken};
-    return thread_state_init(&loop->thread_state, &grpc->setup, &grpc->totals) &&
+    return thread_state_init(&loop->thread_state, &grpc->setup, &grpc->quotas) &&
            loop->waker >= 0 &&
            epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, loop->waker, &event) == 0;
 }
@@ -271,10 +270,10 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
           pthread_mutex_init(&grpc->lock, NULL) == 0 &&
           pthread_cond_init(&grpc->resumed, NULL) == 0);
     TAILQ_INIT(&grpc->clients);
-    while (is_good && grpc->totals.thread_count < larger(setup->thread_count, 1)) {
-        is_good = init_loop(grpc, &grpc->loops[grpc->totals.thread_count++]);
+    while (is_good && grpc->quotas.thread_count < larger(setup->thread_count, 1)) {
+        is_good = init_loop(grpc, &grpc->loops[grpc->quotas.thread_count++]);
     }
-    while (is_good && grpc->started_count < grpc->totals.thread_count) {
+    while (is_good && grpc->started_count < grpc->quotas.thread_count) {
         struct loop *loop = &grpc->loops[grpc->started_count];
         is_good = pthread_create(&loop->thread, NULL, run, loop) == 0;
         grpc->started_count += is_good ? 1 : 0;
@@ -290,18 +289,18 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
 // Picks the thread with the fewest connections; equal ones take turns. Call it with the lock.
 static struct loop *choose_loop(struct grpc *grpc)
 {
-    const uint32_t count = grpc->totals.thread_count;
+    const uint32_t count = grpc->quotas.thread_count;
     const uint32_t first = grpc->next_index++ % count;
     struct loop *best = &grpc->loops[first];
     for (uint32_t i = 1; i < count; i++) {
         struct loop *loop = &grpc->loops[(first + i) % count];
-        best = loop->channel_count < best->channel_count ? loop : best;
+        best = loop->h2_count < best->h2_count ? loop : best;
     }
     return best;
 }
 
 // Runs on the listener's thread: queues a new connection for a gRPC thread, or closes it.
-void grpc_take(void *grpc_pointer, struct h2_connection *channel)
+void grpc_take(void *grpc_pointer, struct h2_connection *h2)
 {
     struct grpc *grpc = grpc_pointer;
     bool has_room = descriptors_used(DESCRIPTORS_GRPC) <=
@@ -311,16 +310,16 @@ void grpc_take(void *grpc_pointer, struct h2_connection *channel)
     }
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     struct loop *loop = choose_loop(grpc);
-    loop->channel_count++;
+    loop->h2_count++;
     bool is_taken = has_room && grpc->wanted_phase == SERVING;
     if (is_taken) {
-        STAILQ_INSERT_TAIL(&loop->arrived, channel, links);
+        STAILQ_INSERT_TAIL(&loop->arrived, h2, links);
     }
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     if (is_taken) {
         CHECK(eventfd_write(loop->waker, 1) == 0);
     } else {
-        loop_drop(loop, channel);
+        loop_drop(loop, h2);
     }
 }
 
@@ -349,7 +348,7 @@ void grpc_destroy(struct grpc **grpc)
 {
     struct grpc *ending = *grpc;
     *grpc = NULL;
-    for (uint32_t i = 0; i < ending->totals.thread_count; i++) {
+    for (uint32_t i = 0; i < ending->quotas.thread_count; i++) {
         struct loop *loop = &ending->loops[i];
         CHECK(STAILQ_EMPTY(&loop->arrived) && STAILQ_EMPTY(&loop->taken));
         thread_state_fini(&loop->thread_state);

@@ -26,7 +26,7 @@ struct grpc_setup {
 /* The pointers in `setup` must outlive the result. NULL: no thread or socket is available. */
 struct grpc *grpc_start(const struct grpc_setup *setup);
 /* For struct http_fronts. Once the server drains, it closes the connection. Any thread. */
-void grpc_take(void *grpc, struct h2_connection *channel);
+void grpc_take(void *grpc, struct h2_connection *h2);
 /* Tells the clients to send further calls elsewhere (GOAWAY). Running calls go on. */
 void grpc_drain(struct grpc *grpc);
 /* Ends the remaining calls, and closes all connections. Takes up to half a second. */

@@ -30,10 +30,10 @@ enum {
 /* ---- one connection ---- */
 
 // Closes a connection that has no session, so that choose_loop() no longer counts it.
-void loop_drop(struct loop *loop, struct h2_connection *channel)
+void loop_drop(struct loop *loop, struct h2_connection *h2)
 {
-    loop->channel_count--;
-    h2_connection_destroy(&channel);
+    loop->h2_count--;
+    h2_connection_destroy(&h2);
 }
 
 static void close_client(struct loop *loop, struct grpc_client *client)
@@ -51,9 +51,8 @@ static void close_client(struct loop *loop, struct grpc_client *client)
           TAILQ_LAST(&loop->clients, client_list) != client &&
           TAILQ_FIRST(&loop->thread_state.dirty) != &client->session);
     loop->all->setup.progress->grpc_connections--;
-    (void)epoll_ctl(loop->thread_state.poll, EPOLL_CTL_DEL, client->channel->descriptor,
-                    NULL);
-    loop_drop(loop, client->channel);
+    (void)epoll_ctl(loop->thread_state.poll, EPOLL_CTL_DEL, client->h2->descriptor, NULL);
+    loop_drop(loop, client->h2);
     buffer_fini(&client->unsent);
     free(client);
 }
@@ -62,7 +61,7 @@ static void close_client(struct loop *loop, struct grpc_client *client)
 static void check_certificate(struct grpc_client *client)
 {
     struct refusal refusal = {0};
-    if (!tls_check_client(client->channel->tls, &refusal)) {
+    if (!tls_check_client(client->h2->tls, &refusal)) {
         session_distrust(&client->session, &refusal);
     }
 }
@@ -74,7 +73,7 @@ static void take_event(struct loop *loop, struct grpc_client *client, uint32_t e
         return;
     }
     loop->scratch.bytes = 0;
-    if (!h2_connection_receive(client->channel, &loop->scratch)) {
+    if (!h2_connection_receive(client->h2, &loop->scratch)) {
         close_client(loop, client);
     } else if (client->closing_ms == 0) {
         check_certificate(client);
@@ -92,7 +91,7 @@ static bool update_poll(const struct loop *loop, struct grpc_client *client)
     bool is_same = event.events == client->events;
     client->events = event.events;
     return is_same || epoll_ctl(loop->thread_state.poll, EPOLL_CTL_MOD,
-                                client->channel->descriptor, &event) == 0;
+                                client->h2->descriptor, &event) == 0;
 }
 
 // Sends the rest of the last write, or else new frames. False: the client has disconnected.
@@ -106,7 +105,7 @@ static bool send_frames(struct loop *loop, struct grpc_client *client)
     }
     bool has_more = frames == &client->unsent || frames->bytes >= WRITE_BYTES;
     struct cs_view rest = view_of_buffer(frames);
-    bool is_connected = h2_connection_send(client->channel, &rest);
+    bool is_connected = h2_connection_send(client->h2, &rest);
     if (rest.bytes < client->unsent.bytes) {
         client->session.has_drained = true;
     }
@@ -160,7 +159,7 @@ static void flush(struct loop *loop, struct grpc_client *client)
     if (is_open && client->closing_ms == 0 && client->unsent.bytes == 0 &&
         session_is_over(session)) {
         client->closing_ms = loop->thread_state.now_ms;
-        h2_connection_end(client->channel);
+        h2_connection_end(client->h2);
     }
     if (is_open && update_poll(loop, client)) {
         session_count(session, smaller(client->unsent.capacity_bytes, WRITE_BYTES));
@@ -205,23 +204,23 @@ static bool is_catching_up(const struct loop *loop)
 }
 
 // Starts to serve a connection from the listener, beginning with the bytes already read.
-void loop_adopt(struct loop *loop, struct h2_connection *channel)
+void loop_adopt(struct loop *loop, struct h2_connection *h2)
 {
-    if (atomic_exchange(find_mark(loop, channel->address), false) &&
+    if (atomic_exchange(find_mark(loop, h2->address), false) &&
         etcd_is_cut_off(loop->all->setup.etcd)) {
-        loop_drop(loop, channel);
+        loop_drop(loop, h2);
         return;
     }
     struct grpc_client *client = alloc_bytes(sizeof *client);
     *client =
         (struct grpc_client){.session = {.thread_state = &loop->thread_state,
-                                         .address = channel->address,
-                                         .descriptor = channel->descriptor,
-                                         .client_name = channel->client_name,
-                                         .is_tls = channel->tls != NULL,
+                                         .address = h2->address,
+                                         .descriptor = h2->descriptor,
+                                         .client_name = h2->client_name,
+                                         .is_tls = h2->tls != NULL,
                                          .is_trusted = !loop->all->setup.has_strangers,
                                          .is_withheld = is_catching_up(loop)},
-                             .channel = channel,
+                             .h2 = h2,
                              .events = EPOLLIN};
     TAILQ_INSERT_TAIL(&loop->clients, client, siblings);
     CHECK(pthread_mutex_lock(&loop->all->lock) == 0);
@@ -231,11 +230,10 @@ void loop_adopt(struct loop *loop, struct h2_connection *channel)
     loop->may_withhold = loop->may_withhold || client->session.is_withheld;
     session_init(&client->session);
     check_certificate(client);
-    session_receive(&client->session, view_of_buffer(&channel->input));
-    buffer_fini(&channel->input);
+    session_receive(&client->session, view_of_buffer(&h2->input));
+    buffer_fini(&h2->input);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = client};
-    if (epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, channel->descriptor, &event) !=
-        0) {
+    if (epoll_ctl(loop->thread_state.poll, EPOLL_CTL_ADD, h2->descriptor, &event) != 0) {
         close_client(loop, client);
     }
 }
@@ -297,7 +295,7 @@ static void tick(struct loop *loop)
     struct grpc_client *next = NULL;
     loop->ticked_ms = loop->thread_state.now_ms;
     loop->thread_state.is_starved = starvation_poll(&loop->starvation);
-    block_cache_empty(&loop->recycler);
+    block_cache_empty(&loop->block_cache);
     TAILQ_FOREACH_SAFE(client, &loop->clients, siblings, next)
     {
         if (client->session.is_withheld) {
@@ -342,11 +340,12 @@ void loop_receive(struct loop *loop)
 {
     struct thread_state *thread_state = &loop->thread_state;
     struct epoll_event events[EVENTS_MAX];
-    int wait_ms =
-        !TAILQ_EMPTY(&loop->clients) || loop->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
+    int wait_ms = !TAILQ_EMPTY(&loop->clients) || loop->block_cache.bytes > 0
+                      ? SESSION_TICK_MS
+                      : -1;
     wait_ms = loop->may_withhold ? HOLDING_MS : wait_ms;
     bool has_work = thread_state_has_work(thread_state) ||
-                    memory_must_shed(thread_state->totals->sums[SUM_STANDING]);
+                    memory_must_shed(thread_state->quotas->sums[SUM_STANDING]);
     int count =
         epoll_wait(thread_state->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
     thread_state->now_ms = clock_now_ms();
@@ -362,9 +361,10 @@ void loop_send(struct loop *loop)
     maybe_greet(loop);
     flush_all(loop);
     // MEMORY_FIXED_BYTES allows for only one full block cache.
-    if (loop->recycler.bytes * loop->all->totals.thread_count > BLOCK_CACHE_BYTES_MAX &&
+    if (loop->block_cache.bytes * loop->all->quotas.thread_count >
+            BLOCK_CACHE_BYTES_MAX &&
         !memory_is_ample()) {
-        block_cache_empty(&loop->recycler);
+        block_cache_empty(&loop->block_cache);
     }
     node_quotas_publish(&loop->thread_state);
 }

@@ -16,22 +16,22 @@
 enum loop_phase { SERVING, DRAINING, STOPPING };
 enum { MARK_COUNT = 4096 };
 
-STAILQ_HEAD(channel_list, h2_connection);
+STAILQ_HEAD(h2_list, h2_connection);
 
 struct loop {
     struct thread_state thread_state; // must come first
     struct grpc *all;
     pthread_t thread;
-    int waker;                   // eventfd
-    struct channel_list arrived; // under the lock
-    atomic_uint channel_count;   // of clients and arrivals
+    int waker;              // eventfd
+    struct h2_list arrived; // under the lock
+    atomic_uint h2_count;   // of clients and arrivals
     bool is_woken;
     enum loop_phase phase;
-    struct channel_list taken; // arrivals of this turn
-    bool may_withhold;         // some sessions
+    struct h2_list taken; // arrivals of this turn
+    bool may_withhold;    // some sessions
     struct client_list clients;
     struct cs_buffer scratch; // one read, or one write
-    struct block_cache recycler;
+    struct block_cache block_cache;
     uint64_t ticked_ms;
     uint64_t starvation; // a cursor
     uint64_t stop_ms;
@@ -39,7 +39,7 @@ struct loop {
 
 struct grpc {
     struct grpc_setup setup;
-    struct node_quotas totals;
+    struct node_quotas quotas;
     struct loop loops[LIMIT_THREADS];
     uint32_t started_count;
     atomic_bool wants_pause;
@@ -63,8 +63,8 @@ void loop_receive(struct loop *loop);
 void loop_send(struct loop *loop);
 
 /* A connection of `taken` goes to one of these two. */
-void loop_adopt(struct loop *loop, struct h2_connection *channel);
-void loop_drop(struct loop *loop, struct h2_connection *channel);
+void loop_adopt(struct loop *loop, struct h2_connection *h2);
+void loop_drop(struct loop *loop, struct h2_connection *h2);
 
 void loop_close(struct grpc_client *client);
 /* The same after GOAWAY, which leads the client to another node. */

@@ -13,7 +13,7 @@ void node_quotas_publish(struct thread_state *thread)
     memory_count(MEMORY_TRANSFERS, &thread->counted_bytes, thread->memory_bytes);
     for (int sum = 0; sum < SUMS; sum++) {
         if (own[sum] != thread->published[sum]) {
-            thread->totals->sums[sum] +=
+            thread->quotas->sums[sum] +=
                 own[sum] - thread->published[sum]; // may wrap around
             thread->published[sum] = own[sum];
         }
@@ -25,7 +25,7 @@ void node_quotas_publish(struct thread_state *thread)
  */
 uint64_t node_quotas_of_others(const struct thread_state *thread, enum sum sum)
 {
-    return thread->totals->sums[sum] - thread->published[sum];
+    return thread->quotas->sums[sum] - thread->published[sum];
 }
 
 /*
@@ -37,7 +37,7 @@ bool node_quotas_take(struct thread_state *thread,
                       uint64_t amount,
                       bool fits)
 {
-    struct node_quotas *quotas = thread->totals;
+    struct node_quotas *quotas = thread->quotas;
     const struct thread_state *next = quotas->next[quota];
     if (fits && (next == NULL || next == thread)) {
         quotas->taken[quota] += amount;
@@ -60,7 +60,7 @@ bool node_quotas_take(struct thread_state *thread,
 void node_quotas_release(struct thread_state *thread, enum quota quota, uint64_t amount)
 {
     if (amount > 0) {
-        thread->totals->taken[quota] -= amount;
+        thread->quotas->taken[quota] -= amount;
         thread->taken[quota] -= amount;
         thread->has_changed_quota = thread->has_released = true;
     }
@@ -70,8 +70,8 @@ void node_quotas_release(struct thread_state *thread, enum quota quota, uint64_t
 void node_quotas_withdraw(const struct thread_state *thread)
 {
     for (int quota = 0; quota < QUOTAS; quota++) {
-        if (thread->totals->next[quota] == thread) {
-            thread->totals->next[quota] = NULL;
+        if (thread->quotas->next[quota] == thread) {
+            thread->quotas->next[quota] = NULL;
         }
     }
 }
@@ -81,5 +81,5 @@ bool node_quotas_must_wake(struct thread_state *thread)
 {
     bool has_changed = thread->has_changed_quota;
     thread->has_changed_quota = false;
-    return has_changed && atomic_exchange(&thread->totals->has_waiter, false);
+    return has_changed && atomic_exchange(&thread->quotas->has_waiter, false);
 }

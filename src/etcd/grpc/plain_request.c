@@ -138,7 +138,7 @@ void plain_request_open(struct stream *stream, struct cs_buffer *kept)
                     .is_stopping = &thread->is_stopping}};
     *kept = (struct cs_buffer){0};
     take_fields(plain);
-    stream->exchange = plain;
+    stream->plain = plain;
     stream->is_json = true;
     stream->request_bytes =
         EXCHANGE_BYTES + plain->kept.capacity_bytes + plain->fields.capacity_bytes;
@@ -156,7 +156,7 @@ static bool begin_asking(struct plain_request *plain)
     if (session->is_trusted || plain->is_asking) {
         return true;
     }
-    bool fits = thread->totals->taken[QUOTA_ASKING] <= thread->pooled_max / 2;
+    bool fits = thread->quotas->taken[QUOTA_ASKING] <= thread->pooled_max / 2;
     if (session->is_asking || !node_quotas_take(thread, QUOTA_ASKING, 1, fits)) {
         return stream_limits_wait(plain->stream);
     }
@@ -303,7 +303,7 @@ static bool admit(struct plain_request *plain)
         return begin_asking(plain) && enter(plain, RESPONDING);
     }
     if (node_quotas_take(thread, QUOTA_POOLED, 1,
-                         thread->totals->taken[QUOTA_POOLED] < thread->pooled_max)) {
+                         thread->quotas->taken[QUOTA_POOLED] < thread->pooled_max)) {
         plain->is_pooled = true;
         return enter(plain, RESPONDING);
     }
@@ -478,7 +478,7 @@ static bool read_source(struct plain_request *plain)
 
 void plain_request_advance(struct stream *stream)
 {
-    struct plain_request *plain = stream->exchange;
+    struct plain_request *plain = stream->plain;
     bool goes_on = true;
     while (goes_on && !stream->has_ended) {
         goes_on = plain->phase < RESPONDING       ? prepare(plain)
@@ -491,18 +491,18 @@ void plain_request_advance(struct stream *stream)
 // An established stream is woken by its events, so idle watches need not be polled.
 bool plain_request_needs_ticks(const struct stream *stream)
 {
-    const struct plain_request *plain = stream->exchange;
+    const struct plain_request *plain = stream->plain;
     return plain->source == NULL || !plain->has_head ||
            !plain->source->mux_stream.has_sent;
 }
 
 void plain_request_close(struct stream *stream)
 {
-    struct plain_request *plain = stream->exchange;
+    struct plain_request *plain = stream->plain;
     finish(plain);
     if (plain->source != NULL) {
         plain->source->destroy(plain->source);
     }
-    stream->exchange = NULL;
+    stream->plain = NULL;
     free(plain);
 }

@@ -13,13 +13,13 @@
 void plain_request_keep_field(struct cs_buffer *kept,
                               struct cs_view name,
                               struct cs_view value);
-/* Sets stream->exchange, and leaves *kept empty. */
+/* Sets stream->plain, and leaves *kept empty. */
 void plain_request_open(struct stream *stream, struct cs_buffer *kept);
 /* Does all work that is possible now, including that of deadlines. */
 void plain_request_advance(struct stream *stream);
 /* True unless only an event of its mux stream or its client can advance it. */
 bool plain_request_needs_ticks(const struct stream *stream);
-/* Cancels it, and clears stream->exchange. */
+/* Cancels it, and clears stream->plain. */
 void plain_request_close(struct stream *stream);
 
 #endif

@@ -10,7 +10,8 @@
 
 enum { SESSION_TICK_MS = 250 };
 
-/* The caller sets `hub`, `address`, `client_name`, `is_tls`, `is_trusted` and `is_withheld`. */
+// The caller sets `thread_state`, `address`, `client_name`, `is_tls`, `is_trusted` and
+// `is_withheld`.
 void session_init(struct grpc_session *session);
 /* Cancels its calls. */
 void session_fini(struct grpc_session *session);

@@ -69,7 +69,7 @@ struct node_quotas { // of all threads (node_quotas.h)
 
 struct thread_state {
     struct etcd *etcd;
-    struct node_quotas *totals;
+    struct node_quotas *quotas;
     uint64_t published[SUMS];
     uint64_t taken[QUOTAS];
     bool has_changed_quota; // in this turn
@@ -173,9 +173,9 @@ struct stream {
     uint64_t awaited_ms;   // since when the client owes input; 0: it does not
     uint64_t deadline_ms;  // 0: none
     // The call:
-    uint64_t began_us;              // while the metrics count it as open; else 0
-    bool is_json;                   // or anything else but gRPC
-    struct plain_request *exchange; // then, instead of `call`
+    uint64_t began_us;           // while the metrics count it as open; else 0
+    bool is_json;                // or anything else but gRPC
+    struct plain_request *plain; // then, instead of `call`
     struct etcd_call *call;
     bool is_probe; // it only checks the credential, or refuses it
     bool is_authenticating;

@@ -41,7 +41,7 @@ struct stream *stream_new(struct grpc_session *session, int32_t id)
 /* ---- the call ---- */
 
 // Makes the connection trusted once the engine has accepted this call's credential. True: it is.
-static bool is_trusted(const struct stream *stream)
+static bool update_trust(const struct stream *stream)
 {
     struct grpc_session *session = stream->session;
     if (!session->is_trusted && stream->call != NULL &&
@@ -55,11 +55,11 @@ static bool is_trusted(const struct stream *stream)
 // memory for a large request.
 static bool await_trust(struct stream *stream)
 {
-    if (!is_trusted(stream) && !stream->is_authenticating) {
+    if (!update_trust(stream) && !stream->is_authenticating) {
         stream->is_authenticating = true;
         etcd_call_authenticate(stream->call);
     }
-    return !stream->has_ended && (is_trusted(stream) || stream_limits_wait(stream));
+    return !stream->has_ended && (update_trust(stream) || stream_limits_wait(stream));
 }
 
 static void open_call(struct stream *stream)
@@ -109,12 +109,12 @@ static bool take_share(struct stream *stream)
 static bool start_call(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
-    if (stream->call == NULL && method->is_lasting && !is_trusted(stream)) {
+    if (stream->call == NULL && method->is_lasting && !update_trust(stream)) {
         stream->is_probe = true;
         open_call(stream);
     }
     if (stream->is_probe) {
-        if (stream->sink.refusal != NULL && !is_trusted(stream)) {
+        if (stream->sink.refusal != NULL && !update_trust(stream)) {
             return true; // the probe refuses each watch, within the limits of strangers
         }
         if (!await_trust(stream)) {
@@ -130,7 +130,7 @@ static bool start_call(struct stream *stream)
         open_call(stream);
     }
     bool needs_share = (method->is_lasting || method->takes_stream) &&
-                       !state_is_open_ended(stream) && is_trusted(stream);
+                       !state_is_open_ended(stream) && update_trust(stream);
     return !stream->has_ended && (!needs_share || take_share(stream));
 }
 
@@ -148,8 +148,8 @@ static void count_end(struct stream *stream)
 static void close_call(struct stream *stream)
 {
     count_end(stream);
-    (void)is_trusted(stream);
-    if (stream->exchange != NULL) {
+    (void)update_trust(stream);
+    if (stream->plain != NULL) {
         plain_request_close(stream);
     }
     etcd_call_close(&stream->call);
@@ -254,7 +254,7 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
     if (bytes <= STREAM_WINDOW_BYTES || stream->reserved_bytes > 0) {
         return true;
     }
-    if (stream->fields.method->is_public && !is_trusted(stream)) {
+    if (stream->fields.method->is_public && !update_trust(stream)) {
         return response_fail(stream, ETCD_INVALID_ARGUMENT,
                              "etcdserver: request is too large");
     }
@@ -393,12 +393,12 @@ void stream_advance(struct stream *stream)
         stream->session->is_withheld) {
         return;
     }
-    if (stream->exchange != NULL) {
+    if (stream->plain != NULL) {
         plain_request_advance(stream);
     } else if (!stream->has_ended && start_call(stream)) {
         take_messages(stream);
         etcd_call_resume(stream->call);
-        (void)is_trusted(stream);
+        (void)update_trust(stream);
     }
     if (stream->link != NULL) {
         read_link(stream);
@@ -456,7 +456,7 @@ void stream_tick(struct stream *stream)
     bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
                    now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;
     // A call that still waits may have proven its credential, which lifts the limits of strangers.
-    (void)is_trusted(stream);
+    (void)update_trust(stream);
     // is_stalled() counts ticks, so at most one of these branches may call it.
     if (state_is_open_ended(stream) && stream->is_lasting && is_stalled(stream)) {
         end_stalled(stream);
@@ -471,7 +471,7 @@ void stream_tick(struct stream *stream)
     } else if (stream->is_json) {
         // A plain request checks its own timeouts when it is woken. The stream has a deadline only
         // after the reply, while the rest of the upload is discarded; a drain does not await that.
-        if (stream->exchange != NULL && plain_request_needs_ticks(stream)) {
+        if (stream->plain != NULL && plain_request_needs_ticks(stream)) {
             state_wake(stream);
         } else if (stream->deadline_ms != 0 &&
                    (now_ms >= stream->deadline_ms || session->is_draining)) {

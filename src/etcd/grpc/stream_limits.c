@@ -35,7 +35,7 @@ enum granting stream_limits_reserve(struct stream *stream, size_t bytes)
 {
     struct grpc_session *session = stream->session;
     struct thread_state *thread = session->thread_state;
-    uint64_t running_bytes = thread->totals->taken[QUOTA_RESERVED];
+    uint64_t running_bytes = thread->quotas->taken[QUOTA_RESERVED];
     uint64_t held_bytes =
         thread->memory_bytes + node_quotas_of_others(thread, SUM_MEMORY);
     // An excess would cost clients their connections. Running calls will free their memory.

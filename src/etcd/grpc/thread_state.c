@@ -30,7 +30,7 @@ bool thread_state_init(struct thread_state *thread,
                        struct node_quotas *quotas)
 {
     *thread = (struct thread_state){.etcd = setup->etcd,
-                                    .totals = quotas,
+                                    .quotas = quotas,
                                     .poll = epoll_create1(EPOLL_CLOEXEC),
                                     .handler = setup->handler,
                                     .pooled_max = setup->requests_max};
@@ -63,7 +63,7 @@ static bool read_link(struct thread_state *thread)
 {
     size_t memory_bytes_max = thread->memory_bytes + RESPONSE_BYTES_MAX;
     const uint64_t end_ms = clock_now_ms() + SLICE_MS;
-    const uint32_t sharing_count = memory_is_ample() ? 1 : thread->totals->thread_count;
+    const uint32_t sharing_count = memory_is_ample() ? 1 : thread->quotas->thread_count;
     uint32_t count = 0;
     thread->part_count = 0;
     thread->may_have_responses = true;

@@ -138,14 +138,14 @@ static bool edit_address(const void *context,
     const struct exchange *exchange = context;
     const struct http_request *request = exchange->request;
     const struct settings_node *own = &exchange->shared->settings->own_written;
-    const struct local_address arrival = local_address_find(
+    const struct local_address local = local_address_find(
         host_of(request), host_default_port(request), request->descriptor);
     bool is_url = strcmp(field, "url") == 0;
     bool is_used_port = is_url && member_count == 1;
     return members_is_nameless(own, is_url ? own->http : own->client) &&
            (is_url ? own->http_advertise : own->client_advertise)[0] == '\0' &&
-           (arrival.is_remote || member_count == 1) &&
-           local_address_replace_host(&arrival, is_used_port, text);
+           (local.is_remote || member_count == 1) &&
+           local_address_replace_host(&local, is_used_port, text);
 }
 
 static bool serve_members(struct exchange *exchange)

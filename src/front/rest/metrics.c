@@ -72,14 +72,16 @@ static bool write_all(struct exchange *exchange)
 bool metrics_serve(struct exchange *exchange)
 {
     struct rest_session *session = exchange->session;
-    if (exchange->survey == NULL) {
+    if (exchange->disk_usage == NULL) {
         if (!write_all(exchange)) {
             return false;
         }
-        exchange->survey = disk_usage_start(exchange->shared->settings->data_directory,
-                                            session->poll, session->event_data);
+        exchange->disk_usage =
+            disk_usage_start(exchange->shared->settings->data_directory, session->poll,
+                             session->event_data);
     }
-    if (exchange->survey != NULL && !disk_usage_take(exchange->survey, &exchange->body)) {
+    if (exchange->disk_usage != NULL &&
+        !disk_usage_take(exchange->disk_usage, &exchange->body)) {
         session->surveying = exchange;
         exchange->is_waiting = true;
         return false;

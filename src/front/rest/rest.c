@@ -212,7 +212,7 @@ static void finish(void *state)
     struct exchange *exchange = state;
     auth_finish(exchange);
     backup_finish(exchange);
-    disk_usage_release(&exchange->survey);
+    disk_usage_release(&exchange->disk_usage);
     rest_session_end(exchange);
 }
 

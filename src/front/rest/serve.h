@@ -73,9 +73,9 @@ struct exchange { // one request and its reply
     bool has_arguments;   // json_form.c has read the body into `notes`
     uint64_t deadline_ms; // see serve_deadline(); or 0
     struct rest_call call;
-    struct token token;        // that tokens.c has generated
-    bool is_declared;          // the caller has brought its own token instead
-    struct disk_usage *survey; // of metrics.c; or NULL
+    struct token token;            // that tokens.c has generated
+    bool is_declared;              // the caller has brought its own token instead
+    struct disk_usage *disk_usage; // of metrics.c; or NULL
     struct labels labels;
     struct http_reply reply;
     struct backup_download {

@@ -264,7 +264,7 @@ struct call *calls_take_abandoned(struct router_calls *calls, struct clients *cl
         STAILQ_REMOVE_HEAD(&calls->abandoned, links);
         free(watches);
         client->call_count--;
-        if (client->is_lane && client->call_count == 0) {
+        if (client->is_mux_stream && client->call_count == 0) {
             clients_forget(clients, client);
         }
     }

@@ -303,7 +303,8 @@ void client_make_response(struct clients *clients,
 {
     const struct cs_view bytes = outgoing_view(outgoing);
     uint64_t all_bytes = bytes.bytes + envelope_bytes;
-    bool is_last = client->call_count <= 1 || client->is_lane; // which keeps no chunk
+    bool is_last =
+        client->call_count <= 1 || client->is_mux_stream; // which keeps no chunk
     if (client->unread != NULL && !is_uncounted(client, all_bytes)) {
         size_t weight = all_bytes > CLIENT_SMALL_RESPONSE_BYTES
                             ? all_bytes

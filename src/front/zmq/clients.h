@@ -70,7 +70,7 @@ struct client {
     uint32_t call_count;          // pending messages
     struct waiting_calls waiting; // its blocking requests, which can be cancelled
     struct watch_calls *watches;  // likewise; NULL: none since it has connected
-    bool is_lane;        // its name ends with the tag of a mux stream (base/stream_mux.h)
+    bool is_mux_stream;  // its name ends with the tag of a mux stream (base/stream_mux.h)
     bool has_connection; // `descriptor` identifies its connection
     uint32_t descriptor;
     struct unread *unread;  // NULL: an HTTP worker

@@ -430,7 +430,7 @@ static uint32_t serve_messages(struct router *router,
 }
 
 /* If the frame in router->message is the tag of a mux stream, appends it to the id and reads on. */
-static bool take_lane(struct router *router, uint8_t *id, int *id_bytes)
+static bool take_mux_tag(struct router *router, uint8_t *id, int *id_bytes)
 {
     zmq_msg_t *message = &router->message;
     if (!router->settings.is_inner || !zmq_msg_more(message) ||
@@ -470,7 +470,7 @@ static bool receive_message(struct router *router,
     router->envelope.bytes = 0;
     // At least one frame follows a routing id.
     bool has_frame = inbox_receive(router->inbox, polled_use(&router->socket), message);
-    bool is_lane = has_frame && take_lane(router, id, &id_bytes);
+    bool is_mux_stream = has_frame && take_mux_tag(router, id, &id_bytes);
     bool is_whole =
         has_frame && envelope_receive(router->inbox, polled_use(&router->socket), message,
                                       &router->envelope);
@@ -481,7 +481,7 @@ static bool receive_message(struct router *router,
             : NULL;
     router->sender = client;
     if (client != NULL) {
-        client->is_lane = is_lane;
+        client->is_mux_stream = is_mux_stream;
     }
     if (client != NULL && !is_whole) {
         responses_refuse_message(router, client, 0, &refusal);
@@ -496,8 +496,8 @@ uint32_t router_receive(struct router *router, const struct router_handler *hand
     if (!receive_message(router, handler, &client)) {
         return 0;
     }
-    if (client != NULL && client->is_lane && zmq_msg_size(&router->message) == 0) {
-        senders_end_lane(router, client, handler);
+    if (client != NULL && client->is_mux_stream && zmq_msg_size(&router->message) == 0) {
+        senders_end_mux_stream(router, client, handler);
         return REQUEST_WORK;
     }
     return client != NULL ? serve_messages(router, client, handler) : REQUEST_WORK;

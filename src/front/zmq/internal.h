@@ -63,7 +63,7 @@ struct router {
     uint32_t abandoned_count; // of the watches cancelled in this turn
     char error[256];
     // The rest is for CURVE. A time of UINT64_MAX means that nothing is due.
-    struct preauth_limit *guard;
+    struct preauth_limit *preauth;
     bool is_monitor_behind;      // the socket was read after the monitor
     const struct client *sender; // of the last message; only for comparison
     bool has_revocation;         // the keys of all connections must be checked
@@ -117,7 +117,7 @@ static inline struct cs_view routing_id_of(const struct router *router,
                                            const struct client *client)
 {
     size_t user_id_bytes = router_is_curve(router) ? USER_ID_TEXT_BYTES : 0;
-    size_t tag_bytes = client->is_lane ? MUX_STREAM_TAG_BYTES : 0;
+    size_t tag_bytes = client->is_mux_stream ? MUX_STREAM_TAG_BYTES : 0;
     return view_of(client->name, client->name_bytes - user_id_bytes - tag_bytes);
 }
 

@@ -31,12 +31,13 @@ send_head(struct router *router, const struct client *client, struct cs_view env
     if (router_is_curve(router) && !senders_owns_routing_id(router, client)) {
         return false;
     }
-    if (client->is_lane) {
+    if (client->is_mux_stream) {
         fanout_flush(&router->fanout, &router->socket);
     }
     return zmq_send(polled_use(&router->socket), id.data, id.bytes, more) >= 0 &&
-           (!client->is_lane || zmq_send(polled_use(&router->socket), id.data + id.bytes,
-                                         MUX_STREAM_TAG_BYTES, more) >= 0) &&
+           (!client->is_mux_stream ||
+            zmq_send(polled_use(&router->socket), id.data + id.bytes,
+                     MUX_STREAM_TAG_BYTES, more) >= 0) &&
            envelope_send(polled_use(&router->socket), envelope);
 }
 
@@ -83,7 +84,7 @@ void responses_flush(struct router *router)
 static bool
 maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
 {
-    bool is_wanted = router->settings.is_inner && !client->is_lane &&
+    bool is_wanted = router->settings.is_inner && !client->is_mux_stream &&
                      client->call_count > 1 && bytes.bytes < BUNDLE_BYTES / 8;
     // An HTTP reply keeps its whole bundle, so that is no larger than an uncounted response.
     size_t bytes_max = client->unread != NULL ? BUNDLE_BYTES : CLIENT_EXEMPT_BYTES;
@@ -461,7 +462,7 @@ bool router_send_event(struct router *router,
     }
     struct response sent = *response;
     sent.result.has_value = response->is_list;
-    if (call->client->is_lane) {
+    if (call->client->is_mux_stream) {
         sent.id = call->one.id;
         fanout_add(&router->fanout, &router->socket, call->client, &sent);
         return true;
@@ -495,7 +496,7 @@ bool router_is_congested(const struct router *router, uint64_t client)
 {
     const struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
     CHECK(call != NULL);
-    return router->settings.is_inner && !call->client->is_lane &&
+    return router->settings.is_inner && !call->client->is_mux_stream &&
            call->client->unread != NULL &&
            atomic_load(&call->client->unread->bytes) > LIMIT_LIST_BYTES;
 }

@@ -41,16 +41,16 @@ static enum zap_verdict judge(void *context, struct zap_request *request)
 void secure_open(struct router *router)
 {
     const struct router_curve *curve = &router->settings.curve;
-    router->guard = preauth_limit_open(curve->port, router->settings.endpoint);
+    router->preauth = preauth_limit_open(curve->port, router->settings.endpoint);
     zap_serve(curve->zap, curve->port, judge, router);
     zap_require(polled_use(&router->socket), curve->port, curve->secret_key);
 }
 
 void secure_close(struct router *router)
 {
-    if (router->guard != NULL) {
+    if (router->preauth != NULL) {
         zap_serve(router->settings.curve.zap, router->settings.curve.port, NULL, NULL);
-        preauth_limit_close(&router->guard);
+        preauth_limit_close(&router->preauth);
     }
 }
 
@@ -149,7 +149,7 @@ uint64_t router_next_tick_ms(const struct router *router)
 
 void secure_tick(struct router *router, uint64_t now_ms)
 {
-    preauth_limit_review(router->guard, now_ms);
+    preauth_limit_review(router->preauth, now_ms);
     senders_cancel_orphans(router, &router->settings.curve.handler);
     if (router->has_revocation || now_ms >= router->close_at_ms) {
         review_connections(router, now_ms);

@@ -129,9 +129,9 @@ void senders_cancel_orphans(struct router *router, const struct router_handler *
     }
 }
 
-void senders_end_lane(struct router *router,
-                      struct client *client,
-                      const struct router_handler *handler)
+void senders_end_mux_stream(struct router *router,
+                            struct client *client,
+                            const struct router_handler *handler)
 {
     orphan_calls(router, client);
     senders_cancel_orphans(router, handler);

@@ -37,8 +37,8 @@ void senders_dismiss_all(struct router *router, const struct router_handler *han
 /* Treats all connections as closed. */
 void senders_end_connections(struct router *router, const struct router_handler *handler);
 /* The mux stream has been closed: cancels its blocking requests and watches. */
-void senders_end_lane(struct router *router,
-                      struct client *client,
-                      const struct router_handler *handler);
+void senders_end_mux_stream(struct router *router,
+                            struct client *client,
+                            const struct router_handler *handler);
 
 #endif

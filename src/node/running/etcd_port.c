@@ -29,8 +29,8 @@ bool etcd_port_start(struct etcd_port *port,
         .has_strangers = settings_security(settings) == SETTINGS_SECURE});
     fronts->etcd_handler = &gateway_handler;
     fronts->etcd_context = port->gateway;
-    fronts->take_channel = grpc_take;
-    fronts->channel_context = port->grpc;
+    fronts->take_h2 = grpc_take;
+    fronts->h2_context = port->grpc;
     return port->grpc != NULL;
 }
 

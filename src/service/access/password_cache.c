@@ -24,10 +24,10 @@ struct password_sender password_sender_of(const struct password_cache *cache,
 }
 
 uint64_t password_cache_count(const struct password_cache *cache,
-                              struct password_sender guesser)
+                              struct password_sender sender)
 {
-    return (uint64_t)cache->counters[guesser.counters[0]] +
-           cache->counters[guesser.counters[1]] + cache->counters[guesser.counters[2]];
+    return (uint64_t)cache->counters[sender.counters[0]] +
+           cache->counters[sender.counters[1]] + cache->counters[sender.counters[2]];
 }
 
 struct password_attempt password_attempt_of(const struct password_cache *cache,
@@ -45,11 +45,11 @@ struct password_attempt password_attempt_of(const struct password_cache *cache,
         store_view(input + bytes + sizeof(uint32_t), parts[i]);
         bytes += sizeof(uint32_t) + parts[i].bytes;
     }
-    struct password_attempt guess;
-    CHECK(HMAC(EVP_sha256(), cache->salt, sizeof cache->salt, input, bytes, guess.digest,
-               NULL) != NULL);
+    struct password_attempt attempt;
+    CHECK(HMAC(EVP_sha256(), cache->salt, sizeof cache->salt, input, bytes,
+               attempt.digest, NULL) != NULL);
     OPENSSL_cleanse(input, bytes);
-    return guess;
+    return attempt;
 }
 
 uint64_t password_cache_next_ms(const struct password_cache *cache)
@@ -59,21 +59,21 @@ uint64_t password_cache_next_ms(const struct password_cache *cache)
     return cache->spent_until_ms > burst_ms ? cache->spent_until_ms - burst_ms : 0;
 }
 
-static size_t place_of(const struct password_attempt *guess)
+static size_t place_of(const struct password_attempt *attempt)
 {
-    return load_u64(guess->digest) % PASSWORD_CACHE_KEPT;
+    return load_u64(attempt->digest) % PASSWORD_CACHE_KEPT;
 }
 
 static void
-charge(struct password_cache *cache, struct password_sender guesser, uint64_t now_ms)
+charge(struct password_cache *cache, struct password_sender sender, uint64_t now_ms)
 {
     uint64_t halvings = (now_ms - cache->halved_ms) / PASSWORD_ATTEMPT_HALF_LIFE_MS;
     for (size_t i = 0; halvings > 0 && i < PASSWORD_ATTEMPT_COUNTERS; i++) {
         cache->counters[i] = halvings < 32 ? cache->counters[i] >> halvings : 0;
     }
     cache->halved_ms += halvings * PASSWORD_ATTEMPT_HALF_LIFE_MS;
-    for (size_t i = 0; i < sizeof guesser.counters / sizeof *guesser.counters; i++) {
-        cache->counters[guesser.counters[i]]++;
+    for (size_t i = 0; i < sizeof sender.counters / sizeof *sender.counters; i++) {
+        cache->counters[sender.counters[i]]++;
     }
     cache->spent_until_ms =
         (cache->spent_until_ms > now_ms ? cache->spent_until_ms : now_ms) +
@@ -81,31 +81,31 @@ charge(struct password_cache *cache, struct password_sender guesser, uint64_t no
 }
 
 enum password_attempt_result password_cache_try(struct password_cache *cache,
-                                                const struct password_attempt *guess,
-                                                struct password_sender guesser,
+                                                const struct password_attempt *attempt,
+                                                struct password_sender sender,
                                                 uint64_t now_ms)
 {
-    size_t place = place_of(guess);
-    if (memcmp(&cache->right[place], guess, sizeof *guess) == 0) {
+    size_t place = place_of(attempt);
+    if (memcmp(&cache->right[place], attempt, sizeof *attempt) == 0) {
         return PASSWORD_ATTEMPT_RIGHT;
     }
-    if (memcmp(&cache->others[place], guess, sizeof *guess) != 0) {
-        charge(cache, guesser, now_ms);
-        cache->others[place] = *guess;
+    if (memcmp(&cache->others[place], attempt, sizeof *attempt) != 0) {
+        charge(cache, sender, now_ms);
+        cache->others[place] = *attempt;
         cache->is_wrong[place] = false;
     }
     return cache->is_wrong[place] ? PASSWORD_ATTEMPT_WRONG : PASSWORD_ATTEMPT_OPEN;
 }
 
 void password_cache_store(struct password_cache *cache,
-                          const struct password_attempt *guess,
+                          const struct password_attempt *attempt,
                           bool is_right)
 {
-    size_t place = place_of(guess);
+    size_t place = place_of(attempt);
     if (is_right) {
-        cache->right[place] = *guess;
+        cache->right[place] = *attempt;
     } else {
-        cache->others[place] = *guess;
+        cache->others[place] = *attempt;
         cache->is_wrong[place] = true;
     }
 }

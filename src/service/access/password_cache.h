@@ -56,7 +56,7 @@ struct password_sender password_sender_of(const struct password_cache *cache,
                                           struct cs_view name);
 /* The recent new guesses of that address, that connection and that name, added up. */
 uint64_t password_cache_count(const struct password_cache *cache,
-                              struct password_sender guesser);
+                              struct password_sender sender);
 
 struct password_attempt password_attempt_of(const struct password_cache *cache,
                                             struct cs_view name,
@@ -65,11 +65,11 @@ struct password_attempt password_attempt_of(const struct password_cache *cache,
 /* The time from which password_cache_try() may be called for a guess that has not been tried. */
 uint64_t password_cache_next_ms(const struct password_cache *cache);
 enum password_attempt_result password_cache_try(struct password_cache *cache,
-                                                const struct password_attempt *guess,
-                                                struct password_sender guesser,
+                                                const struct password_attempt *attempt,
+                                                struct password_sender sender,
                                                 uint64_t now_ms);
 void password_cache_store(struct password_cache *cache,
-                          const struct password_attempt *guess,
+                          const struct password_attempt *attempt,
                           bool is_right);
 
 #endif

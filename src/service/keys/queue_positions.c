@@ -5,9 +5,9 @@
 
 #include <stdlib.h>
 
-struct kept_place {
+struct kept_position {
     struct subscription write;
-    TAILQ_ENTRY(kept_place) links;
+    TAILQ_ENTRY(kept_position) links;
     uint64_t place;
     uint64_t until_ms;
 };
@@ -21,67 +21,67 @@ static uint64_t digest_write(const struct command *command)
     return digest_64(command->branches.data, command->branches.bytes, digest);
 }
 
-static void forget(struct queue_positions *places, struct kept_place *kept)
+static void forget(struct queue_positions *positions, struct kept_position *kept)
 {
-    subscriptions_remove(&places->writes, &kept->write);
-    TAILQ_REMOVE(&places->kept, kept, links);
+    subscriptions_remove(&positions->writes, &kept->write);
+    TAILQ_REMOVE(&positions->kept, kept, links);
     free(kept);
 }
 
-static void forget_old(struct queue_positions *places, uint64_t now_ms)
+static void forget_old(struct queue_positions *positions, uint64_t now_ms)
 {
-    struct kept_place *kept = TAILQ_FIRST(&places->kept);
+    struct kept_position *kept = TAILQ_FIRST(&positions->kept);
     while (kept != NULL &&
-           (kept->until_ms <= now_ms || places->writes.count > QUEUE_POSITIONS_MAX)) {
-        struct kept_place *next = TAILQ_NEXT(kept, links);
-        forget(places, kept);
+           (kept->until_ms <= now_ms || positions->writes.count > QUEUE_POSITIONS_MAX)) {
+        struct kept_position *next = TAILQ_NEXT(kept, links);
+        forget(positions, kept);
         kept = next;
     }
 }
 
-void queue_positions_init(struct queue_positions *places)
+void queue_positions_init(struct queue_positions *positions)
 {
-    *places = (struct queue_positions){0};
-    subscriptions_init(&places->writes);
-    TAILQ_INIT(&places->kept);
+    *positions = (struct queue_positions){0};
+    subscriptions_init(&positions->writes);
+    TAILQ_INIT(&positions->kept);
 }
 
-void queue_positions_fini(struct queue_positions *places)
+void queue_positions_fini(struct queue_positions *positions)
 {
-    forget_old(places, UINT64_MAX);
-    subscriptions_fini(&places->writes);
+    forget_old(positions, UINT64_MAX);
+    subscriptions_fini(&positions->writes);
 }
 
-void queue_positions_keep(struct queue_positions *places,
+void queue_positions_keep(struct queue_positions *positions,
                           const struct command *command,
                           uint64_t place,
                           uint64_t now_ms)
 {
     uint64_t digest = digest_write(command);
-    struct kept_place *kept = alloc_bytes(sizeof *kept);
+    struct kept_position *kept = alloc_bytes(sizeof *kept);
     // Clients with equal writes retry in the order in which they got their responses.
-    *kept = (struct kept_place){.write = {.owner = kept},
-                                .place = place,
-                                .until_ms = now_ms + PLACE_KEPT_MS};
-    subscriptions_add(&places->writes, &kept->write, view_of(&digest, sizeof digest),
+    *kept = (struct kept_position){.write = {.owner = kept},
+                                   .place = place,
+                                   .until_ms = now_ms + PLACE_KEPT_MS};
+    subscriptions_add(&positions->writes, &kept->write, view_of(&digest, sizeof digest),
                       false);
-    TAILQ_INSERT_TAIL(&places->kept, kept, links);
-    forget_old(places, now_ms);
+    TAILQ_INSERT_TAIL(&positions->kept, kept, links);
+    forget_old(positions, now_ms);
 }
 
-bool queue_positions_take(struct queue_positions *places,
+bool queue_positions_take(struct queue_positions *positions,
                           const struct command *command,
                           uint64_t now_ms,
                           uint64_t *out_place)
 {
-    forget_old(places, now_ms);
+    forget_old(positions, now_ms);
     uint64_t digest = digest_write(command);
-    struct kept_place *kept =
-        subscriptions_oldest(&places->writes, view_of(&digest, sizeof digest), false);
+    struct kept_position *kept =
+        subscriptions_oldest(&positions->writes, view_of(&digest, sizeof digest), false);
     if (kept == NULL) {
         return false;
     }
     *out_place = kept->place;
-    forget(places, kept);
+    forget(positions, kept);
     return true;
 }

@@ -18,22 +18,22 @@ enum {
     QUEUE_POSITIONS_MAX = LIMIT_REQUESTS_WAITING, // beyond it, the oldest is dropped
 };
 
-TAILQ_HEAD(kept_places, kept_place);
+TAILQ_HEAD(kept_positions, kept_position);
 
 struct queue_positions {
     struct subscriptions writes; // by the digest of the write
-    struct kept_places kept;     // oldest first
+    struct kept_positions kept;  // oldest first
 };
 
-void queue_positions_init(struct queue_positions *places);
-void queue_positions_fini(struct queue_positions *places);
+void queue_positions_init(struct queue_positions *positions);
+void queue_positions_fini(struct queue_positions *positions);
 
-void queue_positions_keep(struct queue_positions *places,
+void queue_positions_keep(struct queue_positions *positions,
                           const struct command *command,
                           uint64_t place,
                           uint64_t now_ms);
 /* Removes the oldest position kept for this write. Returns false if there is none. */
-bool queue_positions_take(struct queue_positions *places,
+bool queue_positions_take(struct queue_positions *positions,
                           const struct command *command,
                           uint64_t now_ms,
                           uint64_t *out_place);

@@ -15,86 +15,86 @@ struct revision_pin {
     struct awaiter awaiter; // of the warning
 };
 
-void revision_pins_fini(struct revision_pins *holds)
+void revision_pins_fini(struct revision_pins *pins)
 {
-    free(holds->table);
+    free(pins->table);
 }
 
-/* The last hold takes its place. */
-static void end(struct revision_pins *holds, struct revision_pin *hold)
+/* The last pin takes its place. */
+static void end(struct revision_pins *pins, struct revision_pin *pin)
 {
-    responder_notify(holds->responder, &hold->awaiter, CS_NOT_FOUND);
-    *hold = holds->table[--holds->count];
+    responder_notify(pins->responder, &pin->awaiter, CS_NOT_FOUND);
+    *pin = pins->table[--pins->count];
 }
 
 /* NULL: the table is full. */
-static struct revision_pin *find_or_add(struct revision_pins *holds, uint64_t id)
+static struct revision_pin *find_or_add(struct revision_pins *pins, uint64_t id)
 {
-    for (size_t i = 0; i < holds->count; i++) {
-        if (holds->table[i].step.id == id) {
-            return &holds->table[i];
+    for (size_t i = 0; i < pins->count; i++) {
+        if (pins->table[i].step.id == id) {
+            return &pins->table[i];
         }
     }
-    if (holds->count == REVISION_PINS_MAX) {
+    if (pins->count == REVISION_PINS_MAX) {
         return NULL;
     }
-    holds->table =
-        alloc_room(holds->table, holds->count, &holds->capacity, sizeof *holds->table);
-    holds->table[holds->count] = (struct revision_pin){0};
-    return &holds->table[holds->count++];
+    pins->table =
+        alloc_room(pins->table, pins->count, &pins->capacity, sizeof *pins->table);
+    pins->table[pins->count] = (struct revision_pin){0};
+    return &pins->table[pins->count++];
 }
 
-bool revision_pins_note(struct revision_pins *holds,
+bool revision_pins_note(struct revision_pins *pins,
                         uint64_t client,
                         const struct request *request)
 {
     const uint32_t operation = request->command.op.number;
-    struct revision_pin *kept = find_or_add(holds, request->caller.scan.id);
+    struct revision_pin *kept = find_or_add(pins, request->caller.scan.id);
     struct revision_pin unkept = {0};
-    struct revision_pin *hold = kept != NULL ? kept : &unkept;
-    hold->step = request->caller.scan;
-    hold->until_ms = replica_now_ms(holds->replica) + HOLD_IDLE_MS;
+    struct revision_pin *pin = kept != NULL ? kept : &unkept;
+    pin->step = request->caller.scan;
+    pin->until_ms = replica_now_ms(pins->replica) + PIN_IDLE_MS;
     if (operation == OP_READY) {
-        responder_notify(holds->responder, &hold->awaiter, CS_NOT_FOUND);
-        hold->awaiter = (struct awaiter){client, request->ticket, true};
+        responder_notify(pins->responder, &pin->awaiter, CS_NOT_FOUND);
+        pin->awaiter = (struct awaiter){client, request->ticket, true};
     }
     if (kept == NULL) {
-        responder_notify(holds->responder, &hold->awaiter, CS_NOT_FOUND);
+        responder_notify(pins->responder, &pin->awaiter, CS_NOT_FOUND);
     } else if (operation == OP_CANCEL) {
-        end(holds, hold);
+        end(pins, pin);
     }
     return operation == OP_CANCEL || operation == OP_READY;
 }
 
-void revision_pins_flush(struct revision_pins *holds, uint64_t now_ms)
+void revision_pins_flush(struct revision_pins *pins, uint64_t now_ms)
 {
-    if (holds->count == 0 && holds->revision == 0) {
+    if (pins->count == 0 && pins->revision == 0) {
         return;
     }
-    const struct history *history = kv_history(replica_state(holds->replica));
+    const struct history *history = kv_history(replica_state(pins->replica));
     const uint64_t readable = history_oldest_readable(history);
     uint64_t oldest = 0;
     uint64_t rest_bytes = 0;
-    for (size_t i = holds->count; i > 0; i--) {
-        struct revision_pin *hold = &holds->table[i - 1];
-        if (now_ms >= hold->until_ms || hold->step.revision < readable) {
-            end(holds, hold);
+    for (size_t i = pins->count; i > 0; i--) {
+        struct revision_pin *pin = &pins->table[i - 1];
+        if (now_ms >= pin->until_ms || pin->step.revision < readable) {
+            end(pins, pin);
         } else {
-            oldest = oldest == 0 || hold->step.revision < oldest ? hold->step.revision
-                                                                 : oldest;
-            rest_bytes += hold->step.rest_bytes;
+            oldest =
+                oldest == 0 || pin->step.revision < oldest ? pin->step.revision : oldest;
+            rest_bytes += pin->step.rest_bytes;
         }
     }
     const uint64_t used_bytes = minus(history_bytes(history), history->limits.bytes_max);
     const uint64_t room_bytes = memory_room(MEMORY_TRANSFERS);
     const uint64_t usable_bytes =
         (room_bytes < ROOM_BYTES_MAX ? room_bytes : ROOM_BYTES_MAX) + used_bytes;
-    holds->revision = oldest;
-    replica_hold_history(holds->replica, oldest, oldest != 0 ? usable_bytes / 4 * 3 : 0);
+    pins->revision = oldest;
+    replica_hold_history(pins->replica, oldest, oldest != 0 ? usable_bytes / 4 * 3 : 0);
     bool is_time =
         used_bytes > rest_bytes ||
         (rest_bytes < usable_bytes && used_bytes > (usable_bytes - rest_bytes) / 2);
-    for (size_t i = 0; is_time && i < holds->count; i++) {
-        responder_notify(holds->responder, &holds->table[i].awaiter, CS_OK);
+    for (size_t i = 0; is_time && i < pins->count; i++) {
+        responder_notify(pins->responder, &pins->table[i].awaiter, CS_OK);
     }
 }

@@ -4,7 +4,7 @@
  * Each request of such a range names its revision and the size of its unsent rest (api/access.h).
  * The history keeps the oldest of these revisions, beyond its cap as far as the memory budget has
  * room. Once that costs more than buffers for the rests, or soon would leave no room for them, each
- * range gets a warning. It then reads on without waiting for its client, and ends its hold.
+ * range gets a warning. It then reads on without waiting for its client, and ends its pin.
  *
  * Thread: engine only.
  */
@@ -14,8 +14,8 @@
 #include "service/pending/responder.h"
 
 enum {
-    REVISION_PINS_MAX = 4096,      // further ranges depend on the history's own size
-    HOLD_IDLE_MS = 10 * 60 * 1000, // since the range's last request
+    REVISION_PINS_MAX = 4096,     // further ranges depend on the history's own size
+    PIN_IDLE_MS = 10 * 60 * 1000, // since the range's last request
 };
 
 struct revision_pins {
@@ -27,15 +27,15 @@ struct revision_pins {
     uint64_t revision; // that the history keeps; 0: none
 };
 
-void revision_pins_fini(struct revision_pins *holds);
+void revision_pins_fini(struct revision_pins *pins);
 /*
  * Takes note of a request with a scan step. True if that is all: it is a `cancel`, which ends the
- * hold, or a `ready`, whose response is CS_OK as the warning, or else an error at the hold's end.
+ * pin, or a `ready`, whose response is CS_OK as the warning, or else an error at the pin's end.
  */
-bool revision_pins_note(struct revision_pins *holds,
+bool revision_pins_note(struct revision_pins *pins,
                         uint64_t client,
                         const struct request *request);
 /* Call before commands are applied. It needs no tick: the history of an idle node is constant. */
-void revision_pins_flush(struct revision_pins *holds, uint64_t now_ms);
+void revision_pins_flush(struct revision_pins *pins, uint64_t now_ms);
 
 #endif

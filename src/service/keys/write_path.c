@@ -149,8 +149,8 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
 {
     struct long_polls *polls = writes->polls;
     const struct command command = write_item_command(waiter->item);
-    if (!queue_positions_take(&writes->places, &command, replica_now_ms(writes->replica),
-                              &waiter->place)) {
+    if (!queue_positions_take(&writes->positions, &command,
+                              replica_now_ms(writes->replica), &waiter->place)) {
         waiter->place = waiter->id;
     }
     struct kv_obstacle obstacle;
@@ -249,7 +249,7 @@ uint64_t write_path_add(struct write_path *writes,
 static void keep_place(struct write_path *writes, const struct waiter *waiter)
 {
     const struct command command = write_item_command(waiter->item);
-    queue_positions_keep(&writes->places, &command, waiter->place,
+    queue_positions_keep(&writes->positions, &command, waiter->place,
                          replica_now_ms(writes->replica));
 }
 

@@ -24,7 +24,7 @@ struct write_path {
     struct responder *responder;
     struct long_polls *polls;
     struct barrier *barrier;
-    struct queue_positions places;
+    struct queue_positions positions;
     struct pacer pacer;
     struct waiter_list cancelled; // in flight when cancelled; they may come back
     struct write_failure failure;

@@ -9,8 +9,7 @@ enum {
 static struct login *draw(struct login_queue *queue, uint32_t stage)
 {
     queue->draws++;
-    uint64_t number =
-        digest_64(&queue->draws, sizeof queue->draws, queue->guesses.salt[0]);
+    uint64_t number = digest_64(&queue->draws, sizeof queue->draws, queue->cache.salt[0]);
     return queue->stages[stage][number % queue->counts[stage]];
 }
 
@@ -39,10 +38,10 @@ void login_queue_move(struct login_queue *queue,
 }
 
 /* One job of bcrypt answers all queued logins with the same name and password, so they join it. */
-void login_queue_gather(struct login_queue *queue, const struct password_attempt *guess)
+void login_queue_gather(struct login_queue *queue, const struct password_attempt *attempt)
 {
     for (uint32_t i = queue->counts[LOGIN_QUEUED]; i-- > 0;) {
-        if (password_attempt_is_same(&queue->stages[LOGIN_QUEUED][i]->guess, guess)) {
+        if (password_attempt_is_same(&queue->stages[LOGIN_QUEUED][i]->attempt, attempt)) {
             login_queue_move(queue, queue->stages[LOGIN_QUEUED][i], LOGIN_CHECKING);
         }
     }
@@ -59,7 +58,7 @@ struct login *login_queue_choose(struct login_queue *queue, enum login_stage sta
         struct login *login = queue->stages[stage][i];
         uint64_t count = stage == LOGIN_HASHING
                              ? 0
-                             : password_cache_count(&queue->guesses, login->guesser);
+                             : password_cache_count(&queue->cache, login->sender);
         if (count < least || (count == least && login->number < best->number)) {
             best = login;
             least = count;
@@ -71,7 +70,7 @@ struct login *login_queue_choose(struct login_queue *queue, enum login_stage sta
 /* A full queue drops a heavy login, so callers that guess or queue much displace themselves. */
 static uint64_t weigh(const struct login_queue *queue, const struct login *login)
 {
-    return password_cache_count(&queue->guesses, login->guesser) +
+    return password_cache_count(&queue->cache, login->sender) +
            share_weight(&login->share);
 }
 

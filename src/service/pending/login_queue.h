@@ -27,13 +27,13 @@ struct login {
     struct requester from;
     enum login_stage stage;
     uint32_t index; // in that stage
-    struct password_sender guesser;
+    struct password_sender sender;
     struct share share;
     uint64_t number; // rises with each arrival
     struct wait_entry entry;
     uint64_t barrier_id;
-    struct password_attempt guess; // QUEUED and CHECKING
-    uint32_t action;               // HASHING; so are the next two
+    struct password_attempt attempt; // QUEUED and CHECKING
+    uint32_t action;                 // HASHING; so are the next two
     uint32_t generation;
     uint64_t user;
     char password[PASSWORD_BYTES_MAX + 1];
@@ -47,12 +47,12 @@ struct login_job { // of bcrypt
     bool is_running;
     bool is_change; // it makes a hash
     bool is_decoy;  // it stands for the check of an account that does not exist
-    struct password_attempt guess;
+    struct password_attempt attempt;
     uint64_t started_ms;
 };
 
 struct login_queue {
-    struct password_cache guesses;
+    struct password_cache cache;
     struct login *stages[LOGIN_STAGES][LOGINS_MAX];
     uint32_t counts[LOGIN_STAGES];
     uint32_t choices[LOGIN_STAGES];
@@ -69,7 +69,8 @@ void login_queue_move(struct login_queue *queue,
                       enum login_stage stage);
 
 /* Moves the queued logins with this guess to LOGIN_CHECKING. */
-void login_queue_gather(struct login_queue *queue, const struct password_attempt *guess);
+void login_queue_gather(struct login_queue *queue,
+                        const struct password_attempt *attempt);
 
 /*
  * The next of a stage that is not empty: that whose address, connection and name have guessed

@@ -154,11 +154,11 @@ static void write_frames(const struct status_facts *facts, struct cs_buffer *out
     write_by_peer(replica,
                   metric_of(out, "counter", "etcd_network_peer_sent_bytes_total",
                             "Bytes sent to the peer."),
-                  "To", facts->figures->peer_sent_bytes);
+                  "To", facts->stats->peer_sent_bytes);
     write_by_peer(replica,
                   metric_of(out, "counter", "etcd_network_peer_sent_failures_total",
                             "Messages dropped because the peer is unreachable or slow."),
-                  "To", facts->figures->peer_dropped_frames);
+                  "To", facts->stats->peer_dropped_frames);
 }
 
 static void write_contacts(const struct replica *replica, struct cs_buffer *out)

@@ -24,7 +24,7 @@ bool health_add_delay(const struct replica *replica, struct error *out);
 /* Appends the name and the text of each warning, both with a NUL. Returns their number. */
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
-                          const struct security_stats *figures,
+                          const struct security_stats *stats,
                           struct cs_buffer *out);
 
 /* The node also logs these warnings. */

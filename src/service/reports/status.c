@@ -184,7 +184,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
     struct json json = json_over(text);
     json_open_object(&json, NULL);
     write_identity(facts, &json);
-    node_stats_write_status(facts->figures, facts->settings->security, &json);
+    node_stats_write_status(facts->stats, facts->settings->security, &json);
     write_progress(facts->replica, &json);
     write_log(facts, &json);
     write_disk(facts, &json);
@@ -482,7 +482,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_peers_lag(replica, out);
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
     if (facts->settings->security != SERVICE_OPEN) {
-        node_stats_write_metrics(facts->figures, facts->callers, out);
+        node_stats_write_metrics(facts->stats, facts->callers, out);
         metric_write_gauge(out, "consens_requests_without_credential_open",
                            "Watches and waiting requests that have no credential.",
                            facts->anonymous_open);

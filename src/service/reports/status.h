@@ -15,7 +15,7 @@ struct status_facts {
     const struct replica *replica;
     const struct service_settings *settings;
     // These four are filled in only for the operations that need the right `monitor`.
-    const struct security_stats *figures;
+    const struct security_stats *stats;
     const struct overview *overview;
     struct cs_view warnings; // of warnings_collect()
     uint32_t warning_count;

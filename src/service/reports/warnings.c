@@ -314,7 +314,7 @@ static void warn_of_space(const struct replica *replica, struct list *list)
 
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
-                          const struct security_stats *figures,
+                          const struct security_stats *stats,
                           struct cs_buffer *out)
 {
     static const char *const NAMES[] = {"peer_secret", "certificate", "secret",
@@ -330,11 +330,11 @@ uint32_t warnings_collect(const struct replica *replica,
         warn(&list, "tokens", WARNING_TOKENS_IGNORED);
     }
     for (uint32_t i = 0; i < NODE_STATS_WARNINGS; i++) {
-        warn(&list, NAMES[i], figures->warnings[i].text);
+        warn(&list, NAMES[i], stats->warnings[i].text);
     }
     warn_of_space(replica, &list);
     warn(&list, "memory",
-         memory_report_add_warning(figures->usage, &list.next) ? list.next.text : NULL);
+         memory_report_add_warning(stats->usage, &list.next) ? list.next.text : NULL);
     warn(&list, "stopping",
          replica_is_stopping(replica) ? "this node is shutting down" : NULL);
     return list.count;

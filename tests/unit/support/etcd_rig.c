@@ -142,7 +142,7 @@ bool etcd_rig_is_idle(void)
 
 uint64_t etcd_rig_held_revision(void)
 {
-    return etcd_rig.nodes->node[etcd_rig.seat].service->holds.revision;
+    return etcd_rig.nodes->node[etcd_rig.seat].service->pins.revision;
 }
 
 void etcd_rig_use_node(uint32_t seat)
