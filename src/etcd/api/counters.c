@@ -158,11 +158,6 @@ static void write_calls(struct sample *samples, size_t count, struct cs_buffer *
     }
 }
 
-static bool is_hash(const struct etcd_method *method)
-{
-    return method->handler == &etcd_hash_handler;
-}
-
 /* Omits streams, locks and hashes: they take long by nature, and would distort the latency. */
 static void
 write_durations(const struct sample *samples, size_t count, struct cs_buffer *out)
@@ -174,7 +169,7 @@ write_durations(const struct sample *samples, size_t count, struct cs_buffer *ou
     for (const struct sample *sample = samples; sample < samples + count; sample++) {
         const struct etcd_method *method = sample->method;
         if (sample->started > 0 && !method->gives_stream && !method->is_lasting &&
-            !is_hash(method)) {
+            method->handler != &etcd_hash_handler) {
             metric_add_timings(&durations, sample->labels + 1, &sample->timings);
         }
     }
@@ -190,7 +185,7 @@ static void write_special(const struct sample *sample, struct cs_buffer *out)
         }
         metric_write_untyped(out, "etcd_debugging_mvcc_watch_stream_total",
                              "Number of open watch streams.", open_count);
-    } else if (is_hash(sample->method)) {
+    } else if (sample->method->handler == &etcd_hash_handler) {
         struct metric durations =
             metric_of(out, "histogram",
                       sample->method->request == &pb__empty__descriptor

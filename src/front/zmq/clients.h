@@ -62,7 +62,6 @@ struct client_load {         // of one client, or of all
     uint64_t response_bytes; // packed responses of incomplete batches
 };
 
-struct call;
 RB_HEAD(waiting_calls, call);
 
 struct client {

@@ -18,8 +18,6 @@
 
 enum { UNDO_RETRY_MS = 100 };
 
-struct undo_entry;
-
 RB_HEAD(undo_index, undo_id);
 TAILQ_HEAD(undo_queue, undo_entry);
 

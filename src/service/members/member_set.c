@@ -12,10 +12,15 @@ uint32_t member_set_of_members(const struct replica *replica)
     return named;
 }
 
-uint32_t member_set_of_unheard(const struct replica *replica)
+uint32_t member_set_of_peers(const struct replica *replica)
 {
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
-    return member_set_of_members(replica) & ~replica_view(replica)->heard_mask & ~own;
+    return member_set_of_members(replica) & ~own;
+}
+
+uint32_t member_set_of_unheard(const struct replica *replica)
+{
+    return member_set_of_peers(replica) & ~replica_view(replica)->heard_mask;
 }
 
 uint32_t member_set_find(const struct replica *replica, struct cs_view name)

@@ -28,6 +28,8 @@ static inline uint32_t member_set_next(uint32_t seats, uint32_t seat)
 
 /* The members whose names are known. A joining node may lack some until a member responds. */
 uint32_t member_set_of_members(const struct replica *replica);
+/* The same without this node. */
+uint32_t member_set_of_peers(const struct replica *replica);
 /* The members that are unreachable from this node. */
 uint32_t member_set_of_unheard(const struct replica *replica);
 /* NO_SEAT: no member has this name. */

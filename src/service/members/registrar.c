@@ -101,8 +101,7 @@ static void found(struct registrar *registrar)
     struct entry_change change = {.kind = ENTRY_FOUND,
                                   .count = 1,
                                   .entries = {make_own_entry(registrar)}};
-    uint32_t own = 1u << replica_settings_of(replica)->core.seat;
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica) & ~own)
+    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
     {
         const struct card *card = replica_card(replica, seat);
         find_listed(view_of_text(registrar->settings->initial_cluster), card->name,

@@ -121,18 +121,12 @@ static void write_leases(const struct status_facts *facts, struct cs_buffer *out
 
 /* ---- peers ---- */
 
-static uint32_t seats_of_peers(const struct replica *replica)
-{
-    return member_set_of_members(replica) &
-           ~(1u << replica_settings_of(replica)->core.seat);
-}
-
 static void write_by_peer(const struct replica *replica,
                           struct metric metric,
                           const char *label,
                           const uint64_t values[PAXOS_MEMBERS_MAX])
 {
-    MEMBER_SET_FOREACH(seat, seats_of_peers(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{label, id.digits}, {0}};
@@ -166,7 +160,7 @@ static void write_contacts(const struct replica *replica, struct cs_buffer *out)
     const struct id_text own = id_of(replica, replica_own_name(replica));
     struct metric active = metric_of(out, "gauge", "etcd_network_active_peers",
                                      "1 if this node is in contact with the peer.");
-    MEMBER_SET_FOREACH(seat, seats_of_peers(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{"Local", own.digits},
@@ -182,7 +176,7 @@ static void write_round_trips(const struct replica *replica, struct cs_buffer *o
         metric_of(out, "histogram", "etcd_network_peer_round_trip_time_seconds",
                   "Time from a heartbeat to the peer's reply.");
     trips.has_alert_bound = true;
-    MEMBER_SET_FOREACH(seat, seats_of_peers(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
     {
         const struct id_text id = id_of(replica, replica_name(replica, seat));
         const struct metric_label labels[] = {{"To", id.digits}, {0}};

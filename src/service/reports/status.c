@@ -400,30 +400,25 @@ static void write_memberships(const struct replica *replica, struct cs_buffer *o
 
 static void write_peers(const struct replica *replica, struct cs_buffer *out)
 {
-    const struct replica_settings *settings = replica_settings_of(replica);
     struct metric heard = metric_of(out, "gauge", "consens_peer_heard",
                                     "1 if this node is in contact with the peer.");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
     {
         const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
-        if (seat != settings->core.seat) {
-            metric_add(&heard, peer, is_heard(replica, seat));
-        }
+        metric_add(&heard, peer, is_heard(replica, seat));
     }
 }
 
 static void write_peers_lag(const struct replica *replica, struct cs_buffer *out)
 {
-    const struct replica_settings *settings = replica_settings_of(replica);
     struct metric lag =
         metric_of(out, "gauge", "consens_peer_lag_slots",
                   "Number of committed slots that the peer lacks, as last reported.");
-    MEMBER_SET_FOREACH(seat, member_set_of_members(replica))
+    MEMBER_SET_FOREACH(seat, member_set_of_peers(replica))
     {
         const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-        bool is_known = member.is_known && !member.is_guest && member.has_behind;
-        if (seat != settings->core.seat && is_known) {
+        if (member.is_known && !member.is_guest && member.has_behind) {
             metric_add(&lag, peer, member.behind);
         }
     }
