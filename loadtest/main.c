@@ -1,7 +1,7 @@
 /*
  * loadtest: measures a store's throughput and latency, and checks its linearizability.
  */
-#include "fs/files.h"
+#include "base/plain_files.h"
 #include "loadtest/cluster/cluster.h"
 #include "loadtest/cluster/nemesis.h"
 #include "loadtest/command_line.h"

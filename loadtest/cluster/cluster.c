@@ -3,7 +3,7 @@
 #include "loadtest/cluster/cluster.h"
 
 #include "base/check.h"
-#include "fs/files.h"
+#include "base/plain_files.h"
 #include "loadtest/drivers/security.h"
 #include "loadtest/drivers/tls.h"
 #include "loadtest/now.h"

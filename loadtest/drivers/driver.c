@@ -1,7 +1,7 @@
 #include "loadtest/drivers/driver.h"
 
+#include "base/plain_files.h"
 #include "base/text.h"
-#include "fs/files.h"
 
 #include <stdio.h>
 

@@ -1,5 +1,6 @@
 #include "loadtest/drivers/protobuf.h"
 
+#include "base/varint.h"
 #include "etcd/proto/message.h"
 #include "loadtest/drivers/message.h"
 
@@ -76,27 +77,14 @@ const char *protobuf_pack_watch(const char *prefix, struct cs_buffer *out)
     return "/etcdserverpb.Watch/Watch";
 }
 
-static bool take_varint(struct cs_view *rest, uint64_t *out_number)
-{
-    *out_number = 0;
-    for (uint32_t shift = 0; shift < 64 && rest->bytes > 0; shift += 7) {
-        uint8_t byte = *rest->data++;
-        rest->bytes--;
-        *out_number |= (uint64_t)(byte & 127) << shift;
-        if (byte < 128) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Removes the fields up to and including the next `wanted` one. A malformed field stays. */
 static bool take_field(struct cs_view *message, uint64_t wanted, struct field *out_field)
 {
     struct cs_view rest = *message;
     uint64_t tag = 0;
     uint64_t number = 0;
-    while (take_varint(&rest, &tag) && take_varint(&rest, &number)) {
+    while (varint_take(&rest, VARINT_64_BYTES, &tag) &&
+           varint_take(&rest, VARINT_64_BYTES, &number)) {
         bool has_bytes = (tag & 7) == WIRE_BYTES;
         if (has_bytes ? number > rest.bytes : (tag & 7) != 0) {
             return false;

@@ -1,10 +1,10 @@
 #include "loadtest/drivers/security.h"
 
 #include "base/hex.h"
+#include "base/plain_files.h"
 #include "client/client.h"
 #include "config/environment.h"
 #include "crypto/authority.h"
-#include "fs/files.h"
 #include "loadtest/drivers/tls.h"
 
 #include <errno.h>
