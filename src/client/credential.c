@@ -9,8 +9,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <zmq.h>
 #include <unistd.h>
+#include <zmq.h>
 
 enum { CA_FILE_BYTES_MAX = 1024 * 1024 }; // a system's whole trust store fits
 
