@@ -4,7 +4,8 @@
 
 unpack() { # ARCHIVE: into $work; of the zeros that files are prepared with, none is written
     tar -C "$work" --no-same-owner -xJf "$1" --to-command='mkdir -p "${TAR_FILENAME%/*}" &&
-        dd of="$TAR_FILENAME" bs=64K iflag=fullblock conv=sparse status=none'
+        dd of="$TAR_FILENAME" bs=64K iflag=fullblock conv=sparse status=none &&
+        if [ "$TAR_SIZE" -gt 0 ]; then fallocate -xl "$TAR_SIZE" "$TAR_FILENAME"; fi' # a node would refill a sparse log
 }
 
 grow() {
