@@ -65,7 +65,7 @@ answers 'too few arguments are 2' 2 '' put mykey
 answers 'a file that is not there is 2' 2 '' put mykey @/nonexistent
 answers 'a time-out of no sense is 2' 2 '' get mykey --timeout 5
 answers 'two conditions are 2' 2 '' put mykey v --if-absent --if-exists
-answers 'endpoints of no sense are 2' 2 '' get mykey --endpoints localhost:1
+answers 'endpoints of no sense are 2' 2 '' get mykey --endpoints ftp://localhost:1
 answers 'if-absent of what is there is 3' 3 '' put mykey v --if-absent
 answers 'if-exists of what is not there is 3' 3 '' put nothing v --if-exists
 run get mykey --json
