@@ -90,16 +90,19 @@ static bool awaits_entries(const struct replica *replica)
 }
 
 /*
- * The seat of a leader that works but does not serve this follower, or NO_SEAT. Hearing it is not
+ * The seat of a leader that works but does not serve this node, or NO_SEAT. Hearing it is not
  * enough: heartbeats have their own connection, and may pass while entries or writes do not.
  */
 static uint32_t find_missed_leader(const struct replica *replica)
 {
     const struct paxos_view *view = &replica->view;
-    if (view->role != PAXOS_FOLLOWER) {
+    // Heartbeats name the successor, but only a Nack or its Prepare ends this node's ballot.
+    bool is_outbid = (view->role == PAXOS_PREPARING || view->role == PAXOS_LEADER) &&
+                     paxos_ballot_compare(view->leader, view->promised) > 0;
+    if (view->role != PAXOS_FOLLOWER && !is_outbid) {
         return NO_SEAT;
     }
-    if (view->leader_seat == NO_SEAT) {
+    if (view->leader_seat == NO_SEAT || is_outbid) {
         return paxos_leader_of_peers(replica->core);
     }
     bool is_unfed =

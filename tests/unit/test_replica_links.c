@@ -1,114 +1,6 @@
-/* A follower with a bad link or disk: it serves its clients, or lets them go (H4). */
-#include "paxos/core.h"
-#include "replica/internal.h"
-#include "service/state.h"
-#include "unit/support/nodes.h"
+/* A node with a bad link: it serves its clients, or lets them go (H4). */
+#include "unit/support/links_rig.h"
 #include "wire/txn.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-enum { LARGE_BYTES = 3000, PACKET_BYTES = 1400, TIMEOUT_MS = 7000 };
-
-static struct {
-    struct nodes *nodes;
-    uint32_t leader;
-    uint32_t follower;
-    uint32_t other;
-    bool is_cut;         // the link between the follower and the leader, both ways
-    bool loses_forwards; // of the follower
-    bool loses_markers;  // which take the same connection
-    size_t bytes_max;    // larger frames from and to the follower are lost; 0: no limit
-    bool has_sound_link; // that limit spares the link to the other follower
-    bool is_blocked;     // by a lost test frame: the marker behind it is lost too
-    uint32_t large_forwards;
-    struct cs_buffer lost; // the first FORWARD frame that was lost
-} rig;
-
-static bool is_marker(const struct nodes_frame *frame)
-{
-    static struct wire_frame unpacked;
-    return frame->kind == WIRE_CORE &&
-           wire_unpack(view_of_buffer(&frame->bytes), &unpacked) == WIRE_OK &&
-           unpacked.core.type == PAXOS_HEARTBEAT && !paxos_is_urgent(&unpacked.core);
-}
-
-static bool passes(void *context, const struct nodes_frame *frame)
-{
-    (void)context;
-    bool is_follower = frame->from == rig.follower || frame->to == rig.follower;
-    bool is_leader = frame->from == rig.leader || frame->to == rig.leader;
-    bool is_forward = frame->kind == WIRE_FORWARD;
-    bool is_lost =
-        rig.is_blocked || (rig.is_cut && is_follower && is_leader) ||
-        (rig.loses_forwards && is_forward) || (rig.loses_markers && is_marker(frame)) ||
-        (rig.bytes_max > 0 && is_follower && (is_leader || !rig.has_sound_link) &&
-         frame->bytes.bytes > rig.bytes_max);
-    rig.is_blocked = is_lost && frame->kind == WIRE_REFUSED;
-    rig.large_forwards += is_forward && frame->bytes.bytes > PACKET_BYTES;
-    if (is_lost && is_forward && rig.lost.bytes == 0) {
-        buffer_append(&rig.lost, frame->bytes.data, frame->bytes.bytes);
-    }
-    return !is_lost;
-}
-
-static int set_up(void **state)
-{
-    (void)state;
-    memset(&rig, 0, sizeof rig);
-    rig.nodes = nodes_new(3);
-    rig.leader = nodes_run_until_led(rig.nodes);
-    rig.follower = (rig.leader + 1) % 3;
-    rig.other = (rig.leader + 2) % 3;
-    nodes_run(rig.nodes, 300);
-    rig.nodes->filter = passes;
-    return 0;
-}
-
-static int tear_down(void **state)
-{
-    (void)state;
-    nodes_free(&rig.nodes);
-    buffer_fini(&rig.lost);
-    return 0;
-}
-
-static uint64_t send_to(uint32_t seat, struct request request)
-{
-    request.ticket = ++rig.nodes->last_ticket;
-    request.timeout_ms = request.timeout_ms != 0 ? request.timeout_ms : TIMEOUT_MS;
-    nodes_request(rig.nodes, seat, &request);
-    nodes_flush(rig.nodes, seat);
-    return request.ticket;
-}
-
-static struct request put_of(size_t bytes)
-{
-    static const uint8_t value[LARGE_BYTES];
-    return (struct request){.command.op = {.number = OP_PUT,
-                                           .key = view_of_text("k"),
-                                           .value = view_of(value, bytes)}};
-}
-
-static struct request get_of(uint32_t consistency)
-{
-    return (struct request){.command.op = {.number = OP_GET, .key = view_of_text("k")},
-                            .consistency = consistency};
-}
-
-static enum cs_status await(uint64_t ticket, uint64_t ms)
-{
-    return nodes_await(rig.nodes, ticket, ms)->reply.result.status;
-}
-
-static uint64_t count_writes(void)
-{
-    nodes_run(rig.nodes, 1000);
-    return kv_revision(replica_state(rig.nodes->node[rig.other].replica));
-}
 
 /* ---- a follower that is cut off ---- */
 
@@ -193,6 +85,43 @@ static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void *
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_UPDATED);
 }
 
+/* The follower gets only what the connection of the heartbeats carries, and nothing while cut. */
+static bool passes_urgent(void *context, const struct nodes_frame *frame)
+{
+    static struct wire_frame unpacked;
+    (void)context;
+    if (rig.is_cut) {
+        return frame->to != rig.follower && frame->from != rig.follower;
+    }
+    return frame->to != rig.follower ||
+           (frame->kind == WIRE_CORE &&
+            wire_unpack(view_of_buffer(&frame->bytes), &unpacked) == WIRE_OK &&
+            paxos_is_urgent(&unpacked.core));
+}
+
+static void a_deposed_leader_that_gets_only_heartbeats_refuses_within_2_s(void **state)
+{
+    (void)state;
+    rig.follower = rig.leader;
+    rig.nodes->filter = passes_urgent;
+    rig.is_cut = true;
+    nodes_run(rig.nodes, 1000);
+    assert_int_equal(await(send_to(rig.other, put_of(1)), 100), CS_CREATED);
+    rig.is_cut = false;
+    nodes_run(rig.nodes, 2000);
+    assert_int_equal(replica_view(rig.nodes->node[rig.leader].replica)->role,
+                     PAXOS_LEADER);
+    const struct nodes_answer *answer =
+        nodes_await(rig.nodes, send_to(rig.leader, put_of(1)), 1);
+    assert_int_equal(answer->reply.result.status, CS_NO_LEADER);
+    assert_non_null(strstr((const char *)answer->value.data, "use another node"));
+
+    rig.nodes->filter = passes;
+    nodes_run(rig.nodes, 1000);
+    assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_UPDATED);
+    assert_int_equal(count_writes(), 2);
+}
+
 static void requests_wait_through_a_slow_failover(void **state)
 {
     (void)state;
@@ -208,145 +137,6 @@ static void requests_wait_through_a_slow_failover(void **state)
     rig.nodes->node[rig.other].is_disk_held = false;
     assert_int_equal(await(put, 3000), CS_CREATED);
     assert_in_set(await(get, 3000), ((LargestIntegralType[]){CS_OK, CS_NOT_FOUND}), 2);
-}
-
-/* ---- full and stuck disks ---- */
-
-static struct replica *replica_at(uint32_t seat)
-{
-    return rig.nodes->node[seat].replica;
-}
-
-/* As on a server, small entries then reach the limit of their number first. */
-static void enlarge_rings(void)
-{
-    for (uint32_t seat = 0; seat < 3; seat++) {
-        replica_at(seat)->core->settings.ring_bytes = LIMIT_RING_BYTES;
-    }
-}
-
-static void fill_disk(uint32_t seat)
-{
-    enlarge_rings();
-    replica_on_space(replica_at(seat), "it is full");
-}
-
-static void expect(uint64_t ticket, enum cs_status status, const char *text)
-{
-    const struct nodes_answer *answer = nodes_await(rig.nodes, ticket, 10);
-    assert_int_equal(answer->reply.result.status, status);
-    assert_non_null(strstr((const char *)answer->value.data, text));
-}
-
-static void a_full_follower_serves_until_it_lets_all_clients_go(void **state)
-{
-    (void)state;
-    struct request lock = put_of(1);
-    lock.command.condition = COMMAND_IF_ABSENT;
-    lock.wait_ms = 60000;
-    fill_disk(rig.follower);
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_CREATED);
-    uint64_t waiter = send_to(rig.follower, lock);
-    nodes_run(rig.nodes, 200);
-    assert_true(health_is_ready(replica_at(rig.follower)));
-
-    rig.nodes->node[rig.follower].is_disk_held = true;
-    uint64_t served = 0;
-    while (await(send_to(rig.follower, put_of(1)), 2000) == CS_UPDATED) {
-        assert_true(++served < 64);
-    }
-    assert_true(served >= 30);
-    expect(send_to(rig.follower, put_of(1)), CS_NO_LEADER, "its disk is full");
-    expect(send_to(rig.follower, get_of(REQUEST_LINEARIZABLE)), CS_NO_LEADER, "is full");
-    expect(waiter, CS_NO_LEADER, "use another node");
-    assert_int_equal(await(send_to(rig.follower, get_of(REQUEST_LOCAL)), 1), CS_OK);
-    assert_false(health_is_ready(replica_at(rig.follower)));
-
-    rig.nodes->node[rig.follower].is_disk_held = false;
-    replica_on_space(replica_at(rig.follower), NULL);
-    assert_int_equal(count_writes(), 1 + served);
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_UPDATED);
-}
-
-static void a_follower_lets_its_clients_go_once_its_disk_counts_as_stuck(void **state)
-{
-    (void)state;
-    rig.nodes->node[rig.follower].is_disk_held = true;
-    for (int i = 0; i < 70; i++) {
-        (void)send_to(rig.leader, put_of(1));
-        nodes_run(rig.nodes, 40);
-        assert_false(replica_is_cut_off(replica_at(rig.follower)));
-    }
-    nodes_run(rig.nodes, 400);
-    expect(send_to(rig.follower, put_of(1)), CS_NO_LEADER, "its disk is stuck");
-}
-
-static void a_full_replica_lets_go_of_clients_that_wait_for_its_start(void **state)
-{
-    (void)state;
-    enum { REPLICA = 3 };
-    assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_CREATED);
-    rig.nodes->is_replica = true;
-    nodes_join(rig.nodes, REPLICA, 1);
-    nodes_run(rig.nodes, 3000);
-    assert_int_equal(await(send_to(REPLICA, put_of(1)), 100), CS_UPDATED);
-    fill_disk(rig.follower);
-    fill_disk(REPLICA);
-    rig.nodes->node[REPLICA].is_disk_held = true;
-    nodes_run(rig.nodes, 200);
-    for (int i = 0; i < 40; i++) {
-        assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_UPDATED);
-    }
-    expect(send_to(REPLICA, put_of(1)), CS_NO_LEADER, "its disk is full");
-
-    struct request get = get_of(REQUEST_LINEARIZABLE);
-    get.is_etcd = true;
-    rig.nodes->node[REPLICA].service->settings.etcd_url = "http://a:1";
-    assert_int_equal(await(send_to(REPLICA, get), 200), CS_NO_LEADER);
-}
-
-static void a_full_leader_hands_over_without_a_refusal(void **state)
-{
-    (void)state;
-    fill_disk(rig.leader);
-    assert_int_equal(await(send_to(rig.leader, put_of(1)), 500), CS_CREATED);
-    for (uint32_t i = 0; i < 100; i++) {
-        assert_int_equal(await(send_to(i % 3, put_of(1)), 500), CS_UPDATED);
-    }
-    assert_int_equal(replica_view(replica_at(rig.leader))->role, PAXOS_FOLLOWER);
-}
-
-static void a_full_leader_refuses_values_after_a_failed_handover(void **state)
-{
-    (void)state;
-    handover_pause(replica_at(rig.leader)->core);
-    fill_disk(rig.leader);
-    expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "the leader rejects");
-}
-
-static void a_full_majority_keeps_its_last_space_for_deletes(void **state)
-{
-    (void)state;
-    assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_CREATED);
-    fill_disk(rig.follower);
-    fill_disk(rig.other);
-    nodes_run(rig.nodes, 200);
-    expect(send_to(rig.leader, put_of(1)), CS_DISK_FULL, "every quorum has a full disk");
-    expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "it is full");
-    assert_int_equal(await(nodes_delete(rig.nodes, rig.follower, "k"), 100), CS_DELETED);
-    replica_on_space(replica_at(rig.other), NULL);
-    nodes_run(rig.nodes, 200);
-    assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_CREATED);
-}
-
-static void a_refusal_for_space_names_the_node_that_is_down(void **state)
-{
-    (void)state;
-    fill_disk(rig.follower);
-    fill_disk(rig.leader);
-    nodes_kill(rig.nodes, rig.other);
-    nodes_run(rig.nodes, 2000);
-    expect(send_to(rig.leader, put_of(1)), CS_DISK_FULL, "or bring back n");
 }
 
 /* ---- lost frames ---- */
@@ -613,14 +403,8 @@ int main(void)
         TEST(a_follower_refuses_while_heartbeats_pass_but_no_entries),
         TEST(heartbeats_that_return_without_entries_do_not_restart_the_wait),
         TEST(a_follower_refuses_while_only_its_heartbeats_have_reconnected),
+        TEST(a_deposed_leader_that_gets_only_heartbeats_refuses_within_2_s),
         TEST(requests_wait_through_a_slow_failover),
-        TEST(a_full_follower_serves_until_it_lets_all_clients_go),
-        TEST(a_follower_lets_its_clients_go_once_its_disk_counts_as_stuck),
-        TEST(a_full_replica_lets_go_of_clients_that_wait_for_its_start),
-        TEST(a_full_leader_hands_over_without_a_refusal),
-        TEST(a_full_leader_refuses_values_after_a_failed_handover),
-        TEST(a_full_majority_keeps_its_last_space_for_deletes),
-        TEST(a_refusal_for_space_names_the_node_that_is_down),
         TEST(a_lone_lost_write_is_applied_once_when_the_link_returns),
         TEST(a_later_write_settles_the_lost_ones_before_it),
         TEST(a_write_that_timed_out_still_settles_the_lost_ones),

@@ -347,9 +347,9 @@ static void add_no_leader(const struct replica *replica, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);
     const char *own = replica_own_name(replica);
-    uint32_t leader = replica_is_cut_off(replica)
-                          ? replica_liveness_of(replica)->missed_leader
-                          : view->leader_seat;
+    bool is_cut_off = replica_is_cut_off(replica);
+    uint32_t leader =
+        is_cut_off ? replica_liveness_of(replica)->missed_leader : view->leader_seat;
     if (paxos_is_held_by_disk(replica_core(replica))) {
         bool is_full = replica_storage_of(replica).space_error != NULL;
         error_add(
@@ -358,7 +358,8 @@ static void add_no_leader(const struct replica *replica, struct error *out)
             "applied; use another node, and %s that disk. Local reads "
             "(consistency=local) still work, and renewals if a quorum stores writes",
             own, is_full ? "full" : "stuck", is_full ? "free space on" : "check");
-    } else if (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX) {
+    } else if (is_cut_off ||
+               (view->role == PAXOS_FOLLOWER && leader != PAXOS_MEMBERS_MAX)) {
         error_add(
             out,
             "the link between %s and the leader %s is down, too slow, or loses large "
