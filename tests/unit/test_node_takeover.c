@@ -118,6 +118,25 @@ static void a_directory_that_may_lack_writes_is_refused(void **state)
     assert_int_equal(etcd.log.missing_index, 2);
 }
 
+static void an_unreadable_file_of_members_is_not_called_damaged(void **state)
+{
+    (void)state;
+    const char *path = "member/snap/0000000000000001-0000000000000001.snap";
+    write_etcd(1);
+    raft_file_print(&file, RAFT_FILE_SNAPSHOT, "1=1 2=1");
+    raft_file_print(&file, RAFT_FILE_STATE, "1=1 3=1");
+    write_file(SEGMENT(0), view_of_buffer(&file.bytes));
+    assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
+    assert_non_null(strstr(error.text, "is missing"));
+    assert_int_equal(mkdir(path, 0700), 0); // so that reading fails, also for root
+    assert_int_equal(try_to_open(), ETCD_INACCESSIBLE);
+    assert_null(strstr(error.text, "replace"));
+    assert_int_equal(rmdir(path), 0);
+    write_file(path, view_of_text("other"));
+    assert_int_equal(try_to_open(), ETCD_INCOMPLETE);
+    assert_non_null(strstr(error.text, "is damaged"));
+}
+
 static void etcd_does_not_use_the_files_unnoticed(void **state)
 {
     (void)state;
@@ -180,6 +199,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_directory_that_may_lack_writes_is_refused),
+        TEST(an_unreadable_file_of_members_is_not_called_damaged),
         TEST(etcd_does_not_use_the_files_unnoticed),
         TEST(the_founders_meet_each_quorum_of_etcd),
         TEST(closing_keeps_the_files_of_each_takeover),

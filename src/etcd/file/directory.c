@@ -272,38 +272,40 @@ static enum etcd_opening compare_indexes(struct etcd_directory *directory,
 /* ---- the members ---- */
 
 /* The WAL of etcd 3.4 only names the file that has a snapshot's members. */
-static bool read_snap(struct etcd_directory *directory, struct error *out_error)
+static enum etcd_opening read_snap(struct etcd_directory *directory,
+                                   struct error *out_error)
 {
     struct raft_snapshot *snapshot = &directory->log.snapshot;
+    if (snapshot->index == 0 || snapshot->members.bytes > 0) {
+        return ETCD_OPENED;
+    }
     char name[FILES_NAME_BYTES];
     (void)snprintf(name, sizeof name, "%016llx-%016llx.snap",
                    (unsigned long long)snapshot->term,
                    (unsigned long long)snapshot->index);
-    FILE *file = fopen(path_of(directory->snap_path, name).text, "re");
-    if (file == NULL) {
-        return error_set(out_error, "%s cannot be read: %s", name,
-                         files_strerror(errno).text);
-    }
+    const struct path path = path_of(directory->snap_path, name);
     struct cs_buffer content = {0};
-    for (size_t got = 1; got > 0 && content.bytes < SNAP_BYTES_MAX;) {
-        got = fread(buffer_reserve(&content, BUFSIZ), 1, BUFSIZ, file);
-        content.bytes += got;
-    }
-    (void)fclose(file);
+    int error = files_load(path.text, 0, SNAP_BYTES_MAX, &content);
     struct cs_view members = etcd_members_of_snap(view_of_buffer(&content));
     buffer_append(&snapshot->members, members.data, members.bytes);
     buffer_fini(&content);
-    return members.bytes > 0 || error_set(out_error, "%s is damaged", name);
+    if (error != 0 && error != ENOENT) {
+        errno = error;
+        return fail_to_read(path.text, out_error);
+    }
+    if (members.bytes == 0) {
+        (void)error_set(out_error, "%s, which has etcd's members, is %s. " REPLACE_ADVICE,
+                        path.text, error == ENOENT ? "missing" : "damaged");
+        return ETCD_INCOMPLETE;
+    }
+    return ETCD_OPENED;
 }
 
 static enum etcd_opening read_members(struct etcd_directory *directory,
                                       struct error *out_error)
 {
-    const struct raft_snapshot *snapshot = &directory->log.snapshot;
     struct error why;
-    bool needs_file = snapshot->index > 0 && snapshot->members.bytes == 0;
-    if ((!needs_file || read_snap(directory, &why)) &&
-        etcd_members_read(&directory->bolt, &directory->log, &directory->members, &why)) {
+    if (etcd_members_read(&directory->bolt, &directory->log, &directory->members, &why)) {
         return ETCD_OPENED;
     }
     (void)error_set(out_error,
@@ -322,6 +324,7 @@ enum etcd_opening etcd_directory_open(struct etcd_directory *directory,
     enum etcd_opening result = open_database(directory, out_error);
     result = result == ETCD_OPENED ? scan_wal(directory, out_error) : result;
     result = result == ETCD_OPENED ? compare_indexes(directory, out_error) : result;
+    result = result == ETCD_OPENED ? read_snap(directory, out_error) : result;
     return result == ETCD_OPENED ? read_members(directory, out_error) : result;
 }
 
