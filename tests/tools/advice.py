@@ -22,12 +22,16 @@ DISCARDS = re.compile(
     | \b(run|see|use)\ `?consens\ recover\b | \bwith\ (--adopt|--force|CONSENS_RECOVER)""", re.I | re.X)
 
 
-def find_messages(path):
+def find_strings(path):
     """Yields the line and the text of each string in a C file."""
     source = path.read_text(encoding="utf-8")
     for token in TOKEN.finditer(source):
-        if token[1] and token[1].count(" ") > 2:
+        if token[1]:
             yield source.count("\n", 0, token.start()) + 1, re.sub(r'"[\s\\]*"', "", token[1])
+
+
+def find_messages(path):
+    return ((line, text) for line, text in find_strings(path) if text.count(" ") > 2)
 
 
 @functools.cache

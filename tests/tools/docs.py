@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from advice import TOKEN
+from advice import find_strings
 
 ROOT = Path(__file__).resolve().parents[2]
 README_LINES_MAX = 130
@@ -109,8 +109,7 @@ def check_index():
 
 def check_messages():
     """Readers search troubleshooting.md for a message, so its first column must quote the source."""
-    strings = "\n".join(re.sub(r'"[\s\\]*"', "", token[1]) for path in Path("src").rglob("*.[ch]")
-                        for token in TOKEN.finditer(path.read_text(encoding="utf-8")) if token[1])
+    strings = "\n".join(text for path in Path("src").rglob("*.[ch]") for _, text in find_strings(path))
     page = DOCS / "troubleshooting.md"
     for number, line in read_prose(page):
         for words in re.findall(r"`([^`]+)`", line.split("|")[1]) if line.startswith("|") else []:
