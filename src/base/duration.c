@@ -66,8 +66,7 @@ bool duration_parse_ns(struct cs_view text, uint64_t *out_ns)
 
 void duration_append(struct cs_buffer *out, uint64_t duration_ms)
 {
-    // "ms" leaves no remainder, so the smaller units are never reached.
-    for (size_t i = sizeof UNITS / sizeof UNITS[0] - 1; duration_ms > 0; i--) {
+    for (size_t i = sizeof UNITS / sizeof UNITS[0] - 1; UNITS[i].ns >= NS_PER_MS; i--) {
         const uint64_t unit_ms = UNITS[i].ns / NS_PER_MS;
         if (duration_ms >= unit_ms) {
             text_append_u64(out, duration_ms / unit_ms);

@@ -341,7 +341,7 @@ static void take_name(struct peer *peer, const char *response, int bytes)
             log_up(peer);
         }
     } else if (!is_expected) {
-        struct error meaning;
+        struct error meaning = {0};
         (void)error_set(&meaning, "this address answers as %s, not %s", name, peer->name);
         note_stranger(peer, meaning.text);
     }

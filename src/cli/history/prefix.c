@@ -128,11 +128,10 @@ static void explain_groups(const struct history_walk *walk)
                 is_exact ? "" : "the last backup ", write->revision,
                 write->time_s != 0 ? local_time_format(write->time_s).text
                                    : "time unknown");
-            hints_print(walk->remote,
-                        is_exact ? (struct hint){.revision = write->revision - 1}
-                                 : (struct hint){.backup = HINTS_BACKUP_DIRECTORY,
-                                                 .time_s = write->time_s,
-                                                 .revision = write->revision - 1});
+            const struct hint hint = {.backup = is_exact ? NULL : HINTS_BACKUP_DIRECTORY,
+                                      .time_s = is_exact ? 0 : write->time_s,
+                                      .revision = write->revision - 1};
+            hints_print(walk->remote, hint);
         }
     }
     if (walk->write_count > count && walk->start == walk->oldest) {

@@ -71,11 +71,11 @@ void hints_note_program(const char *path)
     FILE *out = fmemopen(program, sizeof program, "w+");
     CHECK(out != NULL);
     char command[ENVIRONMENT_TEXT_BYTES] = "";
-    char user[ENVIRONMENT_TEXT_BYTES];
     (void)environment_read("SUDO_COMMAND", command);
     command[strcspn(command, " ")] = '\0';
     // GNU's basename() has no state. NOLINTNEXTLINE(concurrency-mt-unsafe)
     if (strcmp(basename(command), basename(path)) == 0) {
+        char user[ENVIRONMENT_TEXT_BYTES];
         print_word(out, "sudo");
         print_option(out, "-u", geteuid() != 0 ? environment_read("USER", user) : NULL);
     }

@@ -66,7 +66,7 @@ int disk_facts_take_disk(struct disk_facts *found, const struct files *files)
     bool *facts = found->peer_facts.start.facts;
     struct datadir_listing listing;
     struct superblock superblock;
-    struct error note;
+    struct error note = {0};
     char why[HALTED_BYTES];
     int error = datadir_list(files, &listing);
     found->kept = datadir_find_kept(files);
@@ -104,7 +104,7 @@ int disk_facts_note(struct disk_facts *found,
 {
     struct peer_facts *peer_facts = &found->peer_facts;
     enum start_action action = plan->action;
-    struct error note;
+    struct error note = {0};
     if (action == DO_YIELD && plan->reason == WHY_REPLACED) {
         (void)error_set(&note, "%s %s", field_format_id(peer_facts->cluster_id).text,
                         field_format_id(peer_facts->other).text);

@@ -49,7 +49,7 @@ void takeover_rank_describe(struct takeover *takeover, struct kv *kv, bool is_wh
  */
 struct error takeover_rank_format_note(const struct takeover *takeover, bool is_fetched)
 {
-    struct error note;
+    struct error note = {0};
     (void)error_set(&note, "member %llx, data %016llx%016llx\n",
                     (unsigned long long)takeover->etcd.log.member_id,
                     (unsigned long long)takeover->data.high,

@@ -92,7 +92,7 @@ static void write_peer(const struct overview *overview, uint32_t seat, struct js
     const struct replica *replica = overview->replica;
     const char *release = overview->reports[seat].release;
     const char *own = overview->reports[replica_settings_of(replica)->core.seat].release;
-    struct error text;
+    struct error text = {0};
     if (mask_has(overview->unready | overview->warning, seat)) {
         explain_trouble(overview, seat, &text);
         json_put_text(json, NULL, text.text);
