@@ -25,8 +25,8 @@ uint32_t paxos_fit_members(const struct paxos_core *core);
 uint32_t paxos_stuck_voters(const struct paxos_core *core);
 
 /*
- * True if this node must refuse new values (W6): every quorum has a full disk, or it leads with a
- * full disk and cannot hand over.
+ * True if this node must refuse new values (W6): every quorum has a full disk; or its own is full,
+ * and the running voters need a full disk, or it leads and cannot hand over.
  */
 bool paxos_lacks_space(const struct paxos_core *core);
 

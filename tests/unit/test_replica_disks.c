@@ -130,6 +130,21 @@ static void a_full_majority_keeps_its_last_space_for_deletes(void **state)
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_CREATED);
 }
 
+static void a_full_follower_refuses_values_while_the_quorum_needs_it(void **state)
+{
+    (void)state;
+    fill_disk(rig.follower);
+    nodes_kill(rig.nodes, rig.other);
+    nodes_run(rig.nodes, 2000);
+    expect(send_to(rig.follower, put_of(1)), CS_DISK_FULL, "or bring back n");
+    assert_int_equal(await(send_to(rig.leader, put_of(1)), 100), CS_CREATED);
+    assert_int_equal(await(nodes_delete(rig.nodes, rig.follower, "k"), 100), CS_DELETED);
+
+    nodes_kill(rig.nodes, rig.leader);
+    nodes_run(rig.nodes, 3000);
+    assert_int_equal(await(send_to(rig.follower, put_of(1)), 100), CS_NO_QUORUM);
+}
+
 static void a_refusal_for_space_names_the_node_that_is_down(void **state)
 {
     (void)state;
@@ -150,6 +165,7 @@ int main(void)
         TEST(a_full_leader_hands_over_without_a_refusal),
         TEST(a_full_leader_refuses_values_after_a_failed_handover),
         TEST(a_full_majority_keeps_its_last_space_for_deletes),
+        TEST(a_full_follower_refuses_values_while_the_quorum_needs_it),
         TEST(a_refusal_for_space_names_the_node_that_is_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
