@@ -228,13 +228,15 @@ static bool is_full(const struct paxos_core *core, uint32_t seat)
 bool paxos_lacks_space(const struct paxos_core *core)
 {
     uint32_t full = 0;
-    uint32_t running = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         full |= (uint32_t)is_full(core, seat) << seat;
-        running |= (uint32_t)is_running(core, seat) << seat;
     }
     if (full == 0) {
         return false;
+    }
+    uint32_t running = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        running |= (uint32_t)is_running(core, seat) << seat;
     }
     uint32_t voters = known_members_voters(core);
     // A full node saves its last space once the running voters depend on it. The others count
