@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # With the longest heartbeat, commands work within their default timeouts, and the leader outlasts a
 # pause (E13). HEARTBEAT chooses another one, of at least 500ms.
+# needs: time; quicker: test_paxos_timers.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The preview of `rollback` and `undo`, and each command that they print: also from backups, and at the quota.
+# needs: time; quicker: test_cli_rollback_diff.c and test_cli_rollback_states.c
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 cd "$work" && free_ports 1 && mkdir tmp backups || exit 1
