@@ -27,10 +27,11 @@ tier_test() {
 # No root, no downloads, and any version of the compiler: warnings are errors only with WERROR=1.
 tier_check() {
     build_step build 'sim sim-starts' "${locked[@]}" programs
-    # The simulator gets the processor time that the other steps leave.
+    # The simulator gets the processor time that the other steps leave. At nice 19, any other busy
+    # program would starve it.
     {
-        step sim counts nice -n 19 "${make[@]}" SEEDS=100 sim
-        step sim-starts counts nice -n 19 build/release/sim --starts --seeds 30
+        step sim counts nice -n 10 "${make[@]}" SEEDS=100 sim
+        step sim-starts counts nice -n 10 build/release/sim --starts --seeds 30
     } &
     step unit counts "${make[@]}" unit
     step scenarios counts "${make[@]}" scenarios
