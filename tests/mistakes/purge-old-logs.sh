@@ -3,6 +3,8 @@
 . "$(dirname "$0")/lib.sh"
 
 warns_of_nothing() { [ "$(field "$1" warnings)" = "[]" ]; }
+# It writes too: after an idle second, a snapshot could replace the file before the node misses it.
+misses_file() { takes 1 busy x && grep -qE 'error .*log-0000000001' "$work/node-$1.log"; }
 
 for try in $tries; do
     form
@@ -10,7 +12,7 @@ for try in $tries; do
     for i in 0 1 2; do fill_log 1 $i; done
     rm "$work"/d/n?/log-0000000001
     for i in 0 1 2; do
-        until_true 15 grep -qE 'error .*log-0000000001' "$work/node-$i.log"
+        until_true 15 misses_file $i
         is "n$i names the missing file in its log" 0 $?
         like "and says that it must not be restarted now" 'restart' "$(grep vanished "$work/node-$i.log")"
     done
