@@ -6,7 +6,8 @@
 . "$here/lib_secure.sh"
 unpack arm64
 arm=$work/emulated
-printf '#!/bin/sh\nexec qemu-aarch64 -cpu neoverse-n1 %s "$@"\n' "$work/arm64/bin/consens" >"$arm"
+# Advised commands repeat the name by which the program was called.
+printf '#!/bin/sh\nexec qemu-aarch64 -0 consens -cpu neoverse-n1 %s "$@"\n' "$work/arm64/bin/consens" >"$arm"
 chmod +x "$arm"
 ask() { insist "$(url "$1")/$2" --oauth2-bearer "$root_token" "${@:3}"; }
 leads() { [ "$(code --oauth2-bearer "$root_token" -XPOST "$(url "$1")/-/leader?to=n$(($1 + 1))")" = 200 ]; }
