@@ -3,7 +3,8 @@
  *
  * Opens --watches over ZeroMQ (at --endpoint) and --streams over HTTP (at --port), each of a
  * prefix of its own. Then sends --rate PUTs a second for --seconds, each below another of these
- * prefixes. Each value is its time of sending.
+ * prefixes. Each value is the time at which its PUT was due. Latencies count from then, so they
+ * include the wait of a PUT that is sent late (no coordinated omission).
  *
  * The writer has a thread and a ZeroMQ context of its own, as another client would. Otherwise its
  * latency would include the time that this program needs for the watchers.
@@ -147,9 +148,10 @@ static void send_due_puts(struct run *run)
         char key[32];
         char value[TIME_DIGITS + 1];
         const uint64_t watcher = run->sent * 7919 % run->key_count;
+        const uint64_t due_ns = run->started_ns + (run->sent + 1) * NS_PER_S / run->rate;
         (void)snprintf(key, sizeof key, "watch-%d/k", (int)watcher);
-        (void)snprintf(value, sizeof value, "%020" PRIu64, stats_now_ns());
-        struct request request = {.ticket = strtoull(value, NULL, 10),
+        (void)snprintf(value, sizeof value, "%020" PRIu64, due_ns);
+        struct request request = {.ticket = due_ns,
                                   .command = {.op.number = OP_PUT,
                                               .op.key = view_of_text(key),
                                               .op.value = view_of_text(value)}};
@@ -160,9 +162,9 @@ static void send_due_puts(struct run *run)
 
 /* ---- responses and events ---------------------------------------------------------- */
 
-static void add(struct sample *sample, uint64_t sent_ns)
+static void add(struct sample *sample, uint64_t due_ns)
 {
-    sample->elapsed_ns[sample->count++] = stats_now_ns() - sent_ns;
+    sample->elapsed_ns[sample->count++] = stats_now_ns() - due_ns;
 }
 
 static void record_changes(struct run *run, const struct response *reply)
