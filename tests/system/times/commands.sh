@@ -41,9 +41,12 @@ like 'the JSON form takes a time' '"blue"' \
     "$(curl -s "$(url 0)/-/json/get" -H 'Content-Type: application/json' -d "{\"key\":\"app/color\",\"at\":\"$blue\"}")"
 
 is 'history lists each change' '6 put green|5 deleted|3 put re\nd|2 put blue|' "$(on 0 history app/color | cut -f1,3- | tr '\t\n' ' |')"
-# The second after $blue may be a gap on a loaded machine, and then the time is rightly unknown.
-written=$(on 0 history app/color --limit 1 --json | jq -r .time)
-[ $(($(date -d "$green" +%s) - $(date -d "$blue" +%s))) -gt 1 ] || is '... with its time' "$blue" "$written"
+# On a loaded machine, the marks can be several seconds apart. One of those may be a gap, whose times are rightly unknown.
+seconds=$blue
+for ((second = $(date -d "$blue" +%s) + 1; second < $(date -d "$green" +%s); second++)); do
+    seconds+="|$(utc "$second")|null"
+done
+like '... with its time' "^($seconds)\$" "$(on 0 history app/color --limit 1 --json | jq -r .time)"
 is '... also none' '1: consens history: the key has never existed' "$(outcome on 0 history nothing)"
 
 stop 0
