@@ -214,11 +214,11 @@ tier_check_release() {
 # the command as its replay, so the command names the seed.
 tier_soak() {
     prerequisite build "${locked[@]}" programs
-    search sim 40 make sim FIRST_SEED="$seed" SEEDS=800
-    search sim-starts 30 build/release/sim --starts --first "$seed" --seeds 200
+    search sim 160 make sim FIRST_SEED="$seed" SEEDS=800
+    search sim-starts 120 build/release/sim --starts --first "$seed" --seeds 200
     search chaos 80 make chaos MINUTES=1 SEED="$seed"
     search robust 80 make robust ROBUST_SECONDS=60 SEED="$seed"
-    search lock-orders 15 build/release/tests/unit/test_etcd_lock_orders "$seed" 200
+    search lock-orders 35 build/release/tests/unit/test_etcd_lock_orders "$seed" 200
     search judge-auth 15 env SEED="$seed" REQUESTS=3000 bash tests/system/etcd/auth_judge.sh
     search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/etcd/judge.sh
     search model 20 env SEED="$seed" REQUESTS=10000 bash tests/system/94_model.sh
