@@ -2,12 +2,16 @@
 # after a clean stop. After a crash a majority cannot be told from clones, so the third node needs their addresses.
 . "$(dirname "$0")/lib.sh"
 
-has_cards() { [ "$(grep -aoE 'http://127' "$work/d/n$1/members" 2>/dev/null | wc -l)" = 3 ]; }
+# Only a card that a member has sent has an incarnation, a 64-bit integer of MessagePack, after its last address.
+has_cards() { [ "$(LC_ALL=C grep -aoP ':2\d{4}\xcf' "$work/d/n$1/members" 2>/dev/null | wc -l)" = 3 ]; }
 form_and_meet() {
     local i
     form
     put_acknowledged 0 first 1
-    for i in 0 1 2; do until_true 20 has_cards $i; done
+    for i in 0 1 2; do
+        until_true 20 has_cards $i
+        is "n$i has stored the addresses that all state" 0 $?
+    done
 }
 all_have_moved() {
     local i
