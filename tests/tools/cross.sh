@@ -24,6 +24,6 @@ for file in bin/consens lib/libconsens.so.0 lib/libconsens.a; do
 done
 is 'only symbols of those libraries are missing' '' \
     "$(grep -o 'undefined reference to .*' "$work/node-make.log" | sort -u |
-        grep -vE '.(zmq_|z(config|sys|str|chunk)_|mg_|json_|XXH|nghttp2_|protobuf_c_|yaml_|crypt_|[A-Z][A-Z0-9_]+_|SHA256|HMAC|a2i_|d2i_|i2d_)')"
+        grep -vE '.(zmq_|z(config|sys|str|chunk)_|mg_|json_|XXH|nghttp2_|protobuf_c_|yaml_|crypt_|[A-Z][A-Z0-9_]+_|SHA1|SHA256|HMAC|a2i_|d2i_|i2d_)')"
 like 'it says how to get the completions' 'COMPLETER=' "$(grep "^No completions" "$work/node-make.log")"
 is 'and installs no empty ones' '' "$(find "$work/usr" -type f -empty)"
