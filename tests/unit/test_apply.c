@@ -155,6 +155,27 @@ static void a_local_backup_has_the_acknowledged_writes_of_a_paused_slot(void **s
     assert_true(reply->revision >= revision);
 }
 
+static void a_follower_counts_a_ttl_from_the_time_of_its_paused_slot(void **state)
+{
+    (void)state;
+    enum { TTL_MS = 10000 };
+    nodes = nodes_new(3);
+    uint32_t leader = nodes_run_until_led(nodes);
+    uint32_t follower = (leader + 1) % 3;
+    nodes_run(nodes, 3000); // the last applied slot gets old
+    replica = nodes->node[follower].replica;
+    replica->settings.turn_work = TURN_WORK;
+    for (uint32_t i = 0; i < KEYS; i++) {
+        (void)ask((struct request){.command = {.op.number = OP_PUT,
+                                               .op.key = view_of_text("k"),
+                                               .op.ttl_ms = TTL_MS}});
+    }
+    run_into_a_slot();
+    uint64_t read = nodes_get(nodes, follower, "k", REQUEST_LOCAL, 0);
+    assert_int_equal(nodes_status_of(nodes, read), CS_OK);
+    assert_int_equal(nodes_answer_to(nodes, read)->reply.result.ttl_left_ms, TTL_MS);
+}
+
 /* ---- removals ---- */
 
 static bool note_line(void *context, uint32_t seat, const struct response *reply)
@@ -274,6 +295,8 @@ int main(void)
         TEST(a_snapshot_begins_between_slots),
         TEST(slots_wait_although_the_core_has_dropped_them),
         TEST(a_local_backup_has_the_acknowledged_writes_of_a_paused_slot),
+        cmocka_unit_test_teardown(
+            a_follower_counts_a_ttl_from_the_time_of_its_paused_slot, stop),
         TEST(nobody_sees_half_of_a_large_removal),
         TEST(reads_and_watchers_wait_while_a_txn_has_paused),
         TEST(lists_of_one_client_do_not_hold_up_another),

@@ -101,6 +101,21 @@ static void the_wait_of_a_write_that_stays_is_no_silence(void **state)
     assert_next_node(*state, WAIT_MS, WAIT_MS + CLIENT_WORLD_AMPLE_MS / SHARE, 1);
 }
 
+static void calls_stay_at_the_node_that_took_over_from_a_skipped_one(void **state)
+{
+    struct client_hand *hand = *state;
+    struct link *skipped = &hand->calls->links.items[0];
+    skipped->failure_count = 1; // a reconnection has no precedence
+    skipped->state = LINK_CONNECTING;
+    for (int i = 0; i < 2; i++) {
+        consens_future_t *put = send_at_most_once(hand, 0);
+        const struct request request = client_hand_take(hand, 1);
+        client_hand_say(hand, 1, &request, CS_CREATED);
+        client_world_assert_end(put, CONSENS_CREATED, CONSENS_APPLIED_YES);
+        skipped->state = LINK_READY;
+    }
+}
+
 /* Serves the second node until the future is done. True: with this answer. */
 static bool
 ends_with(struct client_world *world, consens_future_t *future, enum consens_code code)
@@ -179,6 +194,7 @@ int main(void)
         CLIENT_WORLD_TEST(a_write_without_a_session_waits_to_its_end),
         CLIENT_HAND_TEST(new_calls_leave_the_silent_node_of_a_write_that_stays),
         CLIENT_HAND_TEST(the_wait_of_a_write_that_stays_is_no_silence),
+        CLIENT_HAND_TEST(calls_stay_at_the_node_that_took_over_from_a_skipped_one),
         CLIENT_WORLD_TEST(an_impatient_write_does_not_wait_with_a_patient_one),
         CLIENT_WORLD_TEST(a_short_time_out_passes_over_a_hung_connection),
     };

@@ -249,9 +249,11 @@ static void full_disk_takes_deletes_in_a_session(void **state)
     for (size_t i = 0; i < 2; i++) {
         (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 500);
         for (uint32_t seat = 0; seat < 3; seat++) {
-            bool has_room = seat != leader && seat != seats[i];
-            replica_on_space(nodes->node[seat].replica, has_room ? NULL : "it is full");
+            replica_on_space(nodes->node[seat].replica, "it is full");
         }
+        nodes_run(nodes, 500); // until the nodes know of each other's disks
+        uint64_t put = nodes_put(nodes, seats[i], "k", "w");
+        assert_int_equal(nodes_await(nodes, put, 500)->reply.result.status, CS_DISK_FULL);
         struct response opened = open_session(nodes, seats[i]);
         assert_int_equal(opened.result.status, CS_OK);
         assert_int_equal(
@@ -260,6 +262,7 @@ static void full_disk_takes_deletes_in_a_session(void **state)
         for (uint32_t seat = 0; seat < 3; seat++) {
             replica_on_space(nodes->node[seat].replica, NULL);
         }
+        nodes_run(nodes, 500);
     }
     nodes_free(&nodes);
 }
