@@ -206,9 +206,14 @@ static bool maybe_try_told(struct replica *replica, uint32_t seat)
     return true;
 }
 
-static void
-note_refusal(struct address_refusal *refusal, const struct card *card, uint64_t now_ms)
+/* A refused address matters to the operator only while the member is silent. */
+static void note_refusal(struct replica *replica, uint32_t seat, const struct card *card)
 {
+    struct address_refusal *refusal = &replica->members.contacts[seat].refusal;
+    uint64_t now_ms = replica->now_ms;
+    if (!paxos_move_of(replica->core, seat).is_silent) {
+        return;
+    }
     refusal->since_ms = now_ms >= refusal->until_ms ? now_ms : refusal->since_ms;
     refusal->until_ms = now_ms + REFUSAL_MS;
     memcpy(refusal->address, card->peer, CARD_ADDRESS_BYTES);
@@ -223,9 +228,7 @@ static void hear_claim(struct replica *replica, uint32_t seat, const struct clai
     const struct card *card = claim->card;
     enum trial_ground ground = find_ground(replica, seat, claim);
     if (!is_warranted(replica, seat, claim, ground)) {
-        if (paxos_move_of(replica->core, seat).is_silent) {
-            note_refusal(&contact->refusal, card, replica->now_ms);
-        }
+        note_refusal(replica, seat, card);
         return;
     }
     // The stored address takes precedence over another trial.
@@ -345,6 +348,9 @@ static bool screen_own_card(struct replica *replica,
     }
     if (!is_dialed) {
         hear_claim(replica, seat, &claim);
+    } else if (is_first && strcmp(card->peer, contact->address) != 0) {
+        // Without an earlier card, a move looks like a relay in the settings.
+        note_refusal(replica, seat, card);
     }
     return false;
 }

@@ -41,4 +41,18 @@ for try in $tries; do
     stop 0
     run 0 moved.cfg d
     all_have_moved 0 4 5
+
+    # Without these files, the others know as little of n2 as after its crash in the cluster's first second.
+    form_and_meet
+    kill_nine 2
+    for i in 0 1; do stop $i; done
+    rm "$work"/d/n[01]/members
+    for i in 0 1; do serve $i; done
+    elsewhere 5 d
+    for i in 0 1; do
+        until_true 20 warns $i "127.0.0.1:$((ports[5] + 10000)). If the member has moved there"
+        is "n$i asks for the first address that n2 states" 0 $?
+    done
+    for i in 0 1; do stop $i && run $i elsewhere-5.cfg d; done
+    all_have_moved 0 1 5
 done
