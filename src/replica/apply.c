@@ -85,6 +85,7 @@ static void note_command(struct replica *replica, struct slot_run *run)
     bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
     if (is_own) {
         inflight_note_applied(&replica->inflight, run->origin->request_id);
+        replica->liveness.awaited_leader = NO_SEAT;
     } else {
         renewal_results_maybe_send(replica, run);
     }

@@ -112,6 +112,9 @@ struct replica_liveness {
     uint64_t missed_ms;
     // A leader has been missed, and has not fed this node since. Heartbeats alone do not end that.
     bool is_in_outage;
+    // The last missed leader, until a write of this node is applied or none waits; or
+    // PAXOS_MEMBERS_MAX.
+    uint32_t awaited_leader;
 };
 
 const struct replica_liveness *replica_liveness_of(const struct replica *replica);

@@ -111,6 +111,20 @@ static uint32_t find_missed_leader(const struct replica *replica)
                                                                       : NO_SEAT;
 }
 
+/*
+ * True if writes have waited without a result since a leader was last missed. A flapping link can
+ * pass heartbeats, markers and entries, and fail again before a write has made its round trip.
+ * Another leader gets a wait of its own: a failover begins and ends with a briefly missed leader.
+ */
+static bool still_awaits_results(const struct replica *replica)
+{
+    const struct replica_liveness *liveness = &replica->liveness;
+    bool is_same = liveness->missed_leader == NO_SEAT ||
+                   liveness->missed_leader == liveness->awaited_leader;
+    return liveness->awaited_leader != NO_SEAT && is_same &&
+           replica->writes.own_count + replica->inflight.count > 0;
+}
+
 /* After each step of the core, updates the times from which outages and stalls are measured. */
 void liveness_note_step(struct replica *replica,
                         cs_slot decided_before,
@@ -124,15 +138,19 @@ void liveness_note_step(struct replica *replica,
     if (decided_before == length_before || view->decided > decided_before) {
         liveness->progress_ms = replica->now_ms;
     }
-    if (!liveness->is_in_outage) {
-        liveness->missed_ms = replica->now_ms;
-    }
     bool is_fed = view->decided > decided_before || view->length > length_before ||
                   !awaits_entries(replica);
     if (is_fed) {
         liveness->fed_ms = replica->now_ms;
     }
     liveness->missed_leader = find_missed_leader(replica);
+    if (!liveness->is_in_outage && !still_awaits_results(replica)) {
+        liveness->missed_ms = replica->now_ms;
+        liveness->awaited_leader = NO_SEAT;
+    }
+    if (liveness->missed_leader != NO_SEAT) {
+        liveness->awaited_leader = liveness->missed_leader;
+    }
     liveness->is_in_outage =
         liveness->missed_leader != NO_SEAT || (liveness->is_in_outage && !is_fed);
     // On a flapping link that time runs on while the heartbeats fail too.

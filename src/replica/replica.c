@@ -86,6 +86,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->now_ms = settings->core.now_ms;
     replica->liveness.quorum_ms = settings->core.now_ms;
     replica->liveness.missed_leader = NO_SEAT;
+    replica->liveness.awaited_leader = NO_SEAT;
     replica->forwarding.promised_at_start = recovered->promised;
     inflight_init(&replica->inflight, recovered);
     output_init(&replica->output, &settings->core);

@@ -85,6 +85,63 @@ static void a_follower_refuses_while_only_its_heartbeats_have_reconnected(void *
     assert_int_equal(await(send_to(rig.follower, put_of(1)), 20), CS_UPDATED);
 }
 
+/* The link is down for less than a wait. True if the follower is cut off by then. */
+static bool is_cut_off_by_a_flap(void)
+{
+    rig.is_cut = true;
+    nodes_run(rig.nodes, 1000);
+    bool is_cut_off = replica_is_cut_off(rig.nodes->node[rig.follower].replica);
+    rig.is_cut = false;
+    nodes_run(rig.nodes, 300);
+    return is_cut_off;
+}
+
+static void a_link_that_returns_without_a_result_does_not_restart_the_wait(void **state)
+{
+    (void)state;
+    assert_false(is_cut_off_by_a_flap());
+    assert_false(is_cut_off_by_a_flap()); // no write waits
+    rig.loses_forwards = true;
+    uint64_t lost = send_to(rig.follower, put_of(1));
+    assert_false(is_cut_off_by_a_flap());
+    assert_true(is_cut_off_by_a_flap());
+
+    rig.loses_forwards = false;
+    assert_int_equal(await(lost, 500), CS_CREATED);
+    assert_int_equal(count_writes(), 1);
+}
+
+static void a_result_restarts_the_wait_although_other_writes_remain(void **state)
+{
+    (void)state;
+    rig.loses_forwards = true;
+    uint64_t first = send_to(rig.follower, put_of(1));
+    uint64_t second = send_to(rig.follower, put_of(1));
+    assert_false(is_cut_off_by_a_flap());
+    nodes_deliver(rig.nodes, rig.leader, view_of_buffer(&rig.lost));
+    assert_int_equal(await(first, 100), CS_CREATED);
+    assert_false(is_cut_off_by_a_flap());
+    assert_null(nodes_answer_to(rig.nodes, second));
+}
+
+static void another_leader_gets_a_wait_of_its_own(void **state)
+{
+    (void)state;
+    rig.loses_forwards = true;
+    uint64_t lost = send_to(rig.follower, put_of(1));
+    assert_false(is_cut_off_by_a_flap());
+    const char *name = replica_own_name(rig.nodes->node[rig.other].replica);
+    const struct request transfer = {
+        .command.op = {.number = OP_LEADER, .key = view_of_text(name)}};
+    assert_int_equal(await(send_to(rig.leader, transfer), 1000), CS_OK);
+    nodes_run(rig.nodes, 300);
+    rig.leader = rig.other;
+    assert_int_equal(replica_view(rig.nodes->node[rig.follower].replica)->leader_seat,
+                     rig.leader);
+    assert_false(is_cut_off_by_a_flap());
+    assert_null(nodes_answer_to(rig.nodes, lost));
+}
+
 /* The follower gets only what the connection of the heartbeats carries, and nothing while cut. */
 static bool passes_urgent(void *context, const struct nodes_frame *frame)
 {
@@ -403,6 +460,9 @@ int main(void)
         TEST(a_follower_refuses_while_heartbeats_pass_but_no_entries),
         TEST(heartbeats_that_return_without_entries_do_not_restart_the_wait),
         TEST(a_follower_refuses_while_only_its_heartbeats_have_reconnected),
+        TEST(a_link_that_returns_without_a_result_does_not_restart_the_wait),
+        TEST(a_result_restarts_the_wait_although_other_writes_remain),
+        TEST(another_leader_gets_a_wait_of_its_own),
         TEST(a_deposed_leader_that_gets_only_heartbeats_refuses_within_2_s),
         TEST(requests_wait_through_a_slow_failover),
         TEST(a_lone_lost_write_is_applied_once_when_the_link_returns),
