@@ -39,14 +39,15 @@ is 'CPPFLAGS rebuild the objects' '-D_FORTIFY_SOURCE=2 -DMINE' "$(CPPFLAGS=-DMIN
 is 'make install keeps those of the last make' '' "$(build install && work_done)"
 is 'their level of fortification replaces ours' -D_FORTIFY_SOURCE=3 "$(build CPPFLAGS=-D_FORTIFY_SOURCE=3 && defined)"
 
-# This script holds the lock in place of the build of `make check`.
+# The holder stands for the build of `make check`. It must stay alive: in a PID namespace, /proc/locks omits the lock of an
+# ended process, and its waiters.
 is_awaited() { grep -q -- "-> FLOCK .*:$(stat -c %i build/lock) " /proc/locks; }
-exec {lock}>build/lock
-flock "$lock"
+coproc holder { flock build/lock sh -c 'echo locked; read -r _'; }
+read -r _ <&"${holder[0]}"
 build run LTO=0 >/dev/null & # the mock program cannot run
 until_true 30 is_awaited
 is 'make run waits for another build' '0 -D_FORTIFY_SOURCE=3' "$? $(defined)"
-flock -u "$lock"
+echo unlock >&"${holder[1]}"
 wait $!
 is '... and then builds' -D_FORTIFY_SOURCE=2 "$(defined)"
 
