@@ -445,10 +445,12 @@ void certificates_note_unchecked_name(struct certificates *certificates, int64_t
     atomic_store(&certificates->close_count, 0);
 }
 
-bool certificates_count_close(struct certificates *certificates, int64_t now_s)
+bool certificates_count_close(struct certificates *certificates,
+                              uint64_t free_count,
+                              int64_t now_s)
 {
     return now_s >= atomic_load(&certificates->unchecked_s) + CERTIFICATES_RECENT_S &&
-           atomic_fetch_add(&certificates->close_count, 1) >= CERTIFICATES_CLOSES_FREE;
+           atomic_fetch_add(&certificates->close_count, 1) >= free_count;
 }
 
 void certificates_verify(struct certificates *certificates,

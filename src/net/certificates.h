@@ -47,9 +47,11 @@ void certificates_note_right_name(struct certificates *certificates, int64_t now
 void certificates_note_unchecked_name(struct certificates *certificates, int64_t now_s);
 /*
  * Such a client has closed instead, as it also would if another node was faster. True if that
- * counts as a rejection: it keeps happening, and no such client has recently sent data.
+ * counts as a rejection: it follows `free_count` others, and no such client has recently sent data.
  */
-bool certificates_count_close(struct certificates *certificates, int64_t now_s);
+bool certificates_count_close(struct certificates *certificates,
+                              uint64_t free_count,
+                              int64_t now_s);
 
 struct certificate_verdict { // on a client's certificate
     uint64_t generation;     // of the CAs

@@ -11,6 +11,7 @@
 #include <openssl/ssl.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -207,20 +208,23 @@ enum tls_step tls_shake_hands(struct tls *tls)
 }
 
 /*
- * Some clients reject a name without an alert: curl ends TLS, while Node and gRPC's C library just
- * close. A balancer's health check resets the connection, or asks for no name and no protocol.
+ * Some clients reject a name without an alert: curl 7 ends TLS, while curl 8.14, Node and gRPC's C
+ * library just close. A balancer's health check resets the connection, or asks for no name and no
+ * protocol. A gRPC client also closes if another node was faster, so a few closes of h2 are free.
  */
 static bool has_left_for_name(const struct tls *tls)
 {
     const unsigned char *protocol = NULL;
     unsigned int bytes = 0;
     SSL_get0_alpn_selected(tls->ssl, &protocol, &bytes);
+    bool is_h2 = bytes == 2 && memcmp(protocol, "h2", 2) == 0;
+    uint64_t free_count = is_h2 ? CERTIFICATES_CLOSES_FREE : 0;
     return tls->error == 0 && !tls->was_reset &&
            (bytes > 0 ||
             SSL_get_servername(tls->ssl, TLSEXT_NAMETYPE_host_name) != NULL) &&
            tls_log_lacks_host(tls->ssl, tls->descriptor) &&
            ((SSL_get_shutdown(tls->ssl) & SSL_RECEIVED_SHUTDOWN) != 0 ||
-            certificates_count_close(tls->certificates, clock_wall_s()));
+            certificates_count_close(tls->certificates, free_count, clock_wall_s()));
 }
 
 void tls_explain(const struct tls *tls, const char *address, struct tls_log *log)

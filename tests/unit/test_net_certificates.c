@@ -370,13 +370,15 @@ static void closes_are_rejections_only_if_no_such_client_succeeds(void **state)
     open_with("old.pem", "old.key", "");
     certificates_note_unchecked_name(certificates, now_s);
     for (int i = 0; i < 2 * CERTIFICATES_CLOSES_FREE; i++) {
-        assert_false(certificates_count_close(certificates, now_s));
+        assert_false(
+            certificates_count_close(certificates, CERTIFICATES_CLOSES_FREE, now_s));
     }
     now_s += CERTIFICATES_RECENT_S;
     for (int i = 0; i < CERTIFICATES_CLOSES_FREE; i++) {
-        assert_false(certificates_count_close(certificates, now_s));
+        assert_false(
+            certificates_count_close(certificates, CERTIFICATES_CLOSES_FREE, now_s));
     }
-    assert_true(certificates_count_close(certificates, now_s));
+    assert_true(certificates_count_close(certificates, CERTIFICATES_CLOSES_FREE, now_s));
 }
 
 int main(void)

@@ -61,13 +61,14 @@ logs "Python's wrong CA is logged" "${failed_for}ca " client connect other.pem l
 logs "curl's wrong name is logged" "${failed_for}name .*server/http/names.*: wrong.test" \
     curl -m 10 --resolve "wrong.test:$port:127.0.0.1" "https://wrong.test:$port/"
 logs "Python's wrong name is logged" "${failed_for}name .*: odd.test" client connect ca.pem odd.test
+logs "and one after which the client just closes" "${failed_for}name .*: mute.test" client close mute.test
 logs "a client's wrong clock is logged" "${failed_for}expired " \
     s_client -verify_return_error -attime $(($(date +%s) + 40 * 86400))
 logs "TLS 1.1 is refused and logged" "${failed_for}protocol " s_client -tls1_1 -cipher DEFAULT@SECLEVEL=0
 logs "a foreign client certificate is logged" "${failed_for}client_certificate .*no CA in" \
     curl -sS -m 10 --cert other.pem --key other.key "$(url 0)/"
 like "and the client is told" "unknown ca" "$(cat output)"
-is "no other failure is logged" 7 "$(count_lines event=tls_failed)"
+is "no other failure is logged" 8 "$(count_lines event=tls_failed)"
 like "status ignores etcdctl's certificate for another cluster" '^node: n1' \
     "$(ETCDCTL_CERT=other.pem ETCDCTL_KEY=other.key "$consens" status --endpoints "$(url 0)" --secret secret 2>&1)"
 

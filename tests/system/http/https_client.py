@@ -25,6 +25,14 @@ def connect(ca_file, name):
         context.wrap_socket(plain, server_hostname=name).close()
 
 
+def close(name):
+    """Closes after the handshake without an alert, as curl 8.14 does for a wrong name."""
+    context = ssl.create_default_context(cafile="ca.pem")
+    context.check_hostname = False
+    with socket.create_connection(("127.0.0.1", PORT), 20) as plain:
+        context.wrap_socket(plain, server_hostname=name).close()
+
+
 def watch():
     events = ask("GET", "/watched?watch")
     ask("PUT", "/watched", "1")
@@ -45,4 +53,4 @@ def leave():
     print(ask("GET", "/lock").status)
 
 
-{"connect": connect, "watch": watch, "leave": leave}[sys.argv[3]](*sys.argv[4:])
+{"connect": connect, "close": close, "watch": watch, "leave": leave}[sys.argv[3]](*sys.argv[4:])
