@@ -261,6 +261,9 @@ follow 2 age-keygen && follow 2 BACKUP_OPTIONS && on 2 'systemctl start consens-
 is "the unit makes an encrypted copy, which comes back" "0 $revision" "$? $(revision_in m2/root/keys.snapshot)"
 
 # ---- Undo a deletion; Out of space
+# --at means the start of its second, so it finds only the backups of earlier seconds.
+is_later_than() { [ "$EPOCHSECONDS" -gt "$1" ]; }
+until_true 5 is_later_than "$EPOCHSECONDS"
 exported=$(block 'journalctl.*-n 50' | grep ^export)
 has_deletion() { on 1 "$(typed keys_deleted)" | grep -q "revision=$deletion clear=\"app/\""; }
 repair() { # WHAT PATTERN OUTPUT: deletes app/, and follows the block with this deletion's revision
