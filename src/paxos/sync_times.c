@@ -214,8 +214,13 @@ bool sync_times_is_outrun(const struct paxos_core *core, uint32_t heir)
     const struct disk *disk = &core->disk;
     const struct paxos_heartbeat_reply *reply = &core->peers[heir].reply;
     uint32_t others = ~(1u << core->settings.seat);
-    if (is_stuck(disk) ||
-        (reply->durable > core->log.durable && is_late_for(core, others))) {
+    if (is_stuck(disk)) {
+        return true;
+    }
+    if (!quorum_accepts(known_members_voters(core), others)) {
+        return false; // one of two voters: writes wait for this disk under either leader
+    }
+    if (reply->durable > core->log.durable && is_late_for(core, others)) {
         return true;
     }
     uint64_t limit_us =
