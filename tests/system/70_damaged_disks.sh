@@ -29,6 +29,17 @@ print(acknowledged)
 PY
 }
 
+# fill_disks COUNT: writes key-1 .. key-COUNT at node 0. All three disks store each ten of them
+# before the next, because a disk that pauses would put them all in one block.
+fill_disks() {
+    local first acknowledged=0
+    for ((first = 1; first < $1; first += 10)); do
+        acknowledged=$((acknowledged + $(fill 0 $first 10)))
+        until_true 10 same_digests && await_disks 0 1 2
+    done
+    is "$1 writes" "$1" $acknowledged
+}
+
 # missing NODE COUNT: how many of key-1 .. key-COUNT are not as written, read there.
 missing() {
     python3 - "${ports[$1]}" "$2" <<'PY'
@@ -70,7 +81,7 @@ ends() {
 free_ports 3
 start_all
 until_true 30 all_ready
-is "200 writes" 200 "$(fill 0 1 200)"
+fill_disks 200
 until_true 10 same_digests
 is "all nodes have them" 0 $?
 
@@ -103,6 +114,7 @@ is "nor needs its peers for it" "0 0" "$? $repaired"
 is "and has every value still" 0 "$(missing 2 250)"
 
 # ---- other slots on every disk, after all lost power
+await_disks 0 1 2
 stop_all
 length=$(damage slots "$(log 0)")
 for i in 0 1 2; do
@@ -150,10 +162,8 @@ stop_all
 free_ports 3
 start_all
 until_true 30 all_ready
-for first in 1 61 66; do # on each disk at least two blocks follow those of the first 60
-    fill 0 $first $((first == 1 ? 60 : 5)) >/dev/null
-    until_true 10 same_digests
-done
+fill_disks 70 # on each disk at least two blocks follow the damaged ones
+until_true 10 same_digests
 is "all have 70 keys" 0 $?
 stop_all
 for i in 0 1 2; do

@@ -44,8 +44,10 @@ free_ports 3
 with_etcd # for values of 1.5 MiB
 head -c 1572864 /dev/urandom >"$work/largest"
 start_all
-until_true 20 is_ready 0
+until_true 20 all_ready
 is "a first write" created "$(put 0 first 1)"
+has_level() { [ "$(field 1 cluster_level)" = "$(field 1 level)" ]; } # for that, all nodes must run
+until_true 20 has_level
 kill_nine 2
 is "the largest value" created "$(curl -s -m 10 -T "$work/largest" "$(url 1)/largest")"
 for i in 0 1; do # they then keep no log for node 2, because they have not heard it (S12)
@@ -85,7 +87,7 @@ kill_nine 1
 damage 1 1
 start 1
 until_true 20 is_ready 1
-like "one damaged chunk costs nothing" 'healed=1 ' "$(tail -n 20 "$work/node-1.log")"
+like "one damaged chunk costs nothing" 'healed=1 ' "$(grep event=snapshot_loaded "$work/node-1.log")"
 kill_nine 1
 damage 1 2000
 start 1

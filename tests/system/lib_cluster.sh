@@ -19,6 +19,15 @@ spawn_with_new_log() {
 # start_cluster COUNT [SECONDS]: starts so many nodes on new ports, and waits until all are ready.
 start_cluster() { free_ports "$1" && start_all && until_true "${2:-30}" all_ready; }
 
+has_stored_log() { body_of "$1" /-/status | grep -qE '"length":([1-9][0-9]*),"durable":\1,'; }
+
+# await_disks NODE...: waits until each has a log, and all of it is on its disk. A node is ready and
+# acknowledges writes once a quorum has stored them, which need not include that node.
+await_disks() {
+    local i
+    for i; do until_true 60 has_stored_log "$i" || is "node $i stores its log" 'within a minute' never; done
+}
+
 # node_entry NAME PORT [SETTING VALUE]...: prints a node for the section cluster/node of a file.
 node_entry() {
     printf '        %s\n' "$1"

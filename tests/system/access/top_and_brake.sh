@@ -38,6 +38,7 @@ is "a warning's beginning is logged" 0 $?
 start 2
 logs 0 'event=warning_ends name=unreachable'
 is 'and its end' 0 $?
+until_true 30 all_ready
 like 'the brake is removed' '^no brake is set.*exit 0' "$(run brake 127.0.0.9 off)"
 is 'the caller is served' 200 "$(other lock)"
 like 'a mistyped caller is named' 'no present caller matches' "$(run brake nobody 1 --for 1m)"

@@ -55,7 +55,7 @@ has_ended() { ! kill -0 "${pids[$1]}" 2>/dev/null; }
 
 await() { until_true 60 "$@" || is "$*" 'within a minute' never; }
 ready() { local i; for i; do await is_ready "$i"; done; }
-cluster() { list "$@" && begin "$@" && ready "$@" && ack "$1" "first-$1" && has_all "$@"; } # NODE...
+cluster() { list "$@" && begin "$@" && ready "$@" && ack "$1" "first-$1" && has_all "$@" && await_disks "$@"; } # NODE...
 
 add_replica() { # NODE MEMBER: the node's file lists only itself
     configs[$1]=only-$1.cfg
@@ -84,8 +84,7 @@ has_all() { # NODE...: each serves every acknowledged write
     done
 }
 
-is_synced() { [ "$(field "$1" applied)" -le "$(field "$1" durable)" ]; }
-stores_all() { has_all "$1" && await is_synced "$1"; } # NODE: also on its disk
+stores_all() { has_all "$1" && await_disks "$1"; } # NODE: also on its disk
 
 spoil() { # NODE KEY: damages the log where it holds that write
     local log offset

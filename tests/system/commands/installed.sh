@@ -68,8 +68,10 @@ kill_nine 2
 relays() { on_terminal sudo consens status --all --config $file >out && grep -q 'sudo consens status --node n2' out; }
 until_true 30 relays
 follows 'node: n2' status
-like 'advice in a pipe names the cluster too' "sudo consens member rm --config $file. removes" "$(sudo consens status --config $file)"
-like 'JSON has the words of the node' '.consens member rm. removes' "$(sudo consens status --json --config $file)"
+# A node advises no removal during an election.
+removal_advice() { sudo consens status "$@" --config $file | grep 'member rm'; }
+like 'advice in a pipe names the cluster too' "sudo consens member rm --config $file. removes" "$(until_true 30 removal_advice)"
+like 'JSON has the words of the node' '.consens member rm. removes' "$(until_true 30 removal_advice --json)"
 gives 0 'sudo consens snapshot restore' on_terminal sudo consens recover rescued --config consens.cfg --node n3
 follows 'cluster of one' 'recover --force'
 

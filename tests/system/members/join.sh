@@ -79,6 +79,7 @@ named 1 --data only
 until_true 20 is_ready 1
 named 2 --data stranded --replica --join="$(url 1)"
 expect "a single voter has a replica" "1 0 1" 2
+await_disks 2
 kill_nine 2
 kill_nine 1
 CONSENS_REJOIN=1 named 1 --data successor

@@ -18,6 +18,7 @@ gives() { # WHAT, PATTERN of the exit code and the output, ARGUMENT...
 for i in 0 1 2; do begin $i; done
 serves "three nodes are ready"
 write 0 early 1 >out
+await_disks 0
 kill_nine 0
 for i in 1 2 3; do write 1 "late$i" "a-value-to-find-$i" >out; done
 for i in 1 2; do kill_nine $i; done

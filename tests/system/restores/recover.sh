@@ -87,6 +87,7 @@ is "and a missing directory" 73 $?
 out=$(force d file)
 is "and a file" 2 $?
 acknowledged=$(write 1 last 4)
+await_disks 1
 old_id=$(field 1 cluster_id)
 for i in 0 1 2; do kill_nine $i; done
 rm -r d/n0 d/n2

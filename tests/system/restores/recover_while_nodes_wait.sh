@@ -33,6 +33,7 @@ try() { # survivor, how the others join, force|restore [, seconds without the su
     done
     until_true 20 has_voters 0 3
     write "$survivor" key value >out
+    await_disks "$survivor"
     for i in "${lost[@]}"; do kill_nine "$i"; done
     for i in "${lost[@]}"; do
         rm -r "d/n$i"

@@ -20,6 +20,7 @@ end() { for i in "$@"; do kill_nine "$i"; done; }
 for i in 0 1 2; do launch $i; done
 until_true 60 is_whole
 put_until 0 key value >/dev/null
+await_disks 0 1 2
 id=$(field 0 cluster_id)
 end 0 1 2
 rm -r v2

@@ -16,6 +16,7 @@ until_true 30 all_ready
 write 0 first 1 >out
 has_jumped 'a new cluster ignores the setting' 0 .
 insist "$(url 0)/-/snapshot" -o backup >out
+await_disks 0
 end 0 1 2
 like 'the value must be a number' 'expected a whole number' "$(CONSENS_BUMP_REVISION=1e9 force)"
 like '... that keeps revisions exact' 'at most .* Nothing was changed' "$(CONSENS_BUMP_REVISION=18446744073709551615 force)"
@@ -31,6 +32,7 @@ rm -r d
 for i in 0 1 2; do CONSENS_RESTORE=backup begin $i --join; done
 has_jumped 'server/restore takes it' 0 100000.
 lost=$(field 0 cluster_id)
+await_disks 0
 end 0 1 2
 rm -r d/n1 d/n2
 for i in 0 1 2; do CONSENS_RECOVER=n0:$lost: begin $i --join; done

@@ -15,6 +15,7 @@ founds_nothing() { # WHAT, PATTERN of the warning
 begin_all
 serves 'a cluster runs'
 write 0 key value >out
+await_disks 0
 id=$(field 0 cluster_id)
 end 0 1 2
 mv d/n0 survivor
@@ -54,6 +55,7 @@ rm -r d/n[12]
 CONSENS_RECOVER=n0:$id: begin_all
 serves 'empty directories are evidence'
 is '... and the data is there' value "$(get_until 2 key)"
+await_disks 1
 end 0 1 2
 
 unset CONSENS_JOIN CONSENS_RECOVER

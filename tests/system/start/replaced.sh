@@ -13,10 +13,12 @@ replace() { # n0 is recovered; of the returning nodes, $noted has stopped at it.
     for i in 0 1 2; do begin $i; done
     until_true 30 all_ready
     lost=$(field 0 cluster_id)
+    await_disks 0
     end 0
     write 1 old 1 >out
     end 1 2
     recover 0 --force
+    is 'the survivor is recovered' 0 $?
     begin 0
     until_true 30 is_ready 0
     write 0 new 2 >out
@@ -35,6 +37,7 @@ recover 0 new.snapshot && recover $noted old.snapshot
 is 'consens recover FILE saves the writes of each side' 'new old' "$(keys_of new.snapshot) $(keys_of old.snapshot)"
 for i in 1 2; do CONSENS_REJOIN=1 begin $i; done
 says 'with server/rejoin the replaced member runs' $noted 'cluster was recovered' status
+until_true 30 has_said $((3 - noted)) status cluster_id
 put_until $((3 - noted)) split 1 >out
 like '... but gives the other one no quorum' '^50.$' "$(code -XPUT "$(url $((3 - noted)))/split?timeout=1s" -d 1)"
 says '... and says why it has none itself' $noted 'no longer votes' status

@@ -18,6 +18,7 @@ has_status() { # MODE, the URL of the native port
 
 use_members 3
 all_as consens
+await_disks 0
 lose_power
 endpoint=$(url 0)
 CONSENS_HTTP=127.0.0.1:${ports[3]} CONSENS_CLIENT=tcp://127.0.0.1:$((ports[3] + 20000)) run_as consens 0
@@ -26,6 +27,7 @@ has_status 'as etcd' "$(url 3)"
 # The port is new in this run, so the state cannot have its URL.
 start_cluster 3
 put_until 0 a 1 >out
+await_disks 0
 lose_power
 with_etcd
 endpoint=http://$(etcd_address 0)

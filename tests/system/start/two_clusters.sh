@@ -2,13 +2,14 @@
 # A cluster that returns stops at its successor; one that has been serving stays, and both sides warn (Z16).
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/../restores/lib.sh"
-force() { "$consens" recover --force --config c.cfg --data d --node n0 >>restores.log 2>&1; }
+force() { like 'n0 is recovered' 'now a new cluster' "$("$consens" recover --force --config c.cfg --data d --node n0 2>&1)"; }
 has_refused() { grep -q 'event=stopped exit=65' node-[12].log; }
 end() { for i in "$@"; do kill_nine "$i"; done; } 2>/dev/null
 
 for i in 0 1 2; do begin $i; done
 serves 'a cluster runs'
 write 0 key old >out
+await_disks 0 1 2
 sleep 2 # each member greets the others once a second
 end 0
 force
@@ -29,6 +30,7 @@ rm -r d node-?.log
 for i in 0 1 2; do begin $i; done
 serves 'another cluster runs'
 write 0 key old >out
+await_disks 0 1 2
 end 0 1 2
 force
 begin 0

@@ -86,7 +86,7 @@ is 'a job saves a backup' '(0)' "$(said "$consens" snapshot save backup | tail -
 stop 1 && stop 2
 is_unready() { ! "$consens" ready --node n1 2>why; }
 until_true 10 is_unready
-like 'without a quorum a node is not ready' 'not ready: .*(quorum|leader)' "$(cat why)"
+like 'without a quorum a node is not ready' 'not ready: .*(quorum|majority|leader)' "$(cat why)"
 wait "$asking"
 like 'a hung node is not ready' '^1 .*did not respond in time' "$? $(cat silence)"
 mkdir volume && mv data/n2 volume

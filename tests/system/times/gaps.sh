@@ -23,6 +23,8 @@ like '... unless discovery is off' '^4: ' "$(CONSENS_DISCOVERY=off outcome on 0 
 is 'history also asks them' "$(on 1 history app/color | grep -c unknown)" "$(on 0 history app/color | grep -c unknown)"
 
 on 0 snapshot save backup >out 2>&1 # after the crash, the history begins here
+has_snapshot() { [[ $(body_of 0 /-/status) == *'"snapshot_slot":'[1-9]* ]]; }
+until_true 30 has_snapshot
 kill_nine 0
 start 0
 until_true 30 all_ready
