@@ -125,14 +125,18 @@ is "the connection survives errors" "404 200" \
     "$(curl -s -o /dev/null -w '%{http_code} ' "$u/none" --next -s -o /dev/null -w '%{http_code}' "$u/mine")"
 
 # What large values used while they passed through goes back to the system: the state holds one.
-for i in 0 1 2; do
-    for _ in 1 2 3 4; do
-        (for _ in $(seq 12); do code -T "$work/mega" "$(url "$i")/mega" >/dev/null; done) &
-        helpers+=($!)
+# Each round waits for all disks: the backlog of a paused one takes memory for about a minute.
+for _ in $(seq 12); do
+    for i in 0 1 2; do
+        for _ in 1 2 3 4; do
+            code -T "$work/mega" "$(url "$i")/mega" >/dev/null &
+            helpers+=($!)
+        done
     done
+    wait "${helpers[@]}"
+    helpers=()
+    await_disks 0 1 2
 done
-wait "${helpers[@]}"
-helpers=()
 is_small() {
     resident=$(awk '/^VmRSS/{print int($2 / 1024)}' "/proc/${pids[$1]}/status")
     [ "$resident" -lt 90 ]
