@@ -93,19 +93,25 @@ static void complete_unreachable(struct calls *calls,
     complete(calls, future, &outcome);
 }
 
+static void
+complete_in_doubt(struct calls *calls, struct consens_future *future, const char *cause)
+{
+    struct error detail = {0};
+    (void)error_set(&detail, "the write may or may not have been applied: %s", cause);
+    struct outcome outcome =
+        outcome_of(CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN, detail.text,
+                   calls_endpoint_of(calls, &future->call));
+    complete(calls, future, &outcome);
+}
+
 void complete_unknown(struct calls *calls,
                       struct consens_future *future,
                       const char *reason)
 {
-    struct error detail = {0};
-    const char *name = calls_endpoint_of(calls, &future->call);
-    (void)error_set(&detail,
-                    "the write may or may not have been applied: a response from %s was "
-                    "lost (%s)",
-                    name, reason);
-    struct outcome outcome =
-        outcome_of(CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN, detail.text, name);
-    complete(calls, future, &outcome);
+    struct error cause = {0};
+    (void)error_set(&cause, "a response from %s was lost (%s)",
+                    calls_endpoint_of(calls, &future->call), reason);
+    complete_in_doubt(calls, future, cause.text);
 }
 
 static void add_advice(const struct calls *calls, struct error *detail)
@@ -140,7 +146,13 @@ void complete_refused(struct calls *calls,
             answer->applied = CONSENS_APPLIED_NO;
         }
     } else if (future->call.is_in_doubt && answer->applied == CONSENS_APPLIED_NO) {
-        complete_unknown(calls, future, answer->detail);
+        // The refusal often says that nothing was applied, and may come from another node.
+        struct error cause = {0};
+        (void)error_set(&cause,
+                        "the response to an earlier attempt was lost. This refusal "
+                        "concerns only a later attempt: \"%s\"",
+                        answer->detail);
+        complete_in_doubt(calls, future, cause.text);
         outcome_fini(refusal);
         return;
     }

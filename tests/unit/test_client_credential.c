@@ -295,6 +295,14 @@ static void a_write_in_doubt_stays_so_if_the_retry_is_denied(void **state)
     assert_end(put, CONSENS_OUTCOME_UNKNOWN, "revoked");
 }
 
+static void the_refusal_of_a_retry_is_not_given_as_the_outcome(void **state)
+{
+    struct world *world = *state;
+    consens_future_t *put = lose_put(world, 200);
+    fake_node_serve(&world->nodes[1].fake, CS_UNAUTHORIZED);
+    assert_end(put, CONSENS_OUTCOME_UNKNOWN, "concerns only a later attempt");
+}
+
 static void a_missing_right_is_final(void **state)
 {
     struct world *world = *state;
@@ -347,6 +355,7 @@ int main(void)
         TEST(the_file_of_another_ca_leaves_the_key_of_the_token),
         TEST(a_write_in_doubt_stays_so_if_the_handshake_is_denied),
         TEST(a_write_in_doubt_stays_so_if_the_retry_is_denied),
+        TEST(the_refusal_of_a_retry_is_not_given_as_the_outcome),
         TEST(a_missing_right_is_final),
         TEST(a_bad_token_or_ca_file_yields_no_client),
     };
