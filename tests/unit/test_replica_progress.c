@@ -1,4 +1,5 @@
 /* Nodes that run and can reach each other do so (Z9), or say what stops them (C8). */
+#include "paxos/member.h"
 #include "replica/internal.h"
 #include "service/members/advice.h"
 #include "unit/support/nodes.h"
@@ -159,6 +160,34 @@ static void empty_nodes_name_the_learner_that_keeps_them_from_forming(void **sta
     (void)nodes_run_until_led(nodes);
 }
 
+static void order_at_n3(uint32_t operation, const char *name)
+{
+    const struct request request = {
+        .ticket = ++nodes->last_ticket,
+        .command.op = {.number = operation, .key = view_of_text(name)},
+        .timeout_ms = LONG_MS,
+    };
+    nodes_request(nodes, 2, &request);
+    assert_int_equal(nodes_await(nodes, request.ticket, LONG_MS)->reply.result.status,
+                     CS_OK);
+}
+
+static void removed_voter_does_not_take_the_other_one_for_a_copy(void **state)
+{
+    (void)state;
+    struct error advice = {0};
+    order_at_n3(OP_LEADER, "n3");
+    order_at_n3(OP_MEMBER_REMOVE, "n2");
+    lost_types =
+        1u << PAXOS_ROSTER; // n1 learns late, as it does from a node with a slow disk
+    order_at_n3(OP_MEMBER_REMOVE, "n1");
+    nodes_run(nodes, 2000); // n3 replies to its former member for a few seconds
+    assert_true(paxos_sight_of(replica_core(nodes->node[0].replica), 2).is_guest);
+    if (advice_add(nodes->node[0].replica, &advice)) {
+        fail_msg("%s", advice.text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +201,8 @@ int main(void)
             trial_of_an_address_outlasts_a_restart_of_its_member, begin, end),
         cmocka_unit_test_setup_teardown(
             empty_nodes_name_the_learner_that_keeps_them_from_forming, begin, end),
+        cmocka_unit_test_setup_teardown(
+            removed_voter_does_not_take_the_other_one_for_a_copy, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

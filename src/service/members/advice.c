@@ -92,7 +92,10 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
     bool is_ours = survey->has_config ? id_equal(sight.cluster_id, config->cluster_id)
                                       : survey->is_learner;
     if (!is_empty && !is_restored && is_ours) {
-        return sight.is_guest ? COPY : MEMBER;
+        // A voter that has just removed this node replies as a learner does (Z7).
+        bool votes = id_equal(sight.incarnation, config->incarnation[seat]) &&
+                     !paxos_member_of(replica_core(replica), seat).abstains;
+        return sight.is_guest && !votes ? COPY : MEMBER;
     }
     if (sight.names_us || id_equal(sight.incarnation, config->incarnation[seat])) {
         return MEMBER; // the Config is in transit
