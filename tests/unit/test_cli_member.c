@@ -129,6 +129,28 @@ static void a_retry_does_not_deny_the_removal_by_the_first_try(void **state)
     assert_non_null(strstr(run->out, "may have removed it"));
 }
 
+static void keep_reports_the_removal_by_an_earlier_try(void **state)
+{
+    (void)state;
+    static struct asking asking;
+    struct fake_node node = {0};
+    pthread_t thread;
+    fake_node_open(&node);
+    asking = (struct asking){.main_function = cli_main,
+                             .words = {"consens", "member", "keep", "n1", "--remove",
+                                       "--endpoints", node.endpoint}};
+    assert_int_equal(pthread_create(&thread, NULL, ask, &asking), 0);
+    fake_node_serve(&node, CS_NOT_FOUND); // the read before the list
+    respond(&node, "{\"node\":\"n1\",\"leader\":\"n1\","
+                   "\"members\":[{\"name\":\"n1\"},{\"name\":\"n2\"}]}");
+    fake_node_serve(&node, CS_UNKNOWN);
+    fake_node_serve(&node, CS_NOT_FOUND);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    fake_node_close(&node);
+    assert_int_equal(asking.run.code, 0);
+    assert_string_equal(asking.run.out, "n2 is no longer a member\n");
+}
+
 static void a_handover_prints_what_came_of_it(void **state)
 {
     (void)state;
@@ -248,6 +270,7 @@ int main(void)
         cmocka_unit_test(members_are_listed_in_columns),
         cmocka_unit_test(a_change_of_members_is_retried_and_has_its_exit_code),
         cmocka_unit_test(a_retry_does_not_deny_the_removal_by_the_first_try),
+        cmocka_unit_test(keep_reports_the_removal_by_an_earlier_try),
         cmocka_unit_test(a_handover_prints_what_came_of_it),
         cmocka_unit_test(a_status_has_the_disk_in_one_line),
         cmocka_unit_test(a_terminal_gets_the_summary_first_and_no_control_codes),

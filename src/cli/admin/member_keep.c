@@ -250,6 +250,16 @@ static int check_names(struct keep *keep, const struct member_list *list)
 
 /* ---- changes ---- */
 
+static void note_change(struct keep *keep, struct cs_view text)
+{
+    keep->change_count++;
+    if (!keep->remote->is_json) {
+        console_write(text.data, text.bytes);
+        (void)putchar('\n');
+        (void)fflush(stdout);
+    }
+}
+
 static int change(struct keep *keep, const struct member *member)
 {
     uint32_t operation = member->is_named             ? OP_MEMBER_PROMOTE
@@ -259,16 +269,16 @@ static int change(struct keep *keep, const struct member *member)
         keep->client, remote_request(operation, member->name), keep->timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
     int code = remote_exit_code(answer);
-    if (code != CLI_OK && code != CLI_NOT_FOUND) { // not found: another run was faster
+    if (code != CLI_OK && code != CLI_NOT_FOUND) {
         return fail_with(keep, &future);
     }
+    // Not found: another run was faster, or an earlier try of a slow removal has succeeded.
     if (code == CLI_OK && (member->is_named || takes_from(keep, member))) {
-        keep->change_count++;
-        if (!keep->remote->is_json) {
-            console_write(answer->value, answer->value_bytes);
-            (void)putchar('\n');
-            (void)fflush(stdout);
-        }
+        note_change(keep, view_of(answer->value, answer->value_bytes));
+    } else if (operation == OP_MEMBER_REMOVE && answer->try_count > 1) {
+        struct error text = {0};
+        (void)error_set(&text, "%s is no longer a member", member->name);
+        note_change(keep, view_of_text(text.text));
     }
     memcpy(keep->done[keep->done_count++], member->name, sizeof member->name);
     consens_future_destroy(&future);
