@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The static program keeps 0.95 of the speed of build/consens, in operations for each second of its nodes' CPU time.
-# A cluster of each takes the same load at the same time on the same core, so other work on the machine slows both alike.
+# A cluster of each takes the same load at the same time on the last core. Keep other work off that core: it can move the
+# result by a tenth.
 # shellcheck source=tests/deploy/lib_dist.sh
 . "$(dirname "$0")/lib_dist.sh"
 rounds=${ROUNDS:-15}
