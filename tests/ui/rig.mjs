@@ -10,10 +10,18 @@ export { until } from './cluster.mjs';
 
 const TEST_TIMEOUT_MS = 90_000;
 
+// This list replaces Playwright's own, so it repeats most of that. The last two features would load
+// the address bar's popups into each new window, at a second of processor time each.
+const DISABLED_FEATURES = [
+    'AcceptCHFrame', 'AvoidUnnecessaryBeforeUnloadCheckSync', 'DestroyProfileOnBrowserClose', 'HttpsUpgrades',
+    'LensOverlay', 'MediaRouter', 'PaintHolding', 'ThirdPartyStoragePartitioning', 'Translate',
+    'WebUIOmniboxPopup', 'WebUIOmniboxAimPopup',
+];
+
 // The resolver rule leaves the browser only loopback, which also has all names under .test.
 const CHROMIUM_FLAGS = [
     '--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run',
-    '--no-proxy-server',
+    '--no-proxy-server', '--disable-gpu', `--disable-features=${DISABLED_FEATURES.join(',')}`,
     '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
 ];
 
