@@ -178,8 +178,8 @@ static void removed_voter_does_not_take_the_other_one_for_a_copy(void **state)
     struct error advice = {0};
     order_at_n3(OP_LEADER, "n3");
     order_at_n3(OP_MEMBER_REMOVE, "n2");
-    lost_types =
-        1u << PAXOS_ROSTER; // n1 learns late, as it does from a node with a slow disk
+    // n1 learns late, as it does from a node with a slow disk.
+    lost_types = 1u << PAXOS_ROSTER;
     order_at_n3(OP_MEMBER_REMOVE, "n1");
     nodes_run(nodes, 2000); // n3 replies to its former member for a few seconds
     assert_true(paxos_sight_of(replica_core(nodes->node[0].replica), 2).is_guest);
