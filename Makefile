@@ -389,7 +389,7 @@ install-program: program
 	install -m 755 $(PROGRAM) "$(TO)/bin/consens"
 	install -m 644 tests/interop/vectors.json config/prometheus/alerts.yml \
 	    config/grafana/consens.json "$(DOC)"
-	@config/scripts/install-manuals.sh "$(DOC)" README.md $(MANUALS) $(EXAMPLES)
+	@config/scripts/install-manuals.sh "$(DOC)" $(MANUALS) $(EXAMPLES)
 	install -D -m 644 config/consens.cfg "$(DOC)/examples/consens.cfg"
 	install -m 644 config/consens.1 "$(MAN)"
 	install -m 644 $(addprefix config/systemd/,$(UNIT_FILES)) "$(UNITS)"
@@ -406,7 +406,7 @@ uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR
 	rm -f "$(TO)/bin/consens" "$(TO_LIB)/$(SONAME)" "$(TO_LIB)/libconsens.so" \
 	    "$(TO_LIB)/libconsens.a" "$(TO_LIB)/pkgconfig/consens.pc" \
 	    "$(TO)/include/consens/client.h" $(patsubst %,"$(DOC)/%",$(notdir $(MANUALS))) \
-	    "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \
+	    "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \
 	    "$(MAN)/consens.1" $(UNIT_FILES:%="$(UNITS)/%") $(EXAMPLES:%="$(DOC)/%") \
 	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish" "$(DOC)/examples/consens.cfg"
 	-@find "$(DOC)/examples" -type d -empty -delete 2>/dev/null || :

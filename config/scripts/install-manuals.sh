@@ -1,6 +1,6 @@
 #!/bin/sh
 # install-manuals.sh DIRECTORY FILE...: installs manuals and examples, named relative to config, and adapts their links.
-# The manuals are in one directory, as messages name them, and config/README.md becomes operations.md.
+# The manuals are in one directory, as messages name them.
 set -eu
 to=$1
 shift
@@ -10,7 +10,6 @@ shift
 rewrite() {
     link='\[([^][]*)\]\('
     sed -Ei -e "s,$link$2\.\./([^)#]*)[^)]*\),\1 (\`\2\` in the source tree),g" \
-        -e "s,\]\($2README\.md,](@operations.md,g" \
         -e "s,\]\($2(docs/|prometheus/|grafana/|(examples)),](@\2,g" \
         -e "s,$link$2([^):#@]+)(#[^)]*)?\),\1 (\`config/\2\` in the source tree),g" \
         -e "s,\]\(@,]($3,g; s,tests/interop/vectors,vectors,g" "$1"
@@ -18,7 +17,6 @@ rewrite() {
 
 for file; do
     name=${file#docs/}
-    [ "$file" != README.md ] || name=operations.md
     install -D -m 644 "config/$file" "$to/$name"
     case $file in
     *.md) rewrite "$to/$name" "$(echo "$file" | sed 's,[^/]*$,,; s,[^/]*/,[.][.]/,g')" \

@@ -23,7 +23,7 @@ for arch in "${arches[@]}"; do
     is "$arch: no loader, no library and no executable stack" '' "$(grep -E 'INTERP|NEEDED| RWE ' <<<"$headers")"
     like "$arch: it loads at a random address" 'Flags: NOW PIE' "$headers"
     for file in lib/systemd/system/consens{.service,-backup.service,-backup{,-hourly}.timer} share/{man/man1/consens.1,bash-completion/completions/consens} \
-        share/doc/consens/{operations.md,install.md,licenses/consens}; do
+        share/doc/consens/{deploy.md,install.md,licenses/consens}; do
         passes "$arch: $file" test -s "$work/$arch/$file"
     done
     is "$arch: the links between the manuals resolve" '' "$(tests/tools/docs.py "$doc"/*.md 2>&1)"

@@ -103,7 +103,8 @@ must "deploy.md's commands work in the sandbox" 'echo 127.0.1.1 kv1.example.org 
     $(block config/docs/deploy.md 'systemctl start consens-backup')
     $(block config/docs/deploy.md 'token add web')"
 like 'and write over TLS' created "$output"
-follow config/README.md 'consens ready --wait 5m'
+follow config/docs/deploy.md 'consens ready --wait 5m --config /etc/consens/consens.cfg --node n1
+'
 
 # ---- a client's machine. A copy of the program stands in for the cluster, on the same data.
 

@@ -17,13 +17,14 @@ ROOT = Path(__file__).resolve().parents[2]
 README_LINES_MAX = 130
 GUIDE_WORDS_MAX = 1500
 # These are for look-up, and may have any length.
-REFERENCES = {"admin-api.md", "compatibility.md", "etcd-flags.md", "etcd.md", "http.md", "protocol.md", "rare-cases.md",
+REFERENCES = {"admin-api.md", "as-etcd.md", "compatibility.md", "etcd.md", "http.md", "protocol.md", "rare-cases.md",
               "settings.md"}
 DOCS = Path("config/docs")
 # The messages, alerts and man pages of releases name these, so they must stay.
 RELEASED_LINKS = """admin-api.md as-etcd.md configuration.md containers.md going-back.md http.md protocol.md recipes.md
     recipes-c.md security.md settings.md upgrading.md secret.md#secure-a-running-cluster recovery.md#undo-a-deletion
-    recovery.md#two-clusters move-from-etcd.md#finish-a-debian-machine move-from-etcd.md#undo-a-finished-swap""".split()
+    recovery.md#two-clusters move-from-etcd.md#finish-a-debian-machine move-from-etcd.md#undo-a-finished-swap
+    README.md deploy.md install.md#keep-a-directory-in-sync-with-systemd""".split()
 COMMIT = re.compile(r"\b(?!ed25519)(?=\d*[a-f])(?=[a-f]*\d)([0-9a-f]{7,12}|[0-9a-f]{40})\b")
 # RHEL 9 has curl 7.76. Extend these only with options and variables of that release. All short options are older.
 CURL_OPTIONS = {"cacert", "cert", "data-binary", "data-raw", "data-urlencode", "fail-with-body", "key", "max-time",

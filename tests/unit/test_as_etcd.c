@@ -105,18 +105,20 @@ static void assert_yaml_refused(const char *text, const char *part)
 static void the_manual_lists_each_setting_under_its_treatment(void **state)
 {
     (void)state;
-    static const char *const TITLES[] = {[AS_ETCD_HONORED] = "## Honored\n",
-                                         [AS_ETCD_PROTECTS] = "## Honored\n",
-                                         [AS_ETCD_IGNORED] = "## Ignored\n",
-                                         [AS_ETCD_PEER_TLS] =
-                                             "## Replaced by the secret\n",
-                                         [AS_ETCD_WARNED] = "## Ignored with a warning\n",
-                                         [AS_ETCD_REFUSED] = "## Refused\n"};
+    static const char *const TITLES[] = {
+        [AS_ETCD_HONORED] = "### Honored\n",
+        [AS_ETCD_PROTECTS] = "### Honored\n",
+        [AS_ETCD_IGNORED] = "### Ignored\n",
+        [AS_ETCD_PEER_TLS] = "### Replaced by the secret\n",
+        [AS_ETCD_WARNED] = "### Ignored with a warning\n",
+        [AS_ETCD_REFUSED] = "### Refused\n"};
     bool is_listed[AS_ETCD_ROWS_MAX] = {0};
     const char *title = NULL;
-    for (const char *line = manual; line != NULL; line = strchr(line, '\n')) {
+    const char *end = strstr(manual, "\n## Metrics");
+    for (const char *line = strstr(manual, "\n## Flags\n"); line != NULL && line != end;
+         line = strchr(line, '\n')) {
         line += line[0] == '\n' ? 1 : 0;
-        title = line[0] != '#' ? title : strncmp(line, "## ", 3) == 0 ? line : NULL;
+        title = line[0] != '#' ? title : strncmp(line, "### ", 4) == 0 ? line : NULL;
         const char *at = line + (line[0] == '|' ? 2 : 0);
         char name[NAMES_BYTES_MAX];
         int bytes = 0;
@@ -613,7 +615,7 @@ static void a_message_with_our_flags_says_what_to_use(void **state)
 
 int main(void)
 {
-    FILE *file = fopen("config/docs/etcd-flags.md", "r");
+    FILE *file = fopen("config/docs/as-etcd.md", "r");
     if (file == NULL || fread(manual, 1, sizeof manual - 1, file) == 0 ||
         fclose(file) != 0) {
         return 1;

@@ -1,7 +1,7 @@
 /*
  * table.h - every setting of etcd 3.4 to 3.7, and what a node does with it.
  *
- * A test compares the table with config/docs/etcd-flags.md, and with the installed etcd.
+ * A test compares the table with config/docs/as-etcd.md, and with the installed etcd.
  *
  * Thread: any.
  */

@@ -11,6 +11,6 @@ cat >Makefile <<'END'
 all:
 install:
 	install -D src/consens $(DESTDIR)/usr/bin/consens
-	install -D -m 644 config/README.md $(DESTDIR)/usr/share/doc/consens/operations.md
+	install -D -m 644 config/consens.cfg $(DESTDIR)/usr/share/doc/consens/examples/consens.cfg
 END
 DEB_BUILD_OPTIONS=nostrip config/debian/build.sh "$2" # the program may be any file

@@ -15,7 +15,7 @@ cd "$work" || exit 1
 # ---- the pages
 sed '/^## Rights/q' "$docs/tokens.md" >tokens.md
 sed -n '/^## Rotate the secret/,$p' "$docs/secret.md" >rotate.md # access/secure_and_rotate.sh runs the rest
-pages=("$work"/{tokens,rotate}.md "$docs"/{../README,deploy,network,capacity,monitoring,backup,members,on-call,going-back}.md
+pages=("$work"/{tokens,rotate}.md "$docs"/{deploy,network,capacity,monitoring,backup,members,on-call,going-back}.md
     "$docs"/{recovery,troubleshooting,rare-cases,move-from-consul,settings}.md)
 mkdir blocks used
 awk '/^ *```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "${pages[@]}"
@@ -142,9 +142,8 @@ try_out() { # WHAT COMMANDS PORT...: each line in a terminal of its own
 }
 run_on_one_machine() {
     cp "$here/../../config/three-nodes.cfg" .
-    try_out "three-nodes.cfg" "$(for i in 1 2 3; do block 'three-nodes.cfg' | sed "s/n1/n$i/"; done)" 3000 4000 5000
+    try_out "three-nodes.cfg" "$(sed -n 's/^# *\(consens server.*\)config\//\1/p' three-nodes.cfg)" 3000 4000 5000
     like "a new directory in the working directory is pointed out" data_in_working_directory "$(cat node-0.log)"
-    try_out "the environment" "$(block '\APORT=')" 3000 4000 5000
     try_out "a node alone" 'consens server' 3000
     try_out "joining" "$(block '--replica')" 3000 4000 5000 7000
 }
