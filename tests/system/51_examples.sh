@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # The manual is true: its examples run as they stand, one after the other on one cluster, and print what
-# stands below them; and it names every field of the status, every setting and every option.
+# stands below them, stderr included; and it names every field of the status, every setting and every option.
 . "$(dirname "$0")/lib.sh"
+. "$here/lib_examples.sh"
 shopt -s extglob
 root=$here/../..
 
@@ -19,8 +20,8 @@ until_true 20 all_ready
 is "three nodes are ready" 0 $?
 export CONSENS_CONFIG=$work/c.cfg
 
-# As one types it; the status goes to $work/codes.
-curl() { command curl -sS -m 10 -w '%{stderr}%{http_code}\n' "$@" 2>>"$work/codes"; }
+# As one types it. The status goes to stderr, where example() takes it out.
+curl() { curl_as_on_terminal -w '%{stderr}[status %{http_code}]' "$@"; }
 
 # here_and_now TEXT: with the ports of this cluster.
 here_and_now() {
@@ -34,12 +35,12 @@ steady() { tr -d '\r' <<<"$1" | sed -e '/^Consens-Leader: n[123]$/d' -e 's/^\(Co
 
 # example COMMAND EXPECTED. A refused request (503) changed nothing: it is sent again for a while.
 example() {
-    local wanted got deadline=$(($(now_ms) + 10000))
+    local wanted all got deadline=$(($(now_ms) + 10000))
     wanted=$(steady "$2")
     while :; do
-        : >"$work/codes"
-        got=$(steady "$(cd "$work" && eval "$(here_and_now "$1")" 2>&1)")
-        [ "$got" != "$wanted" ] && grep -q 503 "$work/codes" && [ "$(now_ms)" -lt $deadline ] || break
+        all=$(cd "$work" && eval "$(here_and_now "$1")" 2>&1)
+        got=$(steady "$(sed 's/\[status [0-9]*\]//g' <<<"$all")")
+        [ "$got" != "$wanted" ] && [[ $all == *'[status 503]'* ]] && [ "$(now_ms)" -lt $deadline ] || break
     done
     is "$1" "$wanted" "$got"
 }

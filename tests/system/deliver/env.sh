@@ -92,7 +92,7 @@ chmod +x bin/systemctl server
 awk '/^```sh/ { n++; file = "example-" n; next } /^```/ { file = "" } file { print >file }' \
     "$here/../../config/docs/configuration.md"
 is 'each example has its check below' 6 "$(find . -name 'example-*' | wc -l)"
-is 'the first example' 'created created listen 8080;' "$(bash -e example-1 | xargs)"
+is 'the first example' 'created created listen 8080;' "$(bash -e example-1 2>&1 | xargs)"
 eval "$(cat example-2)"
 helpers+=($!)
 bash -e example-3 >/dev/null

@@ -2,6 +2,8 @@
 # Debian's clients of etcd, unchanged: etcdctl and two Python libraries on three nodes, and a secure node.
 # needs: tools
 . "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/lib_examples.sh
+. "$here/lib_examples.sh"
 with_threads 4
 export ETCDCTL_API=3 no_proxy='*'
 cd "$work" || exit 1
@@ -22,7 +24,7 @@ code_of() {
 # ---- the first examples of the manual ----
 examples=0
 while read -r command && read -r expected; do
-    is "$command" "$expected" "$(ETCDCTL_ENDPOINTS=$all timeout 20 bash -c "${command#\$ }" 2>errors </dev/null)"
+    is "$command" "$expected" "$(ETCDCTL_ENDPOINTS=$all shown "${command#\$ }")"
     examples=$((examples + 1))
 done < <(code_of 'Turn it on' | grep -A1 '^\$ ')
 is 'the manual has three' 3 $examples

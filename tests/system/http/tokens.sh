@@ -4,6 +4,8 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
 . "$here/lib_secure.sh"
+# shellcheck source=tests/system/lib_examples.sh
+. "$here/lib_examples.sh"
 
 secure_cluster 1
 is "a secure node is ready" 0 $?
@@ -13,16 +15,16 @@ cd "$work" || exit 1
 # ---- the manuals ----
 
 consens() { "$consens" "$@"; }
-curl() { command curl -sS -m 10 "$@"; }
+# shellcheck disable=SC2317 # the examples call it
+curl() { curl_as_on_terminal "$@"; }
 
 # examples PAGE: runs the commands of its console blocks in this shell, and compares their output.
 examples() {
     local line command='' expected='' count=0
     while IFS= read -r line; do
         if [[ $line == '```'* || $line == '$ '* ]] && [ -n "$command" ]; then
-            eval "${command//:3000/:${ports[0]}}" >output 2>errors
+            eval "${command//:3000/:${ports[0]}}" >output 2>&1
             is "$command" "0 ${expected%$'\n'}" "$? $(cat output)"
-            cat errors
             command='' count=$((count + 1))
         fi
         case $line in
@@ -34,6 +36,7 @@ examples() {
 }
 examples config/docs/http.md
 examples config/docs/admin-api.md
+curl() { command curl -sS -m 10 "$@"; }
 is "the deleted token was one, and is refused" "cs1_ 401" \
     "${TOKEN:0:4} $(code --oauth2-bearer "$TOKEN" "$node/jobs/x")"
 

@@ -6,6 +6,8 @@
 ip link set lo up
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
+# shellcheck source=tests/system/lib_examples.sh
+. "$here/lib_examples.sh"
 readme=$here/../../README.md
 cd "$work" || exit 1
 mkdir build && ln -s "$consens" build/consens
@@ -71,4 +73,4 @@ concepts=$here/../../config/docs/concepts.md
 TMPDIR=$work run_dev "build/$(grep -oP 'consens dev [^\x60]+' "$concepts")"
 example=$(sed -En '/^\$ /,/^\x60{3}/{/^\x60{3}/!p}' "$concepts")
 is 'the example of concepts.md' "$(grep -v '^\$ ' <<<"$example" | tr -d '\n' | grep . || echo 'an example')" \
-    "$(sed -n 's/^\$ //p' <<<"$example" | timeout 60 bash -e 2>>node-pasted.log | tr -d '\n')"
+    "$(shown "$(sed -n 's/^\$ //p' <<<"$example")" | tr -d '\n')"
