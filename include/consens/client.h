@@ -35,7 +35,7 @@
  *         consens_client_destroy(&client);
  *     }
  *
- * How to do common tasks (recipes-c.md leads to whole programs):
+ * How to do common tasks (clients.md leads to whole programs):
  *
  *     compare-and-swap   consens_request_set_condition(); on several keys, consens_request_txn()
  *     TTL                consens_request_set_ttl(); renew with consens_request_touch()

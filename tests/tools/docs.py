@@ -100,7 +100,8 @@ def check_curl(file):
 def check_index():
     index = DOCS / "README.md"
     for page in sorted(set(DOCS.glob("*.md")) - {index}):
-        if f"({page.name})" not in index.read_text(encoding="utf-8"):
+        is_redirect = not page.read_text(encoding="utf-8").startswith("#")
+        if not is_redirect and f"({page.name})" not in index.read_text(encoding="utf-8"):
             yield f"{index}: lacks {page.name}"
     for link in RELEASED_LINKS:
         name, _, anchor = link.partition("#")
