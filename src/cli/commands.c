@@ -354,10 +354,12 @@ static const struct cli_command COMMANDS[] = {
       "       consens member rm|promote|demote NAME [OPTIONS]\n"
       "       consens member keep NAME... [--remove] [--promote] [OPTIONS]\n",
      .notes =
-      "ls shows the cluster as seen by the first endpoint that responds. DURABLE and\n"
-      "DECIDED are log slots, BEHIND is the number of decided slots that a node lacks,\n"
-      "and UNHEARD the milliseconds since its last message. MEMBERSHIP is voter,\n"
-      "learner (no vote yet) or replica (no vote). \"-\" means unknown.\n"
+      "ls shows the cluster as seen by the first endpoint that responds. A learner has\n"
+      "no vote yet, and a replica has none. LAG counts the committed slots of the log\n"
+      "that a member lacks. URL is its address for clients. \"-\" means unknown.\n"
+      "A pipe gets the fields of --json: ADDRESS is the peer port, DURABLE and DECIDED\n"
+      "are the last stored and committed slot, BEHIND is the lag, and UNHEARD counts\n"
+      "the milliseconds of silence.\n"
       "\n"
       "rm removes a member, which then exits. promote gives a member a vote, and demote\n"
       "makes it a replica. They need the right admin, and may be repeated. A change\n"

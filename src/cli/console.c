@@ -5,12 +5,13 @@
 #include "base/log.h"
 #include "base/plural.h"
 #include "cli/commands.h"
+#include "cli/terminal/terminal.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
 
-enum { PROGRESS_EVERY_MS = 200, DEFAULT_COLUMNS = 80, DEFAULT_ROWS = 24 };
+enum { PROGRESS_EVERY_MS = 200 };
 
 static bool is_progress_shown;
 static uint64_t progress_due_ms;
@@ -37,15 +38,6 @@ int console_flush(int code)
     return code;
 }
 
-struct winsize console_size(void)
-{
-    struct winsize size = {0};
-    (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
-    size.ws_col = size.ws_col > 0 ? size.ws_col : DEFAULT_COLUMNS;
-    size.ws_row = size.ws_row > 0 ? size.ws_row : DEFAULT_ROWS;
-    return size;
-}
-
 void console_sanitize(char *text)
 {
     escape_mask(text, strlen(text));
@@ -55,7 +47,7 @@ void console_sanitize(char *text)
 void console_say_waiting(const char *command, const char *format, ...)
 {
     static bool is_said;
-    if (!is_said && isatty(STDERR_FILENO) != 0) {
+    if (!is_said && terminal_is(stderr)) {
         char text[LOG_LINE_BYTES];
         va_list arguments;
         va_start(arguments, format);
@@ -74,7 +66,7 @@ void console_show_progress(uint64_t keys, uint64_t percent)
         return;
     }
     progress_due_ms = now_ms + PROGRESS_EVERY_MS;
-    if (isatty(STDERR_FILENO) == 0) {
+    if (!terminal_is(stderr)) {
         return;
     }
     is_progress_shown = true;

@@ -8,8 +8,6 @@
 
 #include "base/bytes.h"
 
-#include <sys/ioctl.h>
-
 enum { CONSOLE_SILENT_WAIT_MS = 500 }; // a shorter wait needs no message
 
 /* Writes to stdout. The next console_flush() reports errors. */
@@ -18,9 +16,6 @@ void console_write(const void *data, size_t bytes);
 void console_print(struct cs_buffer *text);
 /* Returns `code`, or reports that a write to stdout has failed and returns CLI_IO_ERROR. */
 int console_flush(int code);
-
-/* The size of the terminal at stdout, or 80 by 24 if it reports none. */
-struct winsize console_size(void);
 
 /* Masks control characters, so that text from a node cannot send commands to the terminal. */
 void console_sanitize(char *text);

@@ -84,10 +84,10 @@ mistake "https://127.0.0.1:${ports[0]}" 'needs http://' --token-file <(printf 'c
 # ---- status
 on_terminal() { /usr/bin/python3 -S "$here/terminal.py" show "$consens" "$@"; }
 like 'on a terminal, status begins with the summary and the members' \
-    "^$(field 0 summary)\|\|NAME +ROLE [^|]*\|[^|]* leader [^|]*\|\|(warning: .*\|\|)?name: " \
+    "^$(field 0 summary | tr ' ' .)\|\|NAME +ROLE [^|]*\|[^|]* leader [^|]*\|\|NAME +PEER [^|]*\|[^|]*\|\|(warning: .*\|\|)?name: " \
     "$(on_terminal status --all | tr '\n' '|')"
 like '... and without --all, three lines follow them' \
-    "^$(field 0 summary)\|\|NAME [^|]*\|[^|]* leader [^|]*\|\|(warning: .*\|\|)?node [^|]*, keys [^|]*\|History here: [^|]*\|No backup is known. --all [^|]*\|$" \
+    "^$(field 0 summary | tr ' ' .)\|\|NAME [^|]*\|[^|]* leader [^|]*\|\|(warning: .*\|\|)?Node [^|]* keys?, [^|]*\|History here: [^|]*\|No backup is known. --all [^|]*\|$" \
     "$(on_terminal status | tr '\n' '|')"
 like '... unless it prints JSON' '^\{"' "$(on_terminal status --json | head -n 1)"
 is '... or is piped' 0 "$("$consens" status | grep -c -e '^NAME' -e '^$')"

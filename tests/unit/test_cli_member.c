@@ -184,6 +184,7 @@ static int run_on_terminal(int argc, char **argv)
     int terminal = open(ptsname(screen), O_WRONLY | O_NOCTTY);
     int before = dup(STDOUT_FILENO);
     assert_int_equal(dup2(terminal, STDOUT_FILENO), STDOUT_FILENO);
+    assert_int_equal(setenv("NO_COLOR", "1", 1), 0); // NOLINT(concurrency-mt-unsafe)
     int code = cli_main(argc, argv);
     assert_int_equal(dup2(before, STDOUT_FILENO), STDOUT_FILENO);
     (void)close(terminal);
@@ -225,8 +226,10 @@ static void a_terminal_gets_the_summary_first_and_no_control_codes(void **state)
             "\"warnings\":[\"a \\\"b\\\"\",\"c\\nd\"],\"summary\":\"\\u001b[2J.\"}",
             "{\"members\":[{\"name\":\"\\u0007\",\"unheard_ms\":9}]}"),
         "?[2J.\n\n"
-        "NAME  ROLE  ADDRESS  DURABLE  DECIDED  BEHIND  UNHEARD\n"
-        "?     -     -        -        -        -       9 ms\n\n"
+        "NAME  ROLE   STATE    LAG  SILENT FOR  URL  RELEASE\n"
+        "\\x07  voter  unknown  -    9 ms        -    -\n\n"
+        "NAME  PEER ADDRESS  STORED SLOT  COMMITTED SLOT\n"
+        "\\x07  -             -            -\n\n"
         "warning: a \"b\"\nwarning: c?d\n\n"
         "node: ??\nquorum: 1\n");
 }
@@ -248,18 +251,19 @@ static void a_terminal_gets_one_screen_however_much_is_wrong(void **state)
     char members[2048] = "{\"members\":[{\"name\":\"n1\"}";
     for (int i = 2; i <= 7; i++) {
         size_t at = strlen(status);
-        (void)snprintf(status + at, sizeof status - at, ",\"%0151d\"%s", i,
+        (void)snprintf(status + at, sizeof status - at, ",\"%060d %070d\"%s", 0, i,
                        i == 7 ? "]}" : "");
         at = strlen(members);
         (void)snprintf(members + at, sizeof members - at,
-                       ",{\"name\":\"n%d\",\"address\":\"%070d\"}%s", i, i,
+                       ",{\"name\":\"n%d\",\"url\":\"%040d\"}%s", i, i,
                        i == 7 ? "]}" : "");
     }
     const char *out = show_status(NULL, status, members);
     // 11 rows up to the warnings, 7 for four of them, 3 after them, and 3 for the prompt.
-    assert_ptr_equal(strstr(out, "Bad.\n\nNAME  ROLE  BEHIND  UNHEARD\nn1 "), out);
-    assert_string_equal(strstr(out, "004\n"),
-                        "004\n\nnode n1, version 1.2, revision 7\n"
+    assert_ptr_equal(
+        strstr(out, "Bad.\n\nNAME  ROLE   STATE    LAG  SILENT FOR  URL\nn1 "), out);
+    assert_string_equal(strstr(out, "004\n\n"),
+                        "004\n\nNode n1, release 1.2: revision 7, 0 keys, 0 B\n"
                         "--all shows 3 more warnings and all fields.\n");
     assert_non_null(strstr(show_status("--all", status, members), "007\n\nnode: n1\n"));
 }

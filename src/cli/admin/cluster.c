@@ -6,6 +6,8 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
+#include "cli/terminal/terminal.h"
+#include "wire/in_json.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,25 +15,32 @@
 static void print_members(const struct remote *remote,
                           const struct consens_answer *answer)
 {
-    struct member_rows rows = {0};
-    if (!member_rows_read(view_of(answer->value, answer->value_bytes), &rows)) {
+    json_t *members = member_rows_read(view_of(answer->value, answer->value_bytes));
+    if (members == NULL) {
         log_message("consens %s: cannot parse the member list; use --json to print it "
                     "unparsed",
                     remote->command);
     }
     struct cs_buffer lines = {0};
-    member_rows_format(&rows, SIZE_MAX, &lines);
+    if (terminal_is(stdout)) {
+        member_rows_add_overview(members, terminal_size(stdout).ws_col, &lines);
+    } else {
+        member_rows_add_fields(members, &lines);
+    }
     console_print(&lines);
+    json_decref(members);
 }
 
 static bool is_listed(const struct consens_answer *list, const char *name)
 {
-    struct member_rows rows = {0};
-    (void)member_rows_read(view_of(list->value, list->value_bytes), &rows);
+    json_t *members = member_rows_read(view_of(list->value, list->value_bytes));
     bool is_found = false;
-    for (uint32_t i = 0; i < rows.count; i++) {
-        is_found = is_found || member_rows_is_name(name, rows.cells[i][0]);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const char *listed =
+            json_string_value(json_object_get(json_array_get(members, i), "name"));
+        is_found = is_found || (listed != NULL && member_rows_is_name(name, listed));
     }
+    json_decref(members);
     return is_found;
 }
 

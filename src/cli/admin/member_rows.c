@@ -1,57 +1,18 @@
 #include "cli/admin/member_rows.h"
 
-#include "base/extremes.h"
+#include "base/escape.h"
 #include "base/text.h"
-#include "cli/console.h"
+#include "cli/terminal/table.h"
+#include "cli/terminal/terminal.h"
 #include "wire/in_json.h"
 
-#include <jansson.h>
-#include <stdio.h>
-#include <string.h>
-
-enum { GAP = 2, UNHEARD = 6, MEMBERSHIP = 7 };
-
-static const struct {
-    const char *field;
-    const char *title;
-    bool is_number;
-    bool is_detail;
-} TABLE[MEMBER_COLUMNS] = {
-    {"name", "NAME", false, false},         {"role", "ROLE", false, false},
-    {"address", "ADDRESS", false, true},    {"durable", "DURABLE", true, true},
-    {"decided", "DECIDED", true, true},     {"behind", "BEHIND", true, false},
-    {"unheard_ms", "UNHEARD", true, false}, {"membership", "MEMBERSHIP", false, false},
-};
-
-/* False: the value has another type. A cell without a value stays empty. */
-static bool read_cell(const json_t *value, bool is_number, char out[MEMBER_CELL_BYTES])
-{
-    if (is_number && json_is_integer(value)) {
-        (void)snprintf(out, MEMBER_CELL_BYTES, "%lld",
-                       (long long)json_integer_value(value));
-    } else if (!is_number && json_is_string(value)) {
-        (void)snprintf(out, MEMBER_CELL_BYTES, "%s", json_string_value(value));
-        console_sanitize(out);
-    } else {
-        return value == NULL || json_is_null(value);
-    }
-    return true;
-}
-
-bool member_rows_read(struct cs_view json, struct member_rows *out)
+json_t *member_rows_read(struct cs_view json)
 {
     json_t *body = in_json_load(json);
-    const json_t *members = json_object_get(body, "members");
-    bool is_read = json_is_array(members) && json_array_size(members) <= MEMBER_ROWS_MAX;
-    for (; is_read && out->count < json_array_size(members); out->count++) {
-        const json_t *member = json_array_get(members, out->count);
-        for (uint32_t column = 0; is_read && column < MEMBER_COLUMNS; column++) {
-            is_read = read_cell(json_object_get(member, TABLE[column].field),
-                                TABLE[column].is_number, out->cells[out->count][column]);
-        }
-    }
+    json_t *members = json_object_get(body, "members");
+    members = json_is_array(members) ? json_incref(members) : NULL;
     json_decref(body);
-    return is_read;
+    return members;
 }
 
 bool member_rows_is_name(const char *given, const char *name)
@@ -64,52 +25,124 @@ bool member_rows_is_name(const char *given, const char *name)
             strcmp(given + sizeof HOST - 1, name + sizeof NUMERIC - 1) == 0);
 }
 
-void member_rows_add_units(struct member_rows *rows)
+static bool has_text(const json_t *member, const char *field, const char *text)
 {
-    for (uint32_t row = 0; row < rows->count; row++) {
-        char *cell = rows->cells[row][UNHEARD];
-        size_t bytes = strlen(cell);
-        (void)snprintf(cell + bytes, MEMBER_CELL_BYTES - bytes, "%s",
-                       bytes > 0 ? " ms" : "");
-    }
+    return view_is_text(in_json_view(json_object_get(member, field)), text);
 }
 
-/* Line 0 is the header. */
-static const char *cell_at(const struct member_rows *rows, uint32_t line, uint32_t column)
+/* Appends a number or a text, and `end`. Earlier releases lack some fields. */
+static void add_cell(const json_t *value, const char *end, struct cs_buffer *out)
 {
-    if (line == 0) {
-        return TABLE[column].title;
+    if (json_is_integer(value)) {
+        text_format(out, "%lld", (long long)json_integer_value(value));
+    } else {
+        escape_append(out, json_string_length(value) > 0 ? in_json_view(value)
+                                                         : view_of_text("-"));
     }
-    const char *cell = rows->cells[line - 1][column];
-    return cell[0] != '\0' ? cell : "-";
+    text_append(out, end);
 }
 
-static size_t width_of(const struct member_rows *rows, uint32_t column)
+/* `fields` ends with NULL. */
+static void add_plain(const json_t *members,
+                      const char *heading,
+                      const char *const *fields,
+                      struct cs_buffer *out)
 {
-    size_t widest = 0;
-    for (uint32_t line = 0; line <= rows->count; line++) {
-        widest = larger(widest, strlen(cell_at(rows, line, column)));
-    }
-    return widest;
-}
-
-void member_rows_format(const struct member_rows *rows,
-                        size_t width_max,
-                        struct cs_buffer *out)
-{
-    // Earlier releases do not report the membership.
-    uint32_t last = rows->cells[0][MEMBERSHIP][0] != '\0' ? MEMBERSHIP : MEMBERSHIP - 1;
-    size_t width = width_of(rows, last);
-    for (uint32_t column = 0; column < last; column++) {
-        width += width_of(rows, column) + GAP;
-    }
-    for (uint32_t line = 0; line <= rows->count; line++) {
-        for (uint32_t column = 0; column < last; column++) {
-            if (width <= width_max || !TABLE[column].is_detail) {
-                text_format(out, "%-*s", (int)width_of(rows, column) + GAP,
-                            cell_at(rows, line, column));
-            }
+    struct cs_buffer rows = {0};
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        for (const char *const *field = fields; *field != NULL; field++) {
+            add_cell(json_object_get(json_array_get(members, i), *field),
+                     field[1] != NULL ? "\t" : "\n", &rows);
         }
-        text_format(out, "%s\n", cell_at(rows, line, last));
     }
+    table_align(&(struct table){.heading = heading, .columns = SIZE_MAX}, &rows);
+    buffer_append(out, rows.data, rows.bytes);
+    buffer_fini(&rows);
+}
+
+void member_rows_add_fields(const json_t *members, struct cs_buffer *out)
+{
+#define TITLES "NAME\tROLE\tADDRESS\tDURABLE\tDECIDED\tBEHIND\tUNHEARD"
+    const bool has_kinds =
+        json_is_string(json_object_get(json_array_get(members, 0), "membership"));
+    add_plain(members, has_kinds ? TITLES "\tMEMBERSHIP" : TITLES,
+              (const char *[]){"name", "role", "address", "durable", "decided", "behind",
+                               "unheard_ms", has_kinds ? "membership" : NULL, NULL},
+              out);
+}
+
+void member_rows_add_details(const json_t *members, struct cs_buffer *out)
+{
+    add_plain(members, "NAME\tPEER ADDRESS\tSTORED SLOT\tCOMMITTED SLOT",
+              (const char *[]){"name", "address", "durable", "decided", NULL}, out);
+}
+
+static bool cannot_serve(const json_t *member)
+{
+    return json_is_false(json_object_get(json_object_get(member, "report"), "serves"));
+}
+
+/* Appends ROLE and STATE. The field "role" mixes both. */
+static void add_role(const json_t *member, struct cs_buffer *out)
+{
+    static const struct {
+        const char *field, *role, *state;
+        enum tone tone;
+    } WORDS[] = {
+        {"leader", "leader", "up", TONE_GOOD},
+        {"follower", "follower", "up", TONE_GOOD},
+        {"guest", "learner", "up", TONE_GOOD},
+        {"preparing", "candidate", "taking over", TONE_WARNING},
+        {"starting", "voter", "starting", TONE_WARNING},
+        {"gated", "voter", "starting", TONE_WARNING},
+        {"forming", "voter", "forming", TONE_WARNING},
+        {"abstaining", "voter", "not voting", TONE_WARNING},
+        {"unheard", "voter", "unreachable", TONE_BAD},
+        {NULL, "voter", "unknown", TONE_WARNING},
+    };
+    size_t i = 0;
+    while (WORDS[i].field != NULL && !has_text(member, "role", WORDS[i].field)) {
+        i++;
+    }
+    const bool is_stuck = WORDS[i].tone == TONE_GOOD && cannot_serve(member);
+    text_format(out, "%s\t",
+                has_text(member, "membership", "learner")   ? "learner"
+                : has_text(member, "membership", "replica") ? "replica"
+                                                            : WORDS[i].role);
+    terminal_paint(out, is_stuck ? TONE_BAD : WORDS[i].tone,
+                   view_of_text(is_stuck ? "cannot serve" : WORDS[i].state));
+}
+
+void member_rows_add_overview(const json_t *members,
+                              size_t columns,
+                              struct cs_buffer *out)
+{
+    struct table table = {.heading = "NAME\tROLE\tSTATE\tLAG\tSILENT FOR\t?URL\t?RELEASE",
+                          .columns = columns};
+    struct cs_buffer rows = {0};
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        // A node that cannot serve does not know how far the others have got.
+        const json_t *behind =
+            cannot_serve(member) ? NULL : json_object_get(member, "behind");
+        const json_t *silent_ms = json_object_get(member, "unheard_ms");
+        const json_t *url = json_object_get(member, "url");
+        add_cell(json_object_get(member, "name"), "\t", &rows);
+        add_role(member, &rows);
+        text_format(&rows, "\t%s\t%s\t",
+                    !json_is_integer(behind) ? "-"
+                    : json_integer_value(behind) == 0
+                        ? "none"
+                        : plural_of((uint64_t)json_integer_value(behind), "slot").text,
+                    json_is_integer(silent_ms)
+                        ? terminal_duration((uint64_t)json_integer_value(silent_ms)).text
+                        : "-");
+        add_cell(json_is_string(url) ? url : json_object_get(member, "client"), "\t",
+                 &rows);
+        add_cell(json_object_get(json_object_get(member, "report"), "release"), "\n",
+                 &rows);
+    }
+    table_align(&table, &rows);
+    buffer_append(out, rows.data, rows.bytes);
+    buffer_fini(&rows);
 }

@@ -8,25 +8,20 @@
 
 #include "base/bytes.h"
 
-enum { MEMBER_ROWS_MAX = 16, MEMBER_COLUMNS = 8, MEMBER_CELL_BYTES = 160 };
+#include <jansson.h>
 
-struct member_rows {
-    char cells[MEMBER_ROWS_MAX][MEMBER_COLUMNS][MEMBER_CELL_BYTES];
-    uint32_t count;
-};
-
-/* Parses the response to `members` into zeroed rows. False: the JSON is malformed. */
-bool member_rows_read(struct cs_view json, struct member_rows *out);
+/* Returns the array in the response to `members`, for json_decref(). NULL: it is malformed. */
+json_t *member_rows_read(struct cs_view json);
 
 /* True if a person means `name` by `given`. As on the nodes, localhost:PORT is 127.0.0.1:PORT. */
 bool member_rows_is_name(const char *given, const char *name);
 
-/* For a terminal; the output to a pipe has plain numbers. */
-void member_rows_add_units(struct member_rows *rows);
-
-/* Appends the table. If it is wider than `width_max`, the columns with details are left out. */
-void member_rows_format(const struct member_rows *rows,
-                        size_t width_max,
-                        struct cs_buffer *out);
+/* These append a table. For a pipe: the fields of JSON, as scripts know them. */
+void member_rows_add_fields(const json_t *members, struct cs_buffer *out);
+/* For a terminal: the words of the web page, and what they leave out. */
+void member_rows_add_overview(const json_t *members,
+                              size_t columns,
+                              struct cs_buffer *out);
+void member_rows_add_details(const json_t *members, struct cs_buffer *out);
 
 #endif

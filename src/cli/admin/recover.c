@@ -13,6 +13,7 @@
 #include "cli/options.h"
 #include "cli/output.h"
 #include "cli/remote/hints.h"
+#include "cli/terminal/terminal.h"
 #include "config/settings.h"
 #include "config/shell_command.h"
 #include "kv/records/record.h"
@@ -188,7 +189,7 @@ static struct error node_options(const struct recovery *recovery, uint32_t seat)
 static struct error restore_command(const struct recovery *recovery, uint32_t seat)
 {
     struct error command = {0};
-    if (recovery->data_dir != NULL && isatty(STDOUT_FILENO) == 0) {
+    if (recovery->data_dir != NULL && !terminal_is(stdout)) {
         shell_command_add_command(&command);
     } else {
         error_add(&command, "%s", hints_program(stdout));
@@ -327,7 +328,7 @@ static bool print_text(const struct recovery *recovery)
     (void)fprintf(stream,
                   "\nOr run consens recover --force on the chosen node: it goes on as a "
                   "cluster of one, which the others join.\n");
-    if (isatty(STDOUT_FILENO) != 0) {
+    if (terminal_is(stdout)) {
         (void)printf("For this node:\n  %s recover --force%s\n", hints_program(stdout),
                      node_options(recovery, settings->node_index).text);
     }

@@ -12,6 +12,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
+#include "cli/terminal/terminal.h"
 #include "config/settings.h"
 #include "kv/records/record.h"
 #include "node/starting/restore.h"
@@ -235,7 +236,7 @@ static void print_restored(const struct settings *settings, const struct restore
                  settings->nodes[settings->node_index].name,
                  (unsigned long long)seed->revision, (unsigned long long)seed->keys,
                  field_format_id(seed->origin).text, settings->data_directory);
-    if (!origin_has_chosen_jump(seed->origin) && isatty(STDOUT_FILENO) != 0) {
+    if (!origin_has_chosen_jump(seed->origin) && terminal_is(stdout)) {
         (void)puts("The revision can jump again when the cluster forms");
     }
     if (settings->as_etcd.is_on) {

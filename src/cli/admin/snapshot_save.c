@@ -19,6 +19,7 @@
 #include "cli/output.h"
 #include "cli/remote/etcd_url.h"
 #include "cli/remote/hints.h"
+#include "cli/terminal/terminal.h"
 #include "client/request.h"
 #include "snapshot/file.h"
 
@@ -555,7 +556,7 @@ int cli_save_snapshot(const struct remote *given, const struct save_options *opt
                         .output = {.stream = -1, .staging = -1},
                         .series.handle = -1,
                         .timeout_ms = CONSENS_TIMEOUT_MS,
-                        .has_progress = isatty(STDERR_FILENO)};
+                        .has_progress = terminal_is(stderr)};
     struct remote *remote = &save.remote;
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
         !remote_read_timeout(remote, &save.timeout_ms) || !read_series(&save)) {

@@ -13,13 +13,13 @@
 #include "cli/remote/etcd_url.h"
 #include "cli/remote/hints.h"
 #include "cli/remote/local_time.h"
+#include "cli/terminal/terminal.h"
 #include "wire/in_json.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 const struct cli_option cli_status_options[] = {
     {"all", NULL, CLI_FIELD(struct remote, shows_all),
@@ -184,61 +184,62 @@ struct screen {
 static size_t rows_used(const struct screen *screen)
 {
     size_t rows = 0;
-    size_t column = 0;
-    for (size_t i = 0; i < screen->lines.bytes; i++) {
-        bool is_end = screen->lines.data[i] == '\n';
-        if (is_end || column == screen->columns) {
-            rows++;
-            column = 0;
-        }
-        column += !is_end;
+    struct cs_view rest = view_of_buffer(&screen->lines);
+    for (struct cs_view line; text_take_part(&rest, '\n', &line);) {
+        rows += 1 + minus(terminal_width(line), 1) / screen->columns;
     }
     return rows;
 }
 
-static void put_text(const char *label, const json_t *value, struct cs_buffer *out)
+/*
+ * Appends a node's text as wrapped lines. If there is a label, it alone has the tone, and further
+ * lines are indented.
+ */
+static void
+put_text(const char *label, enum tone tone, const json_t *value, struct screen *screen)
 {
+    const char *indent = label[0] != '\0' ? "  " : "";
     char text[LOG_LINE_BYTES];
     (void)snprintf(text, sizeof text, "%s%s", label,
                    json_is_string(value) ? json_string_value(value) : "");
     escape_mask(text, hints_complete(text));
-    text_append(out, text);
-}
-
-/* False: the node is too old for the request, or has stopped responding. */
-static bool fetch_rows(consens_client_t *client, struct member_rows *out)
-{
-    consens_future_t *future =
-        remote_send_timed(client, remote_request(OP_MEMBERS, NULL), TABLE_TIMEOUT_MS);
-    const struct consens_answer *answer = consens_future_get(future);
-    bool is_read = answer->code == CONSENS_OK &&
-                   member_rows_read(view_of(answer->value, answer->value_bytes), out);
-    consens_future_destroy(&future);
-    return is_read;
-}
-
-static bool fetch_url_rows(struct etcd_url *url, struct member_rows *out)
-{
-    json_t *page = NULL;
-    (void)etcd_url_call(url, "/-/members", NULL, &page);
-    char *text = text_of(page);
-    bool is_read = text != NULL && member_rows_read(view_of_text(text), out);
-    free(text);
-    return is_read;
-}
-
-static bool put_table(struct source source, struct screen *screen)
-{
-    struct member_rows rows = {0};
-    bool has_rows = (source.url != NULL ? fetch_url_rows(source.url, &rows)
-                                        : fetch_rows(source.client, &rows)) &&
-                    rows.count > 0;
-    if (has_rows) {
-        member_rows_add_units(&rows);
-        member_rows_format(&rows, screen->columns, &screen->lines);
-        text_append(&screen->lines, "\n");
+    terminal_wrap(text, minus(screen->columns, strlen(indent)));
+    const size_t painted = label[0] != '\0' ? strlen(label) - 1 : strlen(text);
+    terminal_paint(&screen->lines, tone, view_of(text, painted));
+    for (const char *at = text + painted; *at != '\0'; at++) {
+        text_format(&screen->lines, "%c%s", *at, *at == '\n' ? indent : "");
     }
-    return has_rows;
+    text_append(&screen->lines, "\n");
+}
+
+/* "health" is that of one node, while the summary speaks of all. */
+static enum tone tone_of(const json_t *status)
+{
+    const struct cs_view health = in_json_view(json_object_get(status, "health"));
+    const bool is_ok = view_is_text(health, "ok") &&
+                       json_array_size(json_object_get(status, "findings")) == 0;
+    return is_ok ? TONE_GOOD : view_is_text(health, "down") ? TONE_BAD : TONE_WARNING;
+}
+
+/* NULL: the node is too old for the request, or has stopped responding. */
+static json_t *fetch_members(struct source source)
+{
+    json_t *members = NULL;
+    if (source.url != NULL) {
+        json_t *page = NULL;
+        (void)etcd_url_call(source.url, "/-/members", NULL, &page);
+        members = json_incref(json_object_get(page, "members"));
+        json_decref(page);
+        return members;
+    }
+    consens_future_t *future = remote_send_timed(
+        source.client, remote_request(OP_MEMBERS, NULL), TABLE_TIMEOUT_MS);
+    const struct consens_answer *answer = consens_future_get(future);
+    if (answer->code == CONSENS_OK) {
+        members = member_rows_read(view_of(answer->value, answer->value_bytes));
+    }
+    consens_future_destroy(&future);
+    return members;
 }
 
 /* Returns the number of warnings that do not fit. The first one is always shown. */
@@ -248,8 +249,7 @@ put_warnings(const char *label, const json_t *warnings, struct screen *screen)
     size_t count = 0;
     for (; count < json_array_size(warnings); count++) {
         size_t bytes = screen->lines.bytes;
-        put_text(label, json_array_get(warnings, count), &screen->lines);
-        text_append(&screen->lines, "\n");
+        put_text(label, TONE_WARNING, json_array_get(warnings, count), screen);
         if (screen->has_warning && rows_used(screen) + FOOTER_ROWS > screen->rows) {
             screen->lines.bytes = bytes;
             break;
@@ -263,9 +263,9 @@ put_warnings(const char *label, const json_t *warnings, struct screen *screen)
 /* Prints the age of the last backup, or nothing if the node's release does not report it. */
 static void print_backup(const json_t *age_ms)
 {
-    long long minutes = json_integer_value(age_ms) / 60000;
     if (json_is_integer(age_ms)) {
-        (void)printf("Last backup: %lld h %lld min ago. ", minutes / 60, minutes % 60);
+        (void)printf("Last backup: %s ago. ",
+                     terminal_duration((uint64_t)json_integer_value(age_ms)).text);
     } else if (age_ms != NULL) {
         (void)printf("No backup is known. ");
     }
@@ -293,18 +293,27 @@ static void print_reach(const json_t *status)
 
 static void print_footer(const json_t *status, size_t hidden_warnings)
 {
-    struct cs_buffer node = {0};
-    put_text("node ", json_object_get(status, "node"), &node);
-    put_text(", version ", json_object_get(status, "version"), &node);
-    console_print(&node);
-    static const char *const FIGURES[] = {"revision", "keys", "bytes"};
-    for (size_t i = 0; i < sizeof FIGURES / sizeof *FIGURES; i++) {
-        const json_t *figure = json_object_get(status, FIGURES[i]);
-        if (json_is_integer(figure)) {
-            (void)printf(", %s %lld", FIGURES[i], (long long)json_integer_value(figure));
-        }
+    const json_t *revision = json_object_get(status, "revision");
+    const json_t *keys = json_object_get(status, "keys");
+    const json_t *bytes = json_object_get(status, "bytes");
+    const json_t *quota = json_object_get(status, "bytes_max");
+    struct cs_buffer line = {0};
+    text_append(&line, "Node ");
+    escape_append(&line, in_json_view(json_object_get(status, "node")));
+    text_append(&line, ", release ");
+    escape_append(&line, in_json_view(json_object_get(status, "version")));
+    if (json_is_integer(revision)) {
+        text_format(&line, ": revision %lld, %s, %s",
+                    (long long)json_integer_value(revision),
+                    plural_of((uint64_t)json_integer_value(keys), "key").text,
+                    terminal_bytes((uint64_t)json_integer_value(bytes)).text);
     }
-    (void)putchar('\n');
+    if (json_is_integer(quota)) {
+        text_format(&line, " of %s",
+                    terminal_bytes((uint64_t)json_integer_value(quota)).text);
+    }
+    terminal_say(stdout, "%.*s\n", (int)line.bytes, (const char *)line.data);
+    buffer_fini(&line);
     print_reach(status);
     print_backup(json_object_get(status, "backup_age_ms"));
     (void)printf("--all shows ");
@@ -347,16 +356,25 @@ static void print_overview(const struct remote *remote,
     const char *omitted[5] = {"summary: ", "warnings: ", "findings: "};
     // Earlier releases send no summary.
     bool is_short = json_is_string(summary) && !remote->shows_all;
-    const struct winsize size = console_size();
+    const struct winsize size = terminal_size(stdout);
     struct screen screen = {.columns = size.ws_col,
                             .rows = is_short ? size.ws_row : SIZE_MAX};
     if (json_is_string(summary)) {
-        put_text("", summary, &screen.lines);
-        text_append(&screen.lines, "\n\n");
+        put_text("", tone_of(status), summary, &screen);
+        text_append(&screen.lines, "\n");
     }
-    if (put_table(source, &screen)) {
+    json_t *members = fetch_members(source);
+    if (json_array_size(members) > 0) {
+        member_rows_add_overview(members, remote->shows_all ? SIZE_MAX : size.ws_col,
+                                 &screen.lines);
+        text_append(&screen.lines, "\n");
+        if (remote->shows_all) {
+            member_rows_add_details(members, &screen.lines);
+            text_append(&screen.lines, "\n");
+        }
         omitted[3] = "members: ";
     }
+    json_decref(members);
     size_t hidden =
         put_warnings("warning: ", json_object_get(status, "warnings"), &screen);
     hidden += put_warnings("finding: ", json_object_get(status, "findings"), &screen);
@@ -397,7 +415,7 @@ static int print(const struct remote *remote,
     }
     if (remote->is_json) {
         remote_print_line(remote, answer);
-    } else if (isatty(STDOUT_FILENO) != 0) {
+    } else if (terminal_is(stdout)) {
         print_overview(remote, source, answer);
     } else {
         print_status(answer);

@@ -10,6 +10,7 @@
 #include "cli/admin/top_view.h"
 #include "cli/console.h"
 #include "cli/remote/etcd_url.h"
+#include "cli/terminal/terminal.h"
 #include "client/request.h"
 #include "wire/in_json.h"
 #include "wire/top_json.h"
@@ -110,7 +111,7 @@ static void print(const struct remote *remote, const json_t *report, struct cs_v
 /* True if the view refreshes until the user ends it. A script gets a single report instead. */
 static bool is_live(const struct remote *remote)
 {
-    return !remote->is_json && isatty(STDOUT_FILENO);
+    return !remote->is_json && terminal_is(stdout);
 }
 
 static int show_callers(struct link *link, const char *hint)

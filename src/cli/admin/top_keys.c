@@ -2,6 +2,7 @@
 
 #include "base/spare.h"
 #include "cli/commands.h"
+#include "cli/terminal/terminal.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -95,7 +96,7 @@ bool top_keys_open(void)
     for (size_t i = 0; i < sizeof SIGNALS / sizeof SIGNALS[0]; i++) {
         (void)sigaddset(&keys.signals, SIGNALS[i]);
     }
-    keys.pending = isatty(STDIN_FILENO) ? signalfd(-1, &keys.signals, SFD_CLOEXEC) : -1;
+    keys.pending = terminal_is(stdin) ? signalfd(-1, &keys.signals, SFD_CLOEXEC) : -1;
     if (keys.pending < 0) {
         return false;
     }

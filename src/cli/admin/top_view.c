@@ -9,6 +9,7 @@
 #include "base/extremes.h"
 #include "base/text.h"
 #include "cli/console.h"
+#include "cli/terminal/terminal.h"
 #include "wire/in_json.h"
 
 static const char *text_of(const json_t *object, const char *name)
@@ -86,7 +87,7 @@ void top_view_add_brakes(const json_t *report, struct cs_buffer *out)
 /* Overwrites the screen in place. It omits the lines that would scroll the heading away. */
 void top_view_draw(struct cs_view lines)
 {
-    const struct winsize size = console_size();
+    const struct winsize size = terminal_size(stdout);
     struct cs_view line;
     struct cs_buffer screen = {0};
     text_append(&screen, "\033[H\033[?7l"); // to the top; the terminal cuts long lines

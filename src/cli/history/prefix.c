@@ -9,6 +9,7 @@
 #include "cli/remote/hints.h"
 #include "cli/remote/key_scan.h"
 #include "cli/remote/local_time.h"
+#include "cli/terminal/terminal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -172,7 +173,7 @@ static int print_writes(struct history_walk *walk)
             "the list has only the last write of each existing key, and no deletions",
             walk->oldest);
     }
-    if (isatty(STDERR_FILENO) != 0) {
+    if (terminal_is(stderr)) {
         explain_groups(walk);
     }
     // Users copy the last command, so it names a backup only if the list cannot help them.

@@ -17,6 +17,7 @@
 #include "cli/jobs/job.h"
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
+#include "cli/terminal/terminal.h"
 #include "client/client.h"
 
 #include <poll.h>
@@ -136,7 +137,7 @@ static void report_holder(struct lock *lock, consens_future_t *grant)
         error_add(&holder, " by %.*s", HOST_BYTES + 64, (const char *)answer->value);
         console_sanitize(holder.text);
     }
-    if (answer->code == CONSENS_OK && answer->ttl_left_ms == 0 && isatty(STDERR_FILENO)) {
+    if (answer->code == CONSENS_OK && answer->ttl_left_ms == 0 && terminal_is(stderr)) {
         error_add(&holder, "; the key has no TTL and never expires");
     }
     if (grant == NULL) {
@@ -188,7 +189,7 @@ static int acquire(struct lock *lock, uint64_t end_ms)
             return CLI_USAGE;
         }
         consens_future_t *future = submit(lock, request);
-        if (now_ms < end_ms && isatty(STDERR_FILENO) != 0 &&
+        if (now_ms < end_ms && terminal_is(stderr) &&
             !consens_future_wait(future, CONSOLE_SILENT_WAIT_MS)) {
             report_holder(lock, future);
         }

@@ -10,6 +10,7 @@
 #include "cli/remote/input.h"
 #include "cli/remote/items.h"
 #include "cli/remote/remote.h"
+#include "cli/terminal/terminal.h"
 #include "client/outcome.h"
 #include "client/request.h"
 #include "fs/files.h"
@@ -61,7 +62,7 @@ static void print(const struct remote *remote, const struct consens_answer *answ
                     "is not shown: the node may drop one that is larger than 1 KiB",
                     remote->command);
     }
-    if (isatty(STDOUT_FILENO) != 0) {
+    if (terminal_is(stdout)) {
         escape_append_lines(&shown, view_of(bytes, count));
         if (is_stored &&
             (count > 0 ? shown.data[shown.bytes - 1] != '\n' : returns == RETURNS_DATA)) {

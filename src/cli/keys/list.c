@@ -4,17 +4,19 @@
  */
 #include "cli/keys/list.h"
 
+#include "base/duration.h"
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/plural.h"
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
-#include "cli/keys/long_list.h"
 #include "cli/remote/at.h"
 #include "cli/remote/from.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
+#include "cli/terminal/table.h"
+#include "cli/terminal/terminal.h"
 #include "client/request.h"
 #include "kv/store/list_page.h"
 #include "node/starting/backup.h"
@@ -61,7 +63,8 @@ struct list_output {
     uint64_t group_keys;
     uint64_t group_bytes;
     bool is_long;
-    struct long_list long_list;
+    bool has_values;
+    struct table table; // without a heading, the lines are not aligned
 };
 
 /* Names are printed verbatim, except that control characters are masked on a terminal. */
@@ -75,6 +78,32 @@ static void put_name(struct list_output *listing, struct cs_view name)
     buffer_append(&listing->out, "\n", 1);
 }
 
+/*
+ * For -l: key, TTL, revision and value, separated by tabs. The TTL is as --ttl takes it, or else
+ * says what the key ends with. The value is last, because it alone may be empty.
+ */
+static void put_long(struct list_output *listing, const struct response_item *item)
+{
+    struct cs_buffer *out = &listing->out;
+    escape_append(out, item->key);
+    if (item->is_prefix) {
+        text_append(out, "\t-\t-");
+    } else {
+        text_append(out, item->ttl_ms != 0       ? "\t"
+                         : item->lease != 0      ? "\tlease"
+                         : item->owner.bytes > 0 ? "\towner"
+                                                 : "\t-");
+        duration_append(out, item->ttl_ms);
+        text_append(out, "\t");
+        text_append_u64(out, item->modified_revision);
+    }
+    if (listing->has_values) {
+        text_append(out, "\t");
+        escape_append(out, item->value);
+    }
+    text_append(out, "\n");
+}
+
 /* For --sizes: appends the totals of the current group, if there is one, and resets them. */
 static void end_group(struct list_output *listing)
 {
@@ -85,10 +114,12 @@ static void end_group(struct list_output *listing)
         json_put_u64(&json, "keys", listing->group_keys);
         json_close_line(&json);
     } else if (listing->group_keys > 0) {
-        text_format(&listing->out,
-                    listing->is_terminal ? "%12llu B %9llu  " : "%llu\t%llu\t",
-                    (unsigned long long)listing->group_bytes,
-                    (unsigned long long)listing->group_keys);
+        if (listing->is_terminal) {
+            text_append(&listing->out, terminal_bytes(listing->group_bytes).text);
+        } else {
+            text_append_u64(&listing->out, listing->group_bytes);
+        }
+        text_format(&listing->out, "\t%llu\t", (unsigned long long)listing->group_keys);
         put_name(listing, view_of_buffer(&listing->group));
     }
     listing->group.bytes = listing->group_keys = listing->group_bytes = 0;
@@ -123,7 +154,7 @@ static void put_item(struct list_output *listing, const struct response_item *it
     if (listing->remote->shows_sizes) {
         add_to_group(listing, item);
     } else if (listing->is_long) {
-        long_list_add(&listing->long_list, item, &listing->out);
+        put_long(listing, item);
     } else if (listing->is_json) {
         listing->has_leases |= item->lease != 0;
         response_json_put_exported(&listing->out, item);
@@ -138,8 +169,8 @@ static void write_out(struct list_output *listing)
     if (listing->shows_progress) {
         console_show_progress(listing->keys, UINT64_MAX);
     }
-    if (listing->out.bytes > 0 && listing->is_long && listing->is_terminal) {
-        long_list_align(&listing->long_list, &listing->out);
+    if (listing->out.bytes > 0 && listing->table.heading != NULL) {
+        table_align(&listing->table, &listing->out);
     }
     if (listing->out.bytes > 0) {
         (void)fwrite(listing->out.data, 1, listing->out.bytes,
@@ -369,10 +400,17 @@ int cli_run_list(struct remote *remote)
         scan = (struct key_scan){.is_keys_only = true, .limit = 1};
     }
     struct list_output listing = {.is_json = remote->is_json,
-                                  .is_terminal = isatty(STDOUT_FILENO) != 0,
+                                  .is_terminal = terminal_is(stdout),
                                   .shows_leases = is_long,
                                   .is_long = is_long,
-                                  .long_list.has_values = !scan.is_keys_only};
+                                  .has_values = !scan.is_keys_only};
+    if (listing.is_terminal && is_long) {
+        listing.table = table_of(listing.has_values ? "KEY\tTTL\tREVISION\t~VALUE"
+                                                    : "KEY\tTTL\tREVISION");
+    } else if (listing.is_terminal && remote->shows_sizes && !remote->is_json) {
+        // The last group comes after the last page, and must not shift the columns.
+        listing.table = table_of(">    SIZE\t>    KEYS\tNAME");
+    }
     return print_keys(remote, &scan, &listing);
 }
 
@@ -396,8 +434,8 @@ int cli_run_export(struct remote *remote)
     }
     struct list_output listing = {.is_json = true,
                                   .shows_leases = true,
-                                  .shows_progress = isatty(STDERR_FILENO) != 0 &&
-                                                    isatty(STDOUT_FILENO) == 0};
+                                  .shows_progress =
+                                      terminal_is(stderr) && !terminal_is(stdout)};
     int code = print_keys(remote, &scan, &listing);
     if (listing.has_leases) {
         log_message("consens export: warning: etcd leases are not exported, only their "

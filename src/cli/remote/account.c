@@ -1,6 +1,7 @@
 #define _GNU_SOURCE // explicit_bzero(), getpass()
 
 #include "cli/remote/account.h"
+#include "cli/terminal/terminal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +10,7 @@
 // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
 static bool ask_for_password(struct account_text *account, struct error *out_error)
 {
-    char *typed = isatty(STDIN_FILENO) ? getpass("Password: ") : NULL;
+    char *typed = terminal_is(stdin) ? getpass("Password: ") : NULL;
     if (typed == NULL) {
         return error_set(out_error, "the user has no password; set CONSENS_PASSWORD, or "
                                     "write --user NAME:PASSWORD");

@@ -1,6 +1,7 @@
 #include "cli/remote/input.h"
 
 #include "base/log.h"
+#include "cli/terminal/terminal.h"
 #include "fs/files.h"
 
 #include <errno.h>
@@ -26,7 +27,7 @@ bool input_open(struct input *input, const struct remote *remote)
     if (strcmp(name, "-") == 0) {
         input->name = "stdin";
         input->file = stdin;
-        if (!is_named && isatty(STDIN_FILENO) != 0) {
+        if (!is_named && terminal_is(stdin)) {
             log_message(
                 "consens %s: the file is missing: consens %s FILE, or - for stdin",
                 remote->command, remote->command);

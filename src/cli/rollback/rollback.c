@@ -21,6 +21,7 @@
 #include "cli/rollback/diff.h"
 #include "cli/rollback/reverts.h"
 #include "cli/rollback/states.h"
+#include "cli/terminal/terminal.h"
 #include "client/request.h"
 
 #include <sys/stat.h>
@@ -89,7 +90,7 @@ print_change(struct rollback *rollback, const char *key, const struct revert *re
     const struct cs_view current = view_of_buffer(&revert->current);
     const struct cs_view wanted = revert->write->base.command.op.value;
     const char *word = ACTIONS[revert->action].word;
-    FILE *stream = isatty(STDOUT_FILENO) != 0 ? stdout : stderr;
+    FILE *stream = terminal_is(stdout) ? stdout : stderr;
     struct cs_buffer lines = {0};
     char from[TEXT_SHOWN_BYTES];
     char to[TEXT_SHOWN_BYTES];

@@ -189,7 +189,7 @@ for i in 1 2 3; do
         "$(cat "m$i/run/unit/timer") $(revision_in "$(compgen -G "m$i/var/backups/consens/consens-*.snapshot" | head -n 1)")"
 done
 like "a terminal gets the manual's sentence" "$(grep -oP 'All 3 nodes[^\x60]+' "$docs/deploy.md" || echo missing)" \
-    "$(on 1 "script -qc 'consens status --config /etc/consens/consens.cfg' /dev/null" </dev/null)"
+    "$(on 1 "script -qc 'consens status --config /etc/consens/consens.cfg' /dev/null" </dev/null | tr -s '\r\n' ' ')"
 is "no node has warned of the single node's data" '' "$(grep -l founded_beside_data node-[123].log)"
 put_until 1 order paid >out
 serves "all nodes serve" paid

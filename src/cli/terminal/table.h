@@ -1,0 +1,33 @@
+/*
+ * table.h - aligns rows under a heading, for stdout.
+ *
+ * A row is a line of cells, separated by tabs. Cells are escaped, and may be painted (terminal.h).
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_TERMINAL_TABLE_H
+#define CONSENS_CLI_TERMINAL_TABLE_H
+
+#include "base/bytes.h"
+
+enum { TABLE_COLUMNS_MAX = 12 };
+
+struct table {
+    /*
+     * The titles, separated by tabs. Marks before a title:
+     *   >  align the column to the right
+     *   ?  omit it if the table is too wide: first those with only "0" and "-", and from the right
+     *   ~  of the last column: cut long cells, which otherwise overflow
+     */
+    const char *heading;
+    size_t columns;                   // of the screen; SIZE_MAX: unlimited
+    size_t widths[TABLE_COLUMNS_MAX]; // start as 0, and grow from page to page
+    bool has_begun;
+};
+
+/* A table as wide as the terminal at stdout. */
+struct table table_of(const char *heading);
+/* Replaces a page of rows by its aligned form. The first page gets the heading, even if empty. */
+void table_align(struct table *table, struct cs_buffer *rows);
+
+#endif
