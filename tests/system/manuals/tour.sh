@@ -48,6 +48,8 @@ dev=$!
 helpers+=("$dev")
 until_true 30 grep -qs 'nodes are ready' dev.out
 is 'the cluster starts' 0 $?
+consens leader n1 >leader.out
+is 'it has the leader that the page shows' 0 $?
 
 for ((n = 1; n <= count; n++)); do
     case $(<$n.command) in
